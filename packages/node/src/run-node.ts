@@ -6,6 +6,7 @@ import { remedyFor } from "./group/healing/remedy.js";
 import { neverWaitForStandardError } from "./log-lines/standard-streams.js";
 import { startNode } from "./start-node.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
+import { memoryBytesOf } from "./settings/given-options.js";
 import type { StartOptions } from "./settings/given-options.js";
 import { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 import { visibleLines } from "./base/visible-text.js";
@@ -33,7 +34,7 @@ interface Parent {
  * @throws the errors of `startNode`.
  */
 export async function runNode(options: StartOptions, parts: NodeParts = {}, parent?: Parent): Promise<never> {
-  tuneEngine();
+  tuneEngine(memoryBytesOf(options));
   neverWaitForStandardError();
   // An uncaught error leaves the state unknown, so the process must exit, even during startup or shutdown (C6).
   const crash = new Promise<never>((_resolve, reject) => {
@@ -102,7 +103,7 @@ async function stopped(node: RunningNode): Promise<void> {
 }
 
 /** Tunes V8's garbage collector for a process that is only a node. */
-function tuneEngine(): void {
-  if (isMemoryTight()) return;
+function tuneEngine(memoryBytes: number): void {
+  if (isMemoryTight(memoryBytes)) return;
   for (const flag of COLLECTOR_FLAGS) setFlagsFromString(flag);
 }

@@ -271,12 +271,15 @@ export abstract class ReadableStore {
   }
 
   /** Hashes the whole replicated state at one applied index, so that replicas can be compared. */
-  async hashState(): Promise<StateHash> {
+  async hashState(onProgress?: (keys: number) => void): Promise<StateHash> {
     this.assertServing();
     const position = { ...this.parts.position };
-    const [state, { hash: contents, appliedIndex, revision }] = await Promise.all([
+    const { index: appliedIndex, revision } = position;
+    const [state, { hash: contents }] = await Promise.all([
       collectState(this.sampleState()).then((pieces) => hashSmallState(pieces, position.floor)),
-      this.hash(),
+      onProgress === undefined
+        ? this.hash()
+        : this.hashSlowly(revision, EVERY_KEY, async (_tookMs, keys = 0) => onProgress(keys)),
     ]);
     return { appliedIndex, revision, contents, state, hash: hashWhole(position, contents, state) };
   }

@@ -38,6 +38,7 @@ const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
 /** The multi-version key-value store of one Raft group. See docs/internals/storage-format.md for its files. */
 export class Store extends ReadableStore {
   readonly #options: ResolvedOptions;
+  readonly #fileSystem: StoreDisk["fileSystem"];
   readonly #flusher: Flusher;
   readonly #checkpointer: Checkpointer;
   readonly #collector: Collector;
@@ -70,6 +71,7 @@ export class Store extends ReadableStore {
     this.#directState = new Map(checkpoint?.state);
     this.#undoneChanges = opened.undoneChanges;
     const { fileSystem } = disk;
+    this.#fileSystem = fileSystem;
     const sample = (): Omit<Checkpoint, "generation" | "state"> => ({
       ...position,
       ...parts.emptyRevisions.ofCheckpoint(position.floor),
@@ -275,7 +277,8 @@ export class Store extends ReadableStore {
       while (this.parts.queue.unwrittenBytes > 0);
       this.assertServing();
       const { inlineValueBytesMax } = this.#options;
-      const source = { ...this.parts, inlineValueBytesMax, isStamped: withStamps && this.isStamped };
+      const isStamped = withStamps && this.isStamped;
+      const source = { ...this.parts, fileSystem: this.#fileSystem, inlineValueBytesMax, isStamped };
       const state = collectState(this.sampleState());
       const { collected } = this.#collector;
       const onClosed = this.parts.pins.snapshotOpened();

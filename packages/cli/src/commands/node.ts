@@ -60,11 +60,14 @@ function nodeOptions(): Record<string, Options> {
         ? { type: "boolean", describe: description }
         : textOption(description, fallback ?? undefined);
   for (const [name, knob] of Object.entries(KNOBS))
-    options[name] = textOption(
-      knob.description,
-      knob.unit === "bytes" ? sizeText(knob.default) : String(knob.default),
-    );
+    options[name] = textOption(knob.description, defaultText(knob));
   return options;
+}
+
+function defaultText(knob: (typeof KNOBS)[keyof typeof KNOBS]): string {
+  // A default of 0 that the range excludes must be written as its word.
+  if (knob.default < knob.min && "zero" in knob) return knob.zero;
+  return knob.unit === "bytes" ? sizeText(knob.default) : String(knob.default);
 }
 
 function sizeText(bytes: number): string {

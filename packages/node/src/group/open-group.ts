@@ -78,7 +78,7 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
     mode: options.fsmSyncMode,
     cacheBytes: options.storeCacheBytes,
     headerBytesMax: options.storeHeaderBytes,
-    ...storeBufferSizes(),
+    ...storeBufferSizes(options.memoryBytes),
     // Data in a newer format does not mean that the store is broken, so report the `NewerFormatError` unwrapped.
     onFailure: (error: StoreFailedError) =>
       onFailed(error.cause instanceof NewerFormatError ? error.cause : error),

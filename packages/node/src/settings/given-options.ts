@@ -19,6 +19,7 @@ type LaterKnob =
   | "logUnreadBytes"
   | "maxHealings"
   | "maxKeptBytes"
+  | "memoryBytes"
   | "replaceAfterMs"
   | "walSpareSegments";
 
@@ -39,6 +40,7 @@ const OPTION_NAMES = [
   ...SETTING_NAMES.filter((name) => !PARSED_AWAY.test(name)),
   "start",
   "isHeartbeatGiven",
+  "hasDefaultBandwidth",
   "clientCertificates",
   "peerCertificates",
 ];
@@ -48,10 +50,18 @@ export function withDefaults(given: StartOptions): NodeOptions {
   warnOfUnknown("startNode()", given, OPTION_NAMES);
   const names = Object.keys(KNOBS) as KnobName[];
   const defaults = given.auto === true ? AUTO_DEFAULTS : {};
+  const memoryBytes = memoryBytesOf(given);
   const knobs = Object.fromEntries(
-    names.map((name) => [name, numberOf(name, given[name]) ?? defaults[name] ?? defaultOf(name)]),
+    names.map((name) => [
+      name,
+      numberOf(name, given[name]) ?? defaults[name] ?? defaultOf(name, memoryBytes),
+    ]),
   );
   return { isHeartbeatGiven: given.heartbeatMs !== undefined, ...given, ...(knobs as KnobValues) };
+}
+
+export function memoryBytesOf(given: StartOptions): number {
+  return numberOf("memoryBytes", given.memoryBytes) ?? 0;
 }
 
 /** @throws {ConfigurationError} if the knob is given as a text that is malformed or out of range. */

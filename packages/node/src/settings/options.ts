@@ -71,6 +71,8 @@ export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
   readonly isHeartbeatGiven?: boolean;
   /** An extra address that serves the metrics and health probes without TLS. */
   readonly listenMetrics?: HostPort;
+  /** Whether `snapshotBytesPerSecond` was not given. A save may then ask for `auto`. */
+  readonly hasDefaultBandwidth?: boolean;
 }
 
 const STATUS_ACCESSES = ["anybody", "login", "root"] as const;
@@ -142,13 +144,11 @@ function readDataDir(settings: Settings): string {
 function readKnobs(settings: Settings): KnobValues {
   const values: Partial<Record<KnobName, number>> = {};
   const defaults = settings.isOn("auto") ? AUTO_DEFAULTS : {};
-  for (const name of Object.keys(KNOBS) as KnobName[]) {
-    const knob = KNOBS[name];
-    values[name] =
-      settings.parsed(name, knobAllowed(knob), (text) => parseKnob(knob, text)) ??
-      defaults[name] ??
-      defaultOf(name);
-  }
+  const given = (name: KnobName): number | null =>
+    settings.parsed(name, knobAllowed(KNOBS[name]), (text) => parseKnob(KNOBS[name], text));
+  const memoryBytes = given("memoryBytes") ?? 0;
+  for (const name of Object.keys(KNOBS) as KnobName[])
+    values[name] = given(name) ?? defaults[name] ?? defaultOf(name, memoryBytes);
   const knobs = values as KnobValues;
   if (settings.given("maxValueBytes") !== null || knobs.maxFrameBytes >= leastFrameBytes(knobs)) return knobs;
   return { ...knobs, maxValueBytes: RELEASED_VALUE_BYTES };
@@ -351,5 +351,6 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     authWithoutPeerTls: settings.isOn("authWithoutPeerTls"),
     isHeartbeatGiven: settings.given("heartbeatMs") !== null,
     ...knobs,
+    hasDefaultBandwidth: settings.given("snapshotBytesPerSecond") === null,
   };
 }

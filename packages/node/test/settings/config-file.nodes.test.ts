@@ -7,6 +7,7 @@ import { expect } from "chai";
 import { KNOBS, checkStart, exitCodeOf, freePorts, keyOf, parseNodeOptions, startNode } from "@raftkv/node";
 import type { KnobName, RawNodeOptions } from "@raftkv/node";
 import { asNobody } from "../support/as-nobody.js";
+import { wordForDefault } from "../support/knobs.js";
 
 const HEAD = `name: n1
 data-dir: data
@@ -32,7 +33,9 @@ describe("the configuration file", () => {
 
   it("may hold every setting, and each knob reaches its option", () => {
     const names = Object.keys(KNOBS) as KnobName[];
-    const lines = names.map((name) => `${keyOf(name)}: ${KNOBS[name].default}\n`);
+    const lines = names.map(
+      (name) => `${keyOf(name)}: ${wordForDefault(KNOBS[name]) ?? KNOBS[name].default}\n`,
+    );
     expect(parse(HEAD + lines.join(""))).to.deep.include({
       name: "n1",
       start: "init",

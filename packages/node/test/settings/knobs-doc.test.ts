@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { KNOBS, SETTINGS, environmentNameOf, flagOf, keyOf } from "@raftkv/node";
 import type { Knob, Setting } from "@raftkv/node";
+import { wordForDefault } from "../support/knobs.js";
 
 const UNITS = [
   { bytes: 2 ** 30, name: "GiB" },
@@ -22,7 +23,7 @@ describe("docs/reference/settings.md", () => {
 
   for (const [name, knob] of Object.entries(KNOBS) as [string, Knob][]) {
     it(`gives the default and the range of ${flagOf(name)} (C7)`, () => {
-      const values = `${shown(knob, knob.default)} (${shown(knob, knob.min)}–${shown(knob, knob.max)})`;
+      const values = `${wordForDefault(knob) ?? shown(knob, knob.default)} (${shown(knob, knob.min)}–${shown(knob, knob.max)})`;
       expect(rows).to.include(`| \`${flagOf(name)}\` | ${values} | ${knob.description} |`);
     });
   }

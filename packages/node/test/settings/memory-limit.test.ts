@@ -30,8 +30,30 @@ describe("Under a memory limit", () => {
     expect(parsed()).to.include(sizes);
     const { storeHeaderBytes: _, ...others } = parsed();
     expect(withDefaults(others as NodeOptions)).to.include(sizes);
-    expect(storeBufferSizes()).to.deep.equal({ memtableBytesMax: 16 * MIB, blockCacheBytes: 4 * MIB });
-    expect(isMemoryTight()).to.equal(true);
+    expect(storeBufferSizes()).to.deep.equal({
+      memtableBytesMax: 16 * MIB,
+      blockCacheBytes: 4 * MIB,
+      mappedBytesMax: 64 * MIB,
+    });
+    expect(isMemoryTight(0)).to.equal(true);
+  });
+
+  it("S15: --memory-bytes takes the place of the limit, and the lower of the two counts", () => {
+    const sizes = { storeHeaderBytes: 64 * MIB, storeCacheBytes: 32 * MIB };
+    limitTo(0);
+    expect(parsed({ memoryBytes: "512MiB" })).to.include(sizes);
+    expect(parsed({ memoryBytes: "2GiB" })).to.include({ ...USUAL, storeHeaderBytes: 256 * MIB });
+    expect(parsed({ memoryBytes: "auto" })).to.include(USUAL);
+    const { storeHeaderBytes: _, storeCacheBytes: __, ...others } = parsed();
+    expect(withDefaults({ ...others, memoryBytes: 512 * MIB } as NodeOptions)).to.include(sizes);
+    expect(storeBufferSizes(512 * MIB)).to.include({ memtableBytesMax: 32 * MIB });
+    limitTo(512 * MIB);
+    expect(parsed({ memoryBytes: "2GiB" })).to.include(sizes);
+  });
+
+  it("of a container with 2 GiB the caches keep their usual sizes", () => {
+    limitTo(2_048 * MIB);
+    expect(parsed()).to.include(USUAL);
   });
 
   it("a size that is given counts as it is", () => {
@@ -43,12 +65,12 @@ describe("Under a memory limit", () => {
   });
 
   // The first three are what Node.js reports without a cgroup, and in a cgroup (v1, v2) that has no limit.
-  for (const bytes of [0, 2 ** 63 - 4_096, 2 ** 64, 2_048 * MIB]) {
+  for (const bytes of [0, 2 ** 63 - 4_096, 2 ** 64, 4_096 * MIB]) {
     it(`of ${bytes} bytes the usual defaults stay`, () => {
       limitTo(bytes);
       expect(parsed()).to.include(USUAL);
       expect(storeBufferSizes()).to.deep.equal({});
-      expect(isMemoryTight()).to.equal(false);
+      expect(isMemoryTight(0)).to.equal(false);
     });
   }
 });

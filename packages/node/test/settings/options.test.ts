@@ -11,6 +11,7 @@ import {
 } from "@raftkv/node";
 import type { KnobName, NodeOptions, RawNodeOptions } from "@raftkv/node";
 import { MEMBERS_MAX } from "@raftkv/protocol";
+import { wordForDefault } from "../support/knobs.js";
 
 const RAW: RawNodeOptions = {
   name: "n1",
@@ -172,7 +173,8 @@ describe("node options", () => {
       const above = { [environmentNameOf(name)]: String(knob.max + 1) };
       expect(failureOf({}, below).setting).to.equal(environmentNameOf(name));
       expect(failureOf({}, above).setting).to.equal(environmentNameOf(name));
-      expect(parse({}, { [environmentNameOf(name)]: String(knob.default) })[name]).to.equal(knob.default);
+      const usual = wordForDefault(knob) ?? String(knob.default);
+      expect(parse({}, { [environmentNameOf(name)]: usual })[name]).to.equal(knob.default);
     });
   }
 

@@ -10,6 +10,10 @@ import { compareKeys } from "../tables/key-order.js";
 const CHECKSUM_BYTES = 4;
 /** The scratch buffer in which a record and its checksum are assembled. Larger records get their own buffer. */
 const SEALING = Buffer.allocUnsafeSlow(128 * 1024);
+/** A loop over a key of up to this size costs less than a call to `crc32`. */
+const SHORT_KEY_BYTES = 64;
+/** The entry for a byte is the CRC's register after that byte, if it was 0 before. */
+const CRC_TABLE = Int32Array.from({ length: 256 }, (_, byte) => ~crc32(Uint8Array.of(byte), 0xffff_ffff));
 
 /**
  * Wraps LevelDB and appends a CRC-32 of key and value to each value (S11). LevelDB's own checksums are not enough: the
@@ -79,13 +83,25 @@ export class CheckedLevel implements LevelDatabase {
   }
 
   #verified(key: Buffer, stored: Buffer): Buffer {
-    const length = stored.length - CHECKSUM_BYTES;
-    if (length > 0) {
-      const value = stored.subarray(0, length);
-      if (crc32(value, crc32(key)) === readUint32(stored, length)) return value;
-    }
+    const value = unsealed(key, stored);
+    if (value !== null) return value;
     throw damagedRecord(this.location, key, "with its checksum", "other bytes");
   }
+}
+
+/** Returns a stored value without its checksum, or null if that does not match. */
+export function unsealed(key: Buffer, stored: Buffer): Buffer | null {
+  const length = stored.length - CHECKSUM_BYTES;
+  if (length <= 0) return null;
+  const value = stored.subarray(0, length);
+  return crc32(value, crcOfKey(key)) === readUint32(stored, length) ? value : null;
+}
+
+function crcOfKey(key: Buffer): number {
+  if (key.length > SHORT_KEY_BYTES) return crc32(key);
+  let crc = -1;
+  for (let at = 0; at < key.length; at++) crc = (crc >>> 8) ^ (CRC_TABLE[(crc ^ (key[at] ?? 0)) & 0xff] ?? 0);
+  return ~crc >>> 0;
 }
 
 class SealingBatch implements DatabaseBatch {

@@ -1,11 +1,11 @@
-import { crc32 } from "node:zlib";
+import { hashKey } from "../tables/key-order.js";
 
 /** The set is partitioned so that resizing one partition blocks the event loop only briefly (C5). */
 const PARTS = 251;
 const SLOTS_AT_FIRST = 16;
 
 interface Part {
-  slots: Uint32Array;
+  slots: Int32Array;
   used: number;
 }
 
@@ -14,36 +14,36 @@ interface Part {
  * positive rate is about 1 in 100,000.
  */
 export class Fingerprints {
-  readonly #parts = new Map<number, Part>();
+  readonly #parts = Array.from({ length: PARTS }, (): Part | null => null);
 
-  add(number: number, key: Buffer): void {
-    let part = this.#parts.get(number % PARTS);
-    if (part === undefined) {
-      part = { slots: new Uint32Array(SLOTS_AT_FIRST), used: 0 };
-      this.#parts.set(number % PARTS, part);
-    }
-    const print = fingerprint(number, key);
+  add(partNumber: number, print: number): void {
+    const part = (this.#parts[partNumber] ??= { slots: new Int32Array(SLOTS_AT_FIRST), used: 0 });
     part.slots[slotOf(part.slots, print)] = print;
     part.used += 1;
     if (4 * part.used < 3 * part.slots.length) return;
-    const larger = new Uint32Array(2 * part.slots.length);
+    const larger = new Int32Array(2 * part.slots.length);
     for (const each of part.slots) if (each !== 0) larger[slotOf(larger, each)] = each;
     part.slots = larger;
   }
 
-  has(number: number, key: Buffer): boolean {
-    const slots = this.#parts.get(number % PARTS)?.slots;
-    return slots !== undefined && slots[slotOf(slots, fingerprint(number, key))] !== 0;
+  has(partNumber: number, print: number): boolean {
+    const slots = this.#parts[partNumber]?.slots;
+    return slots !== undefined && slots[slotOf(slots, print)] !== 0;
   }
 }
 
 /** Never returns 0, which marks a free slot. */
-function fingerprint(number: number, key: Buffer): number {
-  return (crc32(key) ^ Math.imul(number >>> 0, 0x9e3779b1)) >>> 0 || 1;
+export function fingerprint(number: number, key: Buffer): number {
+  return hashKey(key, 0, key.length) ^ Math.imul(number >>> 0, 0x9e3779b1) || 1;
+}
+
+/** The fingerprint takes part, so that the keys of one lease or one transaction are spread too. */
+export function partOf(number: number, print: number): number {
+  return ((number % PARTS) + (print >>> 8)) % PARTS;
 }
 
 /** Returns the slot that holds the fingerprint, or the free slot where it belongs. */
-function slotOf(slots: Uint32Array, print: number): number {
+function slotOf(slots: Int32Array, print: number): number {
   const mask = slots.length - 1;
   let slot = (print ^ (print >>> 16)) & mask;
   while (slots[slot] !== 0 && slots[slot] !== print) slot = (slot + 1) & mask;

@@ -5,13 +5,13 @@ import { VarintReader } from "../bytes/varint.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import { nodeFileSystem } from "../disk/file-system.js";
 import { databasePath } from "../disk/generations.js";
-import { levelChecksum, tablesOfManifest } from "./level-manifest.js";
+import { LevelManifest, levelChecksum, levelTableName, manifestName } from "./level-manifest.js";
 
-const FOOTER_BYTES = 48;
+export const FOOTER_BYTES = 48;
 const MAGIC = 0xdb4775248b80fb57n;
 /** Each block is followed by its compression type (1 byte) and a checksum of block and type (4 bytes). */
-const TRAILER_BYTES = 5;
-const UNCOMPRESSED = 0;
+export const TRAILER_BYTES = 5;
+export const UNCOMPRESSED = 0;
 /** These error codes mean that a file is missing or unreadable. Other errors do not indicate corruption. */
 const LOST = new Set(["ENOENT", "EIO"]);
 
@@ -39,10 +39,12 @@ export async function verifyStoreFiles(
 /** Verifies the LevelDB in `location`. Tables that are not in its manifest may be incomplete and are skipped. */
 export async function verifyLevelFiles(location: string, onBlocks: (blocks: number) => void): Promise<void> {
   const current = join(location, "CURRENT");
-  const manifest = /^(MANIFEST-\d+)\n$/.exec((await readWhole(current)).toString("latin1"))?.[1];
-  if (manifest === undefined) throw new StoreCorruptError(current, "the name of a manifest", "other bytes");
-  for (const number of tablesOfManifest(await readWhole(join(location, manifest)))) {
-    const file = join(location, `${String(number).padStart(6, "0")}.ldb`);
+  const name = manifestName(await readWhole(current));
+  if (name === null) throw new StoreCorruptError(current, "the name of a manifest", "other bytes");
+  const manifest = new LevelManifest();
+  manifest.add(await readWhole(join(location, name)));
+  for (const number of manifest.tables.keys()) {
+    const file = join(location, levelTableName(number));
     onBlocks(levelTableBlocks(await readWhole(file), file).length);
   }
 }

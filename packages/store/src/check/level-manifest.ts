@@ -38,45 +38,70 @@ export function levelChecksum(bytes: Buffer): number {
   return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
 }
 
-/**
- * Returns the table numbers listed in LevelDB's manifest. Parsing stops silently at a torn or corrupt record, because
- * LevelDB verifies its manifest itself.
- */
-export function tablesOfManifest(manifest: Buffer): number[] {
-  const tables = new Set<number>();
-  const reader = new VarintReader();
-  const skipString = (): void => {
-    const length = reader.next();
-    reader.at += length;
-  };
-  for (const edit of recordsOfLog(manifest)) {
+/** A table file of LevelDB, with its smallest and its largest key. */
+export interface LevelTable {
+  readonly number: number;
+  readonly level: number;
+  readonly bytes: number;
+  readonly smallest: Buffer;
+  readonly largest: Buffer;
+}
+
+/** LevelDB appends a sequence number and a type to each key. */
+export const KEY_SUFFIX_BYTES = 8;
+
+/** Returns the name of the manifest that the file CURRENT names, or null if it has other bytes. */
+export function manifestName(current: Buffer): string | null {
+  return /^(MANIFEST-\d+)\n$/.exec(current.toString("latin1"))?.[1] ?? null;
+}
+
+export function levelTableName(number: number): string {
+  return `${String(number).padStart(6, "0")}.ldb`;
+}
+
+/** Follows LevelDB's manifest, which is a log of edits to its list of tables (doc/log_format.md). */
+export class LevelManifest {
+  readonly tables = new Map<number, LevelTable>();
+  /** The offset after the last whole record. */
+  readBytes = 0;
+
+  /**
+   * Reads on in `log`, which holds the manifest from `readBytes` on. Parsing stops silently at a torn or corrupt record,
+   * because LevelDB verifies its manifest itself.
+   */
+  add(log: Buffer): void {
+    const start = this.readBytes;
+    const fragments: Buffer[] = [];
+    for (let at = 0; at + HEADER_BYTES <= log.length;) {
+      const end = at + HEADER_BYTES + log.readUInt16LE(at + 4);
+      const typed = log.subarray(at + HEADER_BYTES - 1, end);
+      if (end > log.length || levelChecksum(typed) !== log.readUInt32LE(at)) return;
+      fragments.push(typed.subarray(1));
+      const left = BLOCK_BYTES - ((start + end) % BLOCK_BYTES);
+      at = left < HEADER_BYTES ? end + left : end;
+      if (typed[0] !== FULL && typed[0] !== LAST) continue;
+      this.#apply(Buffer.concat(fragments.splice(0)));
+      this.readBytes = start + at;
+    }
+  }
+
+  #apply(edit: Buffer): void {
+    const reader = new VarintReader();
+    const string = (): Buffer => {
+      const length = reader.next();
+      return edit.subarray(reader.at, (reader.at += length));
+    };
+    // A key gets memory of its own, since a view would keep a whole pool of buffers alive (J).
+    const key = (): Buffer => Buffer.from(new Uint8Array(string().subarray(0, -KEY_SUFFIX_BYTES)).buffer);
     for (reader.open(edit, 0); reader.at < edit.length;) {
       const tag = reader.next();
       // Every field but the comparator's name begins with a number.
-      if (tag !== COMPARATOR) reader.skip(1);
-      if (tag === COMPARATOR || tag === COMPACT_POINTER) skipString();
-      if (tag === DELETED_FILE) tables.delete(reader.next());
+      const level = tag === COMPARATOR ? 0 : reader.next();
+      if (tag === COMPARATOR || tag === COMPACT_POINTER) string();
+      if (tag === DELETED_FILE) this.tables.delete(reader.next());
       if (tag !== NEW_FILE) continue;
-      tables.add(reader.next());
-      // Skip the file size, the smallest key and the largest key.
-      reader.skip(1);
-      skipString();
-      skipString();
+      const number = reader.next();
+      this.tables.set(number, { number, level, bytes: reader.next(), smallest: key(), largest: key() });
     }
-  }
-  return [...tables];
-}
-
-/** Reassembles the records of a file in LevelDB's log format (doc/log_format.md). */
-function* recordsOfLog(log: Buffer): Generator<Buffer, void, void> {
-  const fragments: Buffer[] = [];
-  for (let at = 0; at + HEADER_BYTES <= log.length;) {
-    const end = at + HEADER_BYTES + log.readUInt16LE(at + 4);
-    const typed = log.subarray(at + HEADER_BYTES - 1, end);
-    if (end > log.length || levelChecksum(typed) !== log.readUInt32LE(at)) return;
-    fragments.push(typed.subarray(1));
-    if (typed[0] === FULL || typed[0] === LAST) yield Buffer.concat(fragments.splice(0));
-    const left = BLOCK_BYTES - (end % BLOCK_BYTES);
-    at = left < HEADER_BYTES ? end + left : end;
   }
 }

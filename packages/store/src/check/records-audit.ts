@@ -1,10 +1,11 @@
-import { missingChange, missingMark, undoneVersion } from "../bytes/errors.js";
+import { StoreCorruptError, missingChange, missingMark, undoneVersion } from "../bytes/errors.js";
 import type { Position } from "../record/position.js";
 import { RecordHeader, damaged } from "../record/record.js";
 import { ATTACHED, LATEST_PREFIX_BYTES, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 import type { EmptyRevisions } from "./empty-revisions.js";
-import { Fingerprints } from "./fingerprints.js";
 import { RevisionTally } from "./revision-tally.js";
+import { SeenRecords } from "./seen-records.js";
+import type { SpillFile } from "./spill-file.js";
 
 /**
  * Receives all records of a store in key order and detects missing records (S13), in two ways:
@@ -16,12 +17,14 @@ export class RecordsAudit {
   readonly #position: Position;
   readonly #location: string;
   readonly #tally: RevisionTally;
-  readonly #marks = new Fingerprints();
-  readonly #oldChanges = new Fingerprints();
+  readonly #marks: SeenRecords;
+  readonly #oldChanges: SeenRecords;
   readonly #header = new RecordHeader();
 
-  constructor(position: Position, emptyRevisions: EmptyRevisions, location: string) {
+  constructor(position: Position, emptyRevisions: EmptyRevisions, location: string, file: SpillFile) {
     const { floor } = position;
+    this.#marks = new SeenRecords(file);
+    this.#oldChanges = new SeenRecords(file);
     this.#position = position;
     this.#location = location;
     this.#tally = new RevisionTally(floor + 1, { database: { location }, emptyRevisions, floor });
@@ -47,13 +50,29 @@ export class RecordsAudit {
     if (fault !== null) throw damaged(this.#location, key.toString("latin1"), fault);
     if (modRevision > revision) throw undoneVersion(this.#location, Buffer.from(key), modRevision);
     if (version > 0) this.#expectChange(key, modRevision);
-    if (lease === 0 || this.#marks.has(lease, key)) return;
+    if (lease === 0 || this.#marks.mayHave(lease, key)) return;
     throw missingMark(this.#location, Buffer.from(key), lease);
   }
 
-  /** @throws {StoreCorruptError} the last changes are missing. */
-  end(): void {
+  /** Call this between records, so that the audit's memory does not grow with the store (S15). */
+  async spill(): Promise<void> {
+    for (const seen of [this.#marks, this.#oldChanges]) if (seen.isFull) await seen.spill();
+  }
+
+  /**
+   * Makes the checks that were put off, and yields after each step of that work.
+   * @throws {StoreCorruptError} the last changes are missing, or a record whose check was put off.
+   */
+  async *end(): AsyncGenerator<void, void, void> {
     this.#tally.end(this.#position.revision);
+    yield* this.#marks.compare();
+    const lease = this.#marks.missing;
+    if (lease !== null) throw new StoreCorruptError(this.#location, `a mark of lease ${lease}`, "none");
+    yield* this.#oldChanges.compare();
+    const revision = this.#oldChanges.missing;
+    if (revision === null) return;
+    const revisions = { from: revision, to: revision };
+    throw new StoreCorruptError(this.#location, `a change at revision ${revision}`, "none", { revisions });
   }
 
   #change(recordKey: Buffer, record: Buffer): void {
@@ -71,7 +90,7 @@ export class RecordsAudit {
   }
 
   #expectChange(key: Buffer, revision: number): void {
-    if (revision <= this.#position.floor && !this.#oldChanges.has(revision, key))
+    if (revision <= this.#position.floor && !this.#oldChanges.mayHave(revision, key))
       throw missingChange(this.#location, Buffer.from(key), revision, "none");
   }
 }

@@ -50,7 +50,7 @@ export function barrierKey(revision: number): Buffer {
  * may remove a packed change by writing a separate record, a removal mark, and leaving the pack as it is. This function
  * ignores such marks, so it may return a change that was already collected.
  */
-export function getChange(records: Records, key: Buffer): Buffer | undefined {
+export function getChange(records: Pick<Records, "getSync" | "location">, key: Buffer): Buffer | undefined {
   const inPack = packKey(revisionOfChange(key));
   const pack = records.getSync(inPack);
   const packed =

@@ -121,6 +121,8 @@ export interface DatabaseOptions {
   /** The size of a write buffer. LevelDB and the sorted tables each hold up to two such buffers. */
   readonly writeBufferBytes: number;
   readonly blockCacheBytes: number;
+  /** Single changes are read past LevelDB once the history is larger than this. The default is 1 GiB. */
+  readonly mappedBytesMax?: number;
   /** The approximate size of a block, the unit in which tables are written, read and cached. */
   readonly blockBytes: number;
   /** The approximate maximum size of a table produced by a compaction. */
@@ -137,7 +139,7 @@ export interface DatabaseOptions {
 
 export type OpenDatabase = (
   location: string,
-  options: DatabaseOptions & Pick<TablesOptions, "create" | "isCopy">,
+  options: DatabaseOptions & Pick<TablesOptions, "create" | "betweenTurns">,
 ) => Promise<Database>;
 
 /**
@@ -148,7 +150,8 @@ export type OpenDatabase = (
 export const openDatabase: OpenDatabase = async (location, options) => {
   const changes = new CheckedLevel(await openLevel(location, options));
   try {
-    return new SplitDatabase(changes, await SortedTables.open(latestPath(location), options, nodeFileSystem));
+    const latest = await SortedTables.open(latestPath(location), options, nodeFileSystem);
+    return new SplitDatabase(changes, latest, options);
   } catch (error) {
     await changes.close();
     throw levelFailure(location, error);

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { StoreCorruptError } from "../bytes/errors.js";
+import { nextTurn } from "../bytes/turns.js";
 import { checkpointPath, incomingPath, readCheckpointOrDamage } from "../checkpoint/checkpoint-file.js";
 import type { Database, DatabaseOptions } from "./database.js";
 import type { FileSystem } from "./file-system.js";
@@ -45,9 +46,10 @@ export async function createNextGeneration(
   }
   const generation = Math.max(live, incoming, ...found) + 1;
   const database = await disk.openDatabase(databasePath(directory, generation), {
+    // A copy serves no requests while it is being filled, so it need not pause unless its caller wants that.
+    betweenTurns: nextTurn,
     ...options,
     create: true,
-    isCopy: true,
   });
   return { database, generation };
 }

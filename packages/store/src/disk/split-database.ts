@@ -3,6 +3,7 @@ import type {
   Database,
   DatabaseBatch,
   DatabaseIterator,
+  DatabaseOptions,
   IteratorOptions,
   LatestOptions,
   LatestRecords,
@@ -13,6 +14,7 @@ import { invariant } from "../bytes/errors.js";
 import { EMPTY_RANGE, LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
+import { UnmappedReads } from "./unmapped-reads.js";
 
 /**
  * Combines LevelDB, which holds the history of changes, with the `SortedTables`, which hold each key's latest version.
@@ -26,8 +28,10 @@ import type { SortedTables } from "../tables/sorted-tables.js";
 export class SplitDatabase implements Database {
   readonly #changes: LevelDatabase;
   readonly #latest: SortedTables;
+  readonly #unmapped: UnmappedReads;
 
-  constructor(changes: LevelDatabase, latest: SortedTables) {
+  constructor(changes: LevelDatabase, latest: SortedTables, options: DatabaseOptions) {
+    this.#unmapped = new UnmappedReads(changes, options);
     this.#changes = changes;
     this.#latest = latest;
   }
@@ -41,7 +45,8 @@ export class SplitDatabase implements Database {
   }
 
   getSync(key: Buffer): Buffer | undefined {
-    return isChange(key) ? getChange(this.#changes, key) : this.#of(key).getSync(key);
+    if (!isChange(key)) return this.#of(key).getSync(key);
+    return this.#unmapped.change(key) ?? getChange(this.#changes, key);
   }
 
   async getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]> {
@@ -93,12 +98,15 @@ export class SplitDatabase implements Database {
     return repacked(this.#changes, { start, end }, newBatch);
   }
 
-  mergeChanges(start: Buffer, end: Buffer): Promise<void> {
-    return this.#changes.compactRange(start, end);
+  async mergeChanges(start: Buffer, end: Buffer): Promise<void> {
+    await this.#changes.compactRange(start, end);
+    // Every rollback ends with a merge.
+    await this.#unmapped.forget();
   }
 
   async close(): Promise<void> {
     try {
+      await this.#unmapped.forget();
       await this.#latest.close();
     } finally {
       await this.#changes.close();

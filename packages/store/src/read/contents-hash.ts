@@ -18,8 +18,8 @@ const DUE_TIMES = { from: 2 ** 51, to: 2 ** 52 } as const;
 /** The keys per step of a background hash. Steps are small because each value may need a disk read. */
 const PACED_KEYS = 32;
 
-/** Receives the duration of a step, and resolves when the next step may begin. */
-export type Pace = (tookMs: number) => Promise<void>;
+/** Receives the duration of a step and the keys hashed so far, and resolves when the next step may begin. */
+export type Pace = (tookMs: number, keys?: number) => Promise<void>;
 
 const TWO_POW_32 = 2 ** 32;
 
@@ -31,6 +31,8 @@ export interface KeysPart {
   readonly start: Uint8Array;
   readonly keysMax: number;
   readonly bytesMax: number;
+  /** Only the values whose revision leaves the remainder `turn` when divided by `of` are read. By default all are. */
+  readonly values?: { readonly turn: number; readonly of: number };
 }
 
 export const EVERY_KEY: KeysPart = { start: new Uint8Array(0), keysMax: Infinity, bytesMax: Infinity };
@@ -46,13 +48,13 @@ export interface HashedPart {
  *   - the key length and the value length (4 bytes each, little-endian),
  *   - the create revision, modify revision, version and lease (8 bytes each, little-endian),
  *   - the key and the value.
- * The input ends with the first key after the part, if any. Replicas can compare the result, because it does not depend
+ * A value that `values` leaves out counts as empty. The input ends with the first key after the part, if any. Replicas can compare the result, because it does not depend
  * on disk layout, garbage collection or concurrent writes.
  */
 export async function hashContents(
   source: MarkSource,
   revision: number,
-  { bytesMax, keysMax, start }: KeysPart,
+  { bytesMax, keysMax, start, values }: KeysPart,
   pace: Pace | null = null,
 ): Promise<HashedPart> {
   const hash = createHash("sha256");
@@ -73,7 +75,10 @@ export async function hashContents(
           for (const earlier of unmarked) await expectMark(source, earlier);
           return { hash: hash.digest("hex"), next: key };
         }
-        const valued = source.history.withValue(version, key);
+        const isRead = values === undefined || version.modRevision % values.of === values.turn;
+        const valued = isRead
+          ? source.history.withValue(version, key)
+          : { ...version, valueStart: 0, valueEnd: 0 };
         addKey(hash, key, valued);
         // A key expires only if it has a record (a mark) in the lease index. No other check would notice a lost mark,
         // so the hash checks for it here (S13).
@@ -86,7 +91,7 @@ export async function hashContents(
         bytes += key.length + valued.valueEnd - valued.valueStart;
       }
       for (const version of unmarked.splice(0)) await expectMark(source, version);
-      await pace?.(performance.now() - scan.waitedMs - startMs);
+      await pace?.(performance.now() - scan.waitedMs - startMs, keys);
       startMs = performance.now() - scan.waitedMs;
     }
     return { hash: hash.digest("hex"), next: null };

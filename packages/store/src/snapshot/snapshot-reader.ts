@@ -128,8 +128,9 @@ export class SnapshotReader {
       this.#head = this.#head.subarray(CHUNK_BYTES_TARGET);
       return this.#hashed(encodeChunk("head", this.#made, piece, this.#isStamped));
     }
-    const { bytes, records } = await this.#source.next();
-    if (records === 0) return this.#end();
+    const body = await this.#source.next();
+    if (body === null) return this.#end();
+    const { bytes, records } = body;
     this.#records += records;
     return this.#hashed(encodeChunk("records", this.#made, bytes, this.#isStamped));
   }

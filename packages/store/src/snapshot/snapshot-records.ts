@@ -1,6 +1,8 @@
 import type { Database, DatabaseIterator, LatestRecords } from "../disk/database.js";
 import type { EmptyRevisions } from "../check/empty-revisions.js";
 import { RecordsAudit } from "../check/records-audit.js";
+import { SpillFile } from "../check/spill-file.js";
+import type { FileSystem } from "../disk/file-system.js";
 import { nextTurn } from "../bytes/turns.js";
 import type { Position } from "../record/position.js";
 import { FOLLOWED, encodeLatest, withoutStamp } from "../record/record.js";
@@ -32,6 +34,7 @@ type SnapshotRecord = readonly [key: Buffer, record: Buffer];
 
 export interface SnapshotSource {
   readonly database: Database;
+  readonly fileSystem: FileSystem;
   readonly memtables: Memtables;
   readonly inlineValueBytesMax: number;
   readonly emptyRevisions: EmptyRevisions;
@@ -54,6 +57,7 @@ export class SnapshotRecords {
   readonly #level: DatabaseIterator;
   readonly #tables: LatestRecords;
   readonly #audit: RecordsAudit;
+  readonly #spillFile: SpillFile;
   readonly #body = new RecordsBody();
   readonly #limits: ChunkLimits;
   readonly #inlineValueBytesMax: number;
@@ -62,14 +66,19 @@ export class SnapshotRecords {
   #nextInMemory: { readonly key: Buffer; readonly version: Version } | null = null;
   #read: readonly SnapshotRecord[] = [];
   #readAt = 0;
+  /** LevelDB reads the next records in another thread while these are audited and copied. */
+  #readAhead: Promise<readonly SnapshotRecord[]> | null = null;
   #hasLevelEnded = false;
+  #lastChecks: AsyncGenerator<void, void, void> | null = null;
   #removals = 0;
   /** The size of the current chunk's keys and values, as they are stored. */
   #bytes = 0;
 
   constructor(source: SnapshotSource, limits: ChunkLimits) {
     const { database, memtables, inlineValueBytesMax } = source;
-    this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, database.location);
+    const { location } = database;
+    this.#spillFile = new SpillFile(source.fileSystem, location);
+    this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, location, this.#spillFile);
     // All three views are taken in one turn, so that they show the same moment (S10).
     this.#level = database.iterator({ ...LEVEL_RANGE, highWaterMarkBytes: limits.bytes });
     this.#tables = database.latest({ ...ALL_LATEST, reverse: false, isLong: true });
@@ -80,10 +89,30 @@ export class SnapshotRecords {
     this.#advanceInMemory();
   }
 
-  /** Returns the records of the next chunk, which are none at the end. The next call overwrites them. */
-  async next(): Promise<RecordsBody> {
+  /**
+   * Returns the records of the next chunk, or null at the end. The next call overwrites them. Each step of the audit's
+   * last checks makes a chunk without records, because a receiver would take a long silence for a lost sender.
+   */
+  async next(): Promise<RecordsBody | null> {
     this.#body.clear();
     this.#bytes = 0;
+    if (this.#lastChecks === null) await this.#fill();
+    if (this.#body.records > 0) return this.#body;
+    this.#lastChecks ??= this.#audit.end();
+    return (await this.#lastChecks.next()).done === true ? null : this.#body;
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.#readAhead?.catch(() => undefined);
+      await this.#level.close();
+    } finally {
+      await Promise.all([this.#tables.close(), this.#spillFile.close()]);
+    }
+  }
+
+  async #fill(): Promise<void> {
+    await this.#audit.spill();
     while (this.#hasRoom && !this.#hasLevelEnded) {
       const read = this.#read[this.#readAt++];
       if (read === undefined) await this.#readLevel();
@@ -94,19 +123,7 @@ export class SnapshotRecords {
       if (this.#tables.current?.offsets.isRemoval === true) {
         this.#tables.advance();
         if ((this.#removals += 1) % REMOVALS_PER_TURN === 0) await nextTurn();
-      } else if (!this.#addLatest()) {
-        this.#audit.end();
-        break;
-      }
-    }
-    return this.#body;
-  }
-
-  async close(): Promise<void> {
-    try {
-      await this.#level.close();
-    } finally {
-      await this.#tables.close();
+      } else if (!this.#addLatest()) return;
     }
   }
 
@@ -115,11 +132,14 @@ export class SnapshotRecords {
   }
 
   async #readLevel(): Promise<void> {
-    this.#read = await this.#level.nextv(this.#limits.records);
+    this.#read = await (this.#readAhead ?? this.#level.nextv(this.#limits.records));
     this.#readAt = 0;
     this.#hasLevelEnded = this.#read.length === 0;
     // Close early, because LevelDB cannot drop removed records while an iterator is open.
-    if (this.#hasLevelEnded) await this.#level.close();
+    if (this.#hasLevelEnded) return this.#level.close();
+    this.#readAhead = this.#level.nextv(this.#limits.records);
+    // The next call reports the error.
+    this.#readAhead.catch(() => undefined);
   }
 
   #addFromLevel(key: Buffer, record: Buffer): void {

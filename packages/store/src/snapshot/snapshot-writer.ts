@@ -8,6 +8,7 @@ import { makeAllDurable } from "../disk/make-durable.js";
 import { REAL_DISK, storeOptions } from "../options.js";
 import type { StoreDisk, StoreOptions } from "../options.js";
 import { isChange, isLatestKey } from "../record/record-keys.js";
+import type { TablesOptions } from "../tables/sorted-tables.js";
 import { SnapshotCheck } from "./snapshot-check.js";
 
 /**
@@ -22,7 +23,7 @@ const WRITE_BUFFER_FACTOR = 4;
  */
 export async function receiveSnapshot(
   directory: string,
-  options: Partial<StoreOptions> = {},
+  options: Partial<StoreOptions> & Pick<TablesOptions, "betweenTurns"> = {},
   disk: StoreDisk = REAL_DISK,
 ): Promise<SnapshotWriter> {
   const usual = storeOptions(options);

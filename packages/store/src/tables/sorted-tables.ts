@@ -42,8 +42,8 @@ export interface TablesOptions {
   readonly scanStepsPerEntry?: number;
   /** If true, the tables must not exist yet. If false, they must exist. */
   readonly create: boolean;
-  /** A copy serves no requests while it is being filled, so its flushes yield to the event loop but do not pause. */
-  readonly isCopy?: boolean;
+  /** Is awaited between the slices of a flush, in place of a brief pause. */
+  readonly betweenTurns?: () => Promise<void>;
 }
 
 /**
@@ -78,7 +78,7 @@ export class SortedTables implements Records {
     this.location = location;
     this.#fileSystem = fileSystem;
     this.#writeBufferBytes = options.writeBufferBytes;
-    this.#betweenTurns = options.isCopy === true ? nextTurn : briefPause;
+    this.#betweenTurns = options.betweenTurns ?? briefPause;
     this.#waste = new ScanWaste(options.scanStepsPerEntry);
     this.#tables = opened.tables;
     this.#next = opened.next;

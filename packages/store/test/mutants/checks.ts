@@ -4,10 +4,32 @@ import type { Mutant } from "@raftkv/kit";
 /** Mutants of the rules that detect damage. */
 export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
   ...noticedBy(
+    "disk/unmapped-reads",
+    mutant("S3", "a change that a rollback has undone is read from an old table", "disk/split-database.ts", [
+      "ends with a merge.\n    await this.#unmapped.forget();",
+      "ends with a merge.",
+    ]),
+  ),
+  ...noticedBy(
+    "check/seen-records",
+    mutant("S13", "damage passes into a large snapshot, whose checks are put off", "check/seen-records.ts", [
+      "    this.#note(print, -number);\n",
+      "",
+    ]),
+    mutant("S13", "a full disk prevents a large snapshot", "check/spill-file.ts", [
+      "      this.#hasFailed = true;\n      return null;",
+      '      throw new Error("no room");',
+    ]),
+    mutant("S15", "the audit of a snapshot keeps everything in memory", "check/seen-records.ts", [
+      "const IN_MEMORY_MAX = 500_000;",
+      "const IN_MEMORY_MAX = Infinity;",
+    ]),
+  ),
+  ...noticedBy(
     "check/missing-records",
     mutant("S11", "damage passes since no checksum is compared", "check/checked-level.ts", [
-      "=== readUint32(stored, length)) return value;",
-      "+ readUint32(stored, length) >= 0) return value;",
+      "=== readUint32(stored, length) ? value",
+      "+ readUint32(stored, length) >= 0 ? value",
     ]),
     mutant(
       "S13",

@@ -44,6 +44,21 @@ function expectedStarts(log: readonly Operation[], { bytesMax, keysMax }: Limits
 describe("The hashes of parts of the keys (promise 4)", () => {
   afterEach(removeDirectories);
 
+  it("cover every key, but only the values whose turn it is", async () => {
+    const hashes = async (key: string, value: string): Promise<string[]> => {
+      const store = await openWithGroup(await makeDirectory());
+      await applyTo(store, [{ kind: "put", key: Buffer.from(key), value: Buffer.from(value), lease: 0 }], 1);
+      const parts = [0, 1, 2].map((turn) => ({ ...EVERY_KEY, values: { turn, of: 3 } }));
+      const found = await Promise.all(parts.map((part) => store.hashSlowly(1, part, atOnce)));
+      await store.close();
+      return found.map(({ hash }) => hash);
+    };
+    const right = await hashes("key", "right");
+    const differs = (others: string[]): boolean[] => others.map((hash, turn) => hash !== right[turn]);
+    expect(differs(await hashes("key", "wrong"))).to.deep.equal([false, true, false]);
+    expect(differs(await hashes("other", "right"))).to.deep.equal([true, true, true]);
+  });
+
   it("each begin where the one before ended, are the same however a store came to them, and tell where two differ", async () => {
     await withSeeds(byTier(1, 6), async (random) => {
       const log = randomLog(random, 300);

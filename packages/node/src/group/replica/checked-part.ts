@@ -8,6 +8,23 @@ import type { KeysPart } from "@raftkv/store";
  */
 export const PART_LIMITS: Omit<KeysPart, "start"> = { keysMax: 100_000, bytesMax: 256 * 1024 * 1024 };
 
+/**
+ * A round reads about this many values at most. A value costs a random read, and thirty times as much as a key with its
+ * revisions, so a round over all values of a large store would take a day.
+ */
+const VALUES_PER_ROUND = 1_000_000;
+
+/**
+ * Returns which values the check at `index` reads in a store of `keys` keys. Every replica chooses the same, and each
+ * round chooses anew. The index is mixed, because regular writes could make it repeat one remainder for ever.
+ */
+export function valuesOf(index: number, keys: number): Pick<KeysPart, "values"> {
+  const of = Math.ceil(keys / VALUES_PER_ROUND);
+  return of > 1 ? { values: { of, turn: Math.floor(of * ((index * GOLDEN_RATIO) % 1)) } } : {};
+}
+
+const GOLDEN_RATIO = 0.618_033_988_75;
+
 /** The start of the first part. The first part also covers all of the replica's state other than keys. */
 export const FIRST_KEY = new Uint8Array(0);
 

@@ -8,7 +8,7 @@ import type { Configuration, GroupId, LogIndex, ServerId } from "raft-ts";
 import { delay as pause, performance } from "@raftkv/protocol/timers";
 import { ReplicaDiffersError } from "../../base/errors.js";
 import type { Logger } from "../../log-lines/logger.js";
-import { FIRST_KEY, whereOf } from "./checked-part.js";
+import { FIRST_KEY, valuesOf, whereOf } from "./checked-part.js";
 import { Reports, dataMembers, dataVoters } from "./hash-reports.js";
 
 /** The interval for requesting missing hashes. A member may still be hashing, or its message may have been lost. */
@@ -198,7 +198,10 @@ export class HashChecks {
     const start = point.start ?? FIRST_KEY;
     // The state other than keys is hashed once per round. Capture it now, before later entries change it.
     const state = start.length === 0 ? hashedState(point) : Promise.resolve("");
-    const part = point.start === null ? EVERY_KEY : { ...this.#options.partLimits, start };
+    const values = valuesOf(point.index, this.#options.store()?.keys ?? 0);
+    const part = point.start === null ? EVERY_KEY : { ...this.#options.partLimits, start, ...values };
+    // A round that leaves values out may miss the one that raised an alarm, and must not clear it.
+    if (part.values !== undefined) this.#isWhole = false;
     // Wait until the batch that contains the check entry has been applied.
     await Promise.resolve();
     const contents = this.#options.store()?.hashSlowly(point.revision, part, this.#pace());

@@ -90,6 +90,15 @@ export const KNOBS = {
     description:
       "how often certificate files are checked; a change applies once it is stable for one interval",
   },
+  memoryBytes: {
+    default: 0,
+    min: 256 * MIB,
+    max: 1_024 * GIB,
+    unit: "bytes",
+    zero: "auto",
+    description:
+      "the memory that the node sizes its caches for; auto is the container's limit, if it has one",
+  },
   storeCacheBytes: {
     default: 40 * MIB,
     min: 0,

@@ -20,6 +20,9 @@ class Replica {
   differs: ReplicaDiffersError | null = null;
   /** While it reads for the last check. */
   isReading = false;
+  /** The number of keys that the store claims to have. */
+  keys = KEYS.length;
+  readonly parts: KeysPart[] = [];
 
   constructor(name: string, members: () => readonly Replica[]) {
     this.id = serverId(name);
@@ -28,7 +31,10 @@ class Replica {
       self: this.id,
       version: "1.2.3",
       store: () =>
-        ({ hashSlowly: async (_revision: number, part: KeysPart) => this.#hash(part) }) as unknown as Store,
+        ({
+          keys: this.keys,
+          hashSlowly: async (_revision: number, part: KeysPart) => this.#hash(part),
+        }) as unknown as Store,
       configuration: () => ({
         voters: members().map(({ id }) => id),
         outgoing: [],
@@ -54,7 +60,9 @@ class Replica {
     });
   }
 
-  async #hash({ keysMax, start }: KeysPart): Promise<{ hash: string; next: Uint8Array | null }> {
+  async #hash(asked: KeysPart): Promise<{ hash: string; next: Uint8Array | null }> {
+    const { keysMax, start } = asked;
+    this.parts.push(asked);
     const keys = KEYS.filter((key) => key >= Buffer.from(start).toString());
     const part = keys.slice(0, keysMax).map((key) => `${key} ${this.values.get(key) ?? ""}`);
     const next = keys[keysMax];
@@ -124,6 +132,25 @@ describe("replicas that are compared part by part (promise 4)", () => {
     await until("it has told", () => (due() === null ? null : true));
     leader = next;
     expect(due()).to.equal("c");
+  });
+
+  it("read a tenth of the values of ten million keys, another tenth each time, and then clear no alarm", async () => {
+    begin(2);
+    const [, other] = replicas as [Replica, Replica];
+    for (const replica of replicas) replica.keys = 10_000_000;
+    other.values.set("a", "wrong");
+    await goOn();
+    other.values.set("a", "right");
+    for (let round = 0; round < 8; round += 1) {
+      for (const start of ["", "c", "e"]) {
+        apply(start);
+        await until("they are equal there", () => leader.checks.state.comparedIndex === index);
+      }
+    }
+    expect(leader.parts).to.deep.equal(other.parts);
+    const chosen = new Set(leader.parts.map(({ values }) => `${values?.turn} of ${values?.of}`));
+    expect([...chosen].sort()).to.deep.equal(Array.from({ length: 10 }, (_, turn) => `${turn} of 10`));
+    expect(leader.checks.state.alarm).to.contain("differ");
   });
 
   it("are told in which keys they differ, and the alarm stays until a whole round finds none", async () => {

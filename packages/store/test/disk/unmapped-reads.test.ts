@@ -1,0 +1,87 @@
+import { readdirSync, truncateSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "chai";
+import { until } from "@raftkv/kit";
+import { CheckedLevel } from "../../dist/check/checked-level.js";
+import { openDatabase, openLevel } from "../../dist/disk/database.js";
+import type { Records } from "../../dist/disk/database.js";
+import { UnmappedReads } from "../../dist/disk/unmapped-reads.js";
+import { storeOptions } from "../../dist/options.js";
+import { EMPTY_RANGE, changeKey } from "../../dist/record/record-keys.js";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { withSeeds } from "../support/random.js";
+
+const SMALL = { writeBufferBytes: 65_536, blockBytes: 1_024, blockCacheBytes: 8_192, mappedBytesMax: 0 };
+const OPTIONS = { ...storeOptions(SMALL), create: true };
+const REVISIONS = 3_000;
+
+const keyOf = (revision: number): Buffer =>
+  changeKey(revision, Buffer.from("k".repeat(1 + (revision % 300))));
+
+async function write(
+  records: Records,
+  changes: readonly (readonly [number, string | null])[],
+): Promise<void> {
+  const batch = records.batch();
+  for (const [revision, value] of changes) {
+    if (value === null) batch.del(keyOf(revision));
+    else batch.put(keyOf(revision), Buffer.from(value));
+  }
+  await batch.write({ sync: false });
+}
+
+describe("Changes that are read past LevelDB", () => {
+  afterEach(removeDirectories);
+
+  it("S11: are those that LevelDB has, after overwrites and deletions, and none from a table that is cut short", () =>
+    withSeeds(1, async (random) => {
+      const location = join(await makeDirectory(), "level");
+      const level = new CheckedLevel(await openLevel(location, OPTIONS));
+      const reads = new UnmappedReads(level, OPTIONS);
+      const revisions = Array.from({ length: REVISIONS }, (_, at) => at + 1);
+      const all = (read: (key: Buffer) => Buffer | undefined) =>
+        revisions.map((one) => read(keyOf(one))?.toString());
+      for (let round = 0; round < 5; round += 1) {
+        const touched = revisions.filter(() => round === 0 || random.chance(0.1));
+        const valueOf = (revision: number): string =>
+          `${round} ${revision}`.padEnd(random.pick([9, 200, 3_000]));
+        while (touched.length > 0)
+          await write(
+            level,
+            touched.splice(0, 100).map((one) => [one, random.chance(0.2) ? null : valueOf(one)]),
+          );
+        await level.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
+        const expected = all((key) => level.getSync(key));
+        await reads.forget();
+        await until("every change is found", async () => {
+          const found = all((key) => reads.change(key));
+          expect(found.filter((value, at) => value !== undefined && value !== expected[at])).to.deep.equal(
+            [],
+          );
+          if (found.every((value, at) => value === expected[at])) return true;
+          // LevelDB may have merged a table away in the background, so the list is renewed at once.
+          await reads.forget();
+          reads.change(keyOf(1));
+          return false;
+        });
+      }
+      await level.close();
+      for (const name of readdirSync(location))
+        if (name.endsWith(".ldb")) truncateSync(join(location, name), 10);
+      expect(all((key) => reads.change(key)).filter(Boolean).length).to.be.below(10);
+      await reads.forget();
+    }));
+
+  it("S3: are not those that a rollback has undone", async () => {
+    const database = await openDatabase(join(await makeDirectory(), "level"), OPTIONS);
+    const read = (): string | undefined => database.getSync(keyOf(1))?.toString();
+    await write(database, [[1, "undone"]]);
+    await database.flushChanges();
+    await write(database, [[1, null]]);
+    await until("the table is read in place of LevelDB", () => read() === "undone");
+    await database.mergeChanges(keyOf(2), keyOf(3));
+    await write(database, [[1, "written again"]]);
+    expect(read()).to.equal("written again");
+    await database.close();
+  });
+});
