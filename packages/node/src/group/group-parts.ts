@@ -341,6 +341,7 @@ function assembleCheckpointer(
     hasSpare,
     logger,
     coveredFor: (peer) => data?.snapshots.coveredFor(peer) ?? null,
+    heldIndex: () => data?.snapshots.heldIndex ?? Infinity,
     compactable,
     onCompacted: (index) => step({ kind: "compacted", index }),
   });

@@ -15,6 +15,9 @@ import { foreignWarning } from "../peer/foreign-members.js";
 import { Reached } from "./reached.js";
 import type { ReachedSource } from "./reached.js";
 import { guardAgainstPages } from "./browsers.js";
+import type { TakePiece } from "../group/snapshot/save.js";
+import { KNOBS } from "../settings/knobs/knobs.js";
+import { ResumableSaves } from "./resumable-saves.js";
 import { sendSaved } from "./snapshot-response.js";
 import { announceSize } from "./snapshot-size.js";
 import { setHistoryLimit } from "./history-route.js";
@@ -34,13 +37,20 @@ export interface HttpRoutesOptions extends StatusSource, ReachedSource {
   readonly service: () => NodeService;
 }
 
+interface RouteState {
+  readonly enqueue: ReturnType<typeof serialQueue>;
+  readonly reached: Reached;
+  readonly saves: ResumableSaves;
+}
+
 export function httpRoutes(
   options: HttpRoutesOptions,
 ): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
   const enqueue = serialQueue();
   const reached = new Reached(options);
+  const saves = new ResumableSaves(options.options.snapshotIdleMs);
   return (request, response, protocols) => {
-    answer(options, { enqueue, reached }, request, response, protocols).catch((error: unknown) => {
+    answer(options, { enqueue, reached, saves }, request, response, protocols).catch((error: unknown) => {
       json(response, 500, { error: options.authority.forAnybody((error as Error).message) });
     });
   };
@@ -48,7 +58,7 @@ export function httpRoutes(
 
 async function answer(
   options: HttpRoutesOptions,
-  { enqueue, reached }: { readonly enqueue: ReturnType<typeof serialQueue>; readonly reached: Reached },
+  { enqueue, reached, saves }: RouteState,
   request: IncomingMessage,
   response: ServerResponse,
   protocols: CombinedHandler,
@@ -132,7 +142,7 @@ async function answer(
       resumeExpiry(options, response);
       return;
     case "/v1/snapshot":
-      await snapshot(options, request, response, url);
+      await snapshot(options, saves, request, response, url);
       return;
     case "/metrics":
       response.writeHead(200, { "content-type": options.metrics().contentType });
@@ -234,10 +244,17 @@ function resumeExpiry(options: HttpRoutesOptions, response: ServerResponse): voi
 /** Streams a snapshot. It includes every write acknowledged before the request, unless `consistency=serializable`. */
 async function snapshot(
   options: HttpRoutesOptions,
+  saves: ResumableSaves,
   request: IncomingMessage,
   response: ServerResponse,
   url: URL,
 ): Promise<void> {
+  const resumed = url.searchParams.get("resume");
+  if (resumed !== null) {
+    if (!saves.resume(resumed, Number(url.searchParams.get("from")), response))
+      json(response, 410, { error: "this node cannot resume that save at that byte" });
+    return;
+  }
   const linearizable = url.searchParams.get("consistency") !== "serializable";
   const failed = failureOf(options)?.reason ?? null;
   const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
@@ -253,12 +270,18 @@ async function snapshot(
     if (denial === null) await announceSize(response, options.serving()?.store ?? null);
     return denial;
   };
-  const { snapshotIdleMs } = options.options;
+  const { hasDefaultBandwidth = false, snapshotBytesPerSecond, snapshotIdleMs } = options.options;
   // Earlier releases cannot read a snapshot with stamps, so the caller must ask for them (S17).
   const withStamps = url.searchParams.get("stamps") === "true";
-  const refusal = await sendSaved(response, snapshotIdleMs, (take) =>
-    options.service().save(take, whyNot, withStamps),
-  );
+  // A program may have changed the limit in the options after they were parsed.
+  const isDefault = hasDefaultBandwidth && snapshotBytesPerSecond === KNOBS.snapshotBytesPerSecond.default;
+  const asksAuto = isDefault && url.searchParams.get("bandwidth") === "auto";
+  const save = (take: TakePiece) => options.service().save(take, whyNot, { withStamps, asksAuto });
+  const isResumable = url.searchParams.get("resumable") === "true";
+  const send = () => (isResumable ? saves.send(response, save) : sendSaved(response, snapshotIdleMs, save));
+  let refusal = await send();
+  // The node cannot tell a save that was cancelled from one that will resume, and must not refuse others for it.
+  if (refusal?.code === "OVERLOADED" && (await saves.makeRoom())) refusal = await send();
   if (refusal !== null && !isRefused(response, denial)) json(response, 503, { error: refusal.message });
 }
 

@@ -42,7 +42,7 @@ export async function sendSaved<Refusal>(
  * pipelined response that is queued behind another gets no `close` event from Node, and would otherwise keep its
  * snapshot open forever (C7).
  */
-class Receiver {
+export class Receiver {
   readonly #response: ServerResponse;
   readonly #connection: Socket;
   readonly #idleMs: number;
@@ -87,7 +87,9 @@ class Receiver {
     }
   }
 
+  /** Ends a wait in `drained`. */
   close(): void {
+    this.#abort();
     this.#response.off("close", this.#abort);
     this.#connection.off("close", this.#abort);
   }

@@ -38,6 +38,7 @@ export interface RestoreOptions {
   readonly holdExpiry?: boolean;
   /** Verifies each new store by reading it back and comparing its hash with the snapshot's. */
   readonly control: boolean;
+  /** `total` is the size of the file. With `control`, `bytes` also stands for the passes that verify. */
   readonly onProgress: (bytes: number, total: number) => void;
 }
 
@@ -172,8 +173,17 @@ async function begin(
 }
 
 async function restore(options: RestoreOptions, pending: readonly Target[]): Promise<Restored> {
-  const contents = options.control ? (await inspectSnapshot(options.file)).hash : null;
-  const parser = await readInto(options, pending);
+  const { control, file, onProgress } = options;
+  const total = statSync(file).size;
+  const stores = pending.filter(({ writer }) => writer !== null).length;
+  // The control reads the file once and each store once, and each of these takes about as long as writing a store.
+  const passes = control ? 2 * stores + 1 : stores;
+  const passed = (done: number): void => onProgress(Math.round((total * done) / Math.max(passes, 1)), total);
+  const inspected = control ? await inspectSnapshot(file, (bytes) => passed(bytes / total)) : null;
+  const contents = inspected?.hash ?? null;
+  const parser = await readInto(file, pending, (bytes) =>
+    passed(Number(control) + (Math.max(stores, 1) * bytes) / total),
+  );
   const { about, digest, head } = parser;
   if (about === null || digest === null || head === null) throw new Error("a snapshot that ended is whole");
   const changed = await changedHead(head, options);
@@ -182,7 +192,10 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
     await writer.finish(() => changed);
     await installSnapshot(groupDir);
   }
-  const stateHash = contents === null ? null : await verifyStores(pending, changed, contents);
+  const stateHash =
+    contents === null
+      ? null
+      : await verifyStores(pending, changed, contents, (done) => passed(1 + stores + done));
   const { index, term, revision, floor, keys } = changed;
   const identity = about.isReplayed === true ? replayedDigest(about.clusterId, head) : digest;
   const source = sourceOf(identity, changed, options.holdExpiry === true);
@@ -192,31 +205,41 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
   return { about, index, term, revision, floor, keys, source, hash: contents, stateHash };
 }
 
-async function readInto(options: RestoreOptions, pending: readonly Target[]): Promise<SnapshotFileParser> {
-  const total = statSync(options.file).size;
+async function readInto(
+  file: string,
+  pending: readonly Target[],
+  onRead: (bytes: number) => void,
+): Promise<SnapshotFileParser> {
   let chunks: Buffer[] = [];
-  const parser = new SnapshotFileParser(options.file, { chunk: ({ bytes }) => chunks.push(bytes) });
-  const flow = createReadStream(options.file, { highWaterMark: READ_BYTES });
+  const parser = new SnapshotFileParser(file, { chunk: ({ bytes }) => chunks.push(bytes) });
+  const flow = createReadStream(file, { highWaterMark: READ_BYTES });
   let bytes = 0;
   for await (const piece of flow) {
     parser.push(piece as Buffer);
     for (const chunk of chunks) for (const { writer } of pending) await writer?.add(chunk);
     chunks = [];
     bytes += (piece as Buffer).length;
-    options.onProgress(bytes, total);
+    onRead(bytes);
   }
   parser.end();
   return parser;
 }
 
 /** Opens each store as a node would, verifies its contents against the snapshot, and returns the state hash. */
-async function verifyStores(pending: readonly Target[], head: Checkpoint, contents: string): Promise<string> {
+async function verifyStores(
+  pending: readonly Target[],
+  head: Checkpoint,
+  contents: string,
+  onVerified: (stores: number) => void,
+): Promise<string> {
+  let verified = 0;
   const expected = hashWhole(head, contents, await hashSmallState(head.state, head.floor));
   for (const { dataDir, groupDir, writer } of pending) {
     if (writer === null) continue;
     const store = await Store.open(groupDir);
     try {
-      const { hash } = await store.hashState();
+      const { hash } = await store.hashState((keys) => onVerified(verified + keys / Math.max(head.keys, 1)));
+      onVerified((verified += 1));
       if (hash === expected) continue;
       throw new DataDirectoryError(
         "DAMAGED",

@@ -1,7 +1,7 @@
 import type { Limits, MemberInfo } from "@raftkv/protocol";
 import type { ClientLoads } from "@raftkv/protocol/internal";
 import { clearTimeout, performance, setTimeout, type Timer } from "@raftkv/protocol/timers";
-import type { TakePiece } from "../group/snapshot/save.js";
+import type { SaveWishes, TakePiece } from "../group/snapshot/save.js";
 import { readRefusal, readableData } from "../group/serving.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import { NOT_SHOWN, overloaded } from "../base/refusals.js";
@@ -124,7 +124,7 @@ export class NodeService implements Service {
   async save(
     take: TakePiece,
     whyNot: () => Promise<RequestRefusal | null>,
-    withStamps = false,
+    wishes: SaveWishes = {},
   ): Promise<RequestRefusal | null> {
     const serving = this.#parts.serving();
     if (serving === null || serving.data === null || serving.store === null)
@@ -133,7 +133,7 @@ export class NodeService implements Service {
     const about = { clusterId: this.clusterId ?? "", node: this.options.name, version: VERSION, savedAt };
     let refusal: RequestRefusal | null = null;
     const isAllowed = async (): Promise<boolean> => (refusal = await whyNot()) === null;
-    if (await serving.data.snapshots.save(about, take, isAllowed, withStamps)) return refusal;
+    if (await serving.data.snapshots.save(about, take, isAllowed, wishes)) return refusal;
     return overloaded("this node is saving too many snapshots at once: try again later");
   }
 

@@ -18,6 +18,9 @@ const outgoing = mutantsIn("group/outgoing/outgoing.ts", "group/outgoing/outgoin
 const applier = mutantsIn("group/replica/applier.ts", "group/replica/applier");
 const checkpointer = mutantsIn("group/replica/checkpointer.ts", "group/replica/checkpointer");
 const sender = mutantsIn("group/snapshot/sender.ts", "group/snapshot/snapshot-sender");
+const deposed = mutantsIn("group/snapshot/sender.ts", "group/snapshot/snapshot-transfer");
+const receiver = mutantsIn("group/snapshot/receiver.ts", "group/snapshot/snapshot-transfer");
+const transfers = mutantsIn("group/snapshot/group-snapshots.ts", "group/snapshot/interrupted");
 const holds = mutantsIn("native/reads/held-revisions.ts", "native/held-revisions");
 const healing = mutantsIn("group/healing/healing.ts", "group/healing/healing");
 const noting = mutantsIn("group/healing/damage-note.ts", "group/healing/full-disk");
@@ -110,9 +113,34 @@ export const MUTANTS: readonly Mutant[] = [
     "if (this.#running === null || this.#asked === null) return this.#start();",
   ]),
   sender("R23", "the end of one member's snapshot makes the others be forgotten", [
-    "this.#followers.delete(peer);",
-    "this.#followers.clear();",
+    "    this.#close(follower);\n    this.#followers.delete(peer);",
+    "    this.#close(follower);\n    this.#followers.clear();",
   ]),
+  receiver("R23", "a snapshot from an earlier term is kept although it does not reach the leader's base", [
+    "incoming !== null && incoming.base.index >= wanted.base.index",
+    "incoming !== null && incoming.base.index >= 0",
+  ]),
+  deposed("R23", "a member that no longer leads opens a snapshot", [
+    "      follower.isLeading = false;\n      if (follower.transfer === null) this.#followers.delete(peer);",
+    "      follower.isLeading = peer !== null;",
+  ]),
+  deposed("R23", "the core never learns that an installation has ended its announcements", [
+    "Array.from(this.#followers.values())) this.#end(follower, false);",
+    "Array.from(this.#followers.values())) this.#close(follower);",
+  ]),
+  transfers("R23", "an election makes a transfer begin anew", [
+    "this.#receiver.release(performance.now());",
+    "this.#receiver.discard();",
+  ]),
+  transfers("R35", "a follower compacts the log that another's snapshot needs", [
+    "return this.#holds.lowest;",
+    "return Infinity;",
+  ]),
+  mutantsIn("group/healing/sources.ts", "group/healing/sources")(
+    "R26",
+    "a dropped connection makes a healing begin anew",
+    ["if (this.#hasStarted) this.#givenUpAtMs", "if (waitMs < 0) this.#givenUpAtMs"],
+  ),
   healing("S12", "the damaged store serves again after a restart", [
     "const isSaved = saveDamageNote(directory, generation, damage);",
     "const isSaved = generation >= 0 || saveDamageNote(directory, generation, damage);",

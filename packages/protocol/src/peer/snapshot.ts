@@ -15,14 +15,15 @@ import { vitalsFrom } from "./vitals.js";
 import type { VitalsMessage } from "./vitals.js";
 
 /**
- * The messages of a snapshot transfer, which has its own connection (C5). Each carries the leader's term (R23) and a
- * transfer id. The leader assigns the id, and the follower sends 0 until it has learned the id.
+ * The messages of a snapshot transfer, which has its own connection (C5). Each carries the term in which the stream
+ * began (R23) and a transfer id. The leader assigns the id, and the follower sends 0 until it has learned the id.
  * - `fetch`: the follower requests the chunks from `next` on. An unknown id starts a new transfer.
  * - `begin`: the leader has opened a snapshot, which covers the log up to `base`.
  * - `chunk`: one numbered chunk of the snapshot.
  * - `ack`: the follower has received all chunks before `next`. From the leader and with id 0, it says instead that
- *   no clients were active when the next chunk was sent.
- * - `done`: the follower has installed the snapshot.
+ *   no clients were active when the next chunk was sent. From the follower and with id 0, it asks any member to keep
+ *   the log after the index `next` (R35).
+ * - `done`: the follower has installed the snapshot. With id 0, that snapshot came from an earlier leader.
  *
  * A member with a damaged store may fetch from any other member, using term 0 (R26). In its first `fetch`, the id is 0
  * and `next` is not a chunk number but the lowest log index that the snapshot must cover. The other member can decline

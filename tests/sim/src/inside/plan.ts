@@ -159,7 +159,7 @@ function drawSettings(random: Random): Record<string, string | number> {
     logKeepEntries: random.pick([0, 10, 100, 100_000]),
     logKeepActiveBytes: random.pick([0, 16, 1024]) * KIB,
     hashCheckIntervalMs: random.pick([0, 2_000, 10_000]),
-    snapshotBytesPerSecond: random.pick([64, 4096]) * KIB,
+    snapshotBytesPerSecond: random.pick([64 * KIB, 64 * KIB, 4096 * KIB, "auto"]),
     snapshotIdleMs: random.pick([1_000, 10_000]),
     maxInflightRequests: random.pick([2, 1_024, 1_024]),
     ticketTtlMs: random.pick([2_000, 3_600_000]),

@@ -15,6 +15,8 @@ import { endpointsOfOneCluster, readNodeRows } from "../../connect/node-table.js
 import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
 import { downloadProgress } from "../../output/progress-lines.js";
+import { resumed } from "./resumed.js";
+import type { AskAgain } from "./resumed.js";
 import { snapshotTarget } from "./target.js";
 import { findLogin, headersOf, withLoginHint } from "../../connect/login.js";
 import type { Login, LoginArguments } from "../../connect/login.js";
@@ -44,10 +46,10 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
       tls: findTls(argv, context),
       login: await findLogin(argv, context),
     });
-    const { response, address } = await requestSnapshot(context, argv, endpoints, timeoutMs);
+    const { response, address, askAgain } = await requestSnapshot(context, argv, endpoints, timeoutMs);
     const check = (parser: SnapshotFileParser): void =>
       requireWantedCluster(context, argv, { address, wanted }, parser);
-    return receive(context, response, { address, timeoutMs, check, write });
+    return receive(context, response, { address, askAgain, timeoutMs, check, write });
   });
   // Standard output carries nothing but the snapshot.
   return tell(target.path === "-" ? { ...context, out: context.err } : context, argv, target.path, received);
@@ -75,7 +77,7 @@ async function requestSnapshot(
   argv: SaveArguments,
   endpoints: ReturnType<typeof findEndpoints>,
   timeoutMs: number,
-): Promise<{ readonly response: IncomingMessage; readonly address: string }> {
+): Promise<{ readonly response: IncomingMessage; readonly address: string; readonly askAgain: AskAgain }> {
   const reasons: string[] = [];
   const tls = findTls(argv, context);
   const login = await findLogin(argv, context);
@@ -89,7 +91,13 @@ async function requestSnapshot(
   }
   for await (const route of routes()) {
     const asked = await ask(route, argv.consistency, timeoutMs, tls, login);
-    if (typeof asked !== "string") return { response: asked, address: route.address };
+    const askAgain: AskAgain = async (path) => {
+      const late = new AbortController();
+      const timer = setTimeout(() => late.abort(), timeoutMs);
+      const page = { path, headers: headersOf(login), signal: late.signal };
+      return requestAlong(route, tls, page).finally(() => clearTimeout(timer));
+    };
+    if (typeof asked !== "string") return { response: asked, address: route.address, askAgain };
     reasons.push(`${route.member ?? route.address}: ${asked}`);
   }
   const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
@@ -109,7 +117,8 @@ async function ask(
 ): Promise<IncomingMessage | string> {
   const late = new AbortController();
   const timer = setTimeout(() => late.abort(), timeoutMs);
-  const page = { path: `/v1/snapshot?consistency=${consistency}&stamps=true`, headers: headersOf(login) };
+  const path = `/v1/snapshot?consistency=${consistency}&stamps=true&bandwidth=auto&resumable=true`;
+  const page = { path, headers: headersOf(login) };
   try {
     const response = await requestAlong(route, tls, { ...page, signal: late.signal });
     return response.statusCode === 200 ? response : refusal(response);
@@ -138,6 +147,7 @@ async function refusal(response: IncomingMessage): Promise<string> {
 }
 
 interface Download {
+  readonly askAgain: AskAgain;
   readonly address: string;
   readonly timeoutMs: number;
   /** Called before anything is written, because a pipe cannot take it back. */
@@ -150,11 +160,11 @@ interface Received {
   readonly bytes: number;
 }
 
-/** Writes the response while verifying it. Fails if the node sends nothing for `timeoutMs`. */
+/** Writes the response while verifying it. */
 async function receive(
   context: Context,
   response: IncomingMessage,
-  { address, check, timeoutMs, write }: Download,
+  { address, askAgain, check, timeoutMs, write }: Download,
 ): Promise<Received> {
   const { SnapshotFileParser } = await import("@raftkv/node");
   // Earlier releases send no estimate.
@@ -164,15 +174,10 @@ async function receive(
     Number(response.headers["raftkv-estimated-bytes"] ?? 0),
   );
   const parser = new SnapshotFileParser("the received snapshot");
-  const expectData = (): NodeJS.Timeout =>
-    setTimeout(() => response.destroy(new Error(`no data for ${timeoutMs} ms`)), timeoutMs);
-  let silence = expectData();
   let bytes = 0;
   const held: Buffer[] = [];
   try {
-    for await (const piece of response as AsyncIterable<Buffer>) {
-      // The time that a slow reader takes is not the node's silence.
-      clearTimeout(silence);
+    for await (const piece of resumed(response, askAgain, timeoutMs)) {
       parser.push(piece);
       bytes += piece.length;
       progress.at(bytes);
@@ -181,13 +186,11 @@ async function receive(
         check(parser);
         for (const ready of held.splice(0)) await write(ready);
       }
-      silence = expectData();
     }
     parser.end();
   } catch (error) {
     throw failure(error as NodeJS.ErrnoException, address);
   } finally {
-    clearTimeout(silence);
     progress.end();
   }
   return { parser, bytes };

@@ -129,7 +129,7 @@ export class Healing {
   }
 
   connectionLost(peer: ServerId): void {
-    this.#sources.lost(peer);
+    this.#sources.disconnected(peer, performance.now());
   }
 
   /**

@@ -1,4 +1,5 @@
 import type { ServerId } from "raft-ts";
+import { patienceMs } from "../snapshot/patience.js";
 
 /** A member that has not started streaming within this time may be down, or too old to understand the request. */
 const ANSWER_MS = 2_000;
@@ -55,7 +56,15 @@ export class Sources {
     this.#givenUpAtMs = nowMs + this.#idleFactor * this.#options.idleMs;
   }
 
-  /** Gives up on `from`, which has refused or disconnected. */
+  /** A stream that has started resumes over the next connection, so its sender gets some time to return. */
+  disconnected(from: ServerId, nowMs: number): void {
+    if (from !== this.#current) return;
+    const waitMs = patienceMs({ ranMs: nowMs - this.#askedMs, idleMs: this.#options.idleMs });
+    if (this.#hasStarted) this.#givenUpAtMs = Math.min(this.#givenUpAtMs, nowMs + waitMs);
+    else this.lost(from);
+  }
+
+  /** Gives up on `from`, which has refused. */
   lost(from: ServerId): void {
     if (from === this.#current) this.#current = null;
   }

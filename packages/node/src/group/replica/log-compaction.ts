@@ -26,6 +26,8 @@ export interface LogCompactionOptions {
   readonly logger: Logger;
   /** Returns the index of the snapshot that is being sent to a member, or null if there is none. */
   readonly coveredFor: (peer: ServerId) => LogIndex | null;
+  /** Returns the index after which any member that receives a snapshot needs the log, or Infinity (R35). */
+  readonly heldIndex: () => number;
   /** Returns how far the backup lets the log be compacted, given the index that would do otherwise. */
   readonly compactable: (wanted: number) => number;
   /** Called when the log has been compacted up to and including `index`. */
@@ -78,7 +80,7 @@ export class LogCompaction {
   }
 
   #limit(checkpoint: LogIndex): LogIndex {
-    const { compactable, hasSpare, isWitness, policy, raft } = this.#options;
+    const { compactable, hasSpare, heldIndex, isWitness, policy, raft } = this.#options;
     const tail = Math.max(checkpoint - policy.logKeepEntries, this.#beforeTail(policy.logKeepBytes));
     const { appliedIndex, dataDurableIndex, progress } = raft.status();
     if (isWitness) return logIndex(Math.min(checkpoint, tail, dataDurableIndex));
@@ -89,6 +91,7 @@ export class LogCompaction {
     const forMembers = progress.map((member) =>
       Math.max(this.#neededBy(member), member.catchingUp ? behindSnapshot : behindActive),
     );
+    forMembers.push(Math.max(heldIndex(), behindSnapshot));
     // The core learns the applied index only at the end of a batch, so its `appliedIndex` can be lower than the
     // checkpoint. Do not compact beyond either of them.
     const wanted = Math.min(checkpoint, appliedIndex, tail, ...forMembers);

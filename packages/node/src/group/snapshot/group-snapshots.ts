@@ -21,9 +21,10 @@ import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { Bandwidth } from "./bandwidth.js";
 import { ASKED, SnapshotGiver } from "./giver.js";
+import { LogHolds } from "./log-holds.js";
 import { SnapshotReceiver } from "./receiver.js";
 import { handOut } from "./save.js";
-import type { TakePiece } from "./save.js";
+import type { SaveWishes, TakePiece } from "./save.js";
 import { SnapshotSender } from "./sender.js";
 
 export interface GroupSnapshotsOptions {
@@ -60,6 +61,7 @@ export class GroupSnapshots {
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #giver: SnapshotGiver;
+  readonly #holds: LogHolds;
   /** Whether the core has asked for a leader's snapshot that has not been installed or discarded yet. */
   #isAnnounced = false;
   #saving = 0;
@@ -68,7 +70,7 @@ export class GroupSnapshots {
     this.#options = options;
     const { announce, bytesPerSecond, group, hasRoom, idleMs, logger, raft, replica, step } = options;
     const isQuiet = (): boolean => options.activity.isQuiet();
-    this.#bandwidth = new Bandwidth(bytesPerSecond, isQuiet);
+    this.#bandwidth = new Bandwidth(bytesPerSecond);
     const send = (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody): void =>
       options.sendBytes(to, encodeSnapshotMessage({ group, ...message }));
     const sending = {
@@ -92,7 +94,9 @@ export class GroupSnapshots {
       logBase: () => raft.status().base,
       appliedIndex: () => (replica.store === null ? null : replica.appliedIndex),
     });
+    this.#holds = new LogHolds({ self: options.self, idleMs, send });
     this.#receiver = new SnapshotReceiver({
+      idleMs,
       directory: replica.directory,
       storeOptions: replica.storeOptions,
       expects: (from, term) => term === ASKED || raft.expectsSnapshot(from, term),
@@ -116,7 +120,7 @@ export class GroupSnapshots {
 
   /** Whether a snapshot from the leader is needed to continue the log, or is about to be installed. */
   get awaitsLeader(): boolean {
-    if (!this.#isAnnounced) return false;
+    if (!this.#isAnnounced) return this.#receiver.arriving !== null;
     const { commitIndex, incomingSnapshot } = this.#options.raft.status();
     return incomingSnapshot === null || incomingSnapshot.index > commitIndex;
   }
@@ -147,6 +151,11 @@ export class GroupSnapshots {
     return this.#sender.coveredFor(peer);
   }
 
+  /** The index after which a member that receives a snapshot from anybody needs the log, or Infinity (R35). */
+  get heldIndex(): number {
+    return this.#holds.lowest;
+  }
+
   announced(messages: readonly Message[]): void {
     this.#sender.announced(messages, performance.now());
   }
@@ -155,13 +164,14 @@ export class GroupSnapshots {
     const nowMs = performance.now();
     this.#sender.received(from, message, nowMs);
     this.#giver.received(from, message, nowMs);
+    this.#holds.received(from, message, nowMs);
     this.#receiver.message(from, message, nowMs);
   }
 
   task(task: Exclude<SnapshotTask, { kind: "install" }>): void {
     this.#isAnnounced = task.kind === "receive";
     if (task.kind === "receive") this.#receiver.begin(task, performance.now());
-    else this.#receiver.discard();
+    else this.#receiver.release(performance.now());
   }
 
   /**
@@ -177,6 +187,8 @@ export class GroupSnapshots {
       const startMs = performance.now();
       await replica.exchange(base.index);
       // Stop the snapshots being sent to other members, because they were reading the store that has just been closed.
+      // This member may have been elected meanwhile, and its core then waits for a report on each (R23).
+      this.#sender.abandon();
       this.#giver.sender.stop();
       this.#isAnnounced = raft.status().incomingSnapshot !== null;
       invariant(
@@ -198,6 +210,8 @@ export class GroupSnapshots {
     this.#sender.tick(nowMs);
     this.#giver.sender.tick(nowMs);
     this.#receiver.tick(nowMs);
+    // A stream that has died must not make every member keep its log.
+    this.#holds.tick(this.#receiver.isStalled(nowMs) ? null : this.#receiver.arriving, nowMs);
   }
 
   /**
@@ -210,9 +224,9 @@ export class GroupSnapshots {
     about: SnapshotAbout,
     take: TakePiece,
     isAllowed: () => Promise<boolean>,
-    withStamps: boolean,
+    { asksAuto = false, withStamps = false }: SaveWishes,
   ): Promise<boolean> {
-    const { logger, replica, savesMax } = this.#options;
+    const { activity, logger, replica, savesMax } = this.#options;
     if (this.#saving >= savesMax) return false;
     this.#saving += 1;
     try {
@@ -226,7 +240,9 @@ export class GroupSnapshots {
       if (!goesOn) return true;
       const { index } = reader.position;
       logger.info({ index }, `saving a snapshot of index ${index}`);
-      await handOut({ about, reader, bandwidth: this.#bandwidth }, take);
+      // A save burdens only this member, and so gives way only to the clients that this member sees.
+      const isQuiet = (): boolean => activity.isQuiet();
+      await handOut({ about, asksAuto, isQuiet, reader, bandwidth: this.#bandwidth }, take);
     } finally {
       this.#saving -= 1;
     }
@@ -234,7 +250,7 @@ export class GroupSnapshots {
   }
 
   notLeading(): void {
-    this.#sender.stop();
+    this.#sender.notLeading();
   }
 
   async stop(): Promise<void> {

@@ -2,10 +2,11 @@ import type { SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
 import { discardSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter, StoreOptions } from "@raftkv/store";
 import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
-import { delay as pause } from "@raftkv/protocol/timers";
+import { delay as pause, nextTurn } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { ASKED } from "./giver.js";
+import { patienceMs } from "./patience.js";
 import { saysQuiet } from "./sender.js";
 
 /** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
@@ -23,8 +24,10 @@ const QUEUED_CHUNKS_MAX = 64;
 export interface SnapshotReceiverOptions {
   readonly directory: string;
   readonly storeOptions: Partial<StoreOptions>;
-  /** Whether chunks from this leader and term should be accepted (R23). */
+  /** Whether the core awaits a snapshot from this leader and term (R23). */
   readonly expects: (from: ServerId, term: Term) => boolean;
+  /** The longest wait for a deposed leader's next chunk, and for the next leader's announcement. */
+  readonly idleMs: number;
   /** Reserves disk space for a chunk, and returns whether there is enough (W12). */
   readonly hasRoom: (bytes: number) => boolean;
   readonly cpuThrottle: CpuThrottle;
@@ -45,6 +48,7 @@ export interface ReceivedSnapshot {
 type Wanted = Extract<SnapshotTask, { kind: "receive" }>;
 
 interface Incoming {
+  /** The announcement that began the stream, which names its sender. */
   readonly wanted: Wanted;
   readonly transfer: number;
   readonly base: LogBase;
@@ -58,18 +62,27 @@ interface Incoming {
   bytes: number;
   /** Whether the sender has said, since its last chunk, that no clients are active. */
   isSenderQuiet: boolean;
+  /** Whether the sender had said so of the chunk that is being written. */
+  isChunkQuiet: boolean;
+  readonly beganMs: number;
+  heardMs: number;
+  /** When the last term ended that the stream has outlived, or null while it is in its first. */
+  outlivedMs: number | null;
+  /** Whether the snapshot is durable, and waits only for a leader to announce one. */
+  isFinished: boolean;
 }
 
 /**
  * The follower's side of a snapshot transfer. It fetches the announced snapshot chunk by chunk into a new LevelDB next
- * to the current store. All disk operations, including installations, run one at a time.
+ * to the current store. All disk operations, including installations, run one at a time. A stream outlives its term,
+ * and serves for the snapshot that the next leader announces, provided that it reaches that one's base (R23).
  */
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
   #wanted: Wanted | null = null;
   #incoming: Incoming | null = null;
   /** The complete snapshot, until it is installed or discarded. */
-  #complete: Incoming | null = null;
+  #complete: (Incoming & { readonly offeredFor: Wanted }) | null = null;
   /**
    * Whether the received files must not be deleted. This is true during an installation and after a cancelled one,
    * because the log may already start at this snapshot (S10).
@@ -105,16 +118,36 @@ export class SnapshotReceiver {
     return (this.#incoming?.unfinished ?? 0) > 0;
   }
 
-  /** Starts fetching a snapshot, and drops the partial data of any other snapshot. */
+  /** The base of the leader's snapshot that is arriving, and the last announcement that it answers, or null. */
+  get arriving(): ReceivedSnapshot | null {
+    const incoming = this.#incoming;
+    if (incoming === null || incoming.wanted.term === ASKED) return null;
+    const { from, term } = this.#wanted ?? incoming.wanted;
+    return { from, term, base: incoming.base };
+  }
+
+  /** Whether the sender of a stream has been silent for so long that it has closed the stream. */
+  isStalled(nowMs: number): boolean {
+    return this.#incoming !== null && nowMs - this.#incoming.heardMs >= this.#options.idleMs;
+  }
+
+  /** Starts fetching a snapshot, unless the one that is arriving will do. */
   begin(wanted: Wanted, nowMs: number): void {
     this.#wanted = wanted;
     if (this.given !== null) this.#complete = null;
     const incoming = this.#incoming;
-    const { from, term, base } = wanted;
-    if (incoming?.wanted.from === from && incoming.wanted.term === term && incoming.base.index >= base.index)
-      return;
+    if (incoming !== null && incoming.base.index >= wanted.base.index) {
+      if (incoming.outlivedMs !== null || isSender(incoming.wanted, wanted.from, wanted.term)) return;
+    }
     this.#drop();
     this.#fetch(wanted, nowMs);
+  }
+
+  /** The core no longer awaits the snapshot. One that is arriving goes on, since the next leader may announce one. */
+  release(nowMs: number): void {
+    if (this.#incoming === null || this.arriving === null) return this.discard();
+    this.#wanted = null;
+    this.#incoming.outlivedMs = nowMs;
   }
 
   discard(): void {
@@ -127,20 +160,20 @@ export class SnapshotReceiver {
   }
 
   message(from: ServerId, message: SnapshotMessage, nowMs: number): void {
-    const wanted = this.#wanted;
-    if (wanted === null || wanted.from !== from || wanted.term !== message.term) return;
-    if (!this.#options.expects(from, message.term)) return;
-    if (message.kind === "begin") this.#begun(wanted, message, nowMs);
-    else if (message.kind === "chunk") this.#chunk(message, nowMs);
+    const source = this.#source();
+    if (source === null || !isSender(source, from, message.term)) return;
+    if (message.kind === "chunk") this.#chunk(message, nowMs);
+    else if (message.kind === "begin" && source === this.#wanted) this.#begun(source, message, nowMs);
     else if (saysQuiet(message) && this.#incoming !== null) this.#incoming.isSenderQuiet = true;
   }
 
   tick(nowMs: number): void {
-    const wanted = this.#wanted;
-    if (wanted === null || !this.#options.expects(wanted.from, wanted.term)) return;
+    if (this.#incoming !== null) this.#lookAfter(this.#incoming, nowMs);
+    const source = this.#source();
+    if (source === null) return;
     // Do not fetch more while chunks are still queued for the disk.
     if ((this.#incoming?.queued ?? 0) > 0 || nowMs - this.#fetchedMs < FETCH_AGAIN_MS) return;
-    this.#fetch(wanted, nowMs);
+    this.#fetch(source, nowMs);
   }
 
   /**
@@ -157,8 +190,10 @@ export class SnapshotReceiver {
       this.#mustKeepFiles = false;
       this.#received += 1;
       if (whole === null) return true;
-      const { transfer, wanted } = whole;
+      const { offeredFor, transfer, wanted } = whole;
       this.#options.send(wanted.from, { kind: "done", term: wanted.term, transfer });
+      if (offeredFor.term !== wanted.term)
+        this.#options.send(offeredFor.from, { kind: "done", term: offeredFor.term, transfer: 0 });
       return true;
     });
   }
@@ -167,6 +202,29 @@ export class SnapshotReceiver {
     this.#wanted = null;
     this.#drop();
     await this.#work;
+  }
+
+  /** Returns the announcement of the member whose chunks are accepted now, or null. */
+  #source(): Wanted | null {
+    const incoming = this.#incoming;
+    return incoming === null || incoming.outlivedMs === null ? this.#awaited() : incoming.wanted;
+  }
+
+  #awaited(): Wanted | null {
+    const wanted = this.#wanted;
+    return wanted !== null && this.#options.expects(wanted.from, wanted.term) ? wanted : null;
+  }
+
+  /** Drops a stream from an earlier term if no leader has a use for it, or if its sender seems to be gone. */
+  #lookAfter(incoming: Incoming, nowMs: number): void {
+    const { beganMs, isFinished, outlivedMs, unfinished } = incoming;
+    const { idleMs } = this.#options;
+    // The time that the local disk takes is not the sender's silence.
+    if (unfinished > 0 || isFinished) incoming.heardMs = nowMs;
+    if (isFinished) this.#offer(incoming);
+    if (outlivedMs === null || this.#incoming !== incoming) return;
+    const isSilent = nowMs - incoming.heardMs >= patienceMs({ ranMs: incoming.heardMs - beganMs, idleMs });
+    if (this.#wanted === null ? nowMs - outlivedMs >= idleMs : isSilent) this.#drop();
   }
 
   #fetch({ base, from, term }: Wanted, nowMs: number): void {
@@ -191,6 +249,11 @@ export class SnapshotReceiver {
       toldMs: nowMs,
       bytes: 0,
       isSenderQuiet: false,
+      isChunkQuiet: false,
+      beganMs: nowMs,
+      heardMs: nowMs,
+      outlivedMs: null,
+      isFinished: false,
     };
     this.#incoming = incoming;
     this.#fetchedMs = nowMs;
@@ -199,7 +262,8 @@ export class SnapshotReceiver {
     this.#take(incoming, async () => {
       const { directory, storeOptions } = this.#options;
       await discardSnapshot(directory);
-      incoming.writer = await receiveSnapshot(directory, storeOptions);
+      const betweenTurns = (): Promise<void> => this.#giveWay(incoming) ?? nextTurn();
+      incoming.writer = await receiveSnapshot(directory, { ...storeOptions, betweenTurns });
     });
   }
 
@@ -210,6 +274,7 @@ export class SnapshotReceiver {
     incoming.isSenderQuiet = false;
     if (incoming.queued >= QUEUED_CHUNKS_MAX) return;
     this.#fetchedMs = nowMs;
+    incoming.heardMs = nowMs;
     this.#take(incoming, async () => {
       const { writer } = incoming;
       // Ignore a chunk that follows a lost one. `tick` repeats the fetch from the lost chunk on.
@@ -224,20 +289,26 @@ export class SnapshotReceiver {
         this.#againMs = nowMs + ROOM_AGAIN_MS;
         throw new Error("the disk has no room for the whole snapshot");
       }
+      incoming.isChunkQuiet = isSenderQuiet;
       await writer.add(message.bytes);
       this.#tell(incoming, message.bytes.length, nowMs);
       if (nowMs - incoming.hurriedMs >= HURRY_MS) {
         incoming.hurriedMs = nowMs;
         this.#options.cpuThrottle.hurry();
       }
-      // Without clients, the throttle would give way only to the sender and to the threads of this transfer.
-      const pauseMs = isSenderQuiet && this.#options.isQuiet() ? 0 : this.#options.cpuThrottle.pauseMs();
-      if (pauseMs > 0) await pause(pauseMs);
+      await this.#giveWay(incoming);
       this.#receivedBytes += message.bytes.length;
       if (this.#incoming !== incoming) return;
       this.#acknowledge(incoming, writer);
       if (writer.complete) await this.#finish(incoming, writer);
     });
+  }
+
+  /** Returns the pause that the throttle asks for, or null. */
+  #giveWay({ isChunkQuiet }: Incoming): Promise<void> | null {
+    // Without clients, the throttle would give way only to the sender and to the threads of this transfer.
+    const pauseMs = isChunkQuiet && this.#options.isQuiet() ? 0 : this.#options.cpuThrottle.pauseMs();
+    return pauseMs > 0 ? pause(pauseMs) : null;
   }
 
   #tell(incoming: Incoming, addedBytes: number, nowMs: number): void {
@@ -261,11 +332,18 @@ export class SnapshotReceiver {
       await discardSnapshot(this.#options.directory);
       return;
     }
+    incoming.isFinished = true;
+    this.#offer(incoming);
+  }
+
+  /** Hands a durable snapshot to the core, as soon as that awaits one. */
+  #offer(incoming: Incoming): void {
+    const offeredFor = this.#awaited();
+    if (offeredFor === null) return;
     this.#incoming = null;
     this.#wanted = null;
-    this.#complete = incoming;
-    const { wanted, base } = incoming;
-    this.#options.onReceived({ from: wanted.from, term: wanted.term, base });
+    this.#complete = { ...incoming, offeredFor };
+    this.#options.onReceived({ from: offeredFor.from, term: offeredFor.term, base: incoming.base });
   }
 
   /**
@@ -296,6 +374,7 @@ export class SnapshotReceiver {
     this.#incoming = null;
     if (incoming === null) return;
     void this.#queue(async () => {
+      if (incoming.isFinished) await discardSnapshot(this.#options.directory);
       await incoming.writer?.abort();
     });
   }
@@ -307,4 +386,8 @@ export class SnapshotReceiver {
     this.#work = done.then(() => undefined, failed);
     return done;
   }
+}
+
+function isSender(wanted: Wanted, from: ServerId, term: Term): boolean {
+  return wanted.from === from && wanted.term === term;
 }

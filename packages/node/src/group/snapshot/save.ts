@@ -9,21 +9,33 @@ import type { Bandwidth } from "./bandwidth.js";
  */
 export type TakePiece = (bytes: Uint8Array) => Promise<void>;
 
-export interface SaveOptions {
+/** What a client may ask of its snapshot. Earlier releases ask for neither. */
+export interface SaveWishes {
+  readonly withStamps?: boolean;
+  /** Lifts the bandwidth limit while no clients are active. */
+  readonly asksAuto?: boolean;
+}
+
+export interface SaveOptions extends Pick<SaveWishes, "asksAuto"> {
   readonly about: SnapshotAbout;
   readonly reader: SnapshotReader;
   readonly bandwidth: Bandwidth;
+  /** Whether no clients are active. Without it, the limit always applies. */
+  readonly isQuiet?: () => boolean;
 }
 
 /** Passes a snapshot to `take` in the file format of `raftkv snapshot save`. @throws if `take` or the store throws. */
-export async function handOut({ about, bandwidth, reader }: SaveOptions, take: TakePiece): Promise<void> {
+export async function handOut(
+  { about, asksAuto = false, bandwidth, isQuiet = () => false, reader }: SaveOptions,
+  take: TakePiece,
+): Promise<void> {
   try {
     await take(encodeAbout(about));
     for (let number = 0; ; number += 1) {
       const bytes = await reader.chunk(number);
       if (bytes === null) return;
       reader.release(number + 1);
-      const waitMs = bandwidth.take(bytes.length, performance.now());
+      const waitMs = bandwidth.take(bytes.length, performance.now(), { asksAuto, isQuiet: isQuiet() });
       if (waitMs > 0) await pause(waitMs, { ref: false });
       // Chunks that come from memory and go to a fast reader would otherwise all be made in one turn (C5).
       else await nextTurn();

@@ -4,6 +4,7 @@ import { invariant, logIndex } from "raft-ts";
 import type { InstallSnapshot, LogBase, LogIndex, Message, ServerId } from "raft-ts";
 import type { Logger } from "../../log-lines/logger.js";
 import type { Bandwidth } from "./bandwidth.js";
+import { isHold } from "./log-holds.js";
 import { Transfer } from "./transfer.js";
 
 /** The announcement is repeated after this much silence, since the follower may have missed it or restarted. */
@@ -15,8 +16,8 @@ const ANNOUNCE_AGAIN_MS = 500;
  */
 const QUIET = { kind: "ack", transfer: 0, next: 0 } as const;
 
-export function saysQuiet({ kind, transfer }: SnapshotMessage): boolean {
-  return kind === QUIET.kind && transfer === QUIET.transfer;
+export function saysQuiet(message: SnapshotMessage): boolean {
+  return message.kind === QUIET.kind && message.transfer === QUIET.transfer && message.next === QUIET.next;
 }
 
 export interface SnapshotSenderOptions {
@@ -36,7 +37,10 @@ export interface SnapshotSenderOptions {
 /** A follower to which the core has announced a snapshot. */
 interface Follower {
   readonly announced: InstallSnapshot;
+  /** The stream may be from an earlier term than the announcement. */
   transfer: Transfer | null;
+  /** Whether this member still leads in the announcement's term. */
+  isLeading: boolean;
   opening: boolean;
   heardMs: number;
   announcedMs: number;
@@ -45,6 +49,7 @@ interface Follower {
 /**
  * The leader's side of a transfer. It streams an announced snapshot to each follower that fetches it, within a shared
  * bandwidth limit. A follower that reconnects resumes where it stopped, as long as its stream is still open (S10).
+ * An open stream outlasts the leadership (R23).
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
@@ -76,12 +81,13 @@ export class SnapshotSender {
     for (const message of messages) {
       if (message.kind !== "installSnapshot" || !message.withData) continue;
       const before = this.#followers.get(message.to);
-      const transfer = before?.announced.term === message.term ? (before.transfer ?? null) : null;
+      const transfer = before?.transfer ?? null;
       const kept = transfer !== null && transfer.base.index >= message.base.index ? transfer : null;
       if (before !== undefined && before.transfer !== kept) this.#close(before);
       this.#followers.set(message.to, {
         announced: message,
         transfer: kept,
+        isLeading: true,
         opening: false,
         heardMs: nowMs,
         announcedMs: nowMs,
@@ -91,14 +97,17 @@ export class SnapshotSender {
 
   received(from: ServerId, message: SnapshotMessage, nowMs: number): void {
     const follower = this.#followers.get(from);
-    if (follower === undefined || follower.announced.term !== message.term) return;
-    follower.heardMs = nowMs;
-    const transfer = follower.transfer?.id === message.transfer ? follower.transfer : null;
+    if (follower === undefined) return;
+    const own = follower.transfer?.term === message.term ? follower.transfer : null;
+    const transfer = own?.id === message.transfer ? own : null;
+    if (transfer === null && (!follower.isLeading || follower.announced.term !== message.term)) return;
+    // A hold shows that another member's stream goes on. It must not keep this member's open for a stalled disk.
+    if (follower.transfer === null || !isHold(message)) follower.heardMs = nowMs;
     switch (message.kind) {
       case "fetch":
         if (transfer !== null) transfer.resume(message.next, nowMs);
         // The follower may have repeated its fetch before it received this stream's `begin`, so reuse the stream.
-        else if (follower.transfer?.isFresh === true) follower.transfer.begin();
+        else if (own?.isFresh === true) own.begin();
         else void this.#open(follower, nowMs);
         return;
       case "ack":
@@ -106,6 +115,8 @@ export class SnapshotSender {
         return;
       case "done":
         if (transfer !== null) this.#done(follower, transfer);
+        // The follower has installed the stream of an earlier leader.
+        else if (message.transfer === 0) this.#end(follower, true);
         return;
       default:
         return;
@@ -117,11 +128,30 @@ export class SnapshotSender {
       const silentMs = nowMs - follower.heardMs;
       if (silentMs >= this.#options.idleMs) {
         this.#failed(follower, `it has not responded for ${Math.round(silentMs)} ms`);
-      } else if (silentMs >= ANNOUNCE_AGAIN_MS && nowMs - follower.announcedMs >= ANNOUNCE_AGAIN_MS) {
+      } else if (
+        follower.isLeading &&
+        Math.min(silentMs, nowMs - follower.announcedMs) >= ANNOUNCE_AGAIN_MS
+      ) {
         follower.announcedMs = nowMs;
         this.#options.announce(follower.announced);
       }
     }
+  }
+
+  /**
+   * Lets only the open streams go on. A snapshot that opened later could hold entries of a later term than the
+   * follower's leader knows, and the follower would acknowledge them to that leader (R23).
+   */
+  notLeading(): void {
+    for (const [peer, follower] of this.#followers) {
+      follower.isLeading = false;
+      if (follower.transfer === null) this.#followers.delete(peer);
+    }
+  }
+
+  /** Ends every stream, and reports each announcement as failed, so that the core makes a new one. */
+  abandon(): void {
+    for (const follower of Array.from(this.#followers.values())) this.#end(follower, false);
   }
 
   stop(): void {
@@ -167,6 +197,7 @@ export class SnapshotSender {
       reader,
       base,
       bandwidth: this.#options.bandwidth,
+      isQuiet: this.#options.isQuiet,
       askedMs,
       send: (body) => {
         const { isQuiet, send } = this.#options;
@@ -174,7 +205,9 @@ export class SnapshotSender {
         send(announced.to, { term: announced.term, transfer: id, ...body });
       },
       onSent: (bytes) => (this.#sentBytes += bytes),
-      onFailed: (error) => this.#failed(follower, (error as Error).message),
+      // A later announcement may have taken the stream over.
+      onFailed: (error) =>
+        this.#failed(this.#followers.get(announced.to) ?? follower, (error as Error).message),
     });
   }
 
@@ -199,7 +232,7 @@ export class SnapshotSender {
     const peer = follower.announced.to;
     this.#close(follower);
     this.#followers.delete(peer);
-    this.#options.reported(peer, ok);
+    if (follower.isLeading) this.#options.reported(peer, ok);
   }
 
   #close(follower: Follower): void {

@@ -1,6 +1,6 @@
 import type { SnapshotBody } from "@raftkv/protocol";
 import type { SnapshotReader } from "@raftkv/store";
-import type { InstallSnapshot, LogBase } from "raft-ts";
+import type { InstallSnapshot, LogBase, Term } from "raft-ts";
 import { delay as pause, performance } from "@raftkv/protocol/timers";
 import type { Bandwidth } from "./bandwidth.js";
 
@@ -20,6 +20,7 @@ export interface TransferOptions {
   readonly reader: SnapshotReader;
   readonly base: LogBase;
   readonly bandwidth: Bandwidth;
+  readonly isQuiet: () => boolean;
   readonly askedMs: number;
   readonly send: (body: SnapshotBody) => void;
   readonly onSent: (bytes: number) => void;
@@ -46,6 +47,11 @@ export class Transfer {
 
   get id(): number {
     return this.#options.id;
+  }
+
+  /** The term in which the stream began, which all its messages carry. */
+  get term(): Term {
+    return this.#options.announced.term;
   }
 
   get base(): LogBase {
@@ -115,12 +121,12 @@ export class Transfer {
   }
 
   async #sendWindow(): Promise<void> {
-    const { bandwidth, onSent, reader, send } = this.#options;
+    const { bandwidth, isQuiet, onSent, reader, send } = this.#options;
     while (!this.#closed && this.#next < this.#acknowledged + WINDOW_CHUNKS) {
       const number = this.#next;
       const bytes = await reader.chunk(number);
       if (bytes === null) return;
-      const waitMs = bandwidth.take(bytes.length, performance.now());
+      const waitMs = bandwidth.take(bytes.length, performance.now(), { isQuiet: isQuiet() });
       if (waitMs > 0) await pause(waitMs, { ref: false });
       if (this.#closed) return;
       // The stream may have been rewound during the wait.

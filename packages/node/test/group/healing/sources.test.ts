@@ -22,6 +22,19 @@ describe("the members that a damaged store asks for a snapshot (R26)", () => {
     expect(sources.next(5_000), "the next healing starts with the setting").to.equal(SECOND);
   });
 
+  it("may reconnect for as long as their stream has run, but not for longer than the idle timeout", () => {
+    const sources = new Sources({ members: () => [FIRST, SECOND], leader: () => FIRST, idleMs: 10_000 });
+    sources.next(0);
+    sources.heard(FIRST, 3_000);
+    sources.disconnected(FIRST, 3_000);
+    expect(sources.next(5_999)).to.equal(null);
+    sources.heard(FIRST, 60_000);
+    sources.disconnected(FIRST, 60_000);
+    expect([sources.next(69_999), sources.next(70_000)]).to.deep.equal([null, SECOND]);
+    sources.disconnected(SECOND, 70_500);
+    expect(sources.next(70_500), "no stream had started").to.equal(FIRST);
+  });
+
   it("get no more time because one of them is down or refuses", () => {
     const sources = newSources();
     expect([sources.next(0), sources.next(2_000)]).to.deep.equal([FIRST, SECOND]);

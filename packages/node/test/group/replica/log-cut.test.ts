@@ -57,6 +57,7 @@ async function cutAt(given: Case) {
     hasSpare: () => hasSpare,
     logger: { info: () => undefined, warn: (_facts: unknown, line: string) => void warned.push(line) },
     coveredFor: (peer: string) => covered[peer] ?? null,
+    heldIndex: () => Infinity,
     onCompacted: (index: number) => void cut.push(index),
   } as unknown as LogCompactionOptions);
   await compaction.after(logIndex(checkpoint));

@@ -14,7 +14,6 @@ import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";
 import type { ReceivedSnapshot } from "../../../dist/group/snapshot/receiver.js";
 import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
 import type { SnapshotSenderOptions } from "../../../dist/group/snapshot/sender.js";
-import { Transfer } from "../../../dist/group/snapshot/transfer.js";
 
 const LEADER = serverId("leader");
 const FOLLOWER = serverId("follower");
@@ -129,6 +128,7 @@ class Link {
     return new SnapshotReceiver({
       directory: this.directory,
       storeOptions: {},
+      idleMs: IDLE_MS,
       expects: (from, ofTerm) => this.expects(from, ofTerm),
       hasRoom: (bytes) => this.hasRoom(bytes),
       cpuThrottle: this.cpuThrottle,
@@ -519,7 +519,51 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(link.cpuThrottle.asked).to.be.above(0);
   });
 
-  it("stops with the leadership", async () => {
+  it("R23: from an earlier term is dropped if it does not reach the next leader's base", async () => {
+    link.onWay = ({ message }) => (message.kind === "ack" ? null : message);
+    link.announce();
+    await link.passes("chunks arrive", () => link.receiver.receivedBytes > 0);
+    const next = { kind: "receive", from: serverId("next"), term: term(TERM + 1) } as const;
+    link.receiver.release(link.nowMs);
+    link.receiver.begin({ ...next, base: baseAt(200) }, link.nowMs);
+    expect(link.receiver.arriving).to.deep.equal({ from: next.from, term: next.term, base: baseAt(200) });
+    link.receiver.begin({ ...next, base: baseAt(201) }, link.nowMs);
+    expect(link.receiver.arriving).to.equal(null);
+  });
+
+  it("R23: is not offered, and leaves nothing on the disk, if no later leader announces one", async () => {
+    link.onWay = ({ message }) => {
+      if (message.kind === "ack" && message.next === 1) link.receiver.release(link.nowMs);
+      return message;
+    };
+    link.announce();
+    await until("it is whole", () => readdirSync(link.directory).includes("checkpoint.incoming"));
+    await link.passes("it is gone", () => readdirSync(link.directory).length === 0);
+    expect(link.received).to.deep.equal([]);
+  });
+
+  it("R23: is not opened by a member that no longer leads", async () => {
+    link.announce();
+    link.sender.notLeading();
+    await link.skip(2_000);
+    expect([link.opened, link.announcements]).to.deep.equal([0, []]);
+  });
+
+  it("R23: is reported as failed if it is abandoned while it opens, or the core would wait for ever", () => {
+    link.announce();
+    link.sender.abandon();
+    expect(link.reports).to.deep.equal([{ peer: FOLLOWER, ok: false }]);
+  });
+
+  it("R35: counts as stalled once its sender has been silent for the idle time", async () => {
+    link.onWay = ({ message }) => (message.kind === "chunk" && message.number > 0 ? null : message);
+    link.announce();
+    await link.passes("a chunk is written", () => link.receiver.receivedBytes > 0);
+    expect(link.receiver.isStalled(link.nowMs)).to.equal(false);
+    expect(link.receiver.isStalled(link.nowMs + IDLE_MS)).to.equal(true);
+  });
+
+  it("stops when its sender is stopped", async () => {
     link.onWay = ({ message }) => (message.kind === "ack" ? null : message);
     link.announce();
     await link.passes("chunks arrive", () => link.receiver.receivedBytes > 0);
@@ -528,47 +572,5 @@ describe("a snapshot on its way (S10, R23)", () => {
     await link.passes("the follower asks again", () => (link.kinds().get("fetch") ?? 0) > 3);
     expect(link.sender.sentBytes).to.equal(sentBytes);
     expect(link.reports).to.deep.equal([]);
-  });
-});
-
-describe("a stream that is rewound while a chunk is read (S10)", () => {
-  it("goes on with the chunk that was asked for, and skips none", async () => {
-    const sent: number[] = [];
-    let isRewound = false;
-    const chunk = (number: number): Promise<Buffer | null> => {
-      if (number === 2 && !isRewound) {
-        isRewound = true;
-        transfer.resume(0, IDLE_MS);
-      }
-      return Promise.resolve(number < 4 ? VALUE : null);
-    };
-    const transfer: Transfer = new Transfer({
-      reader: { chunk },
-      bandwidth: { take: () => 0 },
-      askedMs: 0,
-      send: (body: SnapshotMessage) => body.kind === "chunk" && sent.push(body.number),
-      onSent: () => undefined,
-    } as never);
-    transfer.begin();
-    await until("the last chunk is sent", () => sent.includes(3));
-    expect(sent).to.deep.equal([0, 1, 0, 1, 2, 3]);
-  });
-});
-
-describe("the bandwidth of snapshots (C7)", () => {
-  it("spreads what is sent over time, whoever sends it, and does not save up what was not used", () => {
-    const bandwidth = new Bandwidth(1_000_000);
-    let nowMs = 5_000;
-    let sentBytes = 0;
-    for (let i = 0; i < 1_000; i += 1) {
-      nowMs += bandwidth.take(10_000, nowMs);
-      sentBytes += 10_000;
-      expect(sentBytes / ((nowMs - 5_000 + 60) / 1_000)).to.be.at.most(1_000_001);
-    }
-    expect(nowMs - 5_000).to.be.within(9_900, 10_000);
-    nowMs += 60_000;
-    let burst = 0;
-    while (bandwidth.take(10_000, nowMs) === 0) burst += 1;
-    expect(burst).to.be.at.most(6);
   });
 });

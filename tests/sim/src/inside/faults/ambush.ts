@@ -23,6 +23,11 @@ const BLOWS: Readonly<Record<string, (scene: Scene, machine: Machine) => () => v
     machine.losePower();
     return () => operator.revive(machine.name);
   },
+  "sees the leadership move"({ client, cluster, random }) {
+    // The transfer fails if its target leads already, or is down.
+    client.members.transferLeadership({ to: random.pick(cluster.names) }).catch(() => undefined);
+    return () => undefined;
+  },
   "is cut off"({ cluster }, { name }) {
     const others = cluster.names.filter((other) => other !== name);
     const mends = others.flatMap((other) => [cluster.cut(name, other), cluster.cut(other, name)]);

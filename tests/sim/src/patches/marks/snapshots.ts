@@ -30,6 +30,22 @@ export const SNAPSHOT_MARKS: readonly Mark[] = [
     when: "this.#acknowledged > 0",
   },
   {
+    name: "a snapshot's chunk is written",
+    file: "node/src/group/snapshot/receiver.ts",
+    before: "this.#receivedBytes += message.bytes.length;",
+  },
+  {
+    name: "a snapshot from an earlier term is offered to the core",
+    file: "node/src/group/snapshot/receiver.ts",
+    before: "this.#complete = { ...incoming, offeredFor };",
+    when: "incoming.outlivedMs !== null",
+  },
+  {
+    name: "the audit of a snapshot spills",
+    file: "store/src/check/seen-records.ts",
+    before: "const pieces = await this.#file.add(",
+  },
+  {
     name: "a sender gives up a snapshot",
     file: "node/src/group/snapshot/sender.ts",
     before: "this.#options.logger.warn({ peer }, `stopped sending",

@@ -1,0 +1,68 @@
+import type { IncomingMessage } from "node:http";
+import { setTimeout as pause } from "node:timers/promises";
+
+const RETRY_MS = 200;
+
+/** Sends a GET request to the node that has begun the save. @throws if no answer comes in time. */
+export type AskAgain = (path: string) => Promise<IncomingMessage>;
+
+/**
+ * Yields the pieces of a snapshot. If the connection drops, or nothing comes for `timeoutMs`, it asks the node for the
+ * rest over a new one. Earlier releases give no id for that. @throws the first error if the save cannot go on.
+ */
+export async function* resumed(
+  first: IncomingMessage,
+  askAgain: AskAgain,
+  timeoutMs: number,
+): AsyncGenerator<Buffer> {
+  const id = first.headers["raftkv-save-id"];
+  let bytes = 0;
+  for (let response = first; ;) {
+    const from = bytes;
+    try {
+      for await (const piece of inTime(response, timeoutMs)) {
+        bytes += piece.length;
+        yield piece;
+      }
+      return;
+    } catch (error) {
+      // A connection that has brought nothing is not replaced, or this could go on for ever.
+      if (typeof id !== "string" || bytes === from) throw error;
+      const path = `/v1/snapshot?resume=${encodeURIComponent(id)}&from=${bytes}`;
+      const next = await answerTo(() => askAgain(path), timeoutMs);
+      if (next?.statusCode !== 206) {
+        next?.destroy();
+        throw error;
+      }
+      response = next;
+    }
+  }
+}
+
+async function* inTime(response: IncomingMessage, timeoutMs: number): AsyncGenerator<Buffer> {
+  const expectData = (): NodeJS.Timeout =>
+    setTimeout(() => response.destroy(new Error(`no data for ${timeoutMs} ms`)), timeoutMs);
+  let silence = expectData();
+  try {
+    for await (const piece of response as AsyncIterable<Buffer>) {
+      // The time that a slow reader takes is not the node's silence.
+      clearTimeout(silence);
+      yield piece;
+      silence = expectData();
+    }
+  } finally {
+    clearTimeout(silence);
+  }
+}
+
+/** Asks until an answer comes, and returns null once `timeoutMs` have passed. */
+async function answerTo(
+  ask: () => Promise<IncomingMessage>,
+  timeoutMs: number,
+): Promise<IncomingMessage | null> {
+  for (const endMs = performance.now() + timeoutMs; performance.now() < endMs; await pause(RETRY_MS)) {
+    const answer = await ask().catch(() => null);
+    if (answer !== null) return answer;
+  }
+  return null;
+}
