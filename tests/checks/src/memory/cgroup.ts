@@ -8,19 +8,19 @@ export class Cgroup {
   readonly #parent: string;
   readonly #path: string;
 
-  private constructor(parent: string, limitBytes: number) {
+  private constructor(parent: string, limitBytes: number, name: string) {
     this.#parent = parent;
-    this.#path = join(parent, `raftkv-${process.pid}`);
+    this.#path = join(parent, `raftkv-${process.pid}-${name}`);
     mkdirSync(this.#path);
     writeFileSync(join(this.#path, "memory.limit_in_bytes"), String(limitBytes));
     writeFileSync(join(this.#path, "memory.swappiness"), "0");
   }
 
   /** Returns null if the system has no such cgroups, or does not let this user make one. */
-  static make(limitBytes: number): Cgroup | null {
+  static make(limitBytes: number, name = "node"): Cgroup | null {
     const own = /^\d+:memory:(.*)$/m.exec(readFileSync("/proc/self/cgroup", "utf8"))?.[1];
     try {
-      return own === undefined ? null : new Cgroup(join(MOUNT, own), limitBytes);
+      return own === undefined ? null : new Cgroup(join(MOUNT, own), limitBytes, name);
     } catch {
       return null;
     }
