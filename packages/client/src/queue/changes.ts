@@ -88,7 +88,7 @@ async function retriesOf(
 /** Gives a dead job all its attempts again, in a new entry whose plain name is `plain`. */
 export function revival(layout: Layout, id: string, stored: StoredJob, plain: string): Operation[] {
   const extras = { ...stored.extras, stack: undefined };
-  const job = { ...stored, id, failed: 0, error: null, diedAtMs: null, extras };
+  const job = { ...stored, id, failed: 0, crashes: 0, error: null, diedAtMs: null, extras };
   return [del(layout.dead + id), ...placement(layout, job, plain)];
 }
 

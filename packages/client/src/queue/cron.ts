@@ -30,11 +30,15 @@ export class CronTimes {
     return this.#cron.nextRun(new Date(ms))?.getTime() ?? null;
   }
 
-  /** Counts the times in (dueMs, nowMs], and returns the first one after them. */
-  async since(dueMs: number, nowMs: number): Promise<{ missed: number; nextAtMs: number | null }> {
-    let [missed, nextAtMs] = [0, this.after(dueMs)];
+  /** Adds the number of times in (dueMs, nowMs] to `counted`, and returns the first one after them. */
+  async since(
+    dueMs: number,
+    nowMs: number,
+    counted = 0,
+  ): Promise<{ missed: number; nextAtMs: number | null }> {
+    let [missed, nextAtMs] = [counted, this.after(dueMs)];
     while (nextAtMs !== null && nextAtMs <= nowMs) {
-      missed += 1;
+      missed = Math.min(missed + 1, MISSED_MAX);
       nextAtMs = this.after(missed < MISSED_MAX ? nextAtMs : nowMs);
       if (missed % TIMES_PER_TURN === 0) await new Promise<void>((resolve) => void setImmediate(resolve));
     }

@@ -145,11 +145,11 @@ export function isInline(data: Uint8Array, { valueBytes }: { readonly valueBytes
 }
 
 export function encodeJob(job: StoredJob): Uint8Array {
-  const { attempts, backoffMs, crashes = 0, data, diedAtMs, error, extras, failed, id } = job;
+  const { attempts, backoffMs, data, diedAtMs, error, extras, failed, id } = job;
+  const { crashes = impliedCrashes(error, failed) } = job;
   const fields: unknown[] = [id, failed, attempts, backoffMs, error, diedAtMs];
   if (!isEmpty(extras)) fields.push(crashes, extras);
-  // Every failed attempt of a job without an error was a crash, so only a job with an error needs the count.
-  else if (crashes > 0 && error !== null) fields.push(crashes);
+  else if (crashes !== impliedCrashes(error, failed)) fields.push(crashes);
   return Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), data]);
 }
 
@@ -167,10 +167,15 @@ export function decodeJob(value: Uint8Array): StoredJob {
     backoffMs,
     error: typeof error === "string" ? error : null,
     diedAtMs: isCount(diedAtMs) ? diedAtMs : null,
-    crashes: typeof error !== "string" ? failed : isCount(crashes) ? crashes : 0,
+    crashes: isCount(crashes) ? crashes : impliedCrashes(error, failed),
     extras: typeof extras === "object" && extras !== null ? extrasOf(extras) : undefined,
     data,
   };
+}
+
+/** Every failed attempt of a job without an error was a crash, so most headers need no count, and 0.3.0 writes none. */
+function impliedCrashes(error: unknown, failed: number): number {
+  return typeof error === "string" ? 0 : failed;
 }
 
 export function damagedJob(id: string): RaftKvError {

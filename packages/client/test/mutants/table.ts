@@ -1,4 +1,5 @@
 import type { Mutant } from "@raftkv/kit";
+import { QUEUE_MUTANTS } from "./queue.js";
 
 /** Errors that show only with two of something: batches, leases, watches, waiters, sessions or endpoints. */
 export const MUTANTS: readonly Mutant[] = [
@@ -290,4 +291,5 @@ export const MUTANTS: readonly Mutant[] = [
     replacement: 'refusal.code === "LOGIN_FAILED"',
     tests: ["auth/logins"],
   },
+  ...QUEUE_MUTANTS,
 ];

@@ -1,7 +1,7 @@
 import { PermanentError } from "@raftkv/client";
 import type { RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
-import { pause } from "@raftkv/kit/sim";
+import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, abortOf, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
 
@@ -144,6 +144,41 @@ describe("the control over an attempt (C18)", () => {
     }),
   );
 
+  it("ends a worker with a grace although the disk has no room for the return of its job", () => {
+    let freeMib = 90;
+    const statfs = async () => ({ bsize: 4_096, blocks: 100 * 256, bavail: freeMib * 256 });
+    return simulate({ nodes: 1, partsOf: { n1: { statfs } } }, async (cluster) => {
+      const jobs = (await cluster.connect()).queue("jobs");
+      await jobs.add(1);
+      const worker = jobs.work(forEver, QUIET);
+      await reaches(jobs, { active: 1 });
+      freeMib = 40;
+      await until("the disk is full", async () => (await cluster.status("n1")).diskFull, LONG);
+      const closing = worker.close({ graceMs: 1_000 }).then(() => "closed");
+      expect(await Promise.race([closing, pause(11_500)])).to.equal("closed");
+      // The next seed starts with the same disk.
+      freeMib = 90;
+    });
+  });
+
+  it(
+    "no longer keeps a job apart after a crash once it has been postponed",
+    onOneNode(async ({ cluster, jobs }) => {
+      await jobs.add("polls", { attempts: 2 });
+      const own = await cluster.connect();
+      own.queue("jobs").work(() => own.close(), { ttlSeconds: 1 });
+      await pause(5_000);
+      let polls = 0;
+      jobs.work(({ data, postpone }) => (data === "polls" ? ((polls += 1), postpone(1_000)) : forEver()), {
+        concurrency: 2,
+      });
+      await until("the job has polled", () => polls > 0, LONG);
+      await jobs.add("hangs");
+      await pause(10_000);
+      expect(polls).to.be.at.least(9);
+    }),
+  );
+
   it(
     "lets a handler enqueue its own id, whether the data is large or small",
     onOneNode(async ({ client, jobs }) => {
@@ -187,17 +222,19 @@ describe("the control over an attempt (C18)", () => {
   );
 
   it(
-    "gives the handler a job that can be copied and sent to a thread",
+    "gives the handler a job that can be wrapped, copied and sent to a thread",
     onOneNode(async ({ jobs }) => {
       await jobs.add(1, { id: "a" });
       const copies: object[] = [];
-      jobs.work((job) => {
-        const { signal, ...rest } = job;
+      const worker = jobs.work((job) => {
+        const { signal, ...rest } = new Proxy(job, {});
         copies.push({ ...structuredClone(rest), isAborted: signal.aborted, fields: Object.keys(job).length });
       });
       await reaches(jobs);
       const fields = { id: "a", data: 1, attempt: 1, attempts: 5, scheduledAtMs: null, missed: 0 };
       expect(copies).to.deep.equal([{ ...fields, isAborted: false, fields: 7 }]);
+      // A test runner passes a callback to a hook that declares a parameter.
+      expect(worker.close.bind(worker)).to.have.length(0);
     }),
   );
 });

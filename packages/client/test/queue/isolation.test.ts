@@ -23,7 +23,7 @@ function shift(held = new Set<Entry>()): (...crashes: number[]) => number[] {
       (failed) => ({ value: encodeJob({ ...job, failed }), failed }) as Entry & { failed: number },
     );
     const backlog = { take: (_: unknown, admits: (entry: Entry) => boolean) => due.filter(admits) };
-    const taken = isolation.take(backlog as never, {} as never);
+    const taken = isolation.take(backlog, {} as never);
     for (const entry of taken) held.add(entry);
     return due.filter((entry) => taken.includes(entry)).map(({ failed }) => failed);
   };

@@ -190,6 +190,39 @@ describe("the rate of a queue (C20)", () => {
     }),
   );
 
+  it("keeps a job whose permit ends during a slow claim, instead of passing it between the workers", () =>
+    simulate({ nodes: 1 }, async (cluster) => {
+      const client = await cluster.connect();
+      await fill(client, 50);
+      cluster.world.network.latencyMs = 30;
+      const rewritten: string[] = [];
+      void (async () => {
+        for await (const { key, kind } of client.watch({ prefix: `${ROOT}due/` }))
+          if (kind === "put") rewritten.push(key);
+      })().catch(() => {});
+      let begun = 0;
+      for (let at = 0; at < 2; at += 1)
+        (await cluster.connect()).queue("jobs").work(() => (begun += 1), { rate: { max: 1, perMs: 100 } });
+      await until("all jobs have begun", () => begun === 50, LONG);
+      expect(rewritten).to.deep.equal([]);
+    }));
+
+  it(
+    "leaves its permits to the others while a worker runs a suspect alone",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      const suspect = `[null,1,2,0,null,null]\n"suspect"`;
+      await client.put(`${ROOT}due/${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`, suspect);
+      const options = { concurrency: 16, rate: { max: 5, perMs: 1_000 } };
+      jobs.work(forEver, options);
+      await reaches(jobs, { active: 1 });
+      await fill(client, 200);
+      let begun = 0;
+      (await cluster.connect()).queue("jobs").work(() => (begun += 1), options);
+      await pause(21_000);
+      expect(begun).to.be.at.least(100);
+    }),
+  );
+
   it(
     "leaves the jobs over the limit waiting in order, and closes without waiting for the next window",
     onOneNode(async ({ client, jobs }) => {

@@ -79,10 +79,31 @@ describe("a schedule (C19)", () => {
       ).to.equal(true);
       const runs = record(jobs);
       await pause(60_000);
-      expect(runs).to.deep.equal([{ atMs: first?.nextAtMs, missed: 0, data: "new" }]);
+      expect(runs.map(({ atMs, data }) => [atMs, data])).to.deep.equal([[first?.nextAtMs, "new"]]);
       const [{ nextAtMs, ...second } = { nextAtMs: 0 }] = await all(jobs.schedules());
       expect(second).to.deep.equal({ name: "tick", cron: "0 0 29 2 *", timeZone: "Asia/Tokyo", data: "new" });
       expect(new Date(nextAtMs ?? 0).toISOString()).to.match(/-02-28T15:00:00/);
+    }),
+  );
+
+  it(
+    "counts the missed times by the expression that held when they passed",
+    onOneNode(async ({ cluster, jobs }) => {
+      await pause(15_000 - (cluster.driver.machine.wallMs(cluster.world.nowMs) % 10_000));
+      const never = "0 0 29 2 *";
+      // Three times pass, and then none, and then two.
+      for (const [cron, data, ms] of [
+        [EVERY_10_S, 1, 30_000],
+        [never, 1, 50_000],
+        [EVERY_10_S, 1, 10_000],
+        [EVERY_10_S, 2, 10_000],
+      ] as const) {
+        await jobs.schedule("tick", { cron, data });
+        await pause(ms);
+      }
+      const runs = record(jobs);
+      await until("two have run", () => runs.length === 2, LONG);
+      expect(runs.map(({ missed }) => missed)).to.deep.equal([4, 0]);
     }),
   );
 

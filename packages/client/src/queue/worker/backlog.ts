@@ -50,6 +50,19 @@ export class Backlog {
     return taken;
   }
 
+  /** Returns the jobs that `take` would return without a random choice, and leaves them in view. */
+  peek({ count, due, nowMs }: Choice & { nowMs: number }, admits: (entry: Entry) => boolean): Entry[] {
+    const found: Entry[] = [];
+    let left = due;
+    for (const line of this.#lines) {
+      const own = Math.min(left, line.countDue(nowMs));
+      for (let at = 0; at < own && found.length < count; at += 1)
+        if (admits(line.at(at))) found.push(line.at(at));
+      left -= own;
+    }
+    return found;
+  }
+
   claimed(claim: Claim): void {
     for (const line of this.#lines) line.claimed(claim);
   }

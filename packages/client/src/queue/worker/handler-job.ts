@@ -9,6 +9,9 @@ export interface Controls {
   progress(value: unknown): void;
 }
 
+/** A private field could not be read through a proxy of the job, or an object that inherits from it. */
+const CONTROLS = Symbol("controls");
+
 /** The first argument of a handler. Its functions are no own fields, because a program may send it to a thread. */
 export class HandlerJob implements Job {
   /** The signal is an own field, which a copy such as `{ ...job }` keeps. It is made when it is first read. */
@@ -16,7 +19,7 @@ export class HandlerJob implements Job {
     enumerable: true,
     configurable: true,
     get(this: HandlerJob): AbortSignal {
-      return this.#controls.signal;
+      return this[CONTROLS].signal;
     },
   };
 
@@ -27,7 +30,7 @@ export class HandlerJob implements Job {
   readonly scheduledAtMs: number | null;
   readonly missed: number;
   declare readonly signal: AbortSignal;
-  readonly #controls: Controls;
+  declare readonly [CONTROLS]: Controls;
 
   constructor({ attempt, id, stored }: HeldJob, data: unknown, controls: Controls) {
     this.id = id;
@@ -36,15 +39,15 @@ export class HandlerJob implements Job {
     this.attempts = stored.attempts;
     this.scheduledAtMs = stored.extras?.scheduledAtMs ?? null;
     this.missed = stored.extras?.missed ?? 0;
-    this.#controls = controls;
+    Object.defineProperty(this, CONTROLS, { value: controls });
     Object.defineProperty(this, "signal", HandlerJob.#SIGNAL);
   }
 
   get postpone(): Job["postpone"] {
-    return (delayMs) => this.#controls.postpone(toDuration("the delay of postpone()", delayMs));
+    return (delayMs) => this[CONTROLS].postpone(toDuration("the delay of postpone()", delayMs));
   }
 
   get progress(): Job["progress"] {
-    return (value) => this.#controls.progress(value);
+    return (value) => this[CONTROLS].progress(value);
   }
 }

@@ -96,7 +96,7 @@ export class HeldJob {
   }
 
   postpone(delayMs: number): Promise<Ending> {
-    return this.#later(this.stored, delayMs);
+    return this.#later({ ...this.stored, crashes: 0 }, delayMs);
   }
 
   /** Returns the job to its place without counting the attempt. No claim lists the entry's new version. */
@@ -107,13 +107,12 @@ export class HeldJob {
   /** Counts the attempt of a worker that has died. Several workers may try this at once, and one of them succeeds. */
   async recover(): Promise<void> {
     const { attempts, crashes = 0, error: earlier } = this.stored;
-    const counted = { ...this.stored, failed: this.attempt };
+    const counted = { ...this.stored, failed: this.attempt, crashes: crashes + 1 };
     if (this.attempt < attempts) {
       // After its first attempt the job keeps its entry's name, and with it its position in the queue. Later, random
       // pauses part the jobs of one batch, also for the workers of 0.3.0, which do not keep suspects apart.
       if (this.attempt === 1) await this.#end([put(this.#key, encodeJob(counted))]);
-      else
-        await this.#later({ ...counted, crashes: crashes + 1 }, Math.ceil(Math.random() * this.#backoffMs));
+      else await this.#later(counted, Math.ceil(Math.random() * this.#backoffMs));
       return;
     }
     const before = earlier === null ? "" : `; an earlier attempt failed with: ${earlier}`;

@@ -51,8 +51,17 @@ export class Isolation {
     this.#all.delete(this);
   }
 
+  /** Counts the jobs that `take` would return, and leaves them in the backlog. */
+  count(backlog: Backlog, choice: Omit<Parameters<Backlog["take"]>[0], "among">): number {
+    const waitingSinceMs = this.#waitingSinceMs;
+    const { length } = this.take({ take: (...given) => backlog.peek(...given) }, { ...choice, among: 0 });
+    // The wait for a suspect ends only with its claim.
+    if (length > 0) this.#waitingSinceMs ??= waitingSinceMs;
+    return length;
+  }
+
   /** Takes the jobs that the shift must claim at once out of the backlog. */
-  take(backlog: Backlog, choice: Parameters<Backlog["take"]>[0]): Entry[] {
+  take(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#holdings.has(entry));
     const lone = [...this.#all].find((shift) => shift.#holdsOneAlone);
     if (lone !== undefined) {

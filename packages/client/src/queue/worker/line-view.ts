@@ -66,6 +66,10 @@ export class LineView {
     return this.#cursor !== null && dueMsOf(this.#cursor) <= nowMs;
   }
 
+  at(position: number): Entry {
+    return this.#free[position] as Entry;
+  }
+
   countDue(nowMs: number): number {
     return this.#search(({ name }) => dueMsOf(name) <= nowMs);
   }

@@ -5,6 +5,8 @@ import type { Rate } from "../queue-options.js";
 
 /** A counter outlives its window by this long, so that a worker whose reading lags does not begin it anew. */
 const SPARE_MS = 60_000;
+/** A job whose permit has ended during its claim stays with its worker if another can be had within this time. */
+const HOLD_MS_MAX = 5_000;
 
 /**
  * A shift's share of a rate. Each window of the cluster's time has a counter, and the first `max` increments of it are
@@ -31,13 +33,17 @@ export class Permits {
     return this.#window === this.#windowAfter(0) ? this.#left : 0;
   }
 
-  /** Whether no handler can start before the next window. */
+  /** Whether no handler can start for a long time. */
   get isUsedUp(): boolean {
-    return this.#window === this.#windowAfter(0) && this.#isExhausted && this.#left === 0;
+    return this.#isSpent && this.#window >= this.#windowAfter(HOLD_MS_MAX);
   }
 
-  /** The time until more permits may be had, or 0 if they may be asked for now. */
-  get waitMs(): number {
+  /**
+   * Returns the time until more permits may be had, or 0 if they may be asked for now. A shift that holds a job asks
+   * before the window begins. Otherwise workers with slow claims could take each other's permits for ever.
+   */
+  waitMs({ isHolding }: { readonly isHolding: boolean }): number {
+    if (isHolding && this.#isSpent && !this.isUsedUp) return 0;
     const now = this.#windowAfter(0);
     const next = this.#window === now && this.#isExhausted ? now + 1 : this.#window;
     if (next <= now) return 0;
@@ -63,7 +69,8 @@ export class Permits {
     const { max, perMs } = this.#rate;
     await clock.refresh();
     // A worker whose requests take longer than a window would never get a permit in time, so it asks ahead.
-    const [window, sentMs] = [this.#windowAfter(Math.min(...this.#lateMs)), performance.now()];
+    const reached = this.#windowAfter(Math.min(...this.#lateMs));
+    const [window, sentMs] = [Math.max(reached, this.#isSpent ? this.#window + 1 : 0), performance.now()];
     const ttlSeconds = (2 * perMs + SPARE_MS) / 1000;
     const counting = increment(`${layout.rate}${perMs}/${window}`, { by: count, ttlSeconds });
     const [result] = (await client.txn().then(counting).commit({ signal })).results;
@@ -72,6 +79,10 @@ export class Permits {
     this.#left = granted + (window === this.#window ? this.#left : 0);
     [this.#window, this.#isExhausted] = [window, total >= max];
     this.#lateMs = [this.#lateMs[1], window < this.#windowAfter(0) ? performance.now() - sentMs : 0];
+  }
+
+  get #isSpent(): boolean {
+    return this.#isExhausted && this.#left === 0;
   }
 
   #windowAfter(ms: number): number {

@@ -44,6 +44,10 @@ interface View {
   readonly recovering: Set<Claim>;
 }
 
+function notReturned(): RaftKvError {
+  return new RaftKvError("TIMEOUT", "the closed worker could not return its jobs, so their attempts count");
+}
+
 /** The work that a worker does under one lease: it follows the queue, claims jobs and starts their handlers. */
 export class Shift {
   /** Resolves when the lease is lost or given up, or when the jobs are finished after `drain`. */
@@ -69,7 +73,8 @@ export class Shift {
   #hasHesitated = false;
   #isReadingClock = false;
   #isDraining = false;
-  #isOutOfGrace = false;
+  /** This is set once the grace is over. */
+  #deadline: Timer | null = null;
   #isScheduled = false;
   #timer: Timer | null = null;
   #wakeAtMs = Infinity;
@@ -105,7 +110,9 @@ export class Shift {
   /** Claims no more jobs. Once the grace is over, the jobs that have not begun return to the queue. */
   drain({ isOutOfGrace }: { readonly isOutOfGrace: boolean }): void {
     this.#isDraining = true;
-    this.#isOutOfGrace ||= isOutOfGrace;
+    // A full disk renews the lease but refuses the jobs' return, so only this timer bounds the wait.
+    if (isOutOfGrace && !this.#stop.signal.aborted)
+      this.#deadline ??= setTimeout(() => this.#abandon(notReturned()), this.#shared.lease.ttlMs);
     this.wake();
   }
 
@@ -125,7 +132,7 @@ export class Shift {
     this.#wakeAtMs = Infinity;
     if (this.#view?.claims.isAlive(this.#name) === false) return this.#abandon(leaseEnded());
     // The watch shows a pause before any claim that was made during it (C18).
-    if (this.#isPaused || this.#isOutOfGrace) this.#starter.giveBack();
+    if (this.#isPaused || this.#deadline !== null) this.#starter.giveBack();
     else this.#starter.start();
     if (this.#isDraining && this.#holdings.isEmpty && this.#running.runs.size === 0)
       return void this.#finish();
@@ -162,7 +169,18 @@ export class Shift {
     read(spread + READ_AHEAD);
     const due = backlog.countDue(nowMs);
     if (due === 0) this.#hasHesitated = false;
-    const count = this.#permitted(Math.min(places, due));
+    const passOver = (): void => {
+      // Suspects that must wait can fill the view, and hide the jobs behind them.
+      if (due < PASSED_OVER_MAX) read(due + 1);
+      this.#wakeIn(PASSED_OVER_MS);
+    };
+    let wanted = Math.min(places, due);
+    if (this.#permits !== null && wanted > 0) {
+      // A permit for a job that the shift may not claim would be lost to all workers.
+      wanted = this.#isolation.count(backlog, { count: wanted, due, nowMs });
+      if (wanted === 0) passOver();
+    }
+    const count = this.#permitted(wanted);
     if (count === 0) return;
     const hesitationMs = due < spread && !this.#hasHesitated ? contention.hesitationMs() : 0;
     this.#hasHesitated = hesitationMs >= 1;
@@ -170,11 +188,7 @@ export class Shift {
     else {
       const among = Math.min(due, contention.spread(count));
       const entries = this.#isolation.take(backlog, { count, among, due, nowMs });
-      if (entries.length === 0) {
-        // Suspects that must wait can fill the view, and hide the jobs behind them.
-        if (due < PASSED_OVER_MAX) read(due + 1);
-        return this.#wakeIn(PASSED_OVER_MS);
-      }
+      if (entries.length === 0) return passOver();
       void this.#claim(entries);
     }
     this.wake();
@@ -185,7 +199,7 @@ export class Shift {
     if (this.#permits === null) return wanted;
     const spare = this.#permits.available - this.#holdings.undecided - this.#starter.pending;
     if (spare >= wanted) return wanted;
-    const { waitMs } = this.#permits;
+    const waitMs = this.#permits.waitMs({ isHolding: this.#starter.pending > 0 });
     const asking = waitMs > 0 ? null : this.#permits.ask(wanted - spare, this.#stop.signal);
     if (asking !== null) this.#await(asking);
     if (waitMs > 0) this.#wakeIn(waitMs);
@@ -343,6 +357,7 @@ export class Shift {
 
   #end(reason: unknown): void {
     clearTimeout(this.#timer);
+    clearTimeout(this.#deadline);
     this.#stop.abort(reason);
     this.#isolation.leave();
     for (const run of this.#running.runs) run.abort(reason);

@@ -63,7 +63,7 @@ export class Starter {
     this.#isRenewed = false;
     while (this.#next.length > 0 && this.#running.runs.size < concurrency) {
       if (lease.remainingMs <= leftMsMin) return this.#awaitRenewal();
-      // The window of a job's permit has ended since the claim. If the next one is used up too, the job must not wait here.
+      // The window of a job's permit has ended since the claim. The job must not wait here long for another.
       if (this.#permits?.use() === false) return this.#permits.isUsedUp ? this.giveBack() : undefined;
       void this.#run(this.#next.shift() as JobRun);
       if (performance.now() <= endMs) continue;

@@ -5,7 +5,7 @@ import { toOperation, txn } from "../../model/txn.js";
 import { jobWrites } from "../adding.js";
 import { errorText } from "../failures.js";
 import { decodeJob } from "../layout.js";
-import { decodeSchedule, encodeSchedule, timesOf } from "../schedules.js";
+import { decodeSchedule, encodeSchedule, missedOf } from "../schedules.js";
 import type { RunContext } from "./config.js";
 
 /** A schedule whose job the cluster refuses, or whose time zone this machine lacks, is tried again after this time. */
@@ -68,7 +68,7 @@ export class Timetable {
     const { batcher, context } = this.#shift;
     const schedule = decodeSchedule(value);
     const [job, scheduledAtMs] = [decodeJob(schedule.job), schedule.nextAtMs ?? 0];
-    const { missed, nextAtMs } = await (await timesOf(schedule)).since(scheduledAtMs, nowMs);
+    const { missed, nextAtMs } = await missedOf(schedule, nowMs);
     const { writes } = jobWrites(context, {
       ...job,
       delayMs: 0,
@@ -76,7 +76,7 @@ export class Timetable {
     });
     const step = txn()
       .if(compare(key).modRevision.equals(modRevision))
-      .then(put(key, encodeSchedule({ ...schedule, nextAtMs })), ...writes);
+      .then(put(key, encodeSchedule({ ...schedule, nextAtMs, earlier: undefined })), ...writes);
     await batcher.commit({ operation: toOperation(step), keys: new Map([[key, true]]) });
   }
 }

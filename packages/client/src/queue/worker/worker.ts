@@ -63,7 +63,7 @@ export class Worker {
   }
 
   /** Claims no more jobs, and resolves when the claimed ones have ended. A handler must not await this call. */
-  close(options?: WorkerCloseOptions): Promise<void> {
+  close(options: WorkerCloseOptions = {}): Promise<void> {
     // A program may use this method as a listener, which gets a signal's name.
     const given = typeof options === "object" && options !== null ? options : {};
     tolerateUnknownFields("worker.close()", given, ["graceMs"]);

@@ -1,0 +1,63 @@
+import { mutantsIn } from "@raftkv/kit";
+import type { Mutant } from "@raftkv/kit";
+
+const ofOrder = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/order");
+const ofAttempts = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/attempts");
+const ofSchedules = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/schedules");
+
+/** Errors in the controls of a queue. The simulator's table has those that need faults to show. */
+export const QUEUE_MUTANTS: readonly Mutant[] = [
+  ofOrder("worker/backlog")("C17", "a lower line is served while a higher one is unread", [
+    "if (line.hasUnreadDue(nowMs)) break;",
+    "",
+  ]),
+  ofOrder("lines")("C17", "a job with keepMs has an entry that 0.3.0 takes", [
+    "keepMs === undefined && scheduledAtMs",
+    "keepMs !== 0 && scheduledAtMs",
+  ]),
+  ofOrder("worker/holdings")("C17", "0.3.0 sees the claim on a reserved job", [
+    "this.#claim(claimed, reserved",
+    "this.#claim(claim || claimed, reserved",
+  ]),
+  ofOrder("worker/shift")("C18", "a job whose claim came after the pause begins", [
+    "this.#isPaused || this.#deadline !== null",
+    "this.#deadline !== null",
+  ]),
+  ofOrder("changes")("C18", "a pause is accepted beside one worker of 0.3.0", [
+    "outdatedWorkers > 0",
+    "outdatedWorkers > 1",
+  ]),
+  ofAttempts("worker/worker")("C18", "the end of the grace counts an attempt", [
+    "isFailure: false",
+    "isFailure: true",
+  ]),
+  ofAttempts("worker/shift")("C18", "the grace waits for a full disk", [
+    "this.#shared.lease.ttlMs);",
+    "DEADLINE_MS_MAX);",
+  ]),
+  ofAttempts("worker/held-job")("C18", "a postponed job stays a suspect", [
+    "{ ...this.stored, crashes: 0 }",
+    "this.stored",
+  ]),
+  ofSchedules("schedules")("C19", "a change skips a time that is due", ["oldAtMs <= nowMs", "oldAtMs <= 0"]),
+  ofSchedules("schedules")("C19", "a change forgets the missed times", [
+    "return [missed, nowMs];",
+    "return [0 * missed, nowMs];",
+  ]),
+  ofOrder("worker/permits")("C20", "a counter grants one permit too many", [
+    "max - (total - count)",
+    "max + 1 - (total - count)",
+  ]),
+  ofOrder("worker/permits")("C20", "a permit outlasts its window", [
+    "this.#window === this.#windowAfter(0) ? this.#left : 0",
+    "this.#left",
+  ]),
+  ofOrder("worker/permits")("C20", "a job whose permit has ended is always given back", [
+    "HOLD_MS_MAX = 5_000",
+    "HOLD_MS_MAX = 0",
+  ]),
+  ofOrder("worker/shift")("C20", "a worker takes permits for jobs that it may not claim", [
+    "this.#permits !== null && wanted > 0",
+    "this.#permits !== null && wanted < 0",
+  ]),
+];
