@@ -555,6 +555,9 @@ importers:
       '@raftkv/client':
         specifier: workspace:*
         version: link:../../packages/client
+      '@raftkv/compatibility':
+        specifier: workspace:*
+        version: link:../compatibility
       '@raftkv/etcd':
         specifier: workspace:*
         version: link:../../packages/etcd

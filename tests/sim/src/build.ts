@@ -22,8 +22,12 @@ export function patchesOf(mutant: Mutant | null): Patch[] {
 }
 
 /** Bundles the product with the workloads and faults. */
-export function build(mutant: Mutant | null, first: readonly Patch[] = []): Promise<Bundle> {
-  return sim.bundle({ guest: GUEST, patches: [...first, ...patchesOf(mutant)] });
+export function build(
+  mutant: Mutant | null,
+  first: readonly Patch[] = [],
+  released?: string,
+): Promise<Bundle> {
+  return sim.bundle({ guest: GUEST, released, patches: [...first, ...patchesOf(mutant)] });
 }
 
 /** Ambushes need the marks, so a mutant's build lacks only the marks that would change the text that the bug quotes. */

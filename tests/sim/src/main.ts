@@ -3,6 +3,8 @@ import { availableParallelism } from "node:os";
 import { UsageError, commandOf, log, option, runProgram } from "@raftkv/kit";
 import type { Mutant, Values } from "@raftkv/kit";
 import { formatLine } from "@raftkv/kit/sim";
+import type { Bundle } from "@raftkv/kit/sim";
+import { releasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
 import { build, load } from "./build.js";
 import type { Outcome } from "./outcome.js";
 import { MARKS } from "./patches/marks/all.js";
@@ -27,6 +29,7 @@ const OPTIONS = {
   traces: option.flag("print the trace of each seed"),
   workloads: option.list("run these workloads instead of the seed's", []),
   faults: option.list("cause these faults instead of the seed's, or none", []),
+  released: option.flag("give the queue producers and workers of 0.3.0 too, built from git's history"),
   mutant: option.text("put in the bug whose description contains this text", null),
   jobs: option.integer("threads", availableParallelism(), 1, 64),
 };
@@ -41,18 +44,22 @@ function mutantOf({ mutant }: Options): Mutant | null {
   return found;
 }
 
+async function bundleOf(options: Options): Promise<Bundle> {
+  return build(mutantOf(options), [], options.released ? await releasedClient() : undefined);
+}
+
 function explain(
   { failure, plan, seed }: Outcome,
-  { faults, mutant, workloads }: Options,
+  { faults, mutant, released, workloads }: Options,
   isShort = false,
 ): void {
   if (isShort) return log(`seed ${seed} fails: ${failure?.split("\n")[0]?.slice(0, 200)}`);
-  const again = commandOf("sim", { whole: true, seed, workloads, faults, mutant, log: true });
+  const again = commandOf("sim", { whole: true, seed, workloads, faults, mutant, released, log: true });
   log(`seed ${seed} fails (${plan}): ${failure}\n  again: ${again}`);
 }
 
 async function runOne(seed: number, options: Options): Promise<boolean> {
-  const runSeed = load(await build(mutantOf(options)));
+  const runSeed = load(await bundleOf(options));
   const outcome = await runSeed(seed, options, (line) => options.log && log(formatLine(line)));
   const { callbacks, failure, operations, plan, trace, virtualMs } = outcome;
   log(
@@ -79,7 +86,7 @@ async function runMany(options: Options): Promise<boolean> {
   const total = options.seeds ?? (seconds === null ? 100 : Infinity);
   const reached = new Map(MARKS.map(({ name }) => [name, 0]));
   const verdicts = new Map<string, boolean[]>();
-  const bundle = await build(mutantOf(options));
+  const bundle = await bundleOf(options);
   const beganMs = performance.now();
   const tookSeconds = (): number => (performance.now() - beganMs) / 1000;
   const sum = { begun: 0, seeds: 0, failed: 0, virtualMs: 0, operations: 0 };

@@ -1,5 +1,6 @@
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
+import { hasReleasedClient } from "@raftkv/jepsen-lite/run/testbed/released";
 import { byTier, givenSeed, itLong } from "@raftkv/kit";
 import { expect } from "chai";
 
@@ -52,6 +53,13 @@ describe("The simulator of whole nodes", () => {
     expect(/^trace (\w+)$/m.exec(output)?.[1])
       .to.be.a("string")
       .and.equal(tracesOf(first).at(-1));
+  });
+
+  itLong("finds no fault in a queue that it shares with 0.3.0 (C17 to C19)", async function () {
+    if (!hasReleasedClient()) this.skip();
+    const seeds = ["--from", from, "--seeds", 3, "--jobs", 1];
+    const { code, output } = await run("main.js", "--whole", "--workloads", "queue", "--released", ...seeds);
+    expect(code, output).to.equal(0);
   });
 
   itLong("gives seeds the same traces after other earlier seeds", async () => {

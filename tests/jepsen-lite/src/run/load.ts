@@ -28,6 +28,11 @@ export interface Span {
   error: string | null;
 }
 
+/** A build of the client library. */
+export interface Library {
+  readonly connect: typeof connect;
+}
+
 /** One iteration of a client's loop. */
 export type Turn = () => Promise<void>;
 
@@ -81,12 +86,16 @@ export class Load {
    * Connects a client, retrying until a node accepts it. The members may change meanwhile, so each attempt calls
    * `endpoints` anew. @throws {RaftKvError} if an attempt fails that began after the load had ended.
    */
-  async client(options: Partial<ConnectOptions> = {}, endpoints = this.#endpoints): Promise<Client> {
+  async client(
+    options: Partial<ConnectOptions> = {},
+    endpoints = this.#endpoints,
+    library: Library = { connect },
+  ): Promise<Client> {
     const timeoutMs = options.timeoutMs ?? this.#timeoutMs;
     for (;;) {
       const isLast = this.isEnding;
       try {
-        const client = await connect({ endpoints: [...endpoints()], ...options, timeoutMs });
+        const client = await library.connect({ endpoints: [...endpoints()], ...options, timeoutMs });
         this.#clients.add(client);
         return this.deadlines.watch(client, timeoutMs);
       } catch (error) {

@@ -15,6 +15,8 @@ export interface RunArguments {
   readonly nodes: number;
   /** Whether the clients reach the cluster only through one address of haproxy. */
   readonly oneAddress?: boolean;
+  /** Whether the `queue` workload also has producers and workers of 0.3.0. */
+  readonly released?: boolean;
   readonly pauseMs: number;
   /** The minimum number of answers per minute for each workload. */
   readonly floor: number;
@@ -72,7 +74,8 @@ export function commandOf(run: RunArguments): string {
   return (
     `npm run jepsen -- --time ${run.timeMs / 1000}s --workload ${names(run.workloads, ALL_WORKLOADS)} ` +
     `--nemesis ${names(run.nemeses, ALL_NEMESES)} --nodes ${run.nodes} --pause ${run.pauseMs} --floor ${run.floor} --seed ${run.seed}` +
-    (run.oneAddress === true ? " --one-address" : "")
+    (run.oneAddress === true ? " --one-address" : "") +
+    (run.released === true ? " --released" : "")
   );
 }
 
@@ -97,6 +100,11 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
           type: "boolean",
           default: false,
           describe: "the clients reach the nodes only through haproxy, which deals connections in turn",
+        })
+        .option("released", {
+          type: "boolean",
+          default: false,
+          describe: "the queue also has producers and workers of 0.3.0, built from git's history",
         })
         .option("seed", {
           type: "string",
@@ -123,6 +131,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
         nemeses: parseNemeses(values.nemesis),
         nodes,
         oneAddress: values.oneAddress,
+        released: values.released,
         seed:
           values.seed === undefined
             ? 1 + Math.floor(Math.random() * 1_000_000)

@@ -3,6 +3,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { seed as drawnSeed, temporaryDirectory } from "@raftkv/kit";
 import { run } from "./command.js";
+import { hasReleasedClient } from "./testbed/released.js";
 
 const TIME_MS = 30_000;
 /** The shortest run has time for one or two wipes. */
@@ -17,7 +18,7 @@ describe("a run against real processes", function () {
   });
   after(() => rmSync(out, { recursive: true, force: true }));
 
-  it("keeps what was promised under kill -9, partitions, pauses, changes of the members and leases: registers and transactions", async () => {
+  it("keeps what was promised under kill -9, partitions, pauses, changes of the members and leases: registers, transactions and a queue beside 0.3.0", async () => {
     const seed = drawnSeed();
     const again = `RAFTKV_SEED=${seed} npm test -- tests/jepsen-lite/src/run/run.long.processes.test.ts`;
     // Print the seed now, in case the test is killed before it can report a failure.
@@ -26,7 +27,8 @@ describe("a run against real processes", function () {
     const { dir, verdict } = await run(
       {
         timeMs: TIME_MS,
-        workloads: ["register", "append"],
+        workloads: ["register", "append", "queue"],
+        released: hasReleasedClient(),
         nemeses: ["kill", "partition", "pause", "stall", "leases", "member", "replace", "churn"],
         seed,
         nodes: 3,
@@ -41,7 +43,7 @@ describe("a run against real processes", function () {
     assert.isAbove(verdict.answered, 0, told);
     assert.deepEqual(
       verdict.workloads.map(({ name }) => name),
-      ["register", "append"],
+      ["register", "append", "queue"],
     );
     const page = readFileSync(join(dir, "report.html"), "utf8");
     assert.include(page, verdict.command);

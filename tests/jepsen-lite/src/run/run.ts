@@ -13,6 +13,7 @@ import type { StruckFault } from "./faults/effects.js";
 import { playFaults } from "./faults/faults.js";
 import { nodeSettings } from "./testbed/knobs.js";
 import { RunLimit, within } from "./limit.js";
+import type { Library } from "./load.js";
 import { Load } from "./load.js";
 import { twoLeaders } from "./verdict/logs.js";
 import { CHURN } from "./options.js";
@@ -22,6 +23,7 @@ import type { Trouble } from "./verdict/refusals.js";
 import { planFaults } from "./faults/schedule.js";
 import { Standstills } from "./verdict/standstills.js";
 import type { Standstill } from "./verdict/standstills.js";
+import { releasedClient } from "./testbed/released.js";
 import { workerProcesses } from "./testbed/worker-process.js";
 import { WORKLOADS } from "./workloads/all.js";
 import { inOrderOfLastLooks } from "./workloads/lease.js";
@@ -90,6 +92,8 @@ export async function record(
   );
   const planned = planFaults(nemeses, timeMs - afterMs, random.fork());
   tell(`seed ${seed}, ${nodes} nodes, ${planned.length} faults planned; everything is kept in ${dir}`);
+  const releasedUrl = arguments_.released === true ? await releasedClient() : null;
+  const released = releasedUrl === null ? undefined : ((await import(releasedUrl)) as Library);
   const originMs = performance.now();
   const limit = new RunLimit(timeMs + LATE_MS_MAX);
   const starting = Testbed.start({
@@ -117,7 +121,13 @@ export async function record(
   let unrest: readonly Trouble[] = [{ start: 0, end: null }];
   const standstills = new Standstills(() => load.nowMs());
   try {
-    const stage: Stage = { load, random: random.fork(), pauseMs, startWorkerProcess: workerProcesses(load) };
+    const stage: Stage = {
+      load,
+      random: random.fork(),
+      pauseMs,
+      released,
+      startWorkerProcess: workerProcesses(load, releasedUrl),
+    };
     for (const workload of workloads) {
       const started = workload.start({ ...stage, random: random.fork() });
       await limit.wait(() => `${workload.name} to start`, started);

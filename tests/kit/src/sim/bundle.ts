@@ -4,7 +4,7 @@ import { join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import type { Plugin } from "rolldown";
 
-const COMPILED = /\/((?:packages|tests)\/[^/]+)\/dist\/(.*)\.js$/;
+const COMPILED = /(\/\.checkout\/released\/[^/]+)?\/((?:packages|tests)\/[^/]+)\/dist\/(.*)\.js$/;
 export const ROOT = fileURLToPath(new URL("../../../..", import.meta.url));
 const OURS = /^(?:\.|\/|raft-ts|@raftkv\/)/;
 /** The variables of these modules belong to a process, so each simulated process gets its own copy of the module. */
@@ -35,6 +35,8 @@ export interface BundleOptions {
   /** The source file of a module that is to run inside the simulation beside the product. */
   readonly guest?: string;
   readonly patches?: readonly Patch[];
+  /** The URL of a release's compiled client library, whose sources are then bundled too. */
+  readonly released?: string | undefined;
 }
 
 /** Returns a message if the patch does not apply to its file, and otherwise null. */
@@ -46,8 +48,9 @@ export function misfitOf(
   return count === 1 ? null : `${file} has this text ${count} times instead of once: ${original}`;
 }
 
-export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promise<Bundle> {
+export async function bundle({ guest, patches = [], released }: BundleOptions = {}): Promise<Bundle> {
   const source = (path: string): string => JSON.stringify(join(ROOT, path));
+  const older = released && fileURLToPath(released).replace(/dist\/index\.js$/, "src/index.ts");
   const entry = `export { startNode } from ${source("packages/node/src/start-node.ts")};
     export { parseNodeOptions } from ${source("packages/node/src/settings/options.ts")};
     export { hashWith } from ${source("packages/node/src/auth/passwords/scrypt.ts")};
@@ -60,6 +63,7 @@ export async function bundle({ guest, patches = [] }: BundleOptions = {}): Promi
     import { replayTo } from ${source("packages/node/src/backup/replay/to-point.ts")};
     import { verify } from ${source("packages/node/src/backup/replay/verify.ts")};
     export const backup = { Destination, catalogOf, replayTo, unseal, verify };
+    ${older === undefined ? "" : `export * as released from ${JSON.stringify(older)};`}
     ${guest === undefined ? "" : `export * as guest from ${source(guest)};`}`;
   // Tests that only share a helper with simulated ones need not load the bundler.
   const { rolldown } = await import("rolldown");
@@ -99,8 +103,9 @@ function fromSources(entry: string, patches: readonly Patch[]): Plugin {
       if (!OURS.test(name) || name.startsWith("@raftkv/kit")) return { id: name, external: true };
       if (name.startsWith(".")) return join(importer ?? "", "..", name.replace(/\.js$/, ".ts"));
       // In a mutant's copy of the checkout, the links in node_modules can lead back to the original packages.
-      const [, folder, path] = COMPILED.exec((await this.resolve(name, importer))?.id ?? "") ?? [];
-      return folder === undefined ? null : join(ROOT, folder, "src", `${path}.ts`);
+      const [, release = "", folder, path] =
+        COMPILED.exec((await this.resolve(name, importer))?.id ?? "") ?? [];
+      return folder === undefined ? null : join(ROOT, release, folder, "src", `${path}.ts`);
     },
     load(id) {
       if (id === "\0entry") return entry;

@@ -30,6 +30,8 @@ interface Exports<Guest> {
   /** The exports of `@raftkv/etcd`. That package depends on the kit, so a test has to name the type itself. */
   readonly etcd: unknown;
   readonly client: typeof ClientLibrary;
+  /** The client library of a release, if the bundle has one. */
+  readonly released?: typeof ClientLibrary;
   readonly backup: {
     readonly Destination: typeof Destination;
     readonly catalogOf: typeof catalogOf;

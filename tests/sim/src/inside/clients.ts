@@ -3,6 +3,7 @@ import type { Random } from "@raftkv/kit";
 import { addBalancer, deadAddress } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { Load } from "@raftkv/jepsen-lite/run/load";
+import type { Library } from "@raftkv/jepsen-lite/run/load";
 
 /** The clients' process never stands still, so a call may overrun its deadline only by a few turns of the event loop. */
 const LATE_MS_MAX = 20;
@@ -30,6 +31,7 @@ export class SimulatedLoad extends Load {
   override client(
     options: Partial<ConnectOptions> = {},
     endpoints?: () => readonly string[],
+    library?: Library,
   ): Promise<Client> {
     const drawn = options.timeoutMs === undefined ? drawSettings(this.#random) : {};
     const only = this.#oneAddress === null ? {} : { endpoints: [this.#oneAddress] };
@@ -37,6 +39,7 @@ export class SimulatedLoad extends Load {
     return super.client(
       { ...this.#cluster.login, onMixedClusters, ...drawn, ...options, ...only },
       endpoints,
+      library,
     );
   }
 

@@ -69,7 +69,7 @@ export async function runSeed(
       const load = new SimulatedLoad(cluster, random.fork());
       const isAlone = plan.workloads.length === 1;
       await play(
-        { cluster, isAlone, ledger, load, random, pauseMs: plan.pauseMs },
+        { cluster, isAlone, ledger, load, random, pauseMs: plan.pauseMs, released: product.released },
         plan,
         operator,
         judged,

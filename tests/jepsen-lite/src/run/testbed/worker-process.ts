@@ -6,9 +6,13 @@ import type { Stage } from "../workloads/workload.js";
 const MAIN = fileURLToPath(new URL("worker-process-main.js", import.meta.url));
 
 /** Returns a function that starts a worker of the `queue` workload. A worker that exits by itself fails the run. */
-export function workerProcesses(load: Load): NonNullable<Stage["startWorkerProcess"]> {
+export function workerProcesses(
+  load: Load,
+  releasedUrl: string | null,
+): NonNullable<Stage["startWorkerProcess"]> {
   return (endpoints, plan) => {
-    const child = fork(MAIN, [JSON.stringify({ endpoints, plan })], { execArgv: [] });
+    const library = plan.isReleased ? releasedUrl : "@raftkv/client";
+    const child = fork(MAIN, [JSON.stringify({ endpoints, library, plan })], { execArgv: [] });
     load.atClose(() => child.kill("SIGKILL"));
     child.once("exit", (code) => {
       if (code !== null)

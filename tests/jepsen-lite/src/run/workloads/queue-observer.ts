@@ -1,13 +1,14 @@
-// Checks every revision of a queue's stored keys against C15. It shares no code with the queue.
+// Checks every revision of a queue's stored keys against C15 and C18. It shares no code with the queue.
 import { setTimeout as pause } from "node:timers/promises";
 import { RaftKvError } from "@raftkv/client";
 import type { Client, KeyValue, WatchEvent } from "@raftkv/client";
-import { CLAIMERS, CLAIMS, ENTRIES } from "./queue-worker.js";
+import { CLAIMERS, CLAIMS, ENTRIES, PAUSE, PERMANENT, RESERVED_CLAIMS } from "./queue-worker.js";
 import type { Stage } from "./workload.js";
 
 const KEYS = { start: CLAIMS, end: `${ENTRIES}~` };
 
 type Stored = Map<string, KeyValue<string>>;
+type Header = [id: string | null, failed: number, attempts: number, backoffMs: number, error: string | null];
 
 export async function observeClaims(load: Stage["load"], client: Client): Promise<void> {
   const { signal } = load;
@@ -26,7 +27,7 @@ export async function observeClaims(load: Stage["load"], client: Client): Promis
 
 function checkRevision(events: readonly WatchEvent<string>[], stored: Stored): void {
   const changed = new Map(events.map(({ key, kv }) => [key, kv]));
-  const claims = [...stored.values()].filter(({ key }) => key.startsWith(CLAIMS));
+  const claims = [...stored.values()].filter(({ key }) => isClaim(key));
   claims.sort((a, b) => a.createRevision - b.createRevision);
   const holderOf = ({ key, modRevision }: KeyValue<string>): string | undefined => {
     const line = `${key.slice(ENTRIES.length)} ${modRevision}`;
@@ -38,7 +39,7 @@ function checkRevision(events: readonly WatchEvent<string>[], stored: Stored): v
     const fail = (what: string): never => {
       throw new Error(`revision ${revision} ${what}: ${key}`);
     };
-    if (key.startsWith(CLAIMS) && kv === null) {
+    if (isClaim(key) && kv === null) {
       for (const line of before.text().split("\n")) {
         const entry = stored.get(ENTRIES + line.split(" ")[0]);
         if (entry !== undefined && !changed.has(entry.key) && holderOf(entry) === key)
@@ -46,9 +47,17 @@ function checkRevision(events: readonly WatchEvent<string>[], stored: Stored): v
       }
     } else if (key.startsWith(ENTRIES)) {
       const holder = holderOf(before) ?? fail("ends an attempt that has no claim");
-      const [id, failed] = headerOf(before);
-      if (stored.has(CLAIMERS + holder.split("/").at(-2))) {
+      const [id, failed, , , error] = headerOf(before);
+      if (error === PERMANENT) fail("ends an attempt after a permanent error");
+      const claimer = stored.get(CLAIMERS + holder.split("/").at(-2));
+      if (claimer !== undefined) {
+        // A worker of 0.3.0 leaves its key empty. It neither gives a job back nor obeys a pause.
+        const isCurrent = claimer.text() !== "";
+        if (isCurrent && kv?.text() === before.text()) continue;
         if (kv !== null) fail("takes a job from a live claim");
+        const pausedAt = stored.get(PAUSE)?.createRevision ?? Infinity;
+        if (isCurrent && pausedAt < (stored.get(holder)?.createRevision ?? 0))
+          fail("ends an attempt that was claimed during the pause");
         continue;
       }
       // The holder is dead, so the job can only return or die, and its attempt counts.
@@ -67,6 +76,10 @@ function checkRevision(events: readonly WatchEvent<string>[], stored: Stored): v
   }
 }
 
-function headerOf(kv: KeyValue): [id: string | null, failed: number] {
-  return JSON.parse(kv.text().split("\n")[0] ?? "") as [string | null, number];
+function isClaim(key: string): boolean {
+  return key.startsWith(CLAIMS) || key.startsWith(RESERVED_CLAIMS);
+}
+
+function headerOf(kv: KeyValue): Header {
+  return JSON.parse(kv.text().split("\n")[0] ?? "") as Header;
 }

@@ -1,14 +1,19 @@
 // The worker of the `queue` workload, which runs in the driver and in processes of its own.
 import { setTimeout as pause } from "node:timers/promises";
-import type { Client, Job, Stm, Worker } from "@raftkv/client";
+import { PermanentError } from "@raftkv/client";
+import type { Client, Job, JobOptions, Stm, Worker, WorkerOptions } from "@raftkv/client";
 
 export const QUEUE = "jepsen";
 const ROOT = `queues/${QUEUE}/v1/`;
 export const CLAIMS = `${ROOT}claim/`;
+export const RESERVED_CLAIMS = `${ROOT}claimed/`;
 export const CLAIMERS = `${ROOT}claimer/`;
+export const PAUSE = `${ROOT}control/paused`;
 export const ENTRIES = `${ROOT}due/`;
 export const EFFECTS = "queue/effects";
+export const TICKS = "queue/ticks";
 export const TOTAL = "queue/total";
+export const PERMANENT = "no attempt can succeed";
 
 /** A job's data tells the handler how to behave. */
 export interface Orders {
@@ -22,20 +27,38 @@ export interface Orders {
   readonly revokes: boolean;
   /** Makes some jobs too large for their entry. */
   readonly padding: string;
+  /** What the handler does in a current worker. A worker of 0.3.0 cannot, and treats the job like any other. */
+  readonly twist: "none" | "hangs" | "postpones" | "permanent";
+  /** The job's options that a worker of 0.3.0 does not know. */
+  readonly reserved: Pick<JobOptions, "priority" | "keepMs">;
 }
 
 export interface WorkerPlan {
-  readonly concurrency: number;
-  readonly ttlSeconds: number;
+  /** Whether the worker's client is that of 0.3.0. */
+  readonly isReleased: boolean;
+  readonly options: WorkerOptions & { readonly ttlSeconds: number };
 }
 
 /** Starts a worker. `onRun` is called before each run of the handler, and returns a function to call after it. */
 export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) => () => void): Worker {
-  const handle = async ({ attempt, data, id }: Job<Orders>, tx: Stm): Promise<void> => {
+  const postponed = new Set<number>();
+  const handle = async (job: Job<Orders>, tx: Stm): Promise<void> => {
+    const { attempt, data, id } = job;
+    // A schedule's job has no orders. On 0.3.0 it would leave a time that is no number.
+    if (data.value === undefined) return tx.append(TICKS, [{ body: `${job.scheduledAtMs} ${job.missed}` }]);
+    const twist = plan.isReleased ? "none" : data.twist;
     if (data.isShared) tx.put(TOTAL, String(Number((await tx.get(TOTAL))?.text() ?? 0) + 1));
     // The handler ignores its signal, so only the queue can keep a stale attempt from taking effect.
     if (data.workMs > 0) await pause(data.workMs);
-    tx.append(EFFECTS, [{ body: `${data.value} ${data.isShared}` }]);
+    tx.append(EFFECTS, [{ body: JSON.stringify({ ...data, padding: "", isReleased: plan.isReleased }) }]);
+    if (twist === "permanent") throw new PermanentError(PERMANENT);
+    if (twist === "hangs" && attempt === 1 && plan.options.timeLimitMs !== undefined)
+      await new Promise(() => {});
+    // Nothing stored tells that a job was postponed, so each worker does it once.
+    if (twist === "postpones" && !postponed.has(data.value)) {
+      postponed.add(data.value);
+      return job.postpone(data.workMs);
+    }
     if (attempt <= data.failures) throw new Error(`attempt ${attempt} fails`);
     if (!data.revokes || attempt > 1) return;
     const entry = (await client.get(`${ROOT}job/${id}`))?.text() ?? id;
@@ -50,10 +73,11 @@ export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) 
     if (claimer !== undefined) client.revokeLease(claimer.lease).catch(() => {});
   };
   return client.queue<Orders>(QUEUE).work(
-    (job, tx) => {
+    async (job, tx) => {
       const onEnd = onRun(job);
-      return handle(job, tx).finally(onEnd);
+      await handle(job, tx).finally(onEnd);
+      return job.data.value;
     },
-    { ...plan, onError: () => {} },
+    { ...plan.options, onError: () => {} },
   );
 }

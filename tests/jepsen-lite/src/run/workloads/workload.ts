@@ -2,7 +2,7 @@ import type { Operation } from "@raftkv/checker";
 import type { Client, ConnectOptions } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
 import type { Judgement } from "../../check/judge.js";
-import type { Load } from "../load.js";
+import type { Library, Load } from "../load.js";
 import type { WorkerPlan } from "./queue-worker.js";
 
 export interface Stage {
@@ -10,6 +10,8 @@ export interface Stage {
   readonly random: Random;
   /** A process's maximum pause between two operations. */
   readonly pauseMs: number;
+  /** The client library of 0.3.0, if the run is to use it beside the current one. */
+  readonly released?: Library | undefined;
   /** Starts a process with a queue's worker, and returns a function that signals it. The simulator has none. */
   readonly startWorkerProcess?: (
     endpoints: readonly string[],

@@ -1,5 +1,6 @@
-// An operator lets the jobs of a new queue die, and then retries, removes and purges them. Nobody else uses that queue,
-// so every answer is known in advance (C15).
+// An operator lets the jobs of a new queue die, and then looks at them, retries, removes and purges them. Nobody else
+// uses that queue, so every answer is known in advance (C15).
+import { queueMetrics } from "@raftkv/client";
 import type { Client, RaftKvError } from "@raftkv/client";
 import { pause } from "@raftkv/kit/sim";
 import { NothingDone } from "@raftkv/jepsen-lite/run/load";
@@ -9,6 +10,7 @@ import type { Stage } from "./workload.js";
 
 const NAME = "dead-jobs";
 const IDS = ["a", "b", "c", "d"];
+const STATES = ["waiting", "delayed", "active", "dead", "done"] as const;
 const HOUR_MS = 3_600_000;
 
 export async function startDeadJobs(stage: Stage): Promise<void> {
@@ -56,6 +58,22 @@ async function tidy({ load, random }: Stage, client: Client, name: string): Prom
     (await all(queue.dead())).map(({ id }) => id),
     dead,
   );
-  demand("purge", [await queue.purge("dead"), await isListed(), await queue.purge("all")], "2,true,2");
+  const listed: number[] = [];
+  for (const state of STATES) listed.push((await all(queue.list({ state }))).length);
+  demand("list", listed, "1,1,0,2,0");
+  demand("get", [(await queue.get(retried))?.state, await queue.get(removed)], "waiting,");
+  demand("promote", [await queue.promote("later"), await queue.promote(retried)], "true,false");
+  demand("the metrics", /state="dead"} (\d+)/.exec(await queueMetrics([queue]))?.[1], 2);
+  const yearly = { cron: "0 0 1 1 *", timeZone: "Europe/Oslo", data: 1 };
+  demand("schedule", [await queue.schedule("a", yearly), await queue.schedule("a", yearly)], "true,false");
+  demand("unschedule", [await queue.unschedule("a"), await queue.unschedule("a")], "true,false");
+  const isRetried = random.chance(0.5);
+  demand("the end of the dead", await (isRetried ? queue.retryAll() : queue.purge("dead")), 2);
+  demand("status", (await queue.status()).dead, 0);
+  demand(
+    "purge",
+    [await queue.purge("done"), await isListed(), await queue.purge("all")],
+    [0, true, isRetried ? 4 : 2],
+  );
   demand("counts", Object.values(await queue.counts()), "0,0,0,0");
 }

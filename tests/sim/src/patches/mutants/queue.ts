@@ -16,8 +16,29 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   mutant("C15", "the loser of a claim runs the job too", at("holdings"), ["key !== claim.key", "false"]),
   mutant("C15", "a claim is deleted while it holds a job", at("holdings"), ["open: size + 1", "open: size"]),
   mutant("C15", "the attempt of a dead worker is not counted", at("held-job"), [
-    "{ ...this.stored, failed: this.attempt }",
-    "this.stored",
+    "failed: this.attempt, crashes: crashes + 1",
+    "crashes: crashes + 1",
+  ]),
+  mutant("C17", "a job that has failed loses its priority", at("held-job"), [
+    "{ ...this.stored.extras, stack: stackOf(error) }",
+    "{ stack: stackOf(error) }",
+  ]),
+  mutant("C18", "a job that was claimed during a pause begins", at("shift"), [
+    "this.#isPaused || this.#deadline !== null",
+    "this.#deadline !== null",
+  ]),
+  mutant("C18", "a permanent error is retried", at("job-run"), [" || isPermanent(error)", ""]),
+  mutant("C19", "every worker adds a schedule's job", at("timetable"), [
+    ".if(compare(key).modRevision.equals(modRevision))",
+    "",
+  ]),
+  mutant("C19", "the missed times are not counted", at("timetable"), [
+    "scheduledAtMs, missed }",
+    "scheduledAtMs }",
+  ]),
+  mutant("C19", "a change of a schedule sets its time back", "client/src/queue/schedules.ts", [
+    ".if(compare(key).modRevision.equals(kv?.modRevision ?? 0))",
+    "",
   ]),
   // The workload's workers lose their leases and die for many reasons, so it cannot ask that they never do.
   ...noticedBy(
