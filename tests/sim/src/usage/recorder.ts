@@ -10,6 +10,9 @@ import type { Owner } from "./surface.js";
 /** The patches import the spies under this name. The bundler leaves every name of the kit open. */
 const SPIES = "@raftkv/kit/spies";
 
+/** The types that have no class, by the calls that return them. */
+const LITERALS: Readonly<Record<string, string>> = { "JsonValues.in": "JsonInTransaction" };
+
 type Callable = (...given: unknown[]) => unknown;
 
 export interface Recorder {
@@ -27,7 +30,12 @@ export async function buildRecorder(owners: readonly Owner[]): Promise<Recorder>
       const uses = places.get(place) ?? new Set();
       places.set(place, uses.add(call));
       for (const [at, value] of given.entries()) note(uses, `${call} ${at}`, value);
-      return real.apply(this, given);
+      const result = real.apply(this, given);
+      if (!(call in LITERALS)) return result;
+      const methods = Object.entries(result as Record<string, Callable>);
+      return Object.fromEntries(
+        methods.map(([key, one]) => [key, onFunction(`${LITERALS[call]}.${key}`, one)]),
+      );
     };
   const onClass = (owner: string, { prototype }: { prototype: object }): void => {
     for (let from = prototype; from !== Object.prototype; from = Object.getPrototypeOf(from) as object)
@@ -38,7 +46,8 @@ export async function buildRecorder(owners: readonly Owner[]): Promise<Recorder>
         Object.defineProperty(from, key, { ...found, [part]: onFunction(call, found[part] as Callable) });
       }
   };
-  const product = loadWithGuest(await build(null, owners.map(patchOf)), { [SPIES]: { onClass, onFunction } });
+  const patches = owners.filter(({ name }) => !Object.values(LITERALS).includes(name)).map(patchOf);
+  const product = loadWithGuest(await build(null, patches), { [SPIES]: { onClass, onFunction } });
   return {
     run: (seed, overrides) => product.guest.runSeed(product, seed, overrides, () => undefined),
     uses() {

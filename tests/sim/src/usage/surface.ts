@@ -7,7 +7,7 @@ import type { Checker, Symbol as Declared, Type } from "typescript/unstable/sync
 const CLIENT = join(ROOT, "packages/client");
 const CALLABLE = SymbolFlags.Method | SymbolFlags.GetAccessor;
 /** A program passes these along without writing their fields. */
-const OPAQUE = new Set(["Operation", "JobOperation", "Schema"]);
+const OPAQUE = new Set(["Operation", "JobOperation", "Queue", "Schema", "Stm"]);
 
 /** An exported function, or an exported type that has methods. */
 export interface Owner {
@@ -62,6 +62,8 @@ function readExport(checker: Checker, surface: Surface, symbol: Declared): void 
       readValue(checker.getTypeArguments(type)[0], name, use);
     else if (!((type.getSymbol()?.flags ?? 0) & SymbolFlags.Class))
       for (const field of membersOf(checker, type)) {
+        // A `Pick` of such a type has no name of its own.
+        if (OPAQUE.has(declarerOf(field) ?? "")) continue;
         const option = `${declarerOf(field) ?? name}.${field.name}`;
         const given = checker.getTypeOfSymbol(field);
         // A switch counts only when it is on, unless it can only be turned off.

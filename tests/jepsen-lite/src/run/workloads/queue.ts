@@ -14,6 +14,8 @@ import type { Stage, Workload } from "./workload.js";
 const NAME = "queue";
 const PRODUCERS = 2;
 const DRAIN_MS_MAX = 120_000;
+/** The producers slow down beyond this many waiting jobs, so that a longer run does not take longer to drain. */
+const BACKLOG = { jobs: 60, pauseMs: 1_000 };
 const DAY_MS = 86_400_000;
 const RESERVED: readonly Orders["reserved"][] = [
   { priority: "high" },
@@ -37,7 +39,10 @@ export const queue: Workload = {
     const observer = await load.client();
     load.alongside(() => observeClaims(load, observer));
     RUNS.set(load, { clients: [], fromMs: await operate(stage, await load.client()) });
-    const shared = { next: 0, mayRevoke: startWorkerProcess !== undefined || random.chance(0.6) };
+    const shared = { next: 0, waiting: 0, mayRevoke: startWorkerProcess !== undefined || random.chance(0.6) };
+    load.loop(random.fork(), BACKLOG.pauseMs, async () => {
+      shared.waiting = (await observer.queue(QUEUE).counts().catch(unlessOfClient))?.waiting ?? 0;
+    });
     for (let at = 0; at < PRODUCERS; at += 1) produce(stage, await load.client(), shared, false);
     if (released !== undefined) produce(stage, await load.client({}, undefined, released), shared, true);
     // A revocation ends a claim without warning, and so does a pause of the real driver's process.
@@ -115,7 +120,7 @@ function attemptsOf(value: number): number {
 function produce(
   { load, pauseMs, random: all }: Stage,
   client: Client,
-  shared: { next: number; mayRevoke: boolean },
+  shared: { next: number; waiting: number; mayRevoke: boolean },
   isReleased: boolean,
 ): void {
   const random = all.fork();
@@ -152,6 +157,7 @@ function produce(
   // Several jobs at once make the workers list several entries in one claim.
   load.loop(random, Math.max(200, 2 * pauseMs), async () => {
     await Promise.all(processes.slice(0, random.pick([1, 1, 2, 5])).map(addOne));
+    if (shared.waiting > BACKLOG.jobs) await pause(BACKLOG.pauseMs);
   });
 }
 

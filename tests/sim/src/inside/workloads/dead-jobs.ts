@@ -43,7 +43,8 @@ async function tidy({ load, random }: Stage, client: Client, name: string): Prom
     }
   } finally {
     // Either one ends the worker, and the other must then do no harm.
-    for (const end of random.shuffled(["close", Symbol.asyncDispose] as const)) await worker[end]();
+    const ends = [() => worker.close({ graceMs: 100 }), () => worker[Symbol.asyncDispose]()];
+    for (const end of random.shuffled(ends)) await end();
   }
   const [retried = "", removed = ""] = random.shuffled(IDS);
   demand(

@@ -101,6 +101,19 @@ export async function writeValue(run: History, client: Client): Promise<unknown>
         (result) => ({ deleted: "deleted" in result ? result.deleted : null }),
       ),
     update,
+    async () => {
+      let seen: number | null = null;
+      const take = (): Promise<object> =>
+        inner
+          .stm(async (tx) => {
+            seen = await values.in(tx).get(name);
+            values.in(tx).delete(name);
+            return { succeeded: true };
+          })
+          .catch(unlessInvalid);
+      const step = await examiner.write({ then: [del(key).op] }, take, succeeded);
+      checkRead(run, step, key, seen === null ? null : String(seen));
+    },
     () =>
       examiner.write(
         { then: [logged] },
