@@ -4,6 +4,7 @@ export { parsePosition, resumeOf } from "./consumer/position.js";
 export { KeyValue } from "./model/key-value.js";
 export { del, put } from "./model/operations.js";
 export { JOB_DEFAULTS, jobWrites } from "./queue/adding.js";
+export { Claims } from "./queue/claims.js";
 export { pageOf, pauseIgnored, promotion, removal, revival } from "./queue/changes.js";
 export type { QueueReader } from "./queue/context.js";
 export { countedRanges, readStatus } from "./queue/inspect.js";

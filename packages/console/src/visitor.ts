@@ -90,7 +90,8 @@ export class Visitor {
             return { result: await run({ machine, store, rights, viewer, isWanted: () => this.isWaiting }) };
           } catch (error) {
             // The read path knows the store's errors, and stops the node for any other. A page must not cause that.
-            if (!CALL_ERRORS.some((kind) => error instanceof kind)) throw error;
+            const isInvalid = (error as { code?: unknown }).code === "INVALID_ARGUMENT";
+            if (!isInvalid && !CALL_ERRORS.some((kind) => error instanceof kind)) throw error;
             return { error: error as Error };
           }
         },

@@ -225,7 +225,7 @@ describe("the console's calls for keys", () => {
       call("queueSchedules", queue),
       call("jobs", { ...queue, state: "waiting", after: "" }),
       call("job", { ...queue, id: "1" }),
-      call("changeJob", { ...queue, action: "remove", revision: 99, id: "1" }),
+      call("changeJob", { ...queue, action: "remove", revision: 99, state: "dead", id: "1" }),
       call("changeJobs", { ...queue, action: "remove", revision: 99, state: "waiting", nowMs: 0, after: "" }),
       call("addJob", { ...queue, data: "1", priority: "low", delayMs: 0 }),
       call("setPause", { ...queue, isPaused: 1 }),

@@ -113,7 +113,7 @@ describe("the console's calls for streams, queues and locks", () => {
       ["large", "no route", 1, 5_002],
     ]);
     expect((await call("job", { ...queue, id: "large" })).job.data?.bytes).to.equal(`"${large}"`);
-    const retry = { ...queue, action: "retry", revision };
+    const retry = { ...queue, action: "retry", state: "dead", revision };
     for (const job of jobs) await call("changeJob", { ...retry, id: job.id });
     expect(await codeOf(call("changeJob", { ...retry, id }))).to.equal("JOB_NOT_FOUND");
     mail.work(({ data, signal }) => (data === "slow" ? untilAborted(signal) : done.push(data)), QUIET);
@@ -176,13 +176,20 @@ describe("the console's calls for streams, queues and locks", () => {
     const done: unknown[] = [];
     mail.work(({ data }) => done.push(data));
     await until("the added job has run", () => done.includes("late"));
+    await mail.add("first", { id: "twice", keepMs: 3_600_000 });
+    await until("the job is done", async () => (await mail.get("twice"))?.state === "done");
+    await mail.add("second", { id: "twice", delayMs: 3_600_000 });
+    const removal = { ...queue, id: "twice", action: "remove", revision: (await call("queueStatus", queue)).revision };
+    expect(await codeOf(call("changeJob", { ...removal, state: "waiting" }))).to.equal("JOB_NOT_FOUND");
+    await call("changeJob", { ...removal, state: "done" });
+    expect([(await mail.status()).done, (await mail.get("twice"))?.data]).to.deep.equal([0, "second"]);
   });
 
   it("promotes a learner, and leaves a damaged job as it is", async () => {
     const cluster = await startConsole({ settings: PATIENT });
     const [client, call] = [await cluster.connect(), await visit(cluster)];
     const { revision } = await client.put("queues/q/v1/dead/1", "not a job");
-    const retry = { namespace: "", name: "q", id: "1", action: "retry", revision };
+    const retry = { namespace: "", name: "q", id: "1", action: "retry", state: "dead", revision };
     expect(await codeOf(call("changeJob", retry))).to.equal("INVALID_VALUE");
     const { listenPeer } = await cluster.prepareToJoin("n2");
     await client.members.add("n2", { peer: `127.0.0.1:${listenPeer.port}`, learner: true });

@@ -40,6 +40,7 @@ export class JobImport {
   readonly #incomplete = new Map<string, Job>();
   readonly #claims: { readonly entry: ExportEntry; readonly root: string }[] = [];
   readonly #taken: Skipped = { count: 0, example: "" };
+  readonly #schedules: Skipped = { count: 0, example: "" };
   readonly #withoutData: Skipped = { count: 0, example: "" };
 
   constructor(batches: KeyBatches, warn: (text: string) => void) {
@@ -57,7 +58,12 @@ export class JobImport {
     }
     // A schedule that the cluster has may have run since the export, and would run that time again (C19).
     if (kind === "cron") {
-      await this.#batches.add(ifAbsent([entry.key], [entry]));
+      const onSkipped = (): void => {
+        this.leftOutKeys += 1;
+        this.#schedules.count += 1;
+        this.#schedules.example ||= quoted(entry.key);
+      };
+      await this.#batches.add({ ...ifAbsent([entry.key], [entry]), onSkipped });
       return true;
     }
     // These keys are derived from the entries, so that no id is taken without its job.
@@ -86,6 +92,7 @@ export class JobImport {
     await this.#batches.flush();
     this.#report(this.#taken, "whose id the queue already has");
     this.#report(this.#withoutData, "whose data is not in the export");
+    this.#report(this.#schedules, "whose name the queue already has", "schedule");
   }
 
   async #addJob(entry: ExportEntry, root: string, rest: string, isDead: boolean): Promise<boolean> {
@@ -122,8 +129,8 @@ export class JobImport {
     return this.#batches.add(ifAbsent([entry.key], [entry], holdsNothing));
   }
 
-  #report({ count, example }: Skipped, why: string): void {
-    if (count > 0) this.#warn(`left out ${counted(count, "job")} ${why}, such as ${example}`);
+  #report({ count, example }: Skipped, why: string, noun = "job"): void {
+    if (count > 0) this.#warn(`left out ${counted(count, noun)} ${why}, such as ${example}`);
   }
 }
 

@@ -67,7 +67,7 @@ describe("an import keeps whole what the libraries store in several keys", () =>
     const [old, now] = [client.namespace("g/").queue("mail"), client.namespace("h/").queue("mail")];
     for (const name of ["both", "only"]) await old.schedule(name, { cron: "@daily" });
     await now.schedule("both", { cron: "@yearly" });
-    await must("import", await moved("g/", "h/"));
+    expect((await run(["import"], await moved("g/", "h/"))).err).to.contain("left out 1 schedule");
     const crons = [];
     for await (const { cron } of now.schedules()) crons.push(cron);
     expect(crons).to.deep.equal(["@yearly", "@daily"]);

@@ -9,11 +9,17 @@ import { Await, Confirm, Empty, Pager, Problem } from "../parts/notices.js";
 import { go, hrefOf } from "../parts/route.js";
 import { Escaped, Text, Value } from "../parts/text.js";
 import { AddJob, ChangeAll, VERBS } from "./questions.js";
-import type { Action, Seen } from "./questions.js";
+import type { Action } from "./questions.js";
 import { POLLING } from "./states.js";
 import type { QueueAddress, State, Status } from "./states.js";
 
 type Job = Result<"job">["job"];
+
+/** The moment at which the user has seen a job. */
+interface Seen {
+  readonly revision: number;
+  readonly nowMs: number;
+}
 
 interface Shared {
   readonly queue: QueueAddress;
@@ -39,7 +45,7 @@ export function JobList({
 }: Shared & { state: State; status: Status; after: string }) {
   const { mayWrite, queue } = shared;
   const loaded = useCall("jobs", { ...queue, state, after }, POLLING);
-  const [asked, ask] = useState<{ action: Action; seen: Seen; status: Status } | null>(null);
+  const [asked, ask] = useState<{ action: Action; status: Status } | null>(null);
   const onChange = (): void => (loaded.reload(), shared.onChange());
   const start = STARTS[state];
   const here = { ...queue, state };
@@ -51,11 +57,11 @@ export function JobList({
             {jobs.length === 0 && next === null && (
               <Empty>{after === "" ? NONE[state] : "There are no more jobs."}</Empty>
             )}
-            {jobs.length > 0 && mayWrite && (
+            {jobs.length > 0 && mayWrite && state !== "active" && (
               <div class="bar">
                 <span class="grow" />
                 {[...(start === undefined ? [] : [start]), "remove" as const].map((action) => (
-                  <button key={action} onClick={() => ask({ action, seen: { nowMs, revision }, status })}>
+                  <button key={action} onClick={() => ask({ action, status })}>
                     {VERBS[action].all}…
                   </button>
                 ))}
@@ -142,10 +148,9 @@ function JobRow({
   seen,
 }: Shared & { job: Job; seen: Seen; children: ComponentChildren }) {
   const { error, isBusy, run } = useAction();
-  const [removed, setRemoved] = useState<Seen | null>(null);
+  const [removed, setRemoved] = useState<(Seen & { state: State }) | null>(null);
   const { id, priority, state } = job;
-  const change = (action: Action, { revision }: Seen) =>
-    call("changeJob", { ...queue, id, action, revision });
+  const change = (action: Action, shown: Seen & { state: State }) => call("changeJob", { ...queue, ...shown, id, action });
   const start = STARTS[state];
   return (
     <div class="job">
@@ -173,11 +178,11 @@ function JobRow({
       {mayWrite && (
         <div class="actions">
           {start !== undefined && (
-            <button disabled={isBusy} onClick={() => run(() => change(start, seen).finally(onChange))}>
+            <button disabled={isBusy} onClick={() => run(() => change(start, { ...seen, state }).finally(onChange))}>
               {VERBS[start].one}
             </button>
           )}
-          <button onClick={() => setRemoved(seen)}>Remove…</button>
+          <button onClick={() => setRemoved({ ...seen, state })}>Remove…</button>
         </div>
       )}
       {removed !== null && (

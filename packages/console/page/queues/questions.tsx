@@ -15,17 +15,10 @@ export const VERBS = {
 
 export type Action = keyof typeof VERBS;
 
-/** The moment at which the user has seen the jobs. */
-export interface Seen {
-  readonly revision: number;
-  readonly nowMs: number;
-}
-
 export function ChangeAll({
   action,
   onClose,
   queue,
-  seen,
   state,
   status,
 }: {
@@ -33,11 +26,11 @@ export function ChangeAll({
   state: State;
   status: Status;
   action: Action;
-  seen: Seen;
   onClose: () => void;
 }) {
   const [changed, setChanged] = useState<number | null>(null);
   const { all, done } = VERBS[action];
+  const seen = { nowMs: status.nowMs, revision: status.revision };
   const act = async (): Promise<void> => {
     let [count, skipped] = [changed ?? 0, 0];
     for (let after: string | null = ""; after !== null;) {
@@ -67,10 +60,7 @@ export function ChangeAll({
     >
       <p>
         {action === "retry" && "Each job gets all its attempts again. "}
-        {action === "remove" &&
-          state === "active" &&
-          "Their handlers are told to stop, and their writes are discarded. "}
-        Jobs that come later are left alone.
+                Jobs that come later are left alone.
       </p>
       {changed !== null && (
         <p role="status">

@@ -57,7 +57,7 @@ export async function add(
     const elsewhere = (await time.info().catch(() => undefined)) === null ? await hint() : null;
     const [result] = await Promise.all([
       queue.add(data, options),
-      argv.json ? null : hintAtPause(context, client, queue),
+      hintAtPause(context, argv, client, queue),
     ]);
     if (result.added) sayHint(context, elsewhere);
     return result;

@@ -32,7 +32,7 @@ export async function list(context: Context, argv: QueuesArguments): Promise<Exi
   await inNamespace(context, argv, async (client, hint) => {
     for await (const name of client.queues()) {
       const queue = client.queue(name);
-      const [counts] = await Promise.all([queue.counts(), hintAtPause(context, client, queue)]);
+      const [counts] = await Promise.all([queue.counts(), hintAtPause(context, argv, client, queue)]);
       queues.push({ name, ...counts });
     }
     if (argv.namespace === undefined || queues.length === 0) sayHint(context, await hint(null));
@@ -46,7 +46,7 @@ export async function show(context: Context, argv: QueueArguments & Texts<"limit
   const limit = wholeNumber("--limit", argv.limit ?? "20", 1);
   const deadJobs: DeadJob[] = [];
   const counts = await withQueue(context, argv, async (queue, hint, client) => {
-    await hintAtPause(context, client, queue);
+    await hintAtPause(context, argv, client, queue);
     for await (const job of queue.dead()) if (deadJobs.push(job) === limit) break;
     const found = await queue.counts();
     if (argv.namespace === undefined || STATES.every((state) => found[state] === 0))

@@ -1,6 +1,7 @@
 // These calls change a queue as the client's methods do.
 import { randomBytes } from "node:crypto";
 import {
+  Claims,
   JOB_DEFAULTS,
   PRIORITIES,
   del,
@@ -11,7 +12,6 @@ import {
   promotion,
   put,
   readJob,
-  readStatus,
   removal,
   revival,
 } from "@raftkv/client/internal";
@@ -19,6 +19,7 @@ import type { JobInfo } from "@raftkv/client/internal";
 import { decodeJob, entryName, entryOf } from "@raftkv/client/queue-layout";
 import { TTL_MS_MAX, singleKey } from "@raftkv/protocol";
 import type { TxnOp } from "@raftkv/protocol";
+import { setImmediate } from "@raftkv/protocol/timers";
 import { byteString, defineCall } from "../../call.js";
 import { Refusal } from "../../replies.js";
 import type { Visitor } from "../../visitor.js";
@@ -26,8 +27,8 @@ import { someJobs } from "./looks.js";
 import { QUEUE_NAME, readQueue, stateOf } from "./reader.js";
 import type { StoredQueue } from "./reader.js";
 
-/** A change applies to a job only as its user has seen it, which is at `revision`. */
-const CHANGE = { ...QUEUE_NAME, action: "text", revision: "count" } as const;
+/** A change applies to a job only as its user has seen it, which is in `state` at `revision`. */
+const CHANGE = { ...QUEUE_NAME, action: "text", state: "text", revision: "count" } as const;
 
 let order = 0;
 
@@ -36,8 +37,10 @@ const changeJob = defineCall({
   takes: { ...CHANGE, id: "key" },
   async run(visitor, given) {
     const change = await readQueue(visitor, given, async (queue) => {
-      const job = await readJob(queue.withoutPayloads, given.id.toString(), queue.nowMs, {});
-      return job === null ? null : changeOf(queue, job, given);
+      const [id, state] = [given.id.toString(), stateOf(given.state)];
+      // A job in the queue hides a done one with the same id.
+      const job = state === "done" ? { id, state } : await readJob(queue.withoutPayloads, id, queue.nowMs, {});
+      return job?.state === state ? changeOf(queue, job, given) : null;
     });
     if (change === "damaged")
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
@@ -50,12 +53,21 @@ const changeJob = defineCall({
 /** Changes one page of the jobs in a state, so that the page can show progress. */
 const changeJobs = defineCall({
   kind: "write",
-  takes: { ...CHANGE, state: "text", nowMs: "count", after: "place" },
+  takes: { ...CHANGE, nowMs: "count", after: "place" },
   async run(visitor, given) {
+    const state = stateOf(given.state);
+    // A claim leaves the entry's revision as it is, so the jobs that began after the user's look would be changed too.
+    if (state === "active") throw new Refusal("INVALID_ARGUMENT", "running jobs are removed one by one");
     const size = pageOf({ limits: () => visitor.service.limits });
     const { changes, next } = await readQueue(visitor, given, async (queue) => {
-      const page = await someJobs(queue, { ...given, state: stateOf(given.state) }, size);
-      return { changes: page.jobs.map((job) => changeOf(queue, job, given)), next: page.next };
+      const page = await someJobs(queue, { ...given, state }, size);
+      const found: ReturnType<typeof changeOf>[] = [];
+      for (const job of page.jobs) {
+        // A retry parses the job's data, and a page of large jobs would hold up the node's heartbeats.
+        if (job.data === undefined) await new Promise((resolve) => setImmediate(() => resolve(null)));
+        found.push(changeOf(queue, job, given));
+      }
+      return { changes: found, next: page.next };
     });
     const all = changes.filter((change) => change !== null && change !== "damaged");
     let changed = 0;
@@ -75,8 +87,9 @@ const addJob = defineCall({
     if (delayMs > TTL_MS_MAX) throw new Refusal("INVALID_ARGUMENT", "the delay may be ten years at most");
     if (parsed(data) === undefined)
       throw new Refusal("INVALID_VALUE", 'the data must be JSON, such as {"to":"ann"} or "a text"');
-    const { id, writes } = await readQueue(visitor, given, ({ layout, nowMs }) => {
-      const clock = { isFresh: true, nameAt, nameAfter: (ms: number) => nameAt(nowMs + ms) };
+    const { id, writes } = await readQueue(visitor, given, ({ layout, loggedMs }) => {
+      // This node's clock may be wrong, and the time of the last entry is too early, so it counts as a stale reading (C15).
+      const clock = { isFresh: false, nameAt, nameAfter: (ms: number) => nameAt(loggedMs + ms) };
       const extras = priority === "normal" ? undefined : { priority };
       const job = {
         ...JOB_DEFAULTS,
@@ -103,7 +116,7 @@ const setPause = defineCall({
   takes: { ...QUEUE_NAME, isPaused: "count" },
   async run(visitor, given) {
     const key = await readQueue(visitor, given, async (queue) => {
-      const { outdatedWorkers } = await readStatus(queue, queue.nowMs, {});
+      const { outdatedWorkers } = await Claims.read(queue, {});
       // A worker of 0.3.0 would ignore the pause in silence (C18).
       if (given.isPaused > 0 && outdatedWorkers > 0) throw Refusal.of(pauseIgnored(outdatedWorkers));
       return queue.layout.paused;
@@ -126,7 +139,7 @@ const unschedule = defineCall({
 /** Returns null if the action does not apply to the job, or the job is newer than `revision`. */
 function changeOf(
   queue: StoredQueue,
-  { id, state }: JobInfo,
+  { id, state }: Pick<JobInfo, "id" | "state">,
   { action, revision }: { readonly action: string; readonly revision: number },
 ): TxnOp | "damaged" | null {
   const { dead, due, job, payload, result } = queue.layout;

@@ -11,19 +11,19 @@ const PREVIEW_BYTES = 200;
 const SCHEDULES_MAX = 100;
 const STATE_OF_RANGE: Readonly<Record<string, JobState>> = { due: "waiting", dead: "dead" };
 
-/** `cut` lists the states whose count has stopped at its limit. */
+/** `cut` lists the states whose count has stopped at its limit. A change of all jobs is of those at `revision`. */
 const queueStatus = defineCall({
   kind: "read",
   takes: QUEUE_NAME,
   run: (visitor, given) =>
     readQueue(visitor, given, async (queue) => {
-      const { cutCounts, layout, mayWrite, nowMs } = queue;
+      const { cutCounts, layout, mayWrite, nowMs, revision } = queue;
       const status = await readStatus(queue, nowMs, {});
       const cut = countedRanges(layout, nowMs).flatMap(({ kind, start }) =>
         cutCounts.has(start) ? [STATE_OF_RANGE[kind] ?? "delayed"] : [],
       );
       if (cutCounts.has(layout.result)) cut.push("done");
-      return { ...status, waiting: Math.max(0, status.waiting), cut, mayWrite };
+      return { ...status, waiting: Math.max(0, status.waiting), cut, mayWrite, nowMs, revision };
     }),
 });
 
@@ -41,7 +41,6 @@ const queueSchedules = defineCall({
     }),
 });
 
-/** `revision` and `nowMs` let a change of all these jobs spare those that come later. */
 const jobs = defineCall({
   kind: "read",
   takes: { ...QUEUE_NAME, state: "text", after: "place" },

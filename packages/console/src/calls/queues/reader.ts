@@ -15,6 +15,8 @@ export const QUEUE_NAME = { namespace: "place", name: "key" } as const;
 /** A queue at one revision. */
 export interface StoredQueue extends QueueReader {
   readonly revision: number;
+  /** The cluster's time at its last entry. */
+  readonly loggedMs: number;
   readonly nowMs: number;
   readonly mayWrite: boolean;
   /** The first keys of the ranges whose count has stopped at its limit. */
@@ -34,6 +36,7 @@ export function readQueue<Result>(
   return visitor.read(whole, async ({ isWanted, machine, rights, store }) => {
     const held = store.hold(store.revision);
     const { revision } = held;
+    const loggedMs = machine.calendar.originMs + machine.logTimeMs;
     const cutCounts = new Set<string>();
     const get = (key: string): KeyValue<string> | null => {
       const found = held.get(Buffer.from(key));
@@ -60,7 +63,8 @@ export function readQueue<Result>(
         layout,
         revision,
         // The cluster's time has reached that of its last entry, even if this node's clock is behind.
-        nowMs: Math.max(Date.now(), machine.calendar.originMs + machine.logTimeMs),
+        nowMs: Math.max(Date.now(), loggedMs),
+        loggedMs,
         mayWrite: rights.writable.covers(whole),
         cutCounts,
         withoutPayloads: { layout, client: { ...client, get: getSmall } },
