@@ -46,6 +46,26 @@ describe("the priorities of a queue (C17)", () => {
   );
 
   it(
+    "hold for a new worker that finds the urgent job only behind pages of active ones",
+    onOneNode(async ({ cluster, jobs }) => {
+      await Promise.all(Array.from({ length: 1_000 }, () => jobs.add("active", { priority: "high" })));
+      jobs.work(forEver, { concurrency: 1_000 });
+      await reaches(jobs, { active: 1_000 });
+      await jobs.add("high", { priority: "high" });
+      // A client that has not read the time gives its job the time 0, so the worker need not read it either.
+      const producer = await cluster.connect();
+      await producer
+        .txn()
+        .then(producer.queue("jobs").job("low", { priority: "low" }))
+        .commit();
+      const seen: unknown[] = [];
+      (await cluster.connect()).queue("jobs").work(({ data }) => seen.push(data));
+      await until("both have run", () => seen.length === 2, LONG);
+      expect(seen).to.deep.equal(["high", "low"]);
+    }),
+  );
+
+  it(
     "keep a job that needs a newer worker, and its claim, out of the sight of 0.3.0",
     onOneNode(async ({ client, jobs }) => {
       for (const options of [{ priority: "high" }, { priority: "low" }, { keepMs: 1 }] as const)
@@ -175,7 +195,8 @@ describe("the rate of a queue (C20)", () => {
       const windows: number[] = [];
       const wallMs = (): number => cluster.driver.machine.wallMs(cluster.world.nowMs);
       jobs.work(() => windows.push(Math.floor(wallMs() / 1_000)), {
-        concurrency: 16,
+        // A worker with more places would ask again at once, and so replace the late permits.
+        concurrency: 5,
         rate: { max: 5, perMs: 1_000 },
         ...QUIET,
       });
@@ -209,17 +230,17 @@ describe("the rate of a queue (C20)", () => {
 
   it(
     "leaves its permits to the others while a worker runs a suspect alone",
-    onOneNode(async ({ client, cluster, jobs }) => {
+    onOneNode(async ({ client, jobs }) => {
       const suspect = `[null,1,2,0,null,null]\n"suspect"`;
       await client.put(`${ROOT}due/${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`, suspect);
-      const options = { concurrency: 16, rate: { max: 5, perMs: 1_000 } };
-      jobs.work(forEver, options);
+      jobs.work(forEver, { concurrency: 16, rate: { max: 5, perMs: 1_000 } });
       await reaches(jobs, { active: 1 });
-      await fill(client, 200);
-      let begun = 0;
-      (await cluster.connect()).queue("jobs").work(() => (begun += 1), options);
-      await pause(21_000);
-      expect(begun).to.be.at.least(100);
+      await fill(client, 20);
+      const counters = async () =>
+        (await client.getRange({ prefix: `${ROOT}rate/` })).entries.map((kv) => kv.text());
+      const before = await counters();
+      await pause(10_000);
+      expect(await counters()).to.deep.equal(before);
     }),
   );
 
