@@ -179,7 +179,12 @@ describe("the console's calls for streams, queues and locks", () => {
     await mail.add("first", { id: "twice", keepMs: 3_600_000 });
     await until("the job is done", async () => (await mail.get("twice"))?.state === "done");
     await mail.add("second", { id: "twice", delayMs: 3_600_000 });
-    const removal = { ...queue, id: "twice", action: "remove", revision: (await call("queueStatus", queue)).revision };
+    const removal = {
+      ...queue,
+      id: "twice",
+      action: "remove",
+      revision: (await call("queueStatus", queue)).revision,
+    };
     expect(await codeOf(call("changeJob", { ...removal, state: "waiting" }))).to.equal("JOB_NOT_FOUND");
     await call("changeJob", { ...removal, state: "done" });
     expect([(await mail.status()).done, (await mail.get("twice"))?.data]).to.deep.equal([0, "second"]);

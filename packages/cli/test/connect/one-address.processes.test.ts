@@ -145,12 +145,16 @@ describe("the commands through one address of a follower, when no advertised add
       ["stream append s < a\nb\n", "stream read s", "stream list", "stream info s", "stream trim s 1"],
       ["stream fence s token", "stream delete s"],
       ["queue add q 1", "queue list", "queue show q", "queue retry q --all", "queue purge q --yes"],
+      ["queue add q 1 --id j --delay 1h", "queue status q", "queue jobs q", "queue get q j"],
+      ["queue pause q", "queue promote q j", "queue remove q j", "queue resume q"],
       ["role add r", "role allow r read k", "role show r", "role list", "role deny r k"],
       ["user add u --new-password-file password", "user passwd u --new-password-file password"],
       ["user grant u r", "user show u", "user list", "user revoke u r", "user delete u", "role delete r"],
       ["admin history", "admin history 1h", "admin leases", "admin resume-expiry"],
     ].flat())
       await must(line);
+    expect((await run("queue unschedule q none", env, cwd)).err).to.contain("SCHEDULE_NOT_FOUND");
+    done.push("queue unschedule");
     await goesOn("kv watch k --from-revision 1", /k/);
     await goesOn(`stream serve --listen 127.0.0.1:${servePort}`, /http:/);
     await goesOn("elect e me", /me|lead|elected/);

@@ -1,5 +1,6 @@
 // The messages about jobs on `diagnostics_channel`, which docs/reference/queues.md describes.
 import { channel } from "node:diagnostics_channel";
+import type { Channel } from "node:diagnostics_channel";
 import type { Job } from "./queue-options.js";
 
 const TRACE_CHARACTERS_MAX = 1_024;
@@ -25,8 +26,8 @@ export interface JobAttemptMessage extends Pick<Job, "id" | "attempt"> {
 }
 
 const ADD = channel("raftkv:job:add");
-export const JOB_START = channel("raftkv:job:start");
-export const JOB_END = channel("raftkv:job:end");
+export const JOB_START: Channel = channel("raftkv:job:start");
+export const JOB_END: Channel = channel("raftkv:job:end");
 
 /** Asks the subscribers for the trace context of the code that is adding a job. */
 export function currentTrace(queue: string): Record<string, string> | undefined {

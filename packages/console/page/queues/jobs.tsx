@@ -150,7 +150,8 @@ function JobRow({
   const { error, isBusy, run } = useAction();
   const [removed, setRemoved] = useState<(Seen & { state: State }) | null>(null);
   const { id, priority, state } = job;
-  const change = (action: Action, shown: Seen & { state: State }) => call("changeJob", { ...queue, ...shown, id, action });
+  const change = (action: Action, shown: Seen & { state: State }) =>
+    call("changeJob", { ...queue, ...shown, id, action });
   const start = STARTS[state];
   return (
     <div class="job">
@@ -178,7 +179,10 @@ function JobRow({
       {mayWrite && (
         <div class="actions">
           {start !== undefined && (
-            <button disabled={isBusy} onClick={() => run(() => change(start, { ...seen, state }).finally(onChange))}>
+            <button
+              disabled={isBusy}
+              onClick={() => run(() => change(start, { ...seen, state }).finally(onChange))}
+            >
               {VERBS[start].one}
             </button>
           )}

@@ -60,7 +60,7 @@ export function ChangeAll({
     >
       <p>
         {action === "retry" && "Each job gets all its attempts again. "}
-                Jobs that come later are left alone.
+        Jobs that come later are left alone.
       </p>
       {changed !== null && (
         <p role="status">

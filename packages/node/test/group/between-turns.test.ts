@@ -67,6 +67,7 @@ class Member {
       logFormat: LOG_FORMAT,
       logFormatOf: ignore,
       hintOf: ignore,
+      onRequest: ignore,
       places: {
         entries: () => members,
         member: ignore,

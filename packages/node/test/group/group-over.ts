@@ -26,6 +26,7 @@ export function groupOver(raft: object): Group {
       logFormatOf: () => null,
     },
     onConfiguration: () => undefined,
+    onRequest: () => undefined,
     onFailed: (error: unknown) => {
       throw error;
     },

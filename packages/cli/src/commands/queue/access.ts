@@ -83,7 +83,12 @@ export function jobNotFound(what: string, id: string, hint: string | null = null
 }
 
 /** A pause explains why jobs wait, which the counts alone do not. */
-export async function hintAtPause(context: Context, { json }: QueuesArguments, client: Client, { name }: Queue): Promise<void> {
+export async function hintAtPause(
+  context: Context,
+  { json }: QueuesArguments,
+  client: Client,
+  { name }: Queue,
+): Promise<void> {
   // An error may follow, and must then be all that standard error holds.
   if (json) return;
   if ((await client.get(`queues/${name}/v1/control/paused`).catch(() => null)) !== null)

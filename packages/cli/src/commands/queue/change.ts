@@ -55,10 +55,7 @@ export async function add(
     // Only the first job of a queue pays for the search. A user who may not read the stream gets no hint.
     const time = client.stream(`queues/${queue.name}/v1/time`);
     const elsewhere = (await time.info().catch(() => undefined)) === null ? await hint() : null;
-    const [result] = await Promise.all([
-      queue.add(data, options),
-      hintAtPause(context, argv, client, queue),
-    ]);
+    const [result] = await Promise.all([queue.add(data, options), hintAtPause(context, argv, client, queue)]);
     if (result.added) sayHint(context, elsewhere);
     return result;
   });

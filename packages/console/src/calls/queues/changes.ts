@@ -39,7 +39,8 @@ const changeJob = defineCall({
     const change = await readQueue(visitor, given, async (queue) => {
       const [id, state] = [given.id.toString(), stateOf(given.state)];
       // A job in the queue hides a done one with the same id.
-      const job = state === "done" ? { id, state } : await readJob(queue.withoutPayloads, id, queue.nowMs, {});
+      const job =
+        state === "done" ? { id, state } : await readJob(queue.withoutPayloads, id, queue.nowMs, {});
       return job?.state === state ? changeOf(queue, job, given) : null;
     });
     if (change === "damaged")
