@@ -21,6 +21,8 @@ export class Permits {
   /** Whether the counter of the window has reached the limit. */
   #isExhausted = false;
   #isAsking = false;
+  /** The cluster's time at the last request. */
+  #askedAtMs = 0;
   /** The durations of the last two requests if their permits came too late, and otherwise 0. */
   #lateMs: readonly [number, number] = [0, 0];
 
@@ -43,6 +45,7 @@ export class Permits {
    * before the window begins. Otherwise workers with slow claims could take each other's permits for ever.
    */
   waitMs({ isHolding }: { readonly isHolding: boolean }): number {
+    this.#forgetAfterReset();
     if (isHolding && this.#isSpent && !this.isUsedUp) return 0;
     const now = this.#windowAfter(0);
     const next = this.#window === now && this.#isExhausted ? now + 1 : this.#window;
@@ -68,6 +71,8 @@ export class Permits {
     const { client, clock, layout } = this.#context;
     const { max, perMs } = this.#rate;
     await clock.refresh();
+    this.#forgetAfterReset();
+    this.#askedAtMs = clock.earliestMs;
     // A worker whose requests take longer than a window would never get a permit in time, so it asks ahead.
     const reached = this.#windowAfter(Math.min(...this.#lateMs));
     const [window, sentMs] = [Math.max(reached, this.#isSpent ? this.#window + 1 : 0), performance.now()];
@@ -79,6 +84,12 @@ export class Permits {
     this.#left = granted + (window === this.#window ? this.#left : 0);
     [this.#window, this.#isExhausted] = [window, total >= max];
     this.#lateMs = [this.#lateMs[1], window < this.#windowAfter(0) ? performance.now() - sentMs : 0];
+  }
+
+  /** An operator may set the queue's time back, and the shift must then not wait for the window that it had reached. */
+  #forgetAfterReset(): void {
+    if (this.#context.clock.earliestMs >= this.#askedAtMs - HOLD_MS_MAX) return;
+    [this.#window, this.#left, this.#isExhausted] = [-1, 0, false];
   }
 
   get #isSpent(): boolean {
