@@ -50,10 +50,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     )
     .command(
       "show <name>",
-      "show a queue's counts, and its dead jobs with their errors",
+      "show a queue's counts, its dead jobs with their errors, and its active jobs",
       (command) =>
         named(command)
-          .option("limit", textOption("the maximum number of dead jobs", "20"))
+          .option("limit", textOption("the maximum number of dead jobs, and of active ones", "20"))
           .example("$0 queue show mail --json", "with the whole data and error of each dead job"),
       chosen.runs(show),
     )

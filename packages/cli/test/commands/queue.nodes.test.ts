@@ -86,6 +86,7 @@ describe("raftkv queue", () => {
       ["active", "waiting", "delayed", "dead", "done"].map((state) => `${state},${state}`),
     );
     expect(lines[0]).to.match(new RegExp(`:${process.pid} 40$`));
+    expect(await must("queue show scan")).to.match(/\n\nACTIVE +SINCE .*\nactive +\S+Z /);
     expect(await must("queue get scan done")).to.match(/^result +\{"pages":2\}$/m);
     expect(await must("queue get scan dead"))
       .to.match(/unplugged\n +.*at /)

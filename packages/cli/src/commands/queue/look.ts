@@ -6,6 +6,7 @@ import type { ExitCode } from "../../base/exit-codes.js";
 import { formatDuration } from "../../input/duration.js";
 import { wholeNumber } from "../../input/numbers.js";
 import { say, sayJson, sayTable } from "../../output/output.js";
+import type { Cell } from "../../output/output.js";
 import { nonEmptyText } from "../stream/options.js";
 import { visibleLines } from "@raftkv/node/visible-text";
 import {
@@ -45,25 +46,27 @@ export async function list(context: Context, argv: QueuesArguments): Promise<Exi
 export async function show(context: Context, argv: QueueArguments & Texts<"limit">): Promise<ExitCode> {
   const limit = wholeNumber("--limit", argv.limit ?? "20", 1);
   const deadJobs: DeadJob[] = [];
+  const activeJobs: JobInfo[] = [];
   const counts = await withQueue(context, argv, async (queue, hint, client) => {
     await hintAtPause(context, argv, client, queue);
     for await (const job of queue.dead()) if (deadJobs.push(job) === limit) break;
+    for await (const job of queue.list({ state: "active" })) if (activeJobs.push(job) === limit) break;
     const found = await queue.counts();
     if (argv.namespace === undefined || STATES.every((state) => found[state] === 0))
       sayHint(context, await hint());
     return { name: queue.name, ...found };
   });
   if (argv.json) {
-    sayJson(context, { ...counts, deadJobs });
+    sayJson(context, { ...counts, deadJobs, activeJobs });
     return EXIT.done;
   }
   await sayCounts(context, [counts]);
-  if (deadJobs.length === 0) return EXIT.done;
-  const rows = deadJobs.map(({ attempts, data, diedAtMs, error, id }) => {
+  const dead = deadJobs.map(({ attempts, data, diedAtMs, error, id }) => {
     return [cellOf(id), attempts, momentOf(diedAtMs), jsonCell(data), cellOf(error)];
   });
-  say(context, "");
-  await sayTable(context, ["id", "attempts", "died", "data", "error"], rows);
+  const active = activeJobs.map((job) => [job.id, momentOf(job.sinceMs), jsonCell(job.data), noteOf(job)]);
+  await sayFurtherTable(context, ["id", "attempts", "died", "data", "error"], dead);
+  await sayFurtherTable(context, ["active", "since", "data", "worker"], active);
   return EXIT.done;
 }
 
@@ -83,7 +86,6 @@ export async function status(context: Context, argv: QueueArguments): Promise<Ex
   await sayTable(context, ["name", ...STATES, "done", "oldest", "workers", "paused"], [row]);
   if (outdatedWorkers > 0)
     sayHint(context, `${outdatedWorkers} of the workers run 0.3.0, and ignore a pause and a rate`);
-  if (schedules.length === 0) return EXIT.done;
   const rows = schedules.map((one) => [
     cellOf(one.name),
     one.cron,
@@ -91,8 +93,7 @@ export async function status(context: Context, argv: QueueArguments): Promise<Ex
     momentOf(one.nextAtMs),
     jsonCell(one.data),
   ]);
-  say(context, "");
-  await sayTable(context, ["schedule", "cron", "zone", "next", "data"], rows);
+  await sayFurtherTable(context, ["schedule", "cron", "zone", "next", "data"], rows);
   return EXIT.done;
 }
 
@@ -157,6 +158,12 @@ export async function get(context: Context, argv: QueueArguments & { id: string 
     if (text !== null)
       say(context, name.padEnd(11) + visibleLines(text).replaceAll("\n", `\n${" ".repeat(11)}`));
   return EXIT.done;
+}
+
+async function sayFurtherTable(context: Context, heads: readonly string[], rows: Cell[][]): Promise<void> {
+  if (rows.length === 0) return;
+  say(context, "");
+  await sayTable(context, heads, rows);
 }
 
 function noteOf({ error, progress, result, state, worker }: JobInfo): string | null {
