@@ -66,6 +66,8 @@ interface Incoming {
   isChunkQuiet: boolean;
   readonly beganMs: number;
   heardMs: number;
+  /** Unlike `heardMs`, this stands still while the local disk does. */
+  takenMs: number;
   /** When the last term ended that the stream has outlived, or null while it is in its first. */
   outlivedMs: number | null;
   /** Whether the snapshot is durable, and waits only for a leader to announce one. */
@@ -126,9 +128,11 @@ export class SnapshotReceiver {
     return { from, term, base: incoming.base };
   }
 
-  /** Whether the sender of a stream has been silent for so long that it has closed the stream. */
+  /** Whether a stream has stood still for so long that its sender has closed it. */
   isStalled(nowMs: number): boolean {
-    return this.#incoming !== null && nowMs - this.#incoming.heardMs >= this.#options.idleMs;
+    const incoming = this.#incoming;
+    if (incoming === null || incoming.writer?.complete === true) return false;
+    return nowMs - incoming.takenMs >= this.#options.idleMs;
   }
 
   /** Starts fetching a snapshot, unless the one that is arriving will do. */
@@ -252,6 +256,7 @@ export class SnapshotReceiver {
       isChunkQuiet: false,
       beganMs: nowMs,
       heardMs: nowMs,
+      takenMs: nowMs,
       outlivedMs: null,
       isFinished: false,
     };
@@ -274,7 +279,7 @@ export class SnapshotReceiver {
     incoming.isSenderQuiet = false;
     if (incoming.queued >= QUEUED_CHUNKS_MAX) return;
     this.#fetchedMs = nowMs;
-    incoming.heardMs = nowMs;
+    incoming.heardMs = incoming.takenMs = nowMs;
     this.#take(incoming, async () => {
       const { writer } = incoming;
       // Ignore a chunk that follows a lost one. `tick` repeats the fetch from the lost chunk on.
