@@ -49,7 +49,7 @@ const isOk = async (url: string): Promise<boolean> => {
   return response.ok;
 };
 
-/** The nodes have the settings that `raftkv setup` writes, except that they wait less before a replacement. */
+/** The nodes have the settings that `raftkv setup` writes, except that they wait less before a replacement, and keep less log. */
 export function raftkvStore({ client, directory, peer }: Places, flags: readonly string[]): Store {
   const raftkv = commandOf(THIS_BUILD);
   const endpoints = NAMES.map(client);
@@ -65,6 +65,8 @@ export function raftkvStore({ client, directory, peer }: Places, flags: readonly
         "initial-cluster": NAMES.map((member) => `${member}=${peer(member)}`).join(),
         "snapshot-bytes-per-second": "auto",
         "replace-after-ms": "5000",
+        // A member that is replaced gets a snapshot at every size, and never the whole log.
+        "log-keep-entries": "100",
         "election-timeout-ms": ELECTION_MS,
       };
       return [process.execPath, [raftkv, "node", "start", "--auto", ...flagsOf(settings), ...flags]];
@@ -106,17 +108,19 @@ export function etcdStore({ client, directory, peer }: Places, program: string):
   const ids = new Map<Name, string>();
   let leader: Name = "n1";
   const base64 = (bytes: string | Buffer): string => Buffer.from(bytes).toString("base64");
-  const call = async (name: Name, path: string, body: object = {}): Promise<EtcdAnswer> => {
+  const call = async (name: Name, path: string, body: object = {}, limitMs = 60_000): Promise<EtcdAnswer> => {
     const response = await fetch(`http://${client(name)}/v3/${path}`, {
       method: "POST",
       body: JSON.stringify(body),
+      signal: AbortSignal.timeout(limitMs),
     });
     const answer = (await response.json()) as EtcdAnswer;
     if (!response.ok) throw new Error(answer.message);
     return answer;
   };
   const isServing = async (name: Name): Promise<boolean> => {
-    ids.set(name, (await call(name, "kv/range", { key: base64("x") })).header.member_id);
+    // A member never answers a request that it has taken while it received a snapshot.
+    ids.set(name, (await call(name, "kv/range", { key: base64("x") }, 400)).header.member_id);
     return true;
   };
   return {
