@@ -46,7 +46,7 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
   "TLS between members:": ["peerCertFile", "peerKeyFile", "peerTrustedCaFile"],
   "Clients:": ["etcdApi", "console", "statusAccess", "maxValueBytes"],
   "Timing:": ["heartbeatMs", "electionTimeoutMs"],
-  "Storage:": ["fsmSyncMode", "historyKeepMs", "storeCacheBytes"],
+  "Storage:": ["fsmSyncMode", "historyKeepMs", "memoryBytes", "storeCacheBytes"],
   "Backup:": ["backupTo", "backupKeyFile"],
   "Logging:": ["logLevel", "logStyle"],
 };

@@ -4,6 +4,9 @@ import type { Output } from "../base/context.js";
 
 const require = createRequire(import.meta.url);
 
+/** Little work takes long too, over a slow link. */
+const SHOWN_FROM_MS = 3_000;
+
 export interface ProgressBarOptions {
   readonly shownFrom: number;
   /** Returns the bar's template, in which {bar}, {percentage}, {value} and {left} are substituted. */
@@ -14,6 +17,7 @@ export interface ProgressBarOptions {
 export class ProgressBar {
   readonly #err: Output["err"] | null;
   readonly #options: ProgressBarOptions;
+  readonly #beganMs = performance.now();
   #bar: CliProgress.SingleBar | null = null;
 
   /** A null `err` disables the bar. */
@@ -25,7 +29,8 @@ export class ProgressBar {
   at(done: number, total: number, left = ""): void {
     const err = this.#err;
     if (this.#bar === null) {
-      if (total < this.#options.shownFrom || err?.isTTY !== true) return;
+      const isLong = total >= this.#options.shownFrom || performance.now() - this.#beganMs >= SHOWN_FROM_MS;
+      if (!isLong || err?.isTTY !== true) return;
       const { Presets, SingleBar } = require("cli-progress") as typeof CliProgress;
       this.#bar = new SingleBar(
         { format: this.#options.format(total), stream: err, clearOnComplete: true },

@@ -39,7 +39,14 @@ export function readableData(serving: ServingGroup | null): ServingData | null {
 export function readRefusal(serving: ServingGroup | null, whyNot: () => string): RequestRefusal {
   if (serving === null) return unavailable(whyNot());
   const { group, store } = serving;
-  return { code: "UNAVAILABLE", message: whyNoRead(group.hasData, store === null), leader: group.leader };
+  const message = whyReceiving(group) ?? whyNoRead(group.hasData, store === null);
+  return { code: "UNAVAILABLE", message, leader: group.leader };
+}
+
+/** Returns the progress of a long transfer to this node, for which a read or a probe should not wait, or null. */
+export function whyReceiving({ data }: ServingGroup["group"]): string | null {
+  const progress = data?.snapshots.progress ?? null;
+  return progress === null ? null : `this node is ${progress}`;
 }
 
 /** Returns the error for a watch, or null if it can be served. Watches simply wait while a snapshot is installed. */

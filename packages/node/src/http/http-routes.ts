@@ -6,6 +6,7 @@ import { httpLogin, httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../au
 import { whyNotFormed, whyRefused } from "../peer/why-not-formed.js";
 import type { CombinedHandler } from "../net/protocol-handler.js";
 import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
+import { whyReceiving } from "../group/serving.js";
 import type { Group } from "../group/group.js";
 import type { RequestRefusal } from "../base/refusals.js";
 import type { NodeService } from "../service/node-service.js";
@@ -302,7 +303,9 @@ async function unreadyReason(options: HttpRoutesOptions): Promise<string | null>
     return whyNotFormed(options.formation);
   }
   const healing = healingOf(options);
-  if (healing !== null) return healing;
+  const receiving = whyReceiving(serving.group);
+  if (healing !== null) return receiving === null ? healing : `${healing}; ${receiving}`;
+  if (receiving !== null) return receiving;
   if (await confirmsRead(serving.group)) return null;
   const { formation } = options;
   const empty = formation.members

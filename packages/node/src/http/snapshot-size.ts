@@ -1,20 +1,8 @@
 import type { ServerResponse } from "node:http";
 import type { Store } from "@raftkv/store";
+import { estimatedBytesOf } from "../group/snapshot/size.js";
 
-/** A snapshot spends six more bytes than a table on the lengths of a record. */
-const LONGER_LENGTHS_BYTES = 6;
-/** The usual least size of a latest version. It stands in for those that are not in the tables yet. */
-const LATEST_BYTES_MIN = 40;
-
-/**
- * Announces the approximate size of a snapshot, so that its reader can show progress. The snapshot's head cannot
- * serve for that, because it counts revisions, and a revision may have any number of changes of any size.
- */
 export async function announceSize(response: ServerResponse, store: Store | null): Promise<void> {
-  // A store that cannot be measured fails the snapshot itself, with a better message.
-  const sizes = await store?.sizes().catch(() => undefined);
-  if (sizes === undefined) return;
-  const { historyBytes, keys, latestBytes } = sizes;
-  const bytes = historyBytes + Math.max(latestBytes + LONGER_LENGTHS_BYTES * keys, LATEST_BYTES_MIN * keys);
-  response.setHeader("raftkv-estimated-bytes", bytes);
+  const bytes = await estimatedBytesOf(store);
+  if (bytes !== null) response.setHeader("raftkv-estimated-bytes", bytes);
 }

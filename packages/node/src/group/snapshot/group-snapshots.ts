@@ -26,6 +26,7 @@ import { SnapshotReceiver } from "./receiver.js";
 import { handOut } from "./save.js";
 import type { SaveWishes, TakePiece } from "./save.js";
 import { SnapshotSender } from "./sender.js";
+import { estimatedBytesOf } from "./size.js";
 
 export interface GroupSnapshotsOptions {
   readonly group: GroupId;
@@ -79,6 +80,7 @@ export class GroupSnapshots {
       isQuiet: () => raft.isLeader && isQuiet(),
       idleMs,
       openSnapshot: () => replica.openSnapshot(),
+      estimatedBytes: () => estimatedBytesOf(replica.store),
       baseAt: (index: LogIndex) => raft.baseAt(index),
       send,
       logger,
@@ -123,6 +125,11 @@ export class GroupSnapshots {
     if (!this.#isAnnounced) return this.#receiver.arriving !== null;
     const { commitIndex, incomingSnapshot } = this.#options.raft.status();
     return incomingSnapshot === null || incomingSnapshot.index > commitIndex;
+  }
+
+  /** Describes the snapshot that has been arriving for a while, or is null. */
+  get progress(): string | null {
+    return this.#receiver.arrival?.textAt(performance.now()) ?? null;
   }
 
   get given(): LogBase | null {

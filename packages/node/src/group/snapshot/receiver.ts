@@ -5,17 +5,16 @@ import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
 import { delay as pause, nextTurn } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
+import { Arrival } from "./arrival.js";
 import { ASKED } from "./giver.js";
 import { patienceMs } from "./patience.js";
-import { saysQuiet } from "./sender.js";
+import { saysQuiet, sizeIn } from "./sender.js";
 
 /** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
 const FETCH_AGAIN_MS = 500;
 /** The CPU throttle is loosened at this interval, so that a transfer finishes even on a busy machine. */
 const HURRY_MS = 15_000;
 /** A long transfer logs how far it is at this interval. */
-const TELL_MS = 10_000;
-const MIB = 1024 * 1024;
 /** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;
 /** The most chunks queued for the disk. No sender's window is this large. Excess chunks are dropped and refetched. */
@@ -58,8 +57,7 @@ interface Incoming {
   /** The number of disk operations for this stream that are queued or running. */
   unfinished: number;
   hurriedMs: number;
-  toldMs: number;
-  bytes: number;
+  readonly arrival: Arrival;
   /** Whether the sender has said, since its last chunk, that no clients are active. */
   isSenderQuiet: boolean;
   /** Whether the sender had said so of the chunk that is being written. */
@@ -126,6 +124,10 @@ export class SnapshotReceiver {
     if (incoming === null || incoming.wanted.term === ASKED) return null;
     const { from, term } = this.#wanted ?? incoming.wanted;
     return { from, term, base: incoming.base };
+  }
+
+  get arrival(): Arrival | null {
+    return this.#incoming?.arrival ?? null;
   }
 
   /** Whether a stream has stood still for so long that its sender has closed it. */
@@ -250,8 +252,7 @@ export class SnapshotReceiver {
       queued: 0,
       unfinished: 0,
       hurriedMs: nowMs,
-      toldMs: nowMs,
-      bytes: 0,
+      arrival: new Arrival(this.#options.logger, nowMs),
       isSenderQuiet: false,
       isChunkQuiet: false,
       beganMs: nowMs,
@@ -274,7 +275,9 @@ export class SnapshotReceiver {
 
   #chunk(message: SnapshotMessage & { kind: "chunk" }, nowMs: number): void {
     const incoming = this.#incoming;
-    if (incoming === null || incoming.transfer !== message.transfer) return;
+    if (incoming === null) return;
+    incoming.arrival.estimatedBytes = sizeIn(message) ?? incoming.arrival.estimatedBytes;
+    if (incoming.transfer !== message.transfer) return;
     const { isSenderQuiet } = incoming;
     incoming.isSenderQuiet = false;
     if (incoming.queued >= QUEUED_CHUNKS_MAX) return;
@@ -296,7 +299,7 @@ export class SnapshotReceiver {
       }
       incoming.isChunkQuiet = isSenderQuiet;
       await writer.add(message.bytes);
-      this.#tell(incoming, message.bytes.length, nowMs);
+      incoming.arrival.add(message.bytes.length, nowMs);
       if (nowMs - incoming.hurriedMs >= HURRY_MS) {
         incoming.hurriedMs = nowMs;
         this.#options.cpuThrottle.hurry();
@@ -314,17 +317,6 @@ export class SnapshotReceiver {
     // Without clients, the throttle would give way only to the sender and to the threads of this transfer.
     const pauseMs = isChunkQuiet && this.#options.isQuiet() ? 0 : this.#options.cpuThrottle.pauseMs();
     return pauseMs > 0 ? pause(pauseMs) : null;
-  }
-
-  #tell(incoming: Incoming, addedBytes: number, nowMs: number): void {
-    incoming.bytes += addedBytes;
-    if (nowMs - incoming.toldMs < TELL_MS) return;
-    incoming.toldMs = nowMs;
-    const { base, bytes } = incoming;
-    this.#options.logger.info(
-      { index: base.index, bytes },
-      `${Math.round(bytes / MIB)} MiB of the snapshot of index ${base.index} have arrived so far`,
-    );
   }
 
   #acknowledge({ transfer, wanted }: Incoming, { next }: SnapshotWriter): void {

@@ -16,6 +16,13 @@ const ANNOUNCE_AGAIN_MS = 500;
  */
 const QUIET = { kind: "ack", transfer: 0, next: 0 } as const;
 
+/** The snapshot's approximate size travels as the number of an empty chunk, which earlier releases ignore likewise. */
+const SIZE = { kind: "chunk", transfer: 0, bytes: Buffer.alloc(0) } as const;
+
+export function sizeIn({ number, transfer }: SnapshotMessage & { kind: "chunk" }): number | null {
+  return transfer === SIZE.transfer ? number : null;
+}
+
 export function saysQuiet(message: SnapshotMessage): boolean {
   return message.kind === QUIET.kind && message.transfer === QUIET.transfer && message.next === QUIET.next;
 }
@@ -26,6 +33,7 @@ export interface SnapshotSenderOptions {
   readonly isQuiet: () => boolean;
   readonly idleMs: number;
   readonly openSnapshot: () => Promise<SnapshotReader>;
+  readonly estimatedBytes?: () => Promise<number | null>;
   /** Returns the term and configuration at a log index, as the base for a snapshot. */
   readonly baseAt: (index: LogIndex) => LogBase | null;
   readonly announce: (message: InstallSnapshot) => void;
@@ -174,6 +182,9 @@ export class SnapshotSender {
       follower.transfer = this.#transferOf(follower, reader, nowMs);
       follower.opening = false;
       follower.transfer.begin();
+      const { term } = follower.transfer;
+      const bytes = (await this.#options.estimatedBytes?.()) ?? null;
+      if (bytes !== null) this.#options.send(peer, { term, ...SIZE, number: Math.ceil(bytes) });
     } catch (error) {
       this.#failed(follower, (error as Error).message);
     }

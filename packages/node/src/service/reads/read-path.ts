@@ -5,7 +5,7 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import type { Timings } from "../../base/timings.js";
 import { LASTING_PERMIT } from "../../group/reads/pending-reads.js";
 import type { ReadPermit, ReadRequest } from "../../group/reads/pending-reads.js";
-import { readRefusal, readableData } from "../../group/serving.js";
+import { whyReceiving, readRefusal, readableData } from "../../group/serving.js";
 import type { ServingData, ServingGroup } from "../../group/serving.js";
 import type { ReadSubject } from "../../group/reads/unapplied-entries.js";
 import { isStoreGone } from "../../group/upkeep/store-gone.js";
@@ -115,6 +115,7 @@ export class ReadPath {
     else group?.activity.noteRead();
     const attempt = new Attempt(this.#options, this.#proceed, read, reader, beganMs, expiresAtMs);
     if (group === undefined || !group.hasData) attempt.refused();
+    else if (read.linearizable && whyReceiving(group) !== null) attempt.refused();
     else if (read.linearizable) group.read(attempt);
     else {
       this.#serializableReads += 1;

@@ -23,7 +23,7 @@ export function knobAllowed(knob: Knob): string {
   const range = `from ${knob.min} to ${knob.max}`;
   const zero = knob.zero === undefined ? "" : `, or ${knob.zero}`;
   if (knob.unit === "bytes")
-    return `a number of bytes ${range}, KiB, MiB and GiB allowed, as in 64MiB${zero}`;
+    return `a whole number of bytes ${range}, KiB, MiB and GiB allowed, as in ${knob.min > 64 * MIB ? 512 : 64}MiB${zero}`;
   if (knob.unit === "count") return `a whole number ${range}`;
   const unit = knob.unit === "ms" ? "milliseconds" : "seconds";
   return `a whole number of ${unit} ${range}, or such a time in ms, s, m, h or d, as in 30s${zero}`;

@@ -30,6 +30,19 @@ describe("a snapshot that is interrupted on its way", () => {
     expect(outcome).to.equal("went on");
   });
 
+  it("tells its progress, and sends a client that knows only its receiver to the leader", async () => {
+    const outcome = await interrupted(1, async ({ cluster, receiver, sender }) => {
+      const client = await cluster.connect({ endpoints: [cluster.endpoint(receiver)], timeoutMs: 1_000 });
+      const mend = cluster.cut(sender, receiver, "snapshot");
+      await pause(1_100);
+      expect(await client.get("none")).to.equal(null);
+      const { text } = await cluster.page(receiver, "/ready");
+      expect(text).to.match(/this node is receiving a snapshot: \d+% of 1 MiB, about \d+s left/);
+      mend();
+    });
+    expect(outcome).to.equal("went on");
+  });
+
   it("R23: is replaced by the next leader's if its sender has died", async () => {
     const outcome = await interrupted(2, async ({ cluster, sender }) => {
       cluster.kill(sender);

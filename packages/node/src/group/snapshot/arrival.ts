@@ -1,0 +1,39 @@
+import type { Logger } from "../../log-lines/logger.js";
+
+const TELL_MS = 10_000;
+/** A shorter transfer is worth waiting for, and its rate says too little about the rest. */
+const LASTING_MS = 1_000;
+const MIB = 1024 * 1024;
+
+/** The progress of a snapshot that this member receives. */
+export class Arrival {
+  /** This stays 0 if the sender is an earlier release. */
+  estimatedBytes = 0;
+  readonly #logger: Logger;
+  readonly #beganMs: number;
+  #toldMs: number;
+  #bytes = 0;
+
+  constructor(logger: Logger, nowMs: number) {
+    this.#logger = logger;
+    this.#beganMs = this.#toldMs = nowMs;
+  }
+
+  add(bytes: number, nowMs: number): void {
+    this.#bytes += bytes;
+    if (nowMs - this.#toldMs < TELL_MS) return;
+    this.#toldMs = nowMs;
+    this.#logger.info({ bytes: this.#bytes }, `this node is ${this.textAt(nowMs)}`);
+  }
+
+  /** Returns a phrase such as "receiving a snapshot: 40% of 330 MiB, about 9s left", or null for the first second. */
+  textAt(nowMs: number): string | null {
+    const [bytes, total, tookMs] = [this.#bytes, this.estimatedBytes, nowMs - this.#beganMs];
+    if (tookMs < LASTING_MS) return null;
+    // Beyond the estimate, only the amount is true.
+    if (bytes === 0 || bytes >= total) return `receiving a snapshot: ${Math.round(bytes / MIB)} MiB so far`;
+    const seconds = Math.ceil((tookMs * (total - bytes)) / bytes / 1_000);
+    const left = seconds < 120 ? `${seconds}s` : `${Math.round(seconds / 60)}m`;
+    return `receiving a snapshot: ${Math.floor((100 * bytes) / total)}% of ${Math.ceil(total / MIB)} MiB, about ${left} left`;
+  }
+}
