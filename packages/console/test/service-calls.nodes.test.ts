@@ -166,6 +166,8 @@ describe("the console's calls for streams, queues and locks", () => {
     expect(await codeOf(call("addJob", { ...queue, data: "late", priority: "low", delayMs: 0 }))).to.equal(
       "INVALID_VALUE",
     );
+    const inexact = { ...queue, data: '{"id":12345678901234567890}', priority: "low", delayMs: 0 };
+    expect(await codeOf(call("addJob", inexact))).to.equal("INVALID_VALUE");
     expect(await codeOf(call("job", { ...queue, id: "none" }))).to.equal("JOB_NOT_FOUND");
     expect(await codeOf(call("jobs", { ...queue, state: "failed", after: "" }))).to.equal("INVALID_ARGUMENT");
     const deep = "[".repeat(50_000) + "]".repeat(50_000);

@@ -114,6 +114,10 @@ describe("raftkv queue", () => {
     await queue.schedule("digest", { cron: "0 3 * * *", timeZone: "Europe/Oslo" });
     for (const line of ["pause fxa", "resume fxa", "status fxa", "jobs fxa", "pause fax --namespace shop/"])
       expect(await refused(`queue ${line}`), line).to.equal("1 QUEUE_NOT_FOUND");
+    for (const line of ["show fxa", "retry fxa --all", "purge fxa --yes"])
+      expect((await run(`queue ${line}`.split(" "))).err, line).to.equal('hint: there is no queue "fxa"\n');
+    await must("queue add fax 1 --namespace eu/");
+    expect((await run("queue resume fax".split(" "))).err).to.contain('--namespace "eu/"');
     await must("queue pause fax");
     for (const line of ["list", "show fax", "add fax 1"])
       expect((await run(`queue ${line}`.split(" "))).err, line).to.contain('"fax" is paused');

@@ -17,8 +17,8 @@ export class CronTimes {
       if (cron.includes(":")) throw new Error("a date is no cron expression");
       // With this rule a list of times such as 2:30 and 14:30 runs once a day each, also when the clocks change.
       this.#cron = new Cron(cron, { timezone: timeZone, fixedTimeRule: "no-wildcard" });
-      // The parser checks the time zone only when it computes a time.
-      this.after(0);
+      if (!this.#knows(timeZone))
+        throw new Error('the time zone must be an IANA name, such as "Europe/London"');
     } catch (cause) {
       const subject = `the schedule ${JSON.stringify(cron)} in ${JSON.stringify(timeZone)}`;
       throw invalid(`${subject} is not valid: ${(cause as Error).message}`, { cause });
@@ -43,5 +43,16 @@ export class CronTimes {
       if (missed % TIMES_PER_TURN === 0) await new Promise<void>((resolve) => void setImmediate(resolve));
     }
     return { missed, nextAtMs };
+  }
+
+  /** Abbreviations are refused, because the platform takes "BST" for Bangladesh and "EST" for a zone without summer time. */
+  #knows(timeZone: string): boolean {
+    try {
+      // The parser checks the time zone only when it computes a time.
+      this.after(0);
+      return !/^(?!UTC|GMT|CET)[A-Z]{3}$/i.test(timeZone);
+    } catch {
+      return false;
+    }
   }
 }

@@ -1,4 +1,5 @@
 import { connect } from "@raftkv/client";
+import type { Job } from "@raftkv/client";
 import { expect } from "chai";
 import { realCluster } from "../support/real-cluster.js";
 import { warningsOf } from "../support/warnings.js";
@@ -30,7 +31,10 @@ describe("a queue that is used in a way that cannot work", () => {
       await worker.close({ graceMs: -1, signal: AbortSignal.abort() } as never);
       await worker.close("SIGTERM" as never);
     });
-    const subjects = warnings.map((text) => /"(\w+)":|because (\S+)/.exec(text)?.slice(1).join(""));
+    expect(warnings).to.include("in the queue lenient, a worker runs without any rate limit");
+    const subjects = warnings
+      .filter((text) => !text.startsWith("in the"))
+      .map((text) => /"(\w+)":|because (\S+)/.exec(text)?.slice(1).join(""));
     expect(subjects).to.deep.equal([
       "keepms",
       "priority",
@@ -47,6 +51,23 @@ describe("a queue that is used in a way that cannot work", () => {
     expect(() => real.client.queue("jobs").job(1, { ID: "a" } as never)).to.throw('did you mean "id"?');
     const adding = real.client.queue("jobs").add(1, { timeout: 5 } as never);
     return adding.then(String, String).then((text) => expect(text).to.include('"timeLimitMs" of work()'));
+  });
+
+  it("warns of limits that would be ignored, and refuses a late postpone() and an ambiguous time zone", async () => {
+    const jobs = real.client.queue("limits");
+    await jobs.add(1);
+    let handler = (_job: Job): void => {};
+    const begun = new Promise<Job>((resolve) => void (handler = resolve));
+    const warnings = await warningsOf(async () => {
+      const worker = jobs.work(handler, { timeoutMs: 500 } as never);
+      await begun;
+      await worker.close(500 as never);
+    });
+    expect(warnings.join()).to.contain('ignores "timeoutMs"').and.contain("close(500) waits");
+    const job = await begun;
+    expect(() => job.postpone(1)).to.throw("an await may be missing");
+    for (const timeZone of ["BST", "Europe/Olso"])
+      expect(await jobs.schedule("s", { cron: "@daily", timeZone }).catch(String)).to.contain("an IANA name");
   });
 
   it("warns of work() on a closed client", async () => {

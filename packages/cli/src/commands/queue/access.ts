@@ -6,6 +6,7 @@ import { EXIT } from "../../base/exit-codes.js";
 import { withClient } from "../../connect/cluster-request.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import { shownBytes } from "../../input/byte-text.js";
+import { shellWord } from "../../output/shell-word.js";
 import { nonEmptyText } from "../stream/options.js";
 import { namespaceHint } from "./namespace-hint.js";
 
@@ -63,15 +64,36 @@ export function cellOf(text: string): string {
 export function withExistingQueue<T>(
   context: Context,
   argv: QueueArguments,
-  body: (queue: Queue) => Promise<T>,
+  body: (queue: Queue, client: Client) => Promise<T>,
 ): Promise<T> {
   return withQueue(context, argv, async (queue, hint, client) => {
-    const root = `queues/${queue.name}/v1/`;
-    const { entries } = await client.getRange({ prefix: root }, { limit: 1, keysOnly: true });
-    if (entries.length > 0 || (await client.stream(`${root}time`).info()) !== null) return body(queue);
-    const message = hinted(`there is no queue ${JSON.stringify(queue.name)}`, await hint());
-    throw new CliError("QUEUE_NOT_FOUND", EXIT.negative, message);
+    const elsewhere = await hint();
+    if (!(await exists(client, queue)))
+      throw new CliError("QUEUE_NOT_FOUND", EXIT.negative, hinted(noQueue(queue), elsewhere));
+    const result = await body(queue, client);
+    // A job that was added without --namespace has begun a second queue of this name.
+    if (argv.namespace === undefined && !argv.json) sayHint(context, elsewhere);
+    return result;
   });
+}
+
+/** Returns why a command may have found no jobs: another namespace has the queue, or none does. */
+export async function whyEmpty(
+  client: Client,
+  queue: Queue,
+  elsewhere: string | null,
+): Promise<string | null> {
+  return elsewhere ?? ((await exists(client, queue).catch(() => true)) ? null : noQueue(queue));
+}
+
+async function exists(client: Client, { name }: Queue): Promise<boolean> {
+  const root = `queues/${name}/v1/`;
+  const { entries } = await client.getRange({ prefix: root }, { limit: 1, keysOnly: true });
+  return entries.length > 0 || (await client.stream(`${root}time`).info()) !== null;
+}
+
+function noQueue({ name }: Queue): string {
+  return `there is no queue ${JSON.stringify(name)}`;
 }
 
 export function jobNotFound(what: string, id: string, hint: string | null = null): CliError {
@@ -85,12 +107,15 @@ export function jobNotFound(what: string, id: string, hint: string | null = null
 /** A pause explains why jobs wait, which the counts alone do not. */
 export async function hintAtPause(
   context: Context,
-  { json }: QueuesArguments,
+  { json, namespace }: QueuesArguments,
   client: Client,
   { name }: Queue,
 ): Promise<void> {
   // An error may follow, and must then be all that standard error holds.
   if (json) return;
-  if ((await client.get(`queues/${name}/v1/control/paused`).catch(() => null)) !== null)
-    sayHint(context, `the queue ${JSON.stringify(name)} is paused: \`raftkv queue resume\` ends that`);
+  if ((await client.get(`queues/${name}/v1/control/paused`).catch(() => null)) === null) return;
+  const words = [name, ...(namespace === undefined ? [] : ["--namespace", namespace])]
+    .map(shellWord)
+    .join(" ");
+  sayHint(context, `the queue ${JSON.stringify(name)} is paused; to end that: raftkv queue resume ${words}`);
 }

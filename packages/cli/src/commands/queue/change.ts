@@ -17,6 +17,7 @@ import {
   hinted,
   jobNotFound,
   sayHint,
+  whyEmpty,
   withExistingQueue,
   withQueue,
 } from "./access.js";
@@ -70,7 +71,7 @@ export async function retry(
 ): Promise<ExitCode> {
   if (argv.all === (argv.id !== undefined)) throw usageError("give one of ID and --all");
   const id = argv.id === undefined ? null : nonEmptyText("ID", argv.id);
-  const retried = await withQueue(context, argv, async (queue, hint) => {
+  const retried = await withQueue(context, argv, async (queue, hint, client) => {
     if (id !== null) {
       if (await queue.retry(id)) return 1;
       throw jobNotFound("dead job", id, await hint());
@@ -78,7 +79,7 @@ export async function retry(
     const count = await queue.retryAll();
     for await (const job of queue.dead())
       if (job.data === undefined) context.err.write(`warning: the job ${cellOf(job.id)} is damaged\n`);
-    if (count === 0) sayHint(context, await hint());
+    if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
     return count;
   });
   return report(context, argv, { retried }, `${counted(retried, "job")} retried`);
@@ -90,10 +91,10 @@ export async function purge(
 ): Promise<ExitCode> {
   if (argv.all && argv.done) throw usageError("give at most one of --all and --done");
   const which = argv.all ? "all" : argv.done ? "done" : "dead";
-  const removed = await withQueue(context, argv, async (queue, hint) => {
+  const removed = await withQueue(context, argv, async (queue, hint, client) => {
     if (argv.yes) {
       const count = await queue.purge(which);
-      if (count === 0) sayHint(context, await hint());
+      if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
       return count;
     }
     const counts = await queue.status();
@@ -111,8 +112,10 @@ export async function purge(
 
 export async function promote(context: Context, argv: QueueArguments & { id: string }): Promise<ExitCode> {
   const id = nonEmptyText("ID", argv.id);
-  if (!(await withExistingQueue(context, argv, (queue) => queue.promote(id))))
-    throw jobNotFound("delayed job", id);
+  await withExistingQueue(context, argv, async (queue, client) => {
+    if (!(await queue.promote(id))) throw jobNotFound("delayed job", id);
+    await hintAtPause(context, argv, client, queue);
+  });
   return report(context, argv, { promoted: 1 }, "the job is due now");
 }
 

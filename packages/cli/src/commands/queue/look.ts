@@ -16,6 +16,7 @@ import {
   inNamespace,
   jobNotFound,
   sayHint,
+  whyEmpty,
   withExistingQueue,
   withQueue,
 } from "./access.js";
@@ -53,7 +54,7 @@ export async function show(context: Context, argv: QueueArguments & Texts<"limit
     for await (const job of queue.list({ state: "active" })) if (activeJobs.push(job) === limit) break;
     const found = await queue.counts();
     if (argv.namespace === undefined || STATES.every((state) => found[state] === 0))
-      sayHint(context, await hint());
+      sayHint(context, await whyEmpty(client, queue, await hint()));
     return { name: queue.name, ...found };
   });
   if (argv.json) {

@@ -1,6 +1,7 @@
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import type { Timer } from "@raftkv/protocol/timers";
+import { invalid } from "../../base/invalid.js";
 import { decodeJson } from "../../model/schema.js";
 import type { Attempt } from "../../recipes/stm-attempt.js";
 import { transact } from "../../recipes/stm.js";
@@ -64,6 +65,8 @@ export class JobRun implements Controls {
   }
 
   postpone(delayMs: number): void {
+    if (this.#isCommitting || (this.#stopWaiting === null && this.#stop?.signal.aborted !== true))
+      throw invalid("postpone() was called after its handler had returned: an await may be missing");
     this.#postponedMs = delayMs;
   }
 

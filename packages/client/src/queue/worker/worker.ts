@@ -45,7 +45,11 @@ export class Worker {
     const concurrency = toAmount("concurrency", options.concurrency ?? 1, CONCURRENCY_MAX);
     const ttlSeconds = toTtlMs(options.ttlSeconds ?? TTL_SECONDS) / 1000;
     const timeLimitMs = ifValid("work", options.timeLimitMs, (ms) => toTimerMs("timeLimitMs", ms, 1)) ?? null;
+    if ("timeoutMs" in Object(options) && timeLimitMs === null)
+      warnOfMisuse(context.name, 'work() ignores "timeoutMs": a job\'s time limit is "timeLimitMs"');
     const rate = ifValid("work", options.rate, toRate) ?? null;
+    if (rate === null && Boolean(options.rate))
+      warnOfMisuse(context.name, "a worker runs without any rate limit");
     const listener = toCallback("onError", options.onError) ?? warnOf(context.name);
     const report: WorkerErrorListener = (error, job) => {
       // Closing the client fails every request, which is no news to the program that closed it.
@@ -66,6 +70,11 @@ export class Worker {
   close(options: WorkerCloseOptions = {}): Promise<void> {
     // A program may use this method as a listener, which gets a signal's name.
     const given = typeof options === "object" && options !== null ? options : {};
+    if (typeof options === "number" || typeof options === "boolean")
+      warnOfMisuse(
+        this.#config.context.name,
+        `close(${String(options)}) waits for all handlers: pass { graceMs }`,
+      );
     tolerateUnknownFields("worker.close()", given, ["graceMs"]);
     const graceMs = ifValid("worker.close", given.graceMs, (ms) => toTimerMs("graceMs", ms, 0));
     this.#closing.abort();

@@ -16,7 +16,7 @@ import {
   revival,
 } from "@raftkv/client/internal";
 import type { JobInfo } from "@raftkv/client/internal";
-import { decodeJob, entryName, entryOf } from "@raftkv/client/queue-layout";
+import { Layout, decodeJob, entryName, entryOf } from "@raftkv/client/queue-layout";
 import { TTL_MS_MAX, singleKey } from "@raftkv/protocol";
 import type { TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
@@ -88,6 +88,13 @@ const addJob = defineCall({
     if (delayMs > TTL_MS_MAX) throw new Refusal("INVALID_ARGUMENT", "the delay may be ten years at most");
     if (parsed(data) === undefined)
       throw new Refusal("INVALID_VALUE", 'the data must be JSON, such as {"to":"ann"} or "a text"');
+    if (hasInexactNumber(data))
+      throw new Refusal(
+        "INVALID_VALUE",
+        "the data has a number that JavaScript cannot hold exactly: write it as a string",
+      );
+    // This write changes nothing, but brings the time of an idle cluster's last entry up to date.
+    await commitEach(visitor, [del(new Layout(given.name.toString(), given.namespace.toString()).job).op]);
     const { id, writes } = await readQueue(visitor, given, ({ layout, loggedMs }) => {
       // This node's clock may be wrong, and the time of the last entry is too early, so it counts as a stale reading (C15).
       const clock = { isFresh: false, nameAt, nameAfter: (ms: number) => nameAt(loggedMs + ms) };
@@ -166,6 +173,15 @@ function changeOf(
   if (action !== "retry" || state !== "dead") return null;
   const data = stored.data.length > 0 ? stored.data : queue.get(payload + id)?.value;
   return parsed(data) === undefined ? "damaged" : unlessChanged(revival(queue.layout, id, stored, nameAt(0)));
+}
+
+function hasInexactNumber(json: Buffer): boolean {
+  const numbers =
+    json
+      .toString()
+      .replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, "")
+      .match(/[\d.]+(?:e[+-]?\d+)?/gi) ?? [];
+  return numbers.some((text) => Number(text) > Number.MAX_SAFE_INTEGER);
 }
 
 function nameAt(dueMs: number): string {
