@@ -50,7 +50,7 @@ export class CronTimes {
     try {
       // The parser checks the time zone only when it computes a time.
       this.after(0);
-      return !/^(?!UTC|GMT|CET)[A-Z]{3}$/i.test(timeZone);
+      return !/^(?!UTC|GMT|CET|EET|WET)[A-Z]{3}$/i.test(timeZone);
     } catch {
       return false;
     }

@@ -65,7 +65,8 @@ export class JobRun implements Controls {
   }
 
   postpone(delayMs: number): void {
-    if (this.#isCommitting || (this.#stopWaiting === null && this.#stop?.signal.aborted !== true))
+    if (this.#stop?.signal.aborted === true) return;
+    if (this.#isCommitting || this.#stopWaiting === null)
       throw invalid("postpone() was called after its handler had returned: an await may be missing");
     this.#postponedMs = delayMs;
   }

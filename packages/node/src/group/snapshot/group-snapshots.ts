@@ -127,9 +127,14 @@ export class GroupSnapshots {
     return incomingSnapshot === null || incomingSnapshot.index > commitIndex;
   }
 
-  /** Describes the snapshot that has been arriving for a while, or is null. */
+  /** Describes the snapshot that this member needs and has been receiving for a while, or is null. */
   get progress(): string | null {
-    return this.#receiver.arrival?.textAt(performance.now()) ?? null;
+    const { arrival } = this.#receiver;
+    if (arrival === null) return null;
+    // A leader's stream may outlast the need for it, if appends have caught the member up meanwhile.
+    const { commitIndex, incomingSnapshot } = this.#options.raft.status();
+    const isNeeded = this.#receiver.arriving === null || (incomingSnapshot?.index ?? 0) > commitIndex;
+    return isNeeded ? arrival.textAt(performance.now()) : null;
   }
 
   get given(): LogBase | null {
