@@ -29,7 +29,7 @@ const RUNS = {
   heavy: { name: "compare", script: "bench.js", args: HEAVY },
   "etcd-api": { name: "compare", script: "bench.js", args: `${HEAVY} --etcd-api` },
   failover: { name: "failover", script: "failover.js", args: "--harms kill,stop --times 3 --after 4" },
-  large: { name: "large", script: "large/main.js", args: "--rounds 2 --memory 512MiB" },
+  large: { name: "large", script: "large/main.js", args: "--rounds 1 --memory 512MiB" },
 };
 type RunName = keyof typeof RUNS;
 

@@ -46,7 +46,7 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
   "TLS between members:": ["peerCertFile", "peerKeyFile", "peerTrustedCaFile"],
   "Clients:": ["etcdApi", "console", "statusAccess", "maxValueBytes"],
   "Timing:": ["heartbeatMs", "electionTimeoutMs"],
-  "Storage:": ["fsmSyncMode", "historyKeepMs", "memoryBytes", "storeCacheBytes"],
+  "Storage:": ["fsmSyncMode", "historyKeepMs", "memoryBytes"],
   "Backup:": ["backupTo", "backupKeyFile"],
   "Logging:": ["logLevel", "logStyle"],
 };
