@@ -17,6 +17,7 @@ export interface SnapshotTarget {
   fill<T>(body: (write: (piece: Buffer) => Promise<void>) => Promise<T>): Promise<T>;
 }
 
+const SYNC_BYTES = 16 * 1024 * 1024;
 const STANDARD_OUTPUT = ["-", "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1"];
 /** A descriptor that the shell has opened. It cannot be replaced by a rename, even if it leads to a regular file. */
 const DESCRIPTOR = /^\/(?:dev|proc\/self)\/fd\/\d+$/;
@@ -76,17 +77,33 @@ function atomicFile(path: string, requireWritable: () => void): SnapshotTarget {
     path,
     fill: (body) =>
       removingAfterwards(temporary, async () => {
-        const result = await withOpen(temporary, "wx", async (file) => {
-          const filled = await body((piece) => file.writeFile(piece));
-          await file.sync();
-          return filled;
-        });
+        const result = await withOpen(temporary, "wx", (file) => fillSynced(file, body));
         requireWritable();
         await rename(temporary, path);
         await withOpen(dirname(path), "r", (directory) => directory.sync());
         return result;
       }),
   };
+}
+
+/** Syncs run beside the download, so that the last one has little left to do. */
+async function fillSynced<T>(
+  file: FileHandle,
+  body: (write: (piece: Buffer) => Promise<void>) => Promise<T>,
+): Promise<T> {
+  let syncs = Promise.resolve();
+  let unsynced = 0;
+  const filled = await body(async (piece) => {
+    await file.writeFile(piece);
+    if ((unsynced += piece.length) < SYNC_BYTES) return;
+    unsynced = 0;
+    syncs = syncs.then(() => file.datasync());
+    // The error is thrown at the end, because the kernel reports it to only one sync.
+    syncs.catch(() => undefined);
+  });
+  await syncs;
+  await file.sync();
+  return filled;
 }
 
 async function withOpen<T>(path: string, flags: string, body: (file: FileHandle) => Promise<T>): Promise<T> {
