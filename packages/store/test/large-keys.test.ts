@@ -58,8 +58,8 @@ describe("Large keys", () => {
       ...REAL_DISK,
       openDatabase: async (location, options) => {
         const database = await REAL_DISK.openDatabase(location, options);
-        const iterator: typeof database.iterator = (range) => {
-          const real = database.iterator(range);
+        const scanChanges: typeof database.scanChanges = async (range) => {
+          const real = await database.scanChanges!(range);
           const nextv: typeof real.nextv = async (count) => {
             const records = await real.nextv(count);
             reads += 1;
@@ -70,7 +70,7 @@ describe("Large keys", () => {
         };
         return new Proxy(database, {
           get: (target, name) => {
-            if (name === "iterator") return iterator;
+            if (name === "scanChanges") return scanChanges;
             const value: unknown = Reflect.get(target, name);
             return typeof value === "function" ? (value.bind(target) as unknown) : value;
           },

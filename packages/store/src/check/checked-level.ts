@@ -2,6 +2,7 @@ import { crc32 } from "node:zlib";
 import { StoreCorruptError, shownKey } from "../bytes/errors.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase } from "../disk/database.js";
+import { scanLevel } from "../disk/level-scan.js";
 import { PACK_REVISIONS } from "../record/change-ref.js";
 import { ATTACHED, CHANGE, CHANGE_PREFIX_BYTES, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
@@ -50,7 +51,15 @@ export class CheckedLevel implements LevelDatabase {
   }
 
   iterator(options: IteratorOptions): DatabaseIterator {
-    const iterator = this.#level.iterator(options);
+    return this.#checked(this.#level.iterator(options), options);
+  }
+
+  /** See `scanLevel`. */
+  async scan(options: IteratorOptions): Promise<DatabaseIterator> {
+    return this.#checked(await scanLevel(this.#level, options), options);
+  }
+
+  #checked(iterator: DatabaseIterator, options: IteratorOptions): DatabaseIterator {
     const direction = options.reverse ? -1 : 1;
     let last: Buffer | null = null;
     return {

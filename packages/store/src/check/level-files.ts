@@ -8,7 +8,7 @@ import { databasePath } from "../disk/generations.js";
 import { LevelManifest, levelChecksum, levelTableName, manifestName } from "./level-manifest.js";
 
 export const FOOTER_BYTES = 48;
-const MAGIC = 0xdb4775248b80fb57n;
+export const MAGIC = 0xdb4775248b80fb57n;
 /** Each block is followed by its compression type (1 byte) and a checksum of block and type (4 bytes). */
 export const TRAILER_BYTES = 5;
 export const UNCOMPRESSED = 0;

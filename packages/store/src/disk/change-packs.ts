@@ -10,6 +10,7 @@ import {
   isMark,
   revisionOfChange,
 } from "../record/record-keys.js";
+import type { RecordRange } from "../record/record-keys.js";
 import { compareKeys } from "../tables/key-order.js";
 
 /** Rewriting this many packs blocks the event loop for about half a millisecond (C5). */
@@ -96,7 +97,16 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   const hasPack = (key: Buffer): boolean => isPack(key, level.getSync(key) ?? NO_KEY);
   const isLoose = isWithin && gte.length > CHANGE_PREFIX_BYTES && !hasPack(packKey(revisionOfChange(gte)));
   const range = isWithin && !isLoose ? { ...options, gte: packKey(revisionOfChange(gte)) } : options;
-  const blocks = new Blocks(level, range);
+  return expanded(level.iterator(range), level.location, options);
+}
+
+/** Does the same for an iterator that is already open, and that does not begin inside a pack. */
+export function expanded(
+  stored: DatabaseIterator,
+  location: string,
+  { gte, lt }: RecordRange,
+): DatabaseIterator {
+  const blocks = new Blocks(stored, location);
   return {
     nextv: async (count) => {
       const found: Entry[] = [];
@@ -149,7 +159,7 @@ export async function* repacked(
     reverse: false,
     highWaterMarkBytes: READ_AHEAD_BYTES,
   };
-  const blocks = new Blocks(level, range);
+  const blocks = new Blocks(level.iterator(range), level.location);
   let batch: DatabaseBatch | null = null;
   let bytes = 0;
   try {
@@ -220,9 +230,9 @@ class Blocks {
   #end = 0;
   #hasEnded = false;
 
-  constructor(level: LevelDatabase, range: IteratorOptions) {
-    this.#iterator = level.iterator(range);
-    this.#location = level.location;
+  constructor(iterator: DatabaseIterator, location: string) {
+    this.#iterator = iterator;
+    this.#location = location;
   }
 
   get isLoaded(): boolean {

@@ -42,6 +42,11 @@ export interface LevelDatabase extends Records {
 export interface Database extends Records {
   /** Scans a snapshot of the latest versions without copying the records. */
   latest(options: LatestOptions): LatestRecords;
+  /**
+   * Opens a faster `iterator` for a range that spans all of LevelDB, in ascending order. No write may be in progress
+   * until the call resolves (S18).
+   */
+  scanChanges?(options: IteratorOptions): Promise<DatabaseIterator>;
   /** Iterates over the raw change records in ascending order, without expanding packs. See `eachChange`. */
   storedChanges(options: IteratorOptions): DatabaseIterator;
   /** An upper bound on the revisions of the durable `L` records, or null if no bound is known. */

@@ -3,20 +3,33 @@ import { KEY_SUFFIX_BYTES } from "../check/level-manifest.js";
 import { copyBytes, withRoom } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
 
-/** The first byte after a key is 1 for a value, and 0 for a deletion. */
+/** The first byte after a key is 1 for a value, and 0 for a deletion. The entry's sequence number follows. */
 const IS_VALUE = 1;
 
-/** Searches the blocks of LevelDB's tables (doc/table_format.md), which its index blocks are too. */
-export class BlockSearch {
+/** Returns where a block's entries end. The offsets of its restarts follow them, and then the number of those. */
+export function entriesEnd(block: Buffer): number {
+  return block.length - 4 * (block.readUInt32LE(block.length - 4) + 1);
+}
+
+/** Reads the entries in the blocks of LevelDB's tables (doc/table_format.md), which its index blocks are too. */
+export class BlockEntry {
   readonly #reader = new VarintReader();
-  #key: Buffer = Buffer.alloc(0);
-  #keyBytes = 0;
-  /** The value of the entry that `seek` has found is at [valueFrom, valueTo) in the block. */
+  /** The entry's key is in the first `keyBytes` of this buffer, which the next entry overwrites. */
+  key: Buffer = Buffer.alloc(0);
+  keyBytes = 0;
+  /** The entry's value is at [valueFrom, valueTo) in the block. */
   valueFrom = 0;
   valueTo = 0;
 
   get isValue(): boolean {
-    return this.#key[this.#keyBytes] === IS_VALUE;
+    return this.key[this.keyBytes] === IS_VALUE;
+  }
+
+  /** Returns whether this entry has a smaller key than `other`, or the same key and is newer. */
+  isBefore(other: BlockEntry): boolean {
+    const order = compareKeys(this.key, 0, this.keyBytes, other.key, 0, other.keyBytes);
+    if (order !== 0) return order < 0;
+    return this.key.readBigUInt64LE(this.keyBytes) > other.key.readBigUInt64LE(other.keyBytes);
   }
 
   /**
@@ -25,24 +38,29 @@ export class BlockSearch {
    * @throws {RangeError} the block is malformed.
    */
   seek(block: Buffer, key: Buffer): number {
-    // A restart is an entry that shares no prefix with the one before. The block ends with their offsets and number.
-    const restarts = block.readUInt32LE(block.length - 4);
-    const end = block.length - 4 * (restarts + 1);
-    let [low, high] = [0, restarts - 1];
+    const end = entriesEnd(block);
+    const orderAt = (at: number): number => {
+      this.read(block, at);
+      return compareKeys(this.key, 0, this.keyBytes, key, 0, key.length);
+    };
+    let [low, high] = [0, (block.length - end) / 4 - 2];
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      if (this.#read(block, block.readUInt32LE(end + 4 * middle), key) < 0) low = middle;
+      if (orderAt(block.readUInt32LE(end + 4 * middle)) < 0) low = middle;
       else high = middle - 1;
     }
     for (let at = block.readUInt32LE(end + 4 * low); at < end; at = this.valueTo) {
-      const order = this.#read(block, at, key);
+      const order = orderAt(at);
       if (order >= 0) return order;
     }
     return -1;
   }
 
-  /** Reads the entry at `at`, and compares its key with `key`. */
-  #read(block: Buffer, at: number, key: Buffer): number {
+  /**
+   * Reads the entry at `at`. It must follow the last one, or be a restart, which shares no prefix with the one before.
+   * @throws {RangeError} the block is malformed.
+   */
+  read(block: Buffer, at: number): void {
     const reader = this.#reader;
     reader.open(block, at);
     const shared = reader.next();
@@ -50,10 +68,11 @@ export class BlockSearch {
     const valueBytes = reader.next();
     this.valueFrom = reader.at + own;
     this.valueTo = this.valueFrom + valueBytes;
-    if (this.valueTo > block.length || shared > this.#key.length) throw new RangeError("a malformed entry");
-    this.#key = withRoom(this.#key, shared, own);
-    copyBytes(block, reader.at, this.valueFrom, this.#key, shared);
-    this.#keyBytes = shared + own - KEY_SUFFIX_BYTES;
-    return compareKeys(this.#key, 0, this.#keyBytes, key, 0, key.length);
+    if (this.valueTo > block.length || shared > this.key.length) throw new RangeError("a malformed entry");
+    this.key = withRoom(this.key, shared, own);
+    copyBytes(block, reader.at, this.valueFrom, this.key, shared);
+    this.keyBytes = shared + own - KEY_SUFFIX_BYTES;
+    if (this.keyBytes < 0 || (this.key[this.keyBytes] ?? 0) > IS_VALUE)
+      throw new RangeError("a malformed key");
   }
 }

@@ -1,4 +1,5 @@
-import { getChange, repacked, unpacked } from "./change-packs.js";
+import type { CheckedLevel } from "../check/checked-level.js";
+import { expanded, getChange, repacked, unpacked } from "./change-packs.js";
 import type {
   Database,
   DatabaseBatch,
@@ -7,7 +8,6 @@ import type {
   IteratorOptions,
   LatestOptions,
   LatestRecords,
-  LevelDatabase,
   Records,
 } from "./database.js";
 import { invariant } from "../bytes/errors.js";
@@ -26,11 +26,11 @@ import { UnmappedReads } from "./unmapped-reads.js";
  * A batch writes to only one of the two databases, and a power loss affects each database independently (S1).
  */
 export class SplitDatabase implements Database {
-  readonly #changes: LevelDatabase;
+  readonly #changes: CheckedLevel;
   readonly #latest: SortedTables;
   readonly #unmapped: UnmappedReads;
 
-  constructor(changes: LevelDatabase, latest: SortedTables, options: DatabaseOptions) {
+  constructor(changes: CheckedLevel, latest: SortedTables, options: DatabaseOptions) {
     this.#unmapped = new UnmappedReads(changes, options);
     this.#changes = changes;
     this.#latest = latest;
@@ -64,6 +64,10 @@ export class SplitDatabase implements Database {
     invariant(!options.reverse, "a range over changes and latest versions is read in ascending order");
     const changes = unpacked(this.#changes, { ...options, lt: LATEST_BEGIN });
     return new SplitIterator(changes, this.#latest.iterator({ ...options, gte: LATEST_BEGIN }));
+  }
+
+  async scanChanges(options: IteratorOptions): Promise<DatabaseIterator> {
+    return expanded(await this.#changes.scan(options), this.location, options);
   }
 
   latest(options: LatestOptions): LatestRecords {

@@ -12,7 +12,7 @@ import { compareKeys } from "../tables/key-order.js";
 import { getChange } from "./change-packs.js";
 import type { DatabaseOptions, Records } from "./database.js";
 import { nodeFileSystem } from "./file-system.js";
-import { BlockSearch } from "./level-block.js";
+import { BlockEntry } from "./level-block.js";
 
 /** A smaller history is likely to stay in the kernel's cache, where LevelDB's mapped files are as fast. */
 const MAPPED_BYTES_MAX = 1024 * 1024 * 1024;
@@ -33,7 +33,7 @@ export class UnmappedReads {
   readonly #level: Pick<Records, "approximateSize">;
   readonly #options: Pick<DatabaseOptions, "blockCacheBytes" | "mappedBytesMax">;
   readonly #manifest = new LevelManifest();
-  readonly #search = new BlockSearch();
+  readonly #search = new BlockEntry();
   readonly #reader = new VarintReader();
   readonly #scratch = new Scratch();
   /** Runs of tables that do not overlap, each in key order. The newest run comes first. */

@@ -13,6 +13,8 @@ import { clearTimeout, setTimeout, type Timer } from "../bytes/timers.js";
 const WRITE_BYTES_MIN = 256 * 1024;
 const WRITE_DELAY_MS = 250;
 
+const NO_BATCH = { put: () => undefined, del: () => undefined, close: () => Promise.resolve() };
+
 /** The changes of whole log entries, which are written to LevelDB as one batch (S5). */
 class PendingBatch {
   readonly batch: DatabaseBatch;
@@ -170,6 +172,15 @@ export class WriteQueue {
     const pending = new PendingBatch(batch);
     pending.isIsolated = true;
     return this.#putAside(pending);
+  }
+
+  /** Runs `read` while nothing is written, after the batches aside and ahead of all entries that still wait (S18). */
+  async betweenWrites<Result>(read: () => Promise<Result>): Promise<Result> {
+    let result: Promise<Result> | undefined;
+    // A failed read is the caller's matter, and must not fail the queue.
+    const write = async (): Promise<void> => void (await Promise.allSettled([(result = read())]));
+    await this.writeAside({ ...NO_BATCH, write }, false);
+    return result as Promise<Result>;
   }
 
   /**

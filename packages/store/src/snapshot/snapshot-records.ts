@@ -3,6 +3,7 @@ import type { EmptyRevisions } from "../check/empty-revisions.js";
 import { RecordsAudit } from "../check/records-audit.js";
 import { SpillFile } from "../check/spill-file.js";
 import type { FileSystem } from "../disk/file-system.js";
+import type { WriteQueue } from "../disk/write-queue.js";
 import { nextTurn } from "../bytes/turns.js";
 import type { Position } from "../record/position.js";
 import { FOLLOWED, encodeLatest, withoutStamp } from "../record/record.js";
@@ -34,6 +35,7 @@ type SnapshotRecord = readonly [key: Buffer, record: Buffer];
 
 export interface SnapshotSource {
   readonly database: Database;
+  readonly queue: WriteQueue;
   readonly fileSystem: FileSystem;
   readonly memtables: Memtables;
   readonly inlineValueBytesMax: number;
@@ -54,7 +56,7 @@ interface ChunkLimits {
  * still in the memtables. A missing record causes an error, so that the loss cannot spread to other replicas (S13).
  */
 export class SnapshotRecords {
-  readonly #level: DatabaseIterator;
+  readonly #level: Promise<DatabaseIterator>;
   readonly #tables: LatestRecords;
   readonly #audit: RecordsAudit;
   readonly #spillFile: SpillFile;
@@ -66,7 +68,7 @@ export class SnapshotRecords {
   #nextInMemory: { readonly key: Buffer; readonly version: Version } | null = null;
   #read: readonly SnapshotRecord[] = [];
   #readAt = 0;
-  /** LevelDB reads the next records in another thread while these are audited and copied. */
+  /** The next records are read while these are audited and copied. */
   #readAhead: Promise<readonly SnapshotRecord[]> | null = null;
   #hasLevelEnded = false;
   #lastChecks: AsyncGenerator<void, void, void> | null = null;
@@ -79,8 +81,13 @@ export class SnapshotRecords {
     const { location } = database;
     this.#spillFile = new SpillFile(source.fileSystem, location);
     this.#audit = new RecordsAudit({ ...source.position }, source.emptyRevisions, location, this.#spillFile);
-    // All three views are taken in one turn, so that they show the same moment (S10).
-    this.#level = database.iterator({ ...LEVEL_RANGE, highWaterMarkBytes: limits.bytes });
+    const range = { ...LEVEL_RANGE, highWaterMarkBytes: limits.bytes };
+    // All three views show the same moment (S10), because LevelDB gets no later entry until its view is taken.
+    this.#level = source.queue.betweenWrites(
+      async () => database.scanChanges?.(range) ?? database.iterator(range),
+    );
+    // The first read reports the error.
+    this.#level.catch(() => undefined);
     this.#tables = database.latest({ ...ALL_LATEST, reverse: false, isLong: true });
     this.#inMemory = memtables.immutableView();
     this.#limits = limits;
@@ -105,7 +112,7 @@ export class SnapshotRecords {
   async close(): Promise<void> {
     try {
       await this.#readAhead?.catch(() => undefined);
-      await this.#level.close();
+      await (await this.#level.catch(() => null))?.close();
     } finally {
       await Promise.all([this.#tables.close(), this.#spillFile.close()]);
     }
@@ -132,12 +139,13 @@ export class SnapshotRecords {
   }
 
   async #readLevel(): Promise<void> {
-    this.#read = await (this.#readAhead ?? this.#level.nextv(this.#limits.records));
+    const level = await this.#level;
+    this.#read = await (this.#readAhead ?? level.nextv(this.#limits.records));
     this.#readAt = 0;
     this.#hasLevelEnded = this.#read.length === 0;
     // Close early, because LevelDB cannot drop removed records while an iterator is open.
-    if (this.#hasLevelEnded) return this.#level.close();
-    this.#readAhead = this.#level.nextv(this.#limits.records);
+    if (this.#hasLevelEnded) return level.close();
+    this.#readAhead = level.nextv(this.#limits.records);
     // The next call reports the error.
     this.#readAhead.catch(() => undefined);
   }

@@ -11,6 +11,32 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
     ]),
   ),
   ...noticedBy(
+    "disk/level-scan",
+    mutant("S18", "a scan misses what a failed flush has left in LevelDB's log", "disk/level-scan.ts", [
+      ".size === 0;",
+      ".size >= 0;",
+    ]),
+    mutant("S18", "a scan prefers a key's older entry", "disk/level-block.ts", [
+      "readBigUInt64LE(this.keyBytes) >",
+      "readBigUInt64LE(this.keyBytes) <",
+    ]),
+    mutant("S18", "a scan takes level 0 for one run", "disk/level-scan.ts", [
+      "...newest.map((path) => [path]),",
+      "newest,",
+    ]),
+    mutant("S18", "LevelDB repeats the last record of a scan that has given up", "disk/level-scan.ts", [
+      "Buffer.alloc(1)",
+      "Buffer.alloc(0)",
+    ]),
+  ),
+  ...noticedBy(
+    "snapshot/snapshot-stream",
+    mutant("S18", "later entries reach LevelDB before a snapshot has its view", "disk/write-queue.ts", [
+      "void (await Promise.allSettled([(result = read())]))",
+      "void Promise.allSettled([(result = read())])",
+    ]),
+  ),
+  ...noticedBy(
     "check/seen-records",
     mutant("S13", "damage passes into a large snapshot, whose checks are put off", "check/seen-records.ts", [
       "    this.#note(print, -number);\n",

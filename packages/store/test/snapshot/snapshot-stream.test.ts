@@ -95,6 +95,19 @@ describe("A snapshot stream (S10)", () => {
     });
   });
 
+  it("S18: holds no entry that is applied while LevelDB is flushed for it", async () => {
+    const operations = randomLog(new Random(1), 200).filter(({ kind }) => kind === "put");
+    const source = await openWithGroup(join(await makeDirectory(), "source"), { mode: "sync" });
+    await applyTo(source, operations, 20);
+    const quiet = await source.openSnapshot();
+    const expected = await chunksOf(quiet);
+    const reader = await source.openSnapshot();
+    await applyTo(source, operations, operations.length);
+    expect(await chunksOf(reader)).to.deep.equal(expected);
+    await Promise.all([quiet.close(), reader.close()]);
+    await source.close();
+  });
+
   it("is of one applied index while writes go on, and what takes it in is equal at that index and goes on from it", async () => {
     await withSeeds(byTier(1, 6), async (random) => {
       const root = await makeDirectory();

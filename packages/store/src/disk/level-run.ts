@@ -1,0 +1,118 @@
+import { VarintReader } from "../bytes/varint.js";
+import { FOOTER_BYTES, MAGIC, TRAILER_BYTES, UNCOMPRESSED } from "../check/level-files.js";
+import { nodeFileSystem } from "./file-system.js";
+import type { ReadableFile } from "./file-system.js";
+import { BlockEntry, entriesEnd } from "./level-block.js";
+
+const READ_BYTES = 1024 * 1024;
+/** Each run holds a read in memory, so larger blocks are left to LevelDB, which maps them. */
+const READ_BYTES_MAX = 4 * 1024 * 1024;
+
+/** A block is at [from, to) in its table, and its trailer follows. */
+interface BlockHandle {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** A cursor over LevelDB tables that do not overlap. It throws at anything that it does not expect. */
+export class LevelRun {
+  readonly entry = new BlockEntry();
+  /** The block of `entry`. Its memory is never reused. */
+  block: Buffer = Buffer.alloc(0);
+  readonly #reads: AsyncGenerator<Buffer[], void, void>;
+  #blocks: Buffer[] = [];
+  #at = 0;
+  #end = 0;
+
+  /** @param paths the tables in key order. */
+  constructor(paths: readonly string[]) {
+    this.#reads = blocksOf(paths);
+  }
+
+  /** Moves to the next entry. If it returns false, the caller must await `load` instead. */
+  advance(): boolean {
+    if (this.#at === this.#end) {
+      const block = this.#blocks.shift();
+      if (block === undefined) return false;
+      this.block = block;
+      this.#at = 0;
+      this.#end = entriesEnd(block);
+    }
+    this.entry.read(this.block, this.#at);
+    this.#at = this.entry.valueTo;
+    if (this.#at > this.#end) throw new RangeError("an entry ends after its block");
+    return true;
+  }
+
+  /** Reads on and moves to the next entry. Returns false at the end of the run. */
+  async load(): Promise<boolean> {
+    this.#blocks = (await this.#reads.next()).value ?? [];
+    return this.advance();
+  }
+}
+
+/** Yields the data blocks of the tables, as many at a time as one read brings. */
+async function* blocksOf(paths: readonly string[]): AsyncGenerator<Buffer[], void, void> {
+  for (const path of paths) {
+    const handles = await withFile(path, readIndex);
+    for (let first = 0, next = 1; first < handles.length; next += 1) {
+      const bytes = (handles[next]?.to ?? Infinity) - (handles[first]?.from ?? 0);
+      if (bytes <= READ_BYTES) continue;
+      const together = handles.slice(first, next);
+      yield await withFile(path, (file) => readBlocks(file, together));
+      first = next;
+    }
+  }
+}
+
+/** No file stays open between two reads, so a run needs no closing. */
+async function withFile<Result>(
+  path: string,
+  read: (file: ReadableFile) => Promise<Result>,
+): Promise<Result> {
+  const file = await nodeFileSystem.openFile(path);
+  try {
+    return await read(file);
+  } finally {
+    await file.close();
+  }
+}
+
+/** Lists a table's data blocks, which must follow each other from its first byte on. */
+async function readIndex(file: ReadableFile): Promise<BlockHandle[]> {
+  const footer = Buffer.alloc(FOOTER_BYTES);
+  await file.read(footer, file.bytes - FOOTER_BYTES);
+  if (footer.readBigUInt64LE(FOOTER_BYTES - 8) !== MAGIC) throw new RangeError("a table without a footer");
+  const reader = new VarintReader();
+  const nextHandle = (): BlockHandle => {
+    const from = reader.next();
+    return { from, to: from + reader.next() };
+  };
+  reader.open(footer, 0);
+  // The footer begins with the offset and the length of another block.
+  reader.skip(2);
+  const [index = footer] = await readBlocks(file, [nextHandle()]);
+  const [entry, end] = [new BlockEntry(), entriesEnd(index)];
+  const handles: BlockHandle[] = [];
+  for (let at = 0, from = 0; at !== end; at = entry.valueTo) {
+    entry.read(index, at);
+    reader.open(index, entry.valueFrom);
+    const handle = nextHandle();
+    if (handle.from !== from) throw new RangeError("a gap between two blocks");
+    from = handle.to + TRAILER_BYTES;
+    handles.push(handle);
+  }
+  return handles;
+}
+
+async function readBlocks(file: ReadableFile, handles: readonly BlockHandle[]): Promise<Buffer[]> {
+  const start = handles[0]?.from ?? 0;
+  const length = (handles.at(-1)?.to ?? 0) + TRAILER_BYTES - start;
+  if (length > READ_BYTES_MAX) throw new RangeError("the block is too large");
+  const bytes = Buffer.allocUnsafeSlow(length);
+  await file.read(bytes, start);
+  return handles.map(({ from, to }) => {
+    if (bytes[to - start] !== UNCOMPRESSED) throw new RangeError("the block is compressed");
+    return bytes.subarray(from - start, to - start);
+  });
+}
