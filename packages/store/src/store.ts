@@ -265,7 +265,7 @@ export class Store extends ReadableStore {
 
   /**
    * Opens a snapshot stream at the current applied index or slightly later (S10). Writes pause briefly while the write
-   * queue drains. The reader must be closed, because an open snapshot keeps disk space from being freed.
+   * queue drains, and LevelDB then takes none until it is flushed (S18). The reader must be closed, because an open snapshot keeps disk space from being freed.
    */
   async openSnapshot({ withStamps = true } = {}): Promise<SnapshotReader> {
     while (this.#snapshotOpening !== null) await this.#snapshotOpening;
@@ -292,7 +292,7 @@ export class Store extends ReadableStore {
   }
 
   /**
-   * Reads and verifies every record without blocking writes.
+   * Reads and verifies every record while writes go on.
    * @throws {StoreCorruptError} a record is corrupt or missing (S14).
    */
   async verify(): Promise<void> {

@@ -1,3 +1,4 @@
+import { readUint32 } from "../bytes/uint32.js";
 import { VarintReader } from "../bytes/varint.js";
 
 const BLOCK_BYTES = 32 * 1024;
@@ -7,7 +8,7 @@ const CASTAGNOLI = 0x82f63b78;
 const MASK_DELTA = 0xa282ead8;
 
 /** The tags of the fields in a record of LevelDB's manifest (db/version_edit.cc). */
-const [COMPARATOR, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 5, 6, 7];
+const [COMPARATOR, LAST_SEQUENCE, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 4, 5, 6, 7];
 
 /** Four CRC lookup tables of 256 entries each, for processing four bytes per step. */
 const TABLES = new Int32Array(1024);
@@ -45,10 +46,17 @@ export interface LevelTable {
   readonly bytes: number;
   readonly smallest: Buffer;
   readonly largest: Buffer;
+  /** The sequence number of the table's first entry. */
+  readonly firstSequence: number;
 }
 
 /** LevelDB appends a sequence number and a type to each key. */
 export const KEY_SUFFIX_BYTES = 8;
+
+/** Reads the sequence number from the suffix at `at`, whose first byte is the type. */
+export function sequenceAt(bytes: Buffer, at: number): number {
+  return readUint32(bytes, at + 4) * 2 ** 24 + (readUint32(bytes, at) >>> 8);
+}
 
 /** Returns the name of the manifest that the file CURRENT names, or null if it has other bytes. */
 export function manifestName(current: Buffer): string | null {
@@ -64,6 +72,8 @@ export class LevelManifest {
   readonly tables = new Map<number, LevelTable>();
   /** The offset after the last whole record. */
   readBytes = 0;
+  /** No entry of a table has a higher sequence number. */
+  lastSequence = 0;
 
   /**
    * Reads on in `log`, which holds the manifest from `readBytes` on. Parsing stops silently at a torn or corrupt record,
@@ -96,12 +106,15 @@ export class LevelManifest {
     for (reader.open(edit, 0); reader.at < edit.length;) {
       const tag = reader.next();
       // Every field but the comparator's name begins with a number.
-      const level = tag === COMPARATOR ? 0 : reader.next();
+      const first = tag === COMPARATOR ? 0 : reader.next();
+      if (tag === LAST_SEQUENCE) this.lastSequence = first;
       if (tag === COMPARATOR || tag === COMPACT_POINTER) string();
       if (tag === DELETED_FILE) this.tables.delete(reader.next());
       if (tag !== NEW_FILE) continue;
       const number = reader.next();
-      this.tables.set(number, { number, level, bytes: reader.next(), smallest: key(), largest: key() });
+      const [bytes, smallest] = [reader.next(), key()];
+      const firstSequence = sequenceAt(edit, reader.at - KEY_SUFFIX_BYTES);
+      this.tables.set(number, { number, level: first, bytes, smallest, largest: key(), firstSequence });
     }
   }
 }

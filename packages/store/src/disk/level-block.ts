@@ -1,5 +1,5 @@
 import { VarintReader } from "../bytes/varint.js";
-import { KEY_SUFFIX_BYTES } from "../check/level-manifest.js";
+import { KEY_SUFFIX_BYTES, sequenceAt } from "../check/level-manifest.js";
 import { copyBytes, withRoom } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
 
@@ -25,11 +25,14 @@ export class BlockEntry {
     return this.key[this.keyBytes] === IS_VALUE;
   }
 
+  get sequence(): number {
+    return sequenceAt(this.key, this.keyBytes);
+  }
+
   /** Returns whether this entry has a smaller key than `other`, or the same key and is newer. */
   isBefore(other: BlockEntry): boolean {
     const order = compareKeys(this.key, 0, this.keyBytes, other.key, 0, other.keyBytes);
-    if (order !== 0) return order < 0;
-    return this.key.readBigUInt64LE(this.keyBytes) > other.key.readBigUInt64LE(other.keyBytes);
+    return order === 0 ? this.sequence > other.sequence : order < 0;
   }
 
   /**

@@ -1,16 +1,20 @@
 // LevelDB's binding takes three microseconds to hand over a record, which was two thirds of a snapshot's cost.
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { levelTableName } from "../check/level-manifest.js";
+import { LevelManifest, levelTableName } from "../check/level-manifest.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
 import type { DatabaseIterator, IteratorOptions, LevelDatabase } from "./database.js";
 import { nodeFileSystem } from "./file-system.js";
 import { LevelRun } from "./level-run.js";
+import { manifestPath, readManifest, runsOf } from "./level-tables.js";
 
+const MIB = 1024 * 1024;
 /** A flush that fails for lack of space would stop the store, and a full disk must not prevent a backup (S13). */
-const FREE_BYTES_MIN = 256 * 1024 * 1024;
+const FREE_BYTES_MIN = 256 * MIB;
+/** The receiver of a snapshot hears nothing while the manifest is parsed, which takes two seconds at this size. */
+const MANIFEST_BYTES_MAX = 64 * MIB;
 
 type Entry = [key: Buffer, value: Buffer];
 
@@ -18,11 +22,16 @@ interface SeekingIterator extends DatabaseIterator {
   seek(key: Buffer): void;
 }
 
-/** The calls of `level` that only a scan needs. */
-interface ListingLevel extends LevelDatabase {
+/** What `level` offers beyond the store's other needs. */
+interface SeekingLevel extends LevelDatabase {
   readonly status: string;
   iterator(options: IteratorOptions): SeekingIterator;
-  getProperty(name: "leveldb.sstables"): string;
+}
+
+/** The first `bytes` of the manifest name the tables of one moment. */
+interface ManifestPrefix {
+  readonly path: string;
+  readonly bytes: number;
 }
 
 /**
@@ -30,38 +39,30 @@ interface ListingLevel extends LevelDatabase {
  * may be in progress until the call resolves. The range should span most of LevelDB, because all tables are read.
  */
 export async function scanLevel(level: LevelDatabase, options: IteratorOptions): Promise<DatabaseIterator> {
-  if (!(await flushAll(level).catch(() => false))) return level.iterator(options);
-  const listing = level as ListingLevel;
-  const iterator = listing.iterator(options);
-  try {
-    return new LevelScan(listing, iterator, options);
-  } catch {
-    // With very long keys, the list may be too long for a string.
-    return iterator;
-  }
+  const path = await flushAll(level, options).catch(() => null);
+  const iterator = level.iterator(options);
+  // The iterator comes first, because it keeps alive the tables that a compaction may replace meanwhile.
+  const bytes = path === null ? null : await sizeOf(path).catch(() => null);
+  if (path === null || bytes === null) return iterator;
+  return new LevelScan(level as SeekingLevel, { path, bytes }, iterator as SeekingIterator, options);
 }
 
-/** Returns whether the tables now hold every record. LevelDB does not report a failed flush, but its logs show one. */
-async function flushAll(level: LevelDatabase): Promise<boolean> {
+/** Returns the manifest's path if its tables now hold every record, and are worth reading. */
+async function flushAll(level: LevelDatabase, { gte, lt }: IteratorOptions): Promise<string | null> {
   const { location } = level;
-  if ((await nodeFileSystem.freeBytes(location)) < FREE_BYTES_MIN) return false;
+  if ((await nodeFileSystem.freeBytes(location)) < FREE_BYTES_MIN) return null;
+  const path = await manifestPath(location);
+  // The manifest grows until LevelDB is opened again, and parsing it must cost less than the scan saves.
+  const worthBytes = Math.min(MANIFEST_BYTES_MAX, MIB + (await level.approximateSize(gte, lt)) / 8);
+  if ((await sizeOf(path)) > worthBytes) return null;
   await level.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
+  // LevelDB does not report a failed flush, but its logs show one.
   const [log, ...others] = (await nodeFileSystem.list(location)).filter((name) => name.endsWith(".log"));
-  return log !== undefined && others.length === 0 && (await stat(join(location, log))).size === 0;
+  return log !== undefined && others.length === 0 && (await sizeOf(join(location, log))) === 0 ? path : null;
 }
 
-/**
- * Parses LevelDB's list of its tables (`Version::DebugString`), in which the keys are escaped. The tables of level 0
- * may overlap. Each other level is one run, and is listed in key order.
- */
-function runsOf(location: string, listed: string): LevelRun[] {
-  const [newest = [], ...levels] = listed
-    .split(/^--- level \d+ ---$/m)
-    .slice(1)
-    .map((lines) =>
-      Array.from(lines.matchAll(/^ (\d+):/gm), (found) => join(location, levelTableName(Number(found[1])))),
-    );
-  return [...newest.map((path) => [path]), ...levels].map((paths) => new LevelRun(paths));
+async function sizeOf(path: string): Promise<number> {
+  return (await stat(path)).size;
 }
 
 /**
@@ -69,20 +70,28 @@ function runsOf(location: string, listed: string): LevelRun[] {
  * moment keeps the files alive. It takes over for good once a table cannot be read, so it judges every such damage.
  */
 class LevelScan implements DatabaseIterator {
-  readonly #level: ListingLevel;
+  readonly #level: SeekingLevel;
+  readonly #prefix: ManifestPrefix;
   readonly #iterator: SeekingIterator;
   readonly #options: IteratorOptions;
   /** Each run that has not ended is in one of these two lists. */
-  readonly #unloaded: LevelRun[];
+  readonly #unloaded: LevelRun[] = [];
   readonly #loaded: LevelRun[] = [];
+  /** Is negative until the manifest has been read. */
+  #lastSequence = -1;
   /** The key of the last entry, which hides the older entries of that key. */
   #passed: Buffer | null = null;
   #returned: Buffer | null = null;
   #hasGivenUp = false;
 
-  constructor(level: ListingLevel, iterator: SeekingIterator, options: IteratorOptions) {
+  constructor(
+    level: SeekingLevel,
+    prefix: ManifestPrefix,
+    iterator: SeekingIterator,
+    options: IteratorOptions,
+  ) {
     this.#level = level;
-    this.#unloaded = runsOf(level.location, level.getProperty("leveldb.sstables"));
+    this.#prefix = prefix;
     this.#iterator = iterator;
     this.#options = options;
   }
@@ -105,7 +114,18 @@ class LevelScan implements DatabaseIterator {
     await this.#iterator.close();
   }
 
+  async #listRuns(): Promise<void> {
+    const manifest = new LevelManifest();
+    await readManifest(manifest, this.#prefix.path, this.#prefix.bytes);
+    this.#lastSequence = manifest.lastSequence;
+    for (const run of runsOf(manifest))
+      this.#unloaded.push(
+        new LevelRun(run.map(({ number }) => join(this.#level.location, levelTableName(number)))),
+      );
+  }
+
   async #read(count: number): Promise<Entry[]> {
+    if (this.#lastSequence < 0) await this.#listRuns();
     for (;;) {
       for (const run of this.#unloaded.splice(0)) if (await run.load()) this.#loaded.push(run);
       if (this.#loaded.length === 0) return [];
@@ -135,6 +155,7 @@ class LevelScan implements DatabaseIterator {
 
   #visible({ block, entry }: LevelRun): Entry | null {
     const { keyBytes } = entry;
+    if (entry.sequence > this.#lastSequence) throw new RangeError("an entry that LevelDB has not written");
     const passed = this.#passed;
     if (passed !== null && compareKeys(entry.key, 0, keyBytes, passed, 0, passed.length) === 0) return null;
     const key = Buffer.allocUnsafe(keyBytes);

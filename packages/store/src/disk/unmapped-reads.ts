@@ -5,21 +5,19 @@ import { performance } from "../bytes/timers.js";
 import { VarintReader } from "../bytes/varint.js";
 import { unsealed } from "../check/checked-level.js";
 import { FOOTER_BYTES, UNCOMPRESSED } from "../check/level-files.js";
-import { LevelManifest, levelTableName, manifestName } from "../check/level-manifest.js";
+import { LevelManifest, levelTableName } from "../check/level-manifest.js";
 import type { LevelTable } from "../check/level-manifest.js";
 import { ALL_CHANGES } from "../record/record-keys.js";
 import { compareKeys } from "../tables/key-order.js";
 import { getChange } from "./change-packs.js";
 import type { DatabaseOptions, Records } from "./database.js";
-import { nodeFileSystem } from "./file-system.js";
 import { BlockEntry } from "./level-block.js";
+import { manifestPath, readManifest, runsOf } from "./level-tables.js";
 
 /** A smaller history is likely to stay in the kernel's cache, where LevelDB's mapped files are as fast. */
 const MAPPED_BYTES_MAX = 1024 * 1024 * 1024;
 /** The list of tables is renewed at most this often, and only while reads fail to find their change. */
 const RENEW_MS = 5_000;
-/** Parsing this much of the manifest takes a few milliseconds (C5). */
-const MANIFEST_STEP_BYTES = 256 * 1024;
 
 /**
  * Reads single changes from the table files of a large LevelDB. LevelDB maps its files, and the kernel answers a fault
@@ -92,36 +90,8 @@ export class UnmappedReads {
   async #renew(): Promise<void> {
     const { mappedBytesMax = MAPPED_BYTES_MAX } = this.#options;
     const isLarge = (await this.#level.approximateSize(ALL_CHANGES.gte, ALL_CHANGES.lt)) > mappedBytesMax;
-    if (isLarge) await this.#readManifest();
-    const tables = isLarge ? [...this.#manifest.tables.values()] : [];
-    // The tables of level 0 may overlap, and a higher number is newer. Each other level is one run.
-    const newest = tables.filter(({ level }) => level === 0).sort((one, other) => other.number - one.number);
-    const levels: LevelTable[][] = [];
-    for (const table of tables) if (table.level > 0) (levels[table.level] ??= []).push(table);
-    const sorted = Object.values(levels).map((run) =>
-      run.sort((one, other) => order(one.smallest, other.smallest)),
-    );
-    this.#runs = [...newest.map((table) => [table]), ...sorted];
-  }
-
-  async #readManifest(): Promise<void> {
-    const manifest = this.#manifest;
-    const current = await nodeFileSystem.readFile(join(this.location, "CURRENT"));
-    const file = await nodeFileSystem.openFile(
-      join(this.location, manifestName(current ?? Buffer.alloc(0)) ?? ""),
-    );
-    try {
-      // The end moves on even if a record is longer than a step.
-      for (let end = manifest.readBytes; end < file.bytes;) {
-        end = Math.min(file.bytes, end + MANIFEST_STEP_BYTES);
-        const log = Buffer.allocUnsafeSlow(Math.max(0, end - manifest.readBytes));
-        await file.read(log, manifest.readBytes);
-        manifest.add(log);
-      }
-      if (manifest.readBytes < file.bytes) throw new Error("the manifest ends in the middle of a record");
-    } finally {
-      await file.close();
-    }
+    if (isLarge) await readManifest(this.#manifest, await manifestPath(this.location));
+    this.#runs = isLarge ? runsOf(this.#manifest) : [];
   }
 
   #blockOf(table: LevelTable, key: Buffer): Buffer | null {

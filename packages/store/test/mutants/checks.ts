@@ -13,16 +13,24 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
   ...noticedBy(
     "disk/level-scan",
     mutant("S18", "a scan misses what a failed flush has left in LevelDB's log", "disk/level-scan.ts", [
-      ".size === 0;",
-      ".size >= 0;",
+      "log))) === 0",
+      "log))) >= 0",
     ]),
     mutant("S18", "a scan prefers a key's older entry", "disk/level-block.ts", [
-      "readBigUInt64LE(this.keyBytes) >",
-      "readBigUInt64LE(this.keyBytes) <",
+      "this.sequence >",
+      "this.sequence <",
     ]),
-    mutant("S18", "a scan takes level 0 for one run", "disk/level-scan.ts", [
-      "...newest.map((path) => [path]),",
+    mutant("S18", "a scan takes level 0 for one run", "disk/level-tables.ts", [
+      "...newest.map((table) => [table]),",
       "newest,",
+    ]),
+    mutant("S18", "a scan reads tables that were made after its moment", "disk/level-tables.ts", [
+      "Math.min(file.bytes, bytesMax)",
+      "Math.max(file.bytes, Math.min(0, bytesMax))",
+    ]),
+    mutant("S18", "a scan reads the tables of one key in the wrong order", "disk/level-tables.ts", [
+      "other.firstSequence - one.firstSequence",
+      "one.firstSequence - other.firstSequence",
     ]),
     mutant("S18", "LevelDB repeats the last record of a scan that has given up", "disk/level-scan.ts", [
       "Buffer.alloc(1)",
