@@ -181,7 +181,9 @@ function hasInexactNumber(json: Buffer): boolean {
       .toString()
       .replace(/"[^"\\]*(?:\\.[^"\\]*)*"/g, "")
       .match(/[\d.]+(?:e[+-]?\d+)?/gi) ?? [];
-  return numbers.some((text) => Number(text) > Number.MAX_SAFE_INTEGER);
+  return numbers.some(
+    (text) => Number(text) > (/^\d+$/.test(text) ? Number.MAX_SAFE_INTEGER : Number.MAX_VALUE),
+  );
 }
 
 function nameAt(dueMs: number): string {
