@@ -4,7 +4,7 @@ import { remarksOnName } from "./settings/given-path.js";
 import { demandMounted, markMounts, remarksOnMounts } from "./data-dir/mount-marker.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
-import { demandRestorable, remarksOnRestored } from "./data-dir/restored.js";
+import { demandNoUnfinishedRestore, demandRestorable, remarksOnRestored } from "./data-dir/restored.js";
 import { segmentBytes } from "./settings/limits.js";
 import { createLogger } from "./log-lines/logger.js";
 import type { LogContext } from "./log-lines/logger.js";
@@ -46,6 +46,7 @@ export async function startNode(
 }
 
 async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolean): Promise<Node> {
+  demandNoUnfinishedRestore(options.dataDir);
   checkDataDirectory(options);
   demandRestorable(options);
   await tryAddresses(options);

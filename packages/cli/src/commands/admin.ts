@@ -161,7 +161,7 @@ async function hash(context: Context, argv: ClusterOptions & ReadPointArguments)
   requireAllSucceeded(context, argv, rows);
   if (indexes.size > 1)
     context.err.write(
-      "the nodes are at different indexes, so their hashes cannot be compared: retry when there are fewer writes\n",
+      "the nodes are at different indexes, so their hashes cannot be compared: give --revision, or retry once writes have paused and every member has caught up\n",
     );
   return EXIT.done;
 }

@@ -74,6 +74,17 @@ describe("snapshot restore --config", () => {
     expect(new Set(all.flat()).size).to.equal(80);
   });
 
+  it("lets no node start empty after a restore that was killed, but lets one keep its earlier data", async () => {
+    mkdirSync(join(dataDir(), "restoring"));
+    expect(await check()).to.include({ code: 0 });
+    rmSync(dataDir(), { recursive: true });
+    mkdirSync(join(dataDir(), "restoring"), { recursive: true });
+    expect((await check()).err).to.match(/snapshot restore` has not finished.*UNFINISHED/);
+    expect(await serve().catch((error: unknown) => error)).to.have.property("code", "UNFINISHED");
+    expect(await restore()).to.include({ code: 0 });
+    await serve();
+  });
+
   it("says what a restore without a bump means for locks", async () => {
     expect((await restore("--bump-revision", "0")).out.toString()).to.contain("Fencing tokens above");
     expect((await restore("--bump-revision", "0", "--json")).err).to.contain("Fencing tokens above");

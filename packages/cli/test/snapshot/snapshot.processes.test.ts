@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import {
   existsSync,
   mkdirSync,
@@ -16,7 +16,7 @@ import { PATIENCE_MS, itLong } from "@raftkv/kit";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { answerJson, fakeNode } from "../support/fake-node.js";
 import { oneNode } from "../support/one-node.js";
-import { PATIENT_NODES } from "../support/process.js";
+import { PATIENT_NODES, RAFTKV } from "../support/process.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv snapshot", () => {
@@ -68,6 +68,23 @@ describe("raftkv snapshot", () => {
     expect(done).to.include({ code: 3 });
     expect(done.err).to.contain("the download from").and.to.contain("UNAVAILABLE");
     expect(readdirSync(directory())).to.deep.equal(["whole"]);
+  });
+
+  it("leaves nothing of a restore that Ctrl-C ends", async () => {
+    await run("save", "whole");
+    // The signal comes once the nodes' directories exist, as the snapshot is about to be read.
+    const interrupt = `const fs = require("node:fs"), { createReadStream } = fs;
+      fs.createReadStream = (...given) => {
+        if (fs.existsSync("restored/n1")) process.kill(process.pid, "SIGINT");
+        return createReadStream(...given);
+      };`;
+    writeFileSync(join(directory(), "interrupt.cjs"), interrupt);
+    const restore = "snapshot restore whole --dir restored --client-port 0 --peer-port 0".split(" ");
+    const ended = spawnSync(process.execPath, ["-r", "./interrupt.cjs", ...RAFTKV, ...restore], {
+      cwd: directory(),
+    });
+    expect(ended.signal, String(ended.stderr)).to.equal("SIGINT");
+    expect(readdirSync(directory()).sort()).to.deep.equal(["interrupt.cjs", "whole"]);
   });
 
   it("asks the next endpoint when one gives none, and says why of each when none does", async () => {

@@ -1,9 +1,25 @@
 // These checks compare a restored directory, before its cluster has formed, with the settings that are to start it.
 import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { DataDirectoryError } from "../base/errors.js";
 import type { NodeOptions } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { clusterIdOf, readRecord, recordPath } from "./identity.js";
 import type { NodeRecord } from "./identity.js";
+
+/** `snapshot restore --config` builds the node's new data here, and removes the folder unless it is killed. */
+export const restoringOf = (dataDir: string): string => join(dataDir, "restoring");
+
+/** @throws {DataDirectoryError} UNFINISHED if the node would start empty although a restore was meant to fill it. */
+export function demandNoUnfinishedRestore(dataDir: string): void {
+  if (!existsSync(restoringOf(dataDir))) return;
+  const { clusterId = null, restored = null } = existsSync(recordPath(dataDir)) ? readRecord(dataDir) : {};
+  if (clusterId !== null || restored !== null) return;
+  throw new DataDirectoryError(
+    "UNFINISHED",
+    `\`raftkv snapshot restore\` has not finished in ${dataDir}: run it again, or remove ${restoringOf(dataDir)} to start without data`,
+  );
+}
 
 function justRestored(dataDir: string): NodeRecord | null {
   const record = existsSync(recordPath(dataDir)) ? readRecord(dataDir) : null;

@@ -10,7 +10,7 @@ import { ListenError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 import { checkDataDirectory, readRecord } from "../data-dir/identity.js";
-import { demandRestorable, remarksOnRestored } from "../data-dir/restored.js";
+import { demandNoUnfinishedRestore, demandRestorable, remarksOnRestored } from "../data-dir/restored.js";
 import { hasHadCluster } from "../data-dir/cluster-file.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
 import { readNodeOptions } from "../settings/options.js";
@@ -64,6 +64,7 @@ export async function checkStart(
   const options = readNodeOptions(settings);
   demandMounted(options.dataDir);
   const existing = demandWritable(options.dataDir, settings.nameOf("dataDir"));
+  demandNoUnfinishedRestore(options.dataDir);
   checkDataDirectory(options);
   demandRestorable(options);
   const quarantine = readQuarantine(options.dataDir);

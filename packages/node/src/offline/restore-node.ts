@@ -9,6 +9,7 @@ import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.
 import type { NodeRecord } from "../data-dir/identity.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
 import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
+import { restoringOf } from "../data-dir/restored.js";
 import { demandWritable } from "../data-dir/writable-directory.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { formatHostPort } from "../settings/host-port.js";
@@ -85,7 +86,7 @@ export async function restoreNode(
       "a directory whose groups/ is on the same file system: move that away first",
     );
   const made = createDirectory(join(dataDir, "wal"));
-  const staging = join(dataDir, "restoring");
+  const staging = restoringOf(dataDir);
   try {
     const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
     try {

@@ -11,6 +11,7 @@ import { checkWish, planCluster } from "../../cluster/plan.js";
 import type { ClusterWish } from "../../cluster/plan.js";
 import type { Context } from "../../base/context.js";
 import { directoryArgument } from "../../input/directory-argument.js";
+import { untilSignalled } from "../../base/ending-signals.js";
 import { usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
@@ -199,7 +200,14 @@ function withOptions<T>(
         : { ...asked, bumpRevision: fetched.nextRevision - fetched.revision, markCompacted: true };
     const progress = bytesProgress(context, "restoring");
     try {
-      return await body({ ...options, file, onProgress: (bytes, total) => progress.at(bytes, total) });
+      return await untilSignalled((signal) => {
+        const onProgress = (bytes: number, total: number): void => {
+          // A restore that fails removes its files, which would otherwise block the next one.
+          signal.throwIfAborted();
+          progress.at(bytes, total);
+        };
+        return body({ ...options, file, onProgress });
+      });
     } catch (error) {
       throw asDamageError(error);
     } finally {

@@ -201,10 +201,12 @@ function failure(error: NodeJS.ErrnoException, address: string): Error {
     return new CliError(error.code, EXIT.negative, `${address}: ${error.message}`);
   // Local errors, such as a full disk or an unknown format, do not mean that the node is unavailable.
   if (error instanceof CliError || error.syscall === "write" || error.code === "UNKNOWN_FORMAT") return error;
+  const reason =
+    error.code === "ECONNRESET" ? "the connection has ended, and the node's log may say why" : error.message;
   return new CliError(
     "UNAVAILABLE",
     EXIT.unavailable,
-    `the download from ${address} failed: ${error.message}; nothing was saved`,
+    `the download from ${address} failed: ${reason}; nothing was saved`,
   );
 }
 
