@@ -25,11 +25,11 @@ const HEAVY =
 
 /** The runs behind the page. `name` is the benchmark's name for `npm run bench`. */
 const RUNS = {
-  light: { name: "light", script: "light/main.js", args: "--rounds 2" },
+  light: { name: "light", script: "light/main.js", args: "--rounds 3" },
   heavy: { name: "compare", script: "bench.js", args: HEAVY },
   "etcd-api": { name: "compare", script: "bench.js", args: `${HEAVY} --etcd-api` },
   failover: { name: "failover", script: "failover.js", args: "--harms kill,stop --times 3 --after 4" },
-  large: { name: "large", script: "large/main.js", args: "--rounds 1 --memory 512MiB" },
+  large: { name: "large", script: "large/main.js", args: "--rounds 3 --memory 512MiB" },
 };
 type RunName = keyof typeof RUNS;
 
