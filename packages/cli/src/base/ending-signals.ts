@@ -7,6 +7,9 @@ export const ENDING_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as cons
 /** The kernel delivers a signal to a container's PID 1 only if it has a handler (pid_namespaces(7)). */
 const IS_FIRST_PROCESS = process.pid === 1;
 
+/** The number of `untilSignalled` calls in progress, which end the process themselves once they have cleaned up. */
+let cleaning = 0;
+
 /** Terminates this process as the signal's default action would. */
 export function endBy(signal: NodeJS.Signals): void {
   if (IS_FIRST_PROCESS) process.exit(128 + constants.signals[signal]);
@@ -38,9 +41,11 @@ export async function untilSignalled<T>(body: (signal: AbortSignal) => Promise<T
     ending.abort(new Error(`the process received ${signal}`));
   };
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
+  cleaning += 1;
   try {
     return await body(ending.signal);
   } finally {
+    cleaning -= 1;
     for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
     if (told.signal !== null) endBy(told.signal);
   }
@@ -54,7 +59,7 @@ export async function removingAfterwards<T>(path: string, body: () => Promise<T>
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     remove();
-    endBy(signal);
+    if (cleaning === 0) endBy(signal);
   };
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
   try {

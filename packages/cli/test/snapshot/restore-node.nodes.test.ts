@@ -74,11 +74,15 @@ describe("snapshot restore --config", () => {
     expect(new Set(all.flat()).size).to.equal(80);
   });
 
-  it("lets no node start empty after a restore that was killed, but lets one keep its earlier data", async () => {
+  it("lets no node start empty after a restore that was killed or has failed, but lets one keep its earlier data", async () => {
     mkdirSync(join(dataDir(), "restoring"));
     expect(await check()).to.include({ code: 0 });
     rmSync(dataDir(), { recursive: true });
     mkdirSync(join(dataDir(), "restoring"), { recursive: true });
+    writeFileSync(join(cwd, "cut.snap"), readFileSync(join(cwd, "backup.snap")).subarray(0, -10));
+    expect(await raftkv(["snapshot", "restore", "cut.snap", "--config", config()], { cwd })).to.include({
+      code: 1,
+    });
     expect((await check()).err).to.match(/snapshot restore` has not finished.*UNFINISHED/);
     expect(await serve().catch((error: unknown) => error)).to.have.property("code", "UNFINISHED");
     expect(await restore()).to.include({ code: 0 });

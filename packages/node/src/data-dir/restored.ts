@@ -7,17 +7,23 @@ import { ConfigurationError } from "../settings/settings.js";
 import { clusterIdOf, readRecord, recordPath } from "./identity.js";
 import type { NodeRecord } from "./identity.js";
 
-/** `snapshot restore --config` builds the node's new data here, and removes the folder unless it is killed. */
+/** `snapshot restore --config` builds the node's new data here, and the folder shows that it has not succeeded. */
 export const restoringOf = (dataDir: string): string => join(dataDir, "restoring");
 
 /** @throws {DataDirectoryError} UNFINISHED if the node would start empty although a restore was meant to fill it. */
 export function demandNoUnfinishedRestore(dataDir: string): void {
   if (!existsSync(restoringOf(dataDir))) return;
-  const { clusterId = null, restored = null } = existsSync(recordPath(dataDir)) ? readRecord(dataDir) : {};
-  if (clusterId !== null || restored !== null) return;
+  if (hasOrigin(existsSync(recordPath(dataDir)) ? readRecord(dataDir) : null)) return;
   throw new DataDirectoryError(
     "UNFINISHED",
     `\`raftkv snapshot restore\` has not finished in ${dataDir}: run it again, or remove ${restoringOf(dataDir)} to start without data`,
+  );
+}
+
+/** Returns whether a node has data, or a cluster from which it gets them, so that it founds no empty one. */
+export function hasOrigin(record: NodeRecord | null): boolean {
+  return (
+    record !== null && (record.clusterId !== null || record.restored !== null || record.rejoins !== undefined)
   );
 }
 

@@ -9,7 +9,7 @@ import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.
 import type { NodeRecord } from "../data-dir/identity.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
 import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
-import { restoringOf } from "../data-dir/restored.js";
+import { hasOrigin, restoringOf } from "../data-dir/restored.js";
 import { demandWritable } from "../data-dir/writable-directory.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { formatHostPort } from "../settings/host-port.js";
@@ -113,6 +113,8 @@ export async function restoreNode(
       };
     } finally {
       rmSync(staging, { recursive: true, force: true });
+      // The empty folder keeps the node from founding an empty cluster, as it would after a reboot.
+      if (!hasOrigin(recordIn(dataDir))) createDirectory(staging);
       await lock.release();
     }
   } finally {

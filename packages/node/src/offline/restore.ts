@@ -199,6 +199,8 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
   const { index, term, revision, floor, keys } = changed;
   const identity = about.isReplayed === true ? replayedDigest(about.clusterId, head) : digest;
   const source = sourceOf(identity, changed, options.holdExpiry === true);
+  // This is the caller's last chance to give up, which it does by throwing.
+  onProgress(total, total);
   for (const { name, dataDir } of pending) {
     saveRecord(dataDir, newRecord(name, options.members, { restored: { index, term, source } }));
   }

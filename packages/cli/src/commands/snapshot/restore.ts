@@ -200,13 +200,15 @@ function withOptions<T>(
         : { ...asked, bumpRevision: fetched.nextRevision - fetched.revision, markCompacted: true };
     const progress = bytesProgress(context, "restoring");
     try {
-      return await untilSignalled((signal) => {
+      return await untilSignalled(async (signal) => {
         const onProgress = (bytes: number, total: number): void => {
           // A restore that fails removes its files, which would otherwise block the next one.
           signal.throwIfAborted();
           progress.at(bytes, total);
         };
-        return body({ ...options, file, onProgress });
+        const done = await body({ ...options, file, onProgress });
+        if (signal.aborted) context.err.write("\nthe signal came too late: the snapshot has been restored\n");
+        return done;
       });
     } catch (error) {
       throw asDamageError(error);
