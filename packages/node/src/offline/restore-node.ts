@@ -169,5 +169,6 @@ function giveToOwner(existing: string, dataDir: string, made: string | null): vo
   if (made !== null && existing !== dataDir) return give(made);
   lchownSync(dataDir, owner.uid, owner.gid);
   if (existsSync(recordPath(dataDir))) lchownSync(recordPath(dataDir), owner.uid, owner.gid);
-  for (const part of ["wal", "groups"]) if (existsSync(join(dataDir, part))) give(join(dataDir, part));
+  for (const part of ["wal", "groups", "restoring"])
+    if (existsSync(join(dataDir, part))) give(join(dataDir, part));
 }
