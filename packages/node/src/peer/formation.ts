@@ -197,7 +197,7 @@ export class Formation extends Roster {
     // The backup of a cluster that has formed with this node's confirmation is no reason to stay out of it.
     if (this.hold.reason !== null && peer.clusterId === clusterIdOf(this.record)) this.hold.reason = null;
     const stranger = otherCluster(this, peer);
-    if (stranger === null) this.#adopt(peer);
+    if (stranger === null) this.#adopt(peer, address);
     // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
     if (stranger === null && this.#founding?.metCluster(this.record, peer) === true) {
       this.standing.welcomedCluster();
@@ -265,10 +265,11 @@ export class Formation extends Roster {
   }
 
   /** Adopts a peer's member list that contains this server, if the list is newer or this node is joining. */
-  #adopt(peer: PeerIdentity): void {
+  #adopt(peer: PeerIdentity, address: string | null): void {
     const { clusterId, membersIndex, start } = this.record;
     if (peer.clusterId === null || !lists(peer, this.record)) return;
     if (clusterId === null && this.#founding !== null && peer.membersIndex === 0) {
+      if (address === null && !this.#founding.trustsCaller(this.record, peer)) return;
       // Only a peer with --auto proves that all founders hold this list, and so cannot be part of another cluster (R31).
       if (peer.auto !== undefined && hasSameFounders(this.record, peer)) this.#form();
       return;

@@ -42,6 +42,15 @@ export class Founding {
     return this.#nextRound > round;
   }
 
+  /**
+   * Notes that a caller has a cluster, and returns whether this node may adopt it without dialling. The others may have
+   * moved on together with the server at the listed address, if the caller only has that server's name.
+   */
+  trustsCaller(record: NodeRecord, { name }: PeerIdentity): boolean {
+    this.#wanted.delete(name);
+    return !this.hasGivenUp(record);
+  }
+
   /** Returns whether this node is empty and the peer has a cluster without it. If so, the peer is noted. */
   metCluster(record: NodeRecord, peer: PeerIdentity): boolean {
     const isEmpty = record.clusterId === null && record.restored === null;

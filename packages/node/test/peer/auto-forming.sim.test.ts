@@ -155,6 +155,31 @@ describe("forming a cluster with --auto (R31)", () => {
       expect(new Set(await clusterIds(cluster)).size).to.equal(1);
     }));
 
+  it("lets a founder's twin win nobody for a round that another founder has left", () =>
+    simulate(OPTIONS, async (cluster) => {
+      const { initialCluster } = cluster.settings.get("n2") ?? {};
+      const part = (one: string, other: string) => [cluster.cut(one, other), cluster.cut(other, one)];
+      const has = (name: string, pattern: RegExp) => () =>
+        pattern.test(cluster.read(name, "node.json") ?? "");
+      for (const name of cluster.names) cluster.wipe(name);
+      cluster.plan("twin", { name: "n2", initialCluster, advertisePeer: cluster.peer("n2") });
+      // The twin starts first, so its wait for callers ends first.
+      cluster.launch("twin");
+      await pause(1_000);
+      for (const name of ["n1", "n3"]) cluster.launch(name);
+      await pause(700);
+      const [fromTwin, fromN2] = [part("twin", "n3"), [...part("n2", "n3"), ...part("twin", "n1")]];
+      cluster.launch("n2");
+      await until("n1 has moved on", has("n1", /"round": ?1/));
+      await pause(1_000);
+      for (const mend of fromTwin) mend();
+      await pause(AMPLE_MS);
+      for (const mend of fromN2) mend();
+      cluster.machines.delete("twin");
+      await allVote(cluster);
+      expect(new Set(await clusterIds(cluster)).size).to.equal(1);
+    }));
+
   it("starts over if a founder is wiped while the others wait for a third", () =>
     simulate(OPTIONS, async (cluster) => {
       cluster.wipe("n3");

@@ -24,6 +24,14 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "R31",
+    says: "a founder that has given up adopts the cluster of any caller",
+    file: "node/src/peer/founding.ts",
+    original: "return !this.hasGivenUp(record);",
+    replacement: "return true;",
+    tests: FORMING,
+  },
+  {
+    rule: "R31",
     says: "a node with --cluster-id helps to form a cluster",
     file: "node/src/peer/formation.ts",
     original: "this.#options.clusterId ?? this.record.rejoins",
