@@ -13,7 +13,7 @@ import { manifestPath, readManifest, runsOf } from "./level-tables.js";
 const MIB = 1024 * 1024;
 /** A flush that fails for lack of space would stop the store, and a full disk must not prevent a backup (S13). */
 const FREE_BYTES_MIN = 256 * MIB;
-/** The receiver of a snapshot hears nothing while the manifest is parsed, which takes two seconds at this size. */
+/** The receiver of a snapshot hears nothing while the manifest is parsed, so that must not take long. */
 const MANIFEST_BYTES_MAX = 64 * MIB;
 
 type Entry = [key: Buffer, value: Buffer];
@@ -22,7 +22,7 @@ interface SeekingIterator extends DatabaseIterator {
   seek(key: Buffer): void;
 }
 
-/** What `level` offers beyond the store's other needs. */
+/** A scan needs LevelDB's status and its iterator's `seek`, which `LevelDatabase` does not declare. */
 interface SeekingLevel extends LevelDatabase {
   readonly status: string;
   iterator(options: IteratorOptions): SeekingIterator;
