@@ -35,6 +35,7 @@ export {
 export { isOneKey, rangeOfKey } from "./bytes/key-range.js";
 export type { LeaseStatus } from "./state/leases.js";
 export type { Alarm } from "./state/alarms.js";
+export { backupNoteIn } from "./state/backup-note.js";
 export type { DueKey, ExpiringKeys } from "./state/expiring-keys.js";
 export type { StreamReads } from "./stream/stream-reads.js";
 export { CLOCK_TOLERANCE_MS } from "./time/calendar.js";

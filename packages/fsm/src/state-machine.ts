@@ -145,6 +145,10 @@ export class StateMachine {
     return this.#state.users;
   }
 
+  get backupNote(): MachineState["backupNote"] {
+    return this.#state.backupNote;
+  }
+
   get alarms(): readonly Alarm[] {
     return this.#state.alarms;
   }

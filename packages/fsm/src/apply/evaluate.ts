@@ -115,6 +115,11 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
       state.settings = command.keepMs === null ? others : { ...others, historyKeepMs: command.keepMs };
       return { kind: "upkeep", deleted: 0 };
     }
+    case "backupNote": {
+      const { text, version } = command;
+      if (version === state.backupNote.version + 1) state.backupNote = { version, text };
+      return { kind: "upkeep", deleted: 0 };
+    }
     case "expiryResume":
       state.calendar.isHeld = false;
       return { kind: "upkeep", deleted: 0 };

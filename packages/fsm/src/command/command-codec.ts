@@ -1,4 +1,3 @@
-import type { RouteChange } from "@raftkv/protocol/model";
 import type { KeySet } from "../auth/key-set.js";
 import { readUsersChange, writeUsersChange } from "../auth/users-change.js";
 import { ByteReader } from "../bytes/byte-reader.js";
@@ -23,9 +22,11 @@ import {
   writePut,
   writeTxn,
 } from "./operation-codec.js";
+import { readRoute, writeRoute } from "./route-codec.js";
 import { readAppend, readStreamChange, writeAppend, writeStreamChange } from "./stream-codec.js";
 import type { ClientRef } from "../past/authors.js";
 import { readAlarm, writeAlarm } from "../state/alarms.js";
+import { readBackupNote, writeBackupNote } from "../state/backup-note.js";
 import { readSettings, writeSettings } from "../state/settings.js";
 import type { PlacedPut } from "@raftkv/store";
 
@@ -58,6 +59,7 @@ export const KINDS = [
   "expiryResume",
   "historyLimit",
   "undo",
+  "backupNote",
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
@@ -293,6 +295,9 @@ function writeCommand(writer: ByteWriter, command: Command): void {
     case "calendar":
       writer.varint(command.originMs);
       return;
+    case "backupNote":
+      writeBackupNote(writer, command);
+      return;
     case "historyLimit":
       writer.varint(command.keepMs === null ? 0 : command.keepMs + 1);
       return;
@@ -367,6 +372,8 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       return { kind, start: reader.blob() };
     case "calendar":
       return { kind, originMs: reader.varint() };
+    case "backupNote":
+      return { kind, ...readBackupNote(reader) };
     case "historyLimit": {
       const stored = reader.varint();
       return { kind, keepMs: stored === 0 ? null : stored - 1 };
@@ -378,20 +385,4 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
     case "hashCheck":
       return { kind };
   }
-}
-
-function writeRoute(writer: ByteWriter, route: RouteChange): void {
-  writer.varint(route.routeId);
-  writer.varint(route.groupId);
-  writer.byte(route.end === null ? 0 : 1);
-  writer.blob(route.start);
-  if (route.end !== null) writer.blob(route.end);
-}
-
-function readRoute(reader: ByteReader): RouteChange {
-  const routeId = reader.varint();
-  const groupId = reader.varint();
-  const bounded = reader.byte();
-  const start = reader.blob();
-  return { routeId, start, end: bounded === 0 ? null : reader.blob(), groupId };
 }

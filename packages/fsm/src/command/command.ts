@@ -11,6 +11,7 @@ import type {
 import type { UsersChange } from "../auth/users-change.js";
 import type { ClientRef } from "../past/authors.js";
 import type { Alarm } from "../state/alarms.js";
+import type { BackupNote } from "../state/backup-note.js";
 import type { Settings } from "../state/settings.js";
 
 /** The operation in a log entry. In numeric fields, 0 means none. */
@@ -61,6 +62,7 @@ export type Command =
   | { readonly kind: "expiryResume" }
   /** Sets how long the cluster keeps its history. 0 means forever, and null leaves the limit to each leader. */
   | { readonly kind: "historyLimit"; readonly keepMs: number | null }
+  | ({ readonly kind: "backupNote" } & BackupNote)
   | { readonly kind: "authChange"; readonly change: UsersChange }
   | ({ readonly kind: "alarm"; readonly raise: boolean } & Alarm);
 

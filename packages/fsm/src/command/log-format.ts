@@ -18,8 +18,11 @@ import { NewerFormatError } from "../errors.js";
  * - 7: kinds 24 to 26, setting 13, the state piece `calendar`, and the changes described at `PERMISSIONS_FORMAT`.
  * - 8: setting 14 (`leaseBase`), kind 27 (`undo`), a client in the envelope, stamps, and the state pieces `authors`
  *   and `origins`.
+ * - 9: kind 28 (`backupNote`) and the state piece `backup`.
  */
-export const LOG_FORMAT = 8;
+export const LOG_FORMAT = 9;
+/** Lets the cluster remember its backup. */
+const BACKUP_FORMAT = 9;
 /** Lets a cluster that continues another one's data number its leases from a base of its own. */
 const LEASE_BASE_FORMAT = 8;
 /** Gives every change its time and its author. */
@@ -64,6 +67,8 @@ export function formatOf(command: Command): number {
     case "expiryResume":
     case "historyLimit":
       return CALENDAR_FORMAT;
+    case "backupNote":
+      return BACKUP_FORMAT;
     case "undo":
       return STAMPS_FORMAT;
     case "hashCheck":

@@ -91,6 +91,7 @@ export function validateCommand(command: Command, limits: CommandLimits): void {
     case "calendar":
     case "expiryResume":
     case "historyLimit":
+    case "backupNote":
     case "authChange":
       return;
   }

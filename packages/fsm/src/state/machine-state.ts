@@ -5,6 +5,8 @@ import type { Catalog } from "./catalog.js";
 import { ownsAllKeys } from "./catalog-change.js";
 import { readAlarms, writeAlarms } from "./alarms.js";
 import type { Alarm } from "./alarms.js";
+import { BACKUP_STATE, backupNoteIn, writeBackupNote } from "./backup-note.js";
+import type { BackupNote } from "./backup-note.js";
 import { LeaseIds } from "./lease-ids.js";
 import { Streams } from "../stream/streams.js";
 import { SLICE_BYTES } from "./items-sample.js";
@@ -44,6 +46,7 @@ export class MachineState {
   readonly leaseGuard = new LeaseGuard(this.leases);
   /** In the order in which they were raised. */
   alarms: readonly Alarm[] = [];
+  backupNote: BackupNote;
   settings: Settings = DEFAULT_SETTINGS;
   /** The log time, which is the largest entry timestamp applied so far (F5). */
   logTimeMs = 0;
@@ -57,6 +60,7 @@ export class MachineState {
     const bytes = piece(CATALOG_STATE);
     this.#catalog = bytes === null ? FIRST_CATALOG : decodeCatalog(bytes);
     this.#ownsAllKeys = ownsAllKeys(this.#catalog, groupId);
+    this.backupNote = backupNoteIn(piece);
     decodePiece(CLOCK_STATE, piece(CLOCK_STATE), (reader) => (this.logTimeMs = reader.varint()));
     decodePiece(LEASES_STATE, piece(LEASES_STATE), (reader) => this.leases.read(reader));
     decodePiece(SESSIONS_STATE, piece(SESSIONS_STATE), (reader) => this.sessions.read(reader));
@@ -161,11 +165,12 @@ export class MachineState {
    * Every replica produces the same bytes. The caller must consume every slice.
    */
   encode(sliceBytes = SLICE_BYTES): Iterable<readonly [name: string, bytes: Uint8Array]> {
-    const { alarms, leaseIds, streams } = this;
+    const { alarms, backupNote: note, leaseIds, streams } = this;
     // Pieces added in log format 6 are omitted while empty, so that old and new members encode the same bytes.
     return slicesOf([
       [ALARMS_STATE, alarms.length === 0 ? [] : [encodePiece((writer) => writeAlarms(writer, alarms))]],
       [AUTHORS_STATE, this.hasStamps ? [encodePiece((writer) => this.authors.write(writer))] : []],
+      [BACKUP_STATE, note.version === 0 ? [] : [encodePiece((writer) => writeBackupNote(writer, note))]],
       [CALENDAR_STATE, this.#hasCalendar ? [encodePiece((writer) => this.calendar.write(writer))] : []],
       [CATALOG_STATE, [encodeCatalog(this.#catalog)]],
       [CLOCK_STATE, [encodePiece((writer) => writer.varint(this.logTimeMs))]],

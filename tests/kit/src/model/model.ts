@@ -218,6 +218,7 @@ export class Model {
         return { kind: "upkeep", deleted: 0 };
       }
       case "expiryResume":
+      case "backupNote":
         return { kind: "upkeep", deleted: 0 };
       case "authChange":
         throw new Error("users have a model of their own, in auth/plain-model.ts");

@@ -38,6 +38,7 @@ export function growsStore(command: Command, hasStream: (name: Uint8Array) => bo
     case "calendar":
     case "expiryResume":
     case "historyLimit":
+    case "backupNote":
     case "hashCheck":
     case "hashPart":
       return false;
