@@ -62,7 +62,11 @@ export async function openAtCheckpoint(
   await fileSystem.remove(temporaryPath(directory));
   await fileSystem.remove(`${incomingPath(directory)}.tmp`);
   const location = databasePath(directory, generation);
-  const database = await disk.openDatabase(location, { ...options, create: checkpoint === null });
+  const database = await disk.openDatabase(location, {
+    ...options,
+    create: checkpoint === null,
+    liveKeys: checkpoint?.keys ?? 0,
+  });
   try {
     // LevelDB renames and creates files when it opens, but does not sync its directory afterwards (S1).
     await fileSystem.syncDirectory(location);

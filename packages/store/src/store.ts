@@ -86,6 +86,9 @@ export class Store extends ReadableStore {
       memtableBytesMax,
       onFailure,
     });
+    parts.memtables.onWasteful = () => {
+      if (this.#closing === null && this.#failure === null) this.#flusher.start();
+    };
     this.#checkpointer = new Checkpointer(
       { flusher: this.#flusher, directory, fileSystem, generation, sample, state, marks, onFailure },
       checkpoint,

@@ -16,7 +16,7 @@ export interface FlusherSource extends FlushSource {
 export class Flusher {
   readonly #source: FlusherSource;
   #last: Promise<unknown> = Promise.resolve();
-  /** The flush in progress that `relieve` started, if any. */
+  /** The flush in progress that `start` began, if any. */
   #relief: Promise<void> | null = null;
 
   constructor(source: FlusherSource) {
@@ -41,6 +41,12 @@ export class Flusher {
   relieve(): Promise<void> | null {
     const { memtables, memtableBytesMax } = this.#source;
     if (memtables.activeBytes <= memtableBytesMax) return null;
+    this.start();
+    return memtables.bytes > 2 * memtableBytesMax ? this.#relief : null;
+  }
+
+  /** Starts a flush ahead of the next checkpoint, unless one is running. */
+  start(): void {
     if (this.#relief === null) {
       this.#relief = this.flush(() => NOTHING_ELSE).then(
         () => void (this.#relief = null),
@@ -52,7 +58,6 @@ export class Flusher {
       // Prevent an unhandled rejection if the caller ignores this promise. `onFailure` already reports the error.
       this.#relief.catch(() => undefined);
     }
-    return memtables.bytes > 2 * memtableBytesMax ? this.#relief : null;
   }
 
   async idle(): Promise<void> {

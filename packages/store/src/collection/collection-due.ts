@@ -7,6 +7,8 @@ import { clearTimeout, performance, setTimeout, type Timer } from "../bytes/time
 const BUSY_BYTES = 8 * 1024 * 1024;
 /** The store counts as idle after this long without a checkpoint. */
 const QUIET_MS = 60_000;
+/** A store that takes no checkpoint looks at what earlier runs have left this long after it has opened. */
+const START_MS = 5_000;
 
 export interface CollectionDueOptions {
   readonly database: Database;
@@ -37,6 +39,7 @@ export class CollectionDue {
     this.#options = options;
     this.#before = options.position.revision;
     this.#last = options.position.revision;
+    this.#timer = setTimeout(options.onQuiet, START_MS).unref();
   }
 
   checkpointed(): void {

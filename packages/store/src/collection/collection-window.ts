@@ -159,7 +159,7 @@ export class CollectionWindow {
         if (await this.#beginNoted(key, record)) return true;
       } else if (isPack(key, record)) this.#scanPack(record, deletions);
       else if (!isMark(record) && revisionOfChange(key) >= this.#first)
-        this.#pass(record, { headerFrom: 0, to: record.length, key: userKeyOf(key) }, deletions);
+        this.#pass(record, { headerFrom: 0, to: record.length, key: userKeyOf(key) }, key.length, deletions);
     }
     this.next = this.#isAtEnd ? null : Buffer.concat([last[0], Buffer.alloc(1)]);
     return true;
@@ -261,7 +261,7 @@ export class CollectionWindow {
       if (revision > this.#last) this.#isAtEnd = true;
       if (revision < this.#first || revision > this.#last) continue;
       this.#dead.addPacked(revision);
-      this.#pass(pack, ref, deletions);
+      this.#pass(pack, ref, ref.headerFrom - ref.from, deletions);
     }
   }
 
@@ -269,6 +269,7 @@ export class CollectionWindow {
   #pass(
     bytes: Buffer,
     change: Pick<ChangeRef, "headerFrom" | "to" | "key">,
+    keyBytes: number,
     deletions: Map<string, number>,
   ): void {
     this.#pace.passed(1);
@@ -280,7 +281,7 @@ export class CollectionWindow {
       if (version === 0) this.#dead.add(modRevision, change);
       return;
     }
-    this.#garbage.passed(modRevision, change.to - change.headerFrom);
+    this.#garbage.passed(modRevision, keyBytes + change.to - change.headerFrom, change);
     // Mark the key's previous change as obsolete. Skip this if the key was just created (version 1). Its previous
     // change is then a deletion, and the scan has already marked that deletion. A second mark could leave a placeholder
     // record (`MARK`) in LevelDB forever.

@@ -5,13 +5,13 @@ import { CollectionWindow } from "./collection-window.js";
 import type { DatabaseBatch } from "../disk/database.js";
 import { Garbage } from "./garbage.js";
 import type { MergeRange } from "./garbage.js";
-import { sampleHistory } from "./history-sample.js";
+import { eachLiveChange, sampleHistory } from "./history-sample.js";
 import type { HistorySample } from "./history-sample.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import { writeIsolated } from "../disk/make-durable.js";
 import type { DurabilityTarget } from "../disk/make-durable.js";
 import { decodeRecord } from "../record/record.js";
-import { changesIn, latestKey } from "../record/record-keys.js";
+import { changesIn, latestKey, revisionOfChange, userKeyOf } from "../record/record-keys.js";
 import type { Position } from "../record/position.js";
 import type { RevisionPins } from "../read/revision-pins.js";
 import { asError } from "../bytes/errors.js";
@@ -89,14 +89,19 @@ export class Collector {
     if (this.#stopped) return;
     this.#when.checkpointed();
     this.#recheck();
-    // The survey of old garbage starts at the first checkpoint, so that it does not slow down startup.
-    if (!this.#surveyed) this.#running ??= this.#run();
   }
 
   #recheck(): void {
     this.#isDeferred = false;
     this.#lacksRoom = false;
     this.wake();
+    // The survey and the upkeep wait for a checkpoint or a quiet moment, so that they do not slow down startup.
+    if (!this.#stopped && (!this.#surveyed || this.#isUpkeepDue)) this.#running ??= this.#run();
+  }
+
+  get #isUpkeepDue(): boolean {
+    const { database, pins } = this.#source;
+    return !pins.hasSnapshot && database.upkeep?.isDue === true;
   }
 
   wake(): void {
@@ -126,6 +131,12 @@ export class Collector {
         // Only a merge frees disk space. Under steady writes the next run is always due, so the merges must go first.
         if (this.#collected >= this.#goal && this.#nextMerge() !== null && (await this.#mergeNext()))
           continue;
+        const unprobed = this.#collected >= this.#goal ? this.#garbage.unprobed() : null;
+        if (unprobed !== null) {
+          await this.#probe(unprobed);
+          continue;
+        }
+        if (this.#isUpkeepDue && !this.#stopped) await this.#keepUp();
         if (this.#stopped) break;
         const limit = this.#limit();
         if (this.#collected >= this.#goal && limit > this.#collected)
@@ -135,7 +146,7 @@ export class Collector {
           } else this.#isDeferred = true;
         const to = Math.min(limit, this.#goal);
         if (to > this.#collected) await this.#step(to);
-        else if (!(await this.#mergeNext()) && !this.#isWoken) break;
+        else if (!(await this.#mergeNext()) && !this.#isWoken && !this.#isUpkeepDue) break;
       }
     } catch (error) {
       this.#source.onFailure(asError(error));
@@ -162,6 +173,25 @@ export class Collector {
         return found;
       },
     });
+  }
+
+  /** Reads a block from before the opening, because the sizes of its changes are unknown. */
+  async #probe({ from, to }: MergeRange): Promise<void> {
+    const add = this.#garbage.probe(from);
+    for await (const changes of eachLiveChange(this.#source.database, from, to)) {
+      for (const [key, record] of changes)
+        add(revisionOfChange(key), key.length + record.length, { key: userKeyOf(key) });
+      this.#pace.passed(changes.length);
+      await this.#pace.rest();
+      if (this.#stopped) return;
+    }
+  }
+
+  async #keepUp(): Promise<void> {
+    const { database, fileSystem } = this.#source;
+    const beginMs = performance.now();
+    await database.upkeep?.step(() => fileSystem.freeBytes(database.location));
+    if (this.#isUpkeepDue) await this.#pace.restAfterMerge(0, performance.now() - beginMs);
   }
 
   /** Returns false if there is nothing to merge or not enough disk space. */
@@ -202,7 +232,7 @@ export class Collector {
       if (this.#stopped || pins.hasSnapshot) return;
     }
     this.#due = null;
-    await database.mergeChanges(gte, lt);
+    await (database.upkeep?.rewrite({ smallest: gte, largest: lt }) ?? database.mergeChanges(gte, lt));
   }
 
   async #step(to: number): Promise<void> {

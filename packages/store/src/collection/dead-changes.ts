@@ -66,7 +66,7 @@ export class DeadChanges {
 
   /** Marks a change as obsolete. `change.key` is read only if the change is not in one of the window's packs. */
   add(revision: number, change: Pick<ChangeRef, "key">): void {
-    this.#options.garbage.removed(revision);
+    this.#options.garbage.removed(revision, change);
     const { first } = this.#options;
     if (revision >= first && this.#packed.has(revision)) {
       this.#dead.add(revision);

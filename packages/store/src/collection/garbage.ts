@@ -1,4 +1,6 @@
 import type { HistorySample } from "./history-sample.js";
+import { Probes } from "./probes.js";
+import type { Keyed } from "./probes.js";
 
 /** The size of a `Block`, in LevelDB tables. */
 const TABLES_PER_BLOCK = 4;
@@ -6,14 +8,17 @@ const TABLES_PER_BLOCK = 4;
 const BLOCKS_PER_MERGE = 2;
 /** The assumed size of a change when a sample finds no live changes to measure. */
 const CHANGE_BYTES = 256;
+const PROBES_PER_BLOCK = 32;
 
 /** Statistics for the changes from revision `from` up to the start of the next block. */
 interface Block {
   readonly from: number;
   records: number;
   bytes: number;
-  /** The number of records that were removed but still occupy space in a LevelDB table. */
+  /** The size of the changes that were removed but still occupy space in a LevelDB table. */
   dead: number;
+  /** A block from before the opening has no probes. It needs them once one of its changes is removed. */
+  probes: "set" | "none" | "needed";
 }
 
 /** The revisions in [from, to), with the disk size of their changes. */
@@ -36,10 +41,11 @@ export interface HistorySampler {
  *
  * LevelDB frees a deleted record only when it compacts the record's table. New changes always sort after old ones, so
  * LevelDB has no reason to compact old tables. The collector therefore requests a merge (a manual compaction) of each
- * range that is at least half dead. Such a merge frees at least as much as it writes.
+ * range that is at least half dead by size. Such a merge frees at least as much as it writes.
  */
 export class Garbage {
   readonly #blockBytes: number;
+  readonly #probes: Probes;
   /** The blocks in revision order. The last block is still being filled. */
   readonly #blocks: Block[] = [];
   /** The number of changes that the collector has scanned, and the number of distinct revisions among them. */
@@ -54,6 +60,7 @@ export class Garbage {
 
   constructor({ tableBytes }: { readonly tableBytes: number }) {
     this.#blockBytes = TABLES_PER_BLOCK * Math.max(tableBytes, 1);
+    this.#probes = new Probes(this.#blockBytes / PROBES_PER_BLOCK);
   }
 
   /**
@@ -62,12 +69,13 @@ export class Garbage {
    */
   async survey(to: number, { sample, sizeOf }: HistorySampler): Promise<void> {
     if (to <= 1) return;
+    this.#last = to - 1;
     const open = [{ from: 1, to, bytes: await sizeOf(1, to) }];
     for (let piece = open.pop(); piece !== undefined; piece = open.pop()) {
       const { from, to: end, bytes } = piece;
       const middle = from + Math.floor((end - from) / 2);
       if (bytes <= this.#blockBytes || middle === from) {
-        if (bytes > 0) this.#put(this.#blocks.length, surveyed(from, bytes, await sample(from, end)));
+        if (bytes > 0) this.#append(surveyed(from, bytes, await sample(from, end)));
         continue;
       }
       open.push({ from: middle, to: end, bytes: await sizeOf(middle, end) });
@@ -77,15 +85,18 @@ export class Garbage {
   }
 
   /** Counts a change that the collector scanned. Calls must be in revision order. */
-  passed(revision: number, bytes: number): void {
+  passed(revision: number, bytes: number, change?: Keyed): void {
     this.#isNothingDue = false;
     let block = this.#blocks.at(-1);
-    if (block === undefined || block.bytes >= this.#blockBytes) {
-      block = { from: revision, records: 0, bytes: 0, dead: 0 };
+    if (
+      block === undefined ||
+      (revision > this.#last && (block.bytes >= this.#blockBytes || block.probes !== "set"))
+    ) {
+      block = { from: revision, records: 0, bytes: 0, dead: 0, probes: "set" };
       this.#blocks.push(block);
     }
     block.records += 1;
-    block.bytes += bytes;
+    block.bytes += this.#probes.add(revision, bytes, change);
     this.#records += 1;
     if (revision === this.#last) return;
     this.#last = revision;
@@ -96,24 +107,44 @@ export class Garbage {
     return this.#revisions === 0 ? 1 : this.#records / this.#revisions;
   }
 
-  removed(revision: number): void {
+  removed(revision: number, change?: Keyed): void {
     this.#isNothingDue = false;
     const block = this.#blocks[this.#blockOf(revision)];
-    if (block !== undefined && block.dead < block.records) block.dead += 1;
+    if (block === undefined) return;
+    if (block.probes === "none") block.probes = "needed";
+    block.dead = Math.min(block.bytes, block.dead + this.#probes.remove(revision, change));
+  }
+
+  /** Returns a block whose removals cannot be weighed until `probe` has seen its live changes, or null. */
+  unprobed(): MergeRange | null {
+    const at = this.#blocks.findIndex(({ probes }) => probes === "needed");
+    return at < 0 ? null : this.#rangeOf(at, at + 1);
+  }
+
+  /** Counts the block that begins at `from` as dead, except for the changes that the returned function is given. */
+  probe(from: number): (revision: number, bytes: number, change: Keyed) => void {
+    const block = this.#blocks[this.#blockOf(from)] as Block;
+    block.probes = "set";
+    block.dead = block.bytes;
+    this.#isNothingDue = false;
+    return (revision, bytes, change) => {
+      block.dead = Math.max(0, block.dead - this.#probes.add(revision, bytes, change));
+    };
   }
 
   /** Returns the next range worth merging and counts that range as merged. Returns null if there is none. */
   takeDue(): MergeRange | null {
     if (this.#isNothingDue) return null;
     const blocks = this.#blocks;
-    const full = blocks.length - 1;
+    // One revision can overfill the last block, and no other may follow it.
+    const full = blocks.length - ((blocks.at(-1)?.bytes ?? 0) > this.#blockBytes ? 0 : 1);
     for (let begin = 0; begin < full; begin++) {
       let [end, bytes, dead] = [begin, 0, 0];
       for (; end < full && bytes < BLOCKS_PER_MERGE * this.#blockBytes; end++) {
         const block = blocks[end] as Block;
-        if (2 * block.dead < block.records) break;
+        if (2 * block.dead < block.bytes) break;
         bytes += block.bytes;
-        dead += deadBytes(block);
+        dead += block.dead;
       }
       if (2 * dead >= this.#blockBytes) return this.#take(begin, end);
     }
@@ -121,28 +152,34 @@ export class Garbage {
     return null;
   }
 
-  #take(begin: number, end: number): MergeRange {
-    const merged = this.#blocks.slice(begin, end);
-    const { from } = merged[0] as Block;
-    const { from: to } = this.#blocks[end] as Block;
-    const rest: Block = { from, records: 0, bytes: 0, dead: 0 };
-    let [records, bytes] = [0, 0];
-    for (const block of merged) {
-      records += block.records;
-      bytes += block.bytes;
-      rest.records += block.records - block.dead;
-      rest.bytes += block.bytes - deadBytes(block);
-    }
-    this.#blocks.splice(begin, end - begin);
-    // At least half of the merged records were dead, so the live records fit in a single block.
-    this.#put(begin, rest);
-    return { from, to, bytes, records };
+  #rangeOf(begin: number, end: number): MergeRange {
+    const blocks = this.#blocks.slice(begin, end);
+    return {
+      from: (blocks[0] as Block).from,
+      to: this.#blocks[end]?.from ?? this.#last + 1,
+      bytes: blocks.reduce((sum, { bytes }) => sum + bytes, 0),
+      records: blocks.reduce((sum, { records }) => sum + records, 0),
+    };
   }
 
-  #put(at: number, block: Block): void {
-    const before = this.#blocks[at - 1];
-    if (before === undefined || before.bytes + block.bytes > this.#blockBytes) {
-      this.#blocks.splice(at, 0, block);
+  #take(begin: number, end: number): MergeRange {
+    const range = this.#rangeOf(begin, end);
+    for (const block of this.#blocks.slice(begin, end)) {
+      block.records = Math.round(block.records * (1 - block.dead / Math.max(1, block.bytes)));
+      block.bytes -= block.dead;
+      block.dead = 0;
+    }
+    const later = this.#blocks.splice(end);
+    for (const block of this.#blocks.splice(begin)) this.#append(block);
+    for (const block of later) this.#blocks.push(block);
+    return range;
+  }
+
+  /** Joins small neighbours, so that the number of blocks follows the bytes. */
+  #append(block: Block): void {
+    const before = this.#blocks.at(-1);
+    if (before?.probes !== block.probes || before.bytes + block.bytes > this.#blockBytes) {
+      this.#blocks.push(block);
       return;
     }
     before.records += block.records;
@@ -163,13 +200,9 @@ export class Garbage {
   }
 }
 
-function deadBytes({ bytes, dead, records }: Block): number {
-  return records === 0 ? 0 : (bytes * dead) / records;
-}
-
 /** Extrapolates the statistics of a block of `bytes` from a sample. */
 function surveyed(from: number, bytes: number, { bytes: found, changes, diskBytes }: HistorySample): Block {
   const records = Math.ceil(changes === 0 ? bytes / CHANGE_BYTES : (bytes * changes) / found);
   const part = found >= diskBytes ? 1 : found / diskBytes;
-  return { from, bytes, records, dead: Math.floor(records * (1 - part)) };
+  return { from, bytes, records, dead: Math.floor(bytes * (1 - part)), probes: "none" };
 }

@@ -17,21 +17,31 @@ export interface HistorySample {
 /** Samples the changes at the start of the revisions [from, to). */
 export async function sampleHistory(database: Database, from: number, to: number): Promise<HistorySample> {
   const { gte, lt } = changesIn(from, to);
-  const range = { gte, lt, reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES };
-  const iterator = database.iterator(range);
   let [changes, bytes, end] = [0, 0, lt];
+  for await (const found of eachLiveChange(database, from, to)) {
+    changes += found.length;
+    for (const [key, record] of found) bytes += key.length + record.length;
+    if (bytes < SAMPLE_BYTES) continue;
+    end = Buffer.concat([found.at(-1)?.[0] ?? lt, Buffer.alloc(1)]);
+    break;
+  }
+  return { changes, bytes, diskBytes: await database.approximateSize(gte, end) };
+}
+
+/** Yields the changes of the revisions [from, to) that have not been removed, a few at a time. */
+export async function* eachLiveChange(
+  database: Database,
+  from: number,
+  to: number,
+): AsyncGenerator<[key: Buffer, record: Buffer][], void, void> {
+  const iterator = database.iterator({
+    ...changesIn(from, to),
+    reverse: false,
+    highWaterMarkBytes: READ_AHEAD_BYTES,
+  });
   try {
-    while (bytes < SAMPLE_BYTES) {
-      const found = await iterator.nextv(CHANGES_PER_READ);
-      const last = found.at(-1)?.[0];
-      // If the iterator is exhausted, the sample covers the whole range, including any removed changes at its end.
-      end = last === undefined ? lt : Buffer.concat([last, Buffer.alloc(1)]);
-      if (last === undefined) break;
-      changes += found.length;
-      for (const [key, record] of found) bytes += key.length + record.length;
-    }
+    for (let found; (found = await iterator.nextv(CHANGES_PER_READ)).length > 0;) yield found;
   } finally {
     await iterator.close();
   }
-  return { changes, bytes, diskBytes: await database.approximateSize(gte, end) };
 }

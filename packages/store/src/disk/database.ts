@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { Level } from "level";
 import { StoreCorruptError, StoreOpenError, isError } from "../bytes/errors.js";
 import { nodeFileSystem } from "./file-system.js";
-import { CheckedLevel } from "../check/checked-level.js";
+import { GatedLevel } from "./gated-level.js";
+import type { LevelUpkeep } from "./level-upkeep.js";
 import { levelFailure } from "./level-failure.js";
 import { BARRIER_KEY, MARK } from "../record/record-keys.js";
 import { ReusedBatches, isReusable } from "./reused-batches.js";
@@ -40,6 +41,7 @@ export interface LevelDatabase extends Records {
  * `L`. A batch must not mix these `L` records with other records.
  */
 export interface Database extends Records {
+  readonly upkeep?: Pick<LevelUpkeep, "isDue" | "rewrite" | "step">;
   /** Scans a snapshot of the latest versions without copying the records. */
   latest(options: LatestOptions): LatestRecords;
   /**
@@ -52,8 +54,8 @@ export interface Database extends Records {
   /** An upper bound on the revisions of the durable `L` records, or null if no bound is known. */
   readonly latestRevision: number | null;
   /**
-   * Flushes LevelDB's write buffer without blocking writes. The flushed records are durable once the directory is
-   * synced (S2). The caller must then make a write, because LevelDB reports a flush error only on the next write.
+   * Flushes LevelDB's write buffer while writes go on. The flushed records are durable once the directory is synced
+   * (S2). The caller must then make a write, because LevelDB reports a background error only on the next write.
    */
   flushChanges(): Promise<void>;
   /** Makes the `L` records that were written in batches durable, including the directory entries of their tables. */
@@ -94,6 +96,8 @@ export interface IteratorOptions {
 export interface LatestOptions extends Omit<IteratorOptions, "highWaterMarkBytes"> {
   /** True if most of the range will be read, so the scan should use large reads from the start. */
   readonly isLong: boolean;
+  /** The scan may leave out keys whose latest version is a deletion at or below this revision (S21). */
+  readonly liveAt?: number | undefined;
 }
 
 /** A cursor over `L` records. */
@@ -144,7 +148,7 @@ export interface DatabaseOptions {
 
 export type OpenDatabase = (
   location: string,
-  options: DatabaseOptions & Pick<TablesOptions, "create" | "betweenTurns">,
+  options: DatabaseOptions & Pick<TablesOptions, "create" | "betweenTurns" | "liveKeys">,
 ) => Promise<Database>;
 
 /**
@@ -153,7 +157,7 @@ export type OpenDatabase = (
  * @throws {StoreOpenError} any other failure, such as a lock held by another process.
  */
 export const openDatabase: OpenDatabase = async (location, options) => {
-  const changes = new CheckedLevel(await openLevel(location, options));
+  const changes = new GatedLevel(await openLevel(location, options));
   try {
     const latest = await SortedTables.open(latestPath(location), options, nodeFileSystem);
     return new SplitDatabase(changes, latest, options);

@@ -18,12 +18,12 @@ const MANIFEST_BYTES_MAX = 64 * MIB;
 
 type Entry = [key: Buffer, value: Buffer];
 
-interface SeekingIterator extends DatabaseIterator {
+export interface SeekingIterator extends DatabaseIterator {
   seek(key: Buffer): void;
 }
 
 /** A scan needs LevelDB's status and its iterator's `seek`, which `LevelDatabase` does not declare. */
-interface SeekingLevel extends LevelDatabase {
+export interface SeekingLevel extends LevelDatabase {
   readonly status: string;
   iterator(options: IteratorOptions): SeekingIterator;
 }
@@ -52,7 +52,7 @@ async function flushAll(level: LevelDatabase, { gte, lt }: IteratorOptions): Pro
   const { location } = level;
   if ((await nodeFileSystem.freeBytes(location)) < FREE_BYTES_MIN) return null;
   const path = await manifestPath(location);
-  // The manifest grows until LevelDB is opened again, and parsing it must cost less than the scan saves.
+  // Long keys make the manifest large, and parsing it must cost less than the scan saves.
   const worthBytes = Math.min(MANIFEST_BYTES_MAX, MIB + (await level.approximateSize(gte, lt)) / 8);
   if ((await sizeOf(path)) > worthBytes) return null;
   await level.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);

@@ -1,11 +1,66 @@
 // Learns from LevelDB's manifest which tables it has. LevelDB's own list is made in one turn, which long keys stretch to seconds.
+import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { manifestName } from "../check/level-manifest.js";
-import type { LevelManifest, LevelTable } from "../check/level-manifest.js";
+import { nextTurn } from "../bytes/turns.js";
+import { LevelManifest, manifestName } from "../check/level-manifest.js";
+import type { LevelTable } from "../check/level-manifest.js";
+import { compareKeys } from "../tables/key-order.js";
 import { nodeFileSystem } from "./file-system.js";
 
 /** Parsing this much of the manifest takes a few milliseconds (C5). */
 const STEP_BYTES = 256 * 1024;
+
+/** Runs of tables that do not overlap, each in key order. The newest run comes first. */
+export type Runs = readonly (readonly LevelTable[])[];
+
+/** A range of LevelDB's keys that includes both ends. */
+export type KeySpan = Pick<LevelTable, "smallest" | "largest">;
+
+/** Follows the list of tables of a running LevelDB, also into the new manifest that each opening writes. */
+export class LevelTables {
+  readonly #location: string;
+  #name: string | null = null;
+  #manifest = new LevelManifest();
+
+  constructor(location: string) {
+    this.#location = location;
+  }
+
+  runs(): Runs {
+    return runsOf(this.#manifest);
+  }
+
+  async follow(): Promise<void> {
+    for (const steps = this.#steps(); steps.next().done !== true;) await nextTurn();
+  }
+
+  followSync(): void {
+    Array.from(this.#steps());
+  }
+
+  *#steps(): Generator<void, void, void> {
+    for (let length = STEP_BYTES; ; yield) {
+      const name = manifestName(readFileSync(join(this.#location, "CURRENT")));
+      if (name !== this.#name) [this.#name, this.#manifest] = [name, new LevelManifest()];
+      const from = this.#manifest.readBytes;
+      const log = readAt(join(this.#location, name ?? ""), from, length);
+      this.#manifest.add(log);
+      if (log.length < length) return;
+      // A record may be longer than a step.
+      length = this.#manifest.readBytes === from ? 2 * length : STEP_BYTES;
+    }
+  }
+}
+
+function readAt(path: string, at: number, length: number): Buffer {
+  const bytes = Buffer.allocUnsafeSlow(length);
+  const file = openSync(path, "r");
+  try {
+    return bytes.subarray(0, readSync(file, bytes, 0, length, at));
+  } finally {
+    closeSync(file);
+  }
+}
 
 /** Returns the path of the manifest, which stays the same while LevelDB is open. */
 export async function manifestPath(location: string): Promise<string> {
@@ -35,8 +90,7 @@ export async function readManifest(
   }
 }
 
-/** Groups the tables into runs that do not overlap, each in key order. The newest run comes first. */
-export function runsOf(manifest: LevelManifest): LevelTable[][] {
+export function runsOf(manifest: LevelManifest): Runs {
   const tables = [...manifest.tables.values()];
   // The tables of level 0 may overlap, and a higher number is newer. Each other level is one run.
   const newest = tables.filter(({ level }) => level === 0).sort((one, other) => other.number - one.number);
@@ -44,6 +98,22 @@ export function runsOf(manifest: LevelManifest): LevelTable[][] {
   for (const table of tables) if (table.level > 0) (levels[table.level] ??= []).push(table);
   // A key's entries may span tables. The newer entries are in the earlier table.
   const order = (one: LevelTable, other: LevelTable): number =>
-    one.smallest.compare(other.smallest) || other.firstSequence - one.firstSequence;
+    compare(one.smallest, other.smallest) || other.firstSequence - one.firstSequence;
   return [...newest.map((table) => [table]), ...Object.values(levels).map((run) => run.sort(order))];
+}
+
+/** Returns the tables of a run whose ranges meet the span. */
+export function overlapping(run: readonly LevelTable[], { largest, smallest }: KeySpan): LevelTable[] {
+  let [low, high] = [0, run.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (compare((run[middle] as LevelTable).largest, smallest) < 0) low = middle + 1;
+    else high = middle;
+  }
+  while (high < run.length && compare((run[high] as LevelTable).smallest, largest) <= 0) high += 1;
+  return run.slice(low, high);
+}
+
+function compare(one: Buffer, other: Buffer): number {
+  return compareKeys(one, 0, one.length, other, 0, other.length);
 }

@@ -1,4 +1,4 @@
-import type { CheckedLevel } from "../check/checked-level.js";
+import { CheckedLevel } from "../check/checked-level.js";
 import { expanded, getChange, repacked, unpacked } from "./change-packs.js";
 import type {
   Database,
@@ -11,9 +11,11 @@ import type {
   Records,
 } from "./database.js";
 import { invariant } from "../bytes/errors.js";
-import { EMPTY_RANGE, LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
+import { LATEST_BEGIN, isChange, isLatestKey } from "../record/record-keys.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { SortedTables } from "../tables/sorted-tables.js";
+import type { GatedLevel } from "./gated-level.js";
+import { LevelUpkeep } from "./level-upkeep.js";
 import { UnmappedReads } from "./unmapped-reads.js";
 
 /**
@@ -26,13 +28,17 @@ import { UnmappedReads } from "./unmapped-reads.js";
  * A batch writes to only one of the two databases, and a power loss affects each database independently (S1).
  */
 export class SplitDatabase implements Database {
+  readonly upkeep: LevelUpkeep;
+  readonly #level: GatedLevel;
   readonly #changes: CheckedLevel;
   readonly #latest: SortedTables;
   readonly #unmapped: UnmappedReads;
 
-  constructor(changes: CheckedLevel, latest: SortedTables, options: DatabaseOptions) {
-    this.#unmapped = new UnmappedReads(changes, options);
-    this.#changes = changes;
+  constructor(level: GatedLevel, latest: SortedTables, options: DatabaseOptions) {
+    this.upkeep = new LevelUpkeep(level);
+    this.#level = level;
+    this.#changes = new CheckedLevel(level);
+    this.#unmapped = new UnmappedReads(level, options);
     this.#latest = latest;
   }
 
@@ -87,7 +93,7 @@ export class SplitDatabase implements Database {
   }
 
   flushChanges(): Promise<void> {
-    return this.#changes.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
+    return this.#level.flush();
   }
 
   addLatest(entries: EntrySource, revision: number): Promise<void> {

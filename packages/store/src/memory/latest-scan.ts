@@ -32,6 +32,8 @@ export interface ScanOptions {
   readonly keysWanted?: number | undefined;
   /** True if applying a log entry depends on this scan, which then has priority over other scans. */
   readonly isForEntry?: boolean;
+  /** The scan may leave out the keys that were deleted by this revision (S21). */
+  readonly liveAt?: number;
 }
 
 /** A key and its latest version's record, as adjacent byte ranges. A scan reuses one instance. */
@@ -95,15 +97,23 @@ export class LatestScan {
   #checkClockAt = 0;
   waitedMs = 0;
   #hasEnded = false;
+  readonly #source: ScanSource;
+  #deletionsInMemory = 0;
 
   constructor(source: ScanSource, range: KeyRange, options: ScanOptions = {}) {
-    const { isForEntry = false, keysWanted = Infinity, order = "ascending" } = options;
+    const { isForEntry = false, keysWanted = Infinity, liveAt, order = "ascending" } = options;
     const { database, memtables } = source;
     this.#isForEntry = isForEntry;
     const reverse = order === "descending";
     this.at = new ScannedKey(database.location);
     this.#sign = reverse ? -1 : 1;
-    this.#records = database.latest({ ...latestIn(range), reverse, isLong: keysWanted > KEYS_PER_STEP });
+    this.#records = database.latest({
+      ...latestIn(range),
+      reverse,
+      isLong: keysWanted > KEYS_PER_STEP,
+      liveAt,
+    });
+    this.#source = source;
     this.#memtables = memtables.scan(range, order);
   }
 
@@ -147,6 +157,7 @@ export class LatestScan {
   }
 
   async close(): Promise<void> {
+    this.#source.memtables.passedDeletions(this.#deletionsInMemory);
     await this.#records.close();
   }
 
@@ -164,6 +175,7 @@ export class LatestScan {
         const { bytes, headerFrom, keyFrom, to } = inMemory;
         this.at.read(bytes, keyFrom, headerFrom, to);
         this.at.isHeld = true;
+        if (this.at.header.version === 0) this.#deletionsInMemory += 1;
         if (order === 0) records.advance();
         this.#memtables.pass();
         this.isAtKey = true;

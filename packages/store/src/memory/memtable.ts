@@ -13,6 +13,8 @@ import type { CheckpointMarks, Version } from "../record/version.js";
 
 /** The approximate size of a slot (a key's entry in `SortedSlots`), without its key. */
 const SLOT_BYTES = 32;
+/** Stepping over this many deletions takes scans several times as long as a small flush takes. */
+const PASSED_DELETIONS_MAX = 500_000;
 
 /** Holds the changes between two flushes, and a slot for each key that points to its latest change. */
 export class Memtable {
@@ -52,6 +54,9 @@ export class Memtables {
   #immutable: Memtable | null = null;
   /** A flushed memtable is kept for reuse. Otherwise its arrays would pile up in V8's old space until a full GC. */
   #spare: Memtable | null = null;
+  #passedDeletions = 0;
+  /** Is called when a flush would pay off, because scans can jump over deleted keys only in the tables (S21). */
+  onWasteful: () => void = () => undefined;
 
   /** `revision` is the newest revision that the tables cover. */
   constructor(revision: number, values: ValueSlabs, location: string) {
@@ -133,7 +138,14 @@ export class Memtables {
     return this.#active.changes;
   }
 
+  passedDeletions(count: number): void {
+    if (this.#immutable !== null) return;
+    this.#passedDeletions += count;
+    if (this.#passedDeletions > PASSED_DELETIONS_MAX) this.onWasteful();
+  }
+
   rotate(): void {
+    this.#passedDeletions = 0;
     invariant(this.#immutable === null, "one memtable is flushed at a time");
     this.#immutable = this.#active;
     this.#active = this.#spare ?? new Memtable(this.#values, this.#location);

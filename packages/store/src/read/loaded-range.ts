@@ -35,7 +35,7 @@ export interface LeaseKeys {
 /** Loads all live keys of a range at `revision`, which must be the current revision. */
 export async function loadRange(source: ScanSource, range: KeyRange, revision: number): Promise<LoadedRange> {
   const loaded: LoadedKey[] = [];
-  const scan = new LatestScan(source, range, { isForEntry: true });
+  const scan = new LatestScan(source, range, { isForEntry: true, liveAt: revision });
   try {
     while (await scan.nextStep()) {
       for (; scan.isAtKey; scan.advance()) {

@@ -68,6 +68,7 @@ export async function readRange(
   const { entries } = reader;
   const scan = new LatestScan(source, query.range, {
     order: query.order,
+    liveAt: revision,
     keysWanted: query.countOnly === true ? undefined : reader.limit,
     isForEntry: onFound !== null || query.isForEntry === true,
   });

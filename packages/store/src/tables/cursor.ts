@@ -27,12 +27,15 @@ export abstract class EntryCursor {
   hasEnded = false;
   /** Cursors with a lower rank have newer entries. */
   readonly rank: number;
+  protected span: Span;
   #starts: readonly number[] = [];
+  #count = 0;
   #at = 0;
   #step = 1;
   #left = 0;
 
-  constructor(rank: number) {
+  constructor(span: Span, rank: number) {
+    this.span = span;
     this.rank = rank;
   }
 
@@ -44,13 +47,28 @@ export abstract class EntryCursor {
     this.#read();
   }
 
+  /** Passes the entries before `rest`, which is the cursor's span with a later start. */
+  seek(rest: Span): void {
+    this.span = rest;
+    if (!this.isAtEntry) return;
+    const view = { bytes: this.bytes, starts: this.#starts, count: this.#count };
+    const passed = rest.reverse
+      ? this.#at + 1 - lowerBound(view, rest.to)
+      : lowerBound(view, rest.from) - this.#at;
+    if (passed <= 0) return;
+    this.#left -= passed - 1;
+    this.#at += this.#step * (passed - 1);
+    this.advance();
+  }
+
   /** Loads the next entry, or sets `hasEnded`. */
   abstract load(): Promise<void>;
 
   /** Makes the entries [first, end) of a view the next ones to visit. */
-  protected take({ bytes, starts }: EntryView, first: number, end: number, reverse: boolean): void {
+  protected take({ bytes, count, starts }: EntryView, first: number, end: number, reverse: boolean): void {
     this.bytes = bytes;
     this.#starts = starts;
+    this.#count = count;
     this.#step = reverse ? -1 : 1;
     this.#at = reverse ? end - 1 : first;
     this.#left = end - first;
@@ -66,18 +84,16 @@ export abstract class EntryCursor {
 
 export class MemoryCursor extends EntryCursor {
   readonly #view: EntryView;
-  readonly #span: Span;
 
   constructor(view: EntryView, span: Span, rank: number) {
-    super(rank);
+    super(span, rank);
     this.#view = view;
-    this.#span = span;
   }
 
   override load(): Promise<void> {
     const view = this.#view;
     if (this.bytes.length === 0 && view.count > 0) {
-      const { from, to, reverse } = this.#span;
+      const { from, to, reverse } = this.span;
       const first = lowerBound(view, from);
       this.take(view, first, Math.max(first, lowerBound(view, to)), reverse);
     }
@@ -89,21 +105,30 @@ export class MemoryCursor extends EntryCursor {
 /** A cursor over one table. A short scan starts with a one-block read, and a long scan starts with a large read. */
 export class TableCursor extends EntryCursor {
   readonly #table: Table;
-  readonly #span: Span;
   /** The blocks in [#blockFrom, #blockTo) have not been read yet. */
   #blockFrom: number;
   #blockTo: number;
   #readBytes: number;
 
   constructor(table: Table, span: Span, options: { readonly rank: number; readonly isLong: boolean }) {
-    super(options.rank);
+    super(span, options.rank);
     this.#table = table;
-    this.#span = span;
     this.#readBytes = options.isLong ? READ_BYTES_MAX : 1;
     this.#blockFrom = Math.max(0, table.blockOf(span.from));
     this.#blockTo = table.blockOf(span.to) + 1;
     const bytes = table.blockStart(this.#blockTo) - table.blockStart(this.#blockFrom);
     if (options.isLong && bytes <= WHOLE_BYTES_MAX) this.#readBytes = WHOLE_BYTES_MAX;
+  }
+
+  override seek(rest: Span): void {
+    super.seek(rest);
+    const table = this.#table;
+    const unread = (): number => table.blockStart(this.#blockTo) - table.blockStart(this.#blockFrom);
+    const before = unread();
+    if (rest.reverse) this.#blockTo = Math.min(this.#blockTo, table.blockOf(rest.to) + 1);
+    else this.#blockFrom = Math.max(this.#blockFrom, table.blockOf(rest.from));
+    // A long jump is often followed by another, which would waste a large read.
+    if (before > unread()) this.#readBytes = 1;
   }
 
   override async load(): Promise<void> {
@@ -113,7 +138,7 @@ export class TableCursor extends EntryCursor {
 
   async #loadBlocks(): Promise<void> {
     const table = this.#table;
-    const { from, to, reverse } = this.#span;
+    const { from, to, reverse } = this.span;
     const [first, end] = this.#next();
     if (reverse) this.#blockTo = first;
     else this.#blockFrom = end;
@@ -137,7 +162,7 @@ export class TableCursor extends EntryCursor {
     const bytesMax = this.#readBytes;
     this.#readBytes = Math.min(4 * Math.max(bytesMax, table.blockStart(1)), READ_BYTES_MAX);
     let [first, end] = [this.#blockFrom, this.#blockTo];
-    if (this.#span.reverse) {
+    if (this.span.reverse) {
       first = end - 1;
       while (first > this.#blockFrom && table.blockStart(end) - table.blockStart(first - 1) <= bytesMax)
         first -= 1;

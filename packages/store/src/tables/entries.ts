@@ -170,6 +170,8 @@ export class ListedEntries implements EntrySource {
 
 /** A list of entries in insertion order until `sort` is called. Later changes do not affect existing views. */
 export class EntryList {
+  /** True once `put` has been given a value, and not only removals. */
+  hasValues = false;
   #bytes: Buffer = Buffer.alloc(0);
   #used = 0;
   #starts: number[] = [];
@@ -188,6 +190,7 @@ export class EntryList {
   }
 
   put(key: Buffer, value: Buffer | null): void {
+    this.hasValues ||= value !== null;
     const valueBytes = value?.length ?? 0;
     const bytes = withRoom(this.#bytes, this.#used, LENGTHS_BYTES_MAX + key.length + valueBytes);
     this.#bytes = bytes;

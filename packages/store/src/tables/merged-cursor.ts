@@ -1,4 +1,4 @@
-import type { EntryCursor } from "./cursor.js";
+import type { EntryCursor, Span } from "./cursor.js";
 import { compareKeys } from "./key-order.js";
 
 /** Merges several cursors. Each key appears once, with its newest entry, which may be a removal. */
@@ -58,6 +58,16 @@ export class MergedCursor {
     }
     heads.splice(at - 1, 1);
     if (!cursor.hasEnded) this.#empty.push(cursor);
+  }
+
+  /** Passes the entries before `rest`, which is the cursors' span with a later start. */
+  protected seek(rest: Span): void {
+    const cursors = [...this.#heads.splice(0), ...this.#empty.splice(0)];
+    if (rest.from.compare(rest.to) >= 0) return;
+    for (const cursor of cursors) {
+      cursor.seek(rest);
+      this.#insert(cursor);
+    }
   }
 
   /** Inserts a cursor into `#heads` in key order. If two cursors are at the same key, the older entry is skipped. */

@@ -10,6 +10,9 @@ import type { FileSystem } from "../disk/file-system.js";
 import { nextTurn, briefPause } from "../bytes/turns.js";
 import { EntryList, ListedEntries } from "./entries.js";
 import type { EntrySource } from "./entries.js";
+import { GapCutter } from "./gaps/gap-cutter.js";
+import { GapSweep } from "./gaps/gap-sweep.js";
+import { Gaps } from "./gaps/gaps.js";
 import { find, findMany } from "./look-up.js";
 import { isTableName, readManifest, tablePath, writeManifest } from "./manifest.js";
 import { isMergeOfAllDue, planMerge } from "./merge-plan.js";
@@ -44,6 +47,8 @@ export interface TablesOptions {
   readonly create: boolean;
   /** Is awaited between the slices of a flush, in place of a brief pause. */
   readonly betweenTurns?: () => Promise<void>;
+  /** The number of live keys, which tells whether the tables are worth a search for gaps. */
+  readonly liveKeys?: number;
 }
 
 /**
@@ -70,6 +75,8 @@ export class SortedTables implements Records {
   #lastStep: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | null = null;
   readonly #waste: ScanWaste;
+  #gaps = new Gaps();
+  readonly #sweep: GapSweep;
   #isClosed = false;
   /** Set when a step fails. The state of the disk is then unknown, so all further writes are rejected (S9). */
   #failure: Error | null = null;
@@ -83,6 +90,9 @@ export class SortedTables implements Records {
     this.#tables = opened.tables;
     this.#next = opened.next;
     this.#revision = opened.revision;
+    this.#sweep = new GapSweep(this, (error) => (this.#failure ??= error));
+    const entries = opened.tables.reduce((sum, { size }) => sum + size.entries, 0);
+    this.#sweep.added({ entries, deletions: Math.max(0, entries - (options.liveKeys ?? entries)) });
   }
 
   /** The revision passed to the last `add`, or null if there was none. It survives restarts. */
@@ -184,9 +194,11 @@ export class SortedTables implements Records {
   async add(entries: EntrySource, revision: number): Promise<void> {
     this.#assertWritable();
     const number = this.#takeNumber();
+    const cutter = new GapCutter(entries, this.#view());
+    this.#sweep.pause();
     let size: TableSize;
     try {
-      size = await writeTable(this.#fileSystem, tablePath(this.location, number), entries);
+      size = await writeTable(this.#fileSystem, tablePath(this.location, number), cutter);
     } catch (error) {
       this.#failure ??= asError(error);
       throw error;
@@ -195,8 +207,9 @@ export class SortedTables implements Records {
       this.#assertWritable();
       await this.#flush();
       this.#revision = revision;
-      await this.#take({ number, ...size }, (table) => [table, ...this.#tables]);
+      await this.#take({ number, ...size }, (table) => [table, ...this.#tables], cutter);
     });
+    this.#sweep.added({ entries: size.entries, deletions: cutter.deletions });
     this.#mergeWhatIsDue();
     await this.#waitForMerges();
   }
@@ -215,6 +228,7 @@ export class SortedTables implements Records {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    await this.#sweep.stop();
     await this.#merging;
     await this.#lastStep.catch(() => undefined);
     for (const table of this.#tables) await table.release();
@@ -224,6 +238,8 @@ export class SortedTables implements Records {
     this.#assertWritable();
     list.sort();
     this.#memory.addAll(list);
+    // Only a rollback and a snapshot write values this way, and neither has readers to serve.
+    if (list.hasValues) this.#gaps = new Gaps();
     if (sync || this.#memory.byteLength > this.#writeBufferBytes) await this.flush();
   }
 
@@ -328,6 +344,7 @@ export class SortedTables implements Records {
   async #take(
     written: TableSize & { readonly number: number },
     placed: (table: Table) => readonly Table[],
+    cutter?: GapCutter,
   ): Promise<void> {
     await this.#fileSystem.syncDirectory(this.location);
     const table = await Table.open(this.#fileSystem, tablePath(this.location, written.number), written);
@@ -335,6 +352,7 @@ export class SortedTables implements Records {
       const tables = placed(table);
       await this.#writeManifest(tables);
       this.#tables = tables;
+      this.#gaps = cutter?.remainderOf(this.#gaps) ?? this.#gaps;
     } catch (error) {
       await table.release();
       throw error;
@@ -356,7 +374,7 @@ export class SortedTables implements Records {
     if (this.#isClosed) throw new StoreClosedError();
     const memory = [this.#memory.view()];
     if (this.#flushing !== null) memory.push(this.#flushing.view());
-    return { memory, tables: this.#tables };
+    return { memory, tables: this.#tables, gaps: this.#gaps };
   }
 
   #retainedView(): TablesView {

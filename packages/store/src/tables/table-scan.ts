@@ -1,6 +1,8 @@
 import type { LatestOptions, LatestRecords } from "../disk/database.js";
 import { MemoryCursor, TableCursor } from "./cursor.js";
 import type { EntryCursor, Span } from "./cursor.js";
+import { GapFinder } from "./gaps/gap-finder.js";
+import type { Gaps } from "./gaps/gaps.js";
 import type { EntryView } from "./entries.js";
 import { MergedCursor } from "./merged-cursor.js";
 import type { EntryFiller } from "./merge-tables.js";
@@ -12,13 +14,15 @@ import { asError } from "../bytes/errors.js";
 export interface TablesView {
   readonly memory: readonly EntryView[];
   readonly tables: readonly Table[];
+  readonly gaps: Gaps;
 }
 
-/** Scans a `TablesView`, including removals. */
+/** Scans a `TablesView`, including removals. With `liveAt`, it jumps over the gaps and notes new ones (S21). */
 export class TableScan extends MergedCursor implements LatestRecords {
   readonly #span: Span;
   readonly #waste: ScanWaste;
   readonly #close: () => Promise<void>;
+  readonly #finder: GapFinder | null;
   #isClosed = false;
   #failure: Error | null = null;
 
@@ -33,6 +37,22 @@ export class TableScan extends MergedCursor implements LatestRecords {
     this.#span = span;
     this.#waste = waste;
     this.#close = close;
+    this.#finder = options.liveAt === undefined ? null : new GapFinder(view.gaps, span, options.liveAt);
+    const rest = this.#finder?.begin() ?? null;
+    if (rest !== null) this.seek(rest);
+  }
+
+  override advance(): void {
+    super.advance();
+    this.#passGaps();
+  }
+
+  #passGaps(): void {
+    while (this.#finder !== null && this.isLoaded) {
+      const rest = this.#finder.visit(this.current);
+      if (rest === null) return;
+      this.seek(rest);
+    }
   }
 
   lookedUp(values: number, filler: EntryFiller): void {
@@ -50,7 +70,10 @@ export class TableScan extends MergedCursor implements LatestRecords {
   override async load(): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     try {
-      await super.load();
+      while (!this.isLoaded) {
+        await super.load();
+        this.#passGaps();
+      }
     } catch (error) {
       this.#failure = asError(error);
       throw this.#failure;
@@ -60,6 +83,7 @@ export class TableScan extends MergedCursor implements LatestRecords {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    if (this.isLoaded) this.#finder?.end(this.current);
     this.#waste.passed(this.shadowed);
     await this.#close();
   }

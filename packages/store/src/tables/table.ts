@@ -99,6 +99,13 @@ export class Table {
     return low - 1;
   }
 
+  /** Returns the end of the first whole block after `key`, or null if that is the last one or there is none. */
+  blockEndAfter(key: Buffer): Buffer | null {
+    const block = this.blockOf(key) + 2;
+    if (block >= this.blocks) return null;
+    return this.#firstKeys.subarray(this.#firstKeyEnds[block - 1], this.#firstKeyEnds[block]);
+  }
+
   /** Returns a block's file offset. `blockStart(this.blocks)` is the end of the last block. */
   blockStart(block: number): number {
     return this.#blockStarts[block] ?? 0;

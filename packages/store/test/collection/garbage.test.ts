@@ -116,6 +116,8 @@ describe("Garbage of the collection", () => {
     };
     expectDue(501, 565);
     remove(garbage, 565, 629);
+    for (let block = garbage.unprobed(); block !== null; block = garbage.unprobed())
+      garbage.probe(block.from);
     for (let revision = 1_001; revision <= 1_009; revision++) garbage.passed(revision, CHANGE_BYTES);
     expectDue(569, 629);
   });

@@ -88,7 +88,7 @@ export const DISK_MARKS: readonly Mark[] = [
   {
     name: "the collector merges a range of history",
     file: "store/src/collection/collector.ts",
-    before: "await database.mergeChanges(gte, lt);",
+    before: "await (database.upkeep?.rewrite(",
   },
   {
     name: "the collector rewrites a pack",

@@ -1,0 +1,213 @@
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { isError } from "../bytes/errors.js";
+import { briefPause } from "../bytes/turns.js";
+import { EMPTY_RANGE } from "../record/record-keys.js";
+import type { DatabaseBatch, IteratorOptions, LevelDatabase } from "./database.js";
+import { nodeFileSystem } from "./file-system.js";
+import type { SeekingIterator, SeekingLevel } from "./level-scan.js";
+
+/** A reopening waits this many pauses for the open iterators to end, and keeps the writes waiting meanwhile. */
+const PAUSES_MAX = 25;
+const PAUSE_MS = 2;
+
+interface ReopenedLevel extends SeekingLevel {
+  open(options: { createIfMissing: false; errorIfExists: false }): Promise<void>;
+}
+
+type Get = LevelDatabase["getSync"];
+
+/** Lets calls through to LevelDB, and holds them back for work that needs LevelDB to itself (S19, S20). */
+export class GatedLevel implements SeekingLevel {
+  readonly location: string;
+  status = "open";
+  /** Counts the flushes, each of which may leave a table. */
+  flushes = 0;
+  readonly #level: ReopenedLevel;
+  readonly #writes = new Set<Promise<void>>();
+  /** Is set while writes must wait. */
+  #gate: Promise<unknown> | null = null;
+  /** The open iterators and the running calls other than writes. */
+  #readers = 0;
+  /** Is set during a reopening, and holds the calls that wait for it. */
+  #deferred: (() => void)[] | null = null;
+  #getMeanwhile: Get | null = null;
+
+  constructor(level: LevelDatabase) {
+    this.location = level.location;
+    this.#level = level as ReopenedLevel;
+  }
+
+  batch(): DatabaseBatch {
+    const batch = this.#deferred === null ? this.#level.batch() : bufferedBatch(this.#level);
+    return new GatedBatch(batch, (options) => this.#write(batch, options));
+  }
+
+  getSync(key: Buffer): Buffer | undefined {
+    return this.#getMeanwhile === null ? this.#level.getSync(key) : this.#getMeanwhile(key);
+  }
+
+  getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]> {
+    return this.#call(() => this.#level.getMany(keys));
+  }
+
+  approximateSize(start: Buffer, end: Buffer): Promise<number> {
+    return this.#call(() => this.#level.approximateSize(start, end));
+  }
+
+  compactRange(start: Buffer, end: Buffer): Promise<void> {
+    this.flushes += 1;
+    return this.#call(() => this.#level.compactRange(start, end));
+  }
+
+  iterator(options: IteratorOptions): SeekingIterator {
+    const opened = this.#enter(async () => this.#level.iterator(options));
+    // The caller learns of a failure from `nextv`.
+    opened.catch(() => undefined);
+    let target: Buffer | null = null;
+    let closed: Promise<void> | undefined;
+    return {
+      seek: (key) => (target = key),
+      nextv: async (count) => {
+        const iterator = await opened;
+        if (target !== null) iterator.seek(target);
+        target = null;
+        return iterator.nextv(count);
+      },
+      close: () =>
+        (closed ??= opened.then((iterator) => iterator.close()).finally(() => (this.#readers -= 1))),
+    };
+  }
+
+  /**
+   * Moves everything that was written before the call into synced tables (S19). LevelDB may group the request with a
+   * waiting write and then skip it, so a flush that has not happened is repeated while no write is let through.
+   */
+  async flush(): Promise<void> {
+    if (!(await this.#hasFlushed())) await this.#withoutWrites(() => this.#flushAlone());
+  }
+
+  /** Writes the deletions of these keys as a table of their own. */
+  deleteIsolated(keys: readonly Buffer[]): Promise<void> {
+    return this.#withoutWrites(async () => {
+      await this.#flushAlone();
+      await this.#delete(keys);
+      await this.#flushAlone();
+    });
+  }
+
+  /**
+   * Closes LevelDB and opens it again, unless a reader stays too long (S20). All records are in tables meanwhile, and
+   * `getMeanwhile` reads them for the callers that cannot wait.
+   */
+  reopen(getMeanwhile: Get): Promise<void> {
+    return this.#withoutWrites(async () => {
+      await this.#flushAlone();
+      const deferred: (() => void)[] = (this.#deferred = []);
+      try {
+        for (let pauses = 0; this.#readers > 0 && pauses < PAUSES_MAX; pauses++) await briefPause(PAUSE_MS);
+        if (this.#readers > 0) return;
+        this.#getMeanwhile = getMeanwhile;
+        await this.#level.close();
+        await this.#level.open({ createIfMissing: false, errorIfExists: false });
+        await nodeFileSystem.syncDirectory(this.location);
+      } catch (error) {
+        throw isError(error) ? (error.cause ?? error) : error;
+      } finally {
+        this.#getMeanwhile = null;
+        this.#deferred = null;
+        // The readers go before the writes, and so see the records as they were when they called.
+        for (const resume of deferred) resume();
+      }
+    });
+  }
+
+  async close(): Promise<void> {
+    this.status = "closed";
+    await this.#level.close();
+  }
+
+  /** LevelDB deletes a log file only after a synced table and the synced manifest have taken over its records. */
+  async #hasFlushed(): Promise<boolean> {
+    const logs = (await nodeFileSystem.list(this.location)).filter((name) => /^\d{6,}\.log$/.test(name));
+    await this.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
+    return !logs.some((name) => existsSync(join(this.location, name)));
+  }
+
+  async #flushAlone(): Promise<void> {
+    if (await this.#hasFlushed()) return;
+    // LevelDB names most causes at the next write.
+    await this.#delete([EMPTY_RANGE.start]);
+    throw new Error(`IO error: LevelDB could not replace its log in ${this.location}`);
+  }
+
+  #delete(keys: readonly Buffer[]): Promise<void> {
+    const batch = this.#level.batch();
+    for (const key of keys) batch.del(key);
+    return batch.write({ sync: false });
+  }
+
+  async #write(batch: DatabaseBatch, options: { sync: boolean }): Promise<void> {
+    while (this.#gate !== null) await this.#gate;
+    const written = batch.write(options);
+    this.#writes.add(written);
+    await written.finally(() => this.#writes.delete(written));
+  }
+
+  async #withoutWrites(work: () => Promise<void>): Promise<void> {
+    while (this.#gate !== null) await this.#gate;
+    const done = Promise.allSettled(this.#writes).then(work);
+    this.#gate = Promise.allSettled([done]).then(() => (this.#gate = null));
+    await done;
+  }
+
+  #call<Result>(call: () => Promise<Result>): Promise<Result> {
+    return this.#enter(call).finally(() => (this.#readers -= 1));
+  }
+
+  #enter<Result>(call: () => Promise<Result>): Promise<Result> {
+    const deferred = this.#deferred;
+    if (deferred !== null) return new Promise((resolve) => deferred.push(() => resolve(this.#enter(call))));
+    this.#readers += 1;
+    return call();
+  }
+}
+
+class GatedBatch implements DatabaseBatch {
+  readonly #batch: DatabaseBatch;
+  readonly write: DatabaseBatch["write"];
+
+  constructor(batch: DatabaseBatch, write: DatabaseBatch["write"]) {
+    this.#batch = batch;
+    this.write = write;
+  }
+
+  put(key: Buffer, value: Buffer): void {
+    this.#batch.put(key, value);
+  }
+
+  del(key: Buffer): void {
+    this.#batch.del(key);
+  }
+
+  close(): Promise<void> {
+    return this.#batch.close();
+  }
+}
+
+/** A closed LevelDB hands out no batch, so this one keeps copies until it is written. */
+function bufferedBatch(level: LevelDatabase): DatabaseBatch {
+  const records: [key: Buffer, value: Buffer | null][] = [];
+  return {
+    put: (key, value) => records.push([Buffer.from(key), Buffer.from(value)]),
+    del: (key) => records.push([Buffer.from(key), null]),
+    write: (options) => {
+      const batch = level.batch();
+      for (const [key, value] of records)
+        if (value === null) batch.del(key);
+        else batch.put(key, value);
+      return batch.write(options);
+    },
+    close: () => Promise.resolve(),
+  };
+}

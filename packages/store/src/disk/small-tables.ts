@@ -1,0 +1,55 @@
+import type { LevelTable } from "../check/level-manifest.js";
+import { overlapping } from "./level-tables.js";
+import type { KeySpan, Runs } from "./level-tables.js";
+
+/** Neighbours are merged if this many of them, together with the deeper tables in their range, fit in MERGE_BYTES_MAX. */
+export const TABLES_MIN = 16;
+const MERGE_BYTES_MAX = 8 * 1024 * 1024;
+/** LevelDB blocks its readers while it deletes the merged tables. It also lists all tables then, so a share is allowed. */
+const TABLES_MAX = 512;
+const SHARE_MAX = 1 / 32;
+
+export interface TableMerge extends KeySpan {
+  /** The size of the tables that LevelDB may rewrite. */
+  readonly bytes: number;
+}
+
+/** Finds the stretches of small tables in LevelDB, each of which is worth one merge (S20). */
+export function planTableMerges(runs: Runs): TableMerge[] {
+  const merges: TableMerge[] = [];
+  for (const [depth, run] of runs.entries()) {
+    const fits = (from: number, count: number): boolean => {
+      if (from + count > run.length) return false;
+      const span = spanOf(run.slice(from, from + count));
+      return bytesOf(runs.slice(depth).flatMap((deeper) => overlapping(deeper, span))) <= MERGE_BYTES_MAX;
+    };
+    const countMax = Math.max(TABLES_MAX, run.length * SHARE_MAX);
+    for (let from = 0; from < run.length; from++) {
+      if ((run[from] as LevelTable).bytes > MERGE_BYTES_MAX / TABLES_MIN || !fits(from, TABLES_MIN)) continue;
+      let count = TABLES_MIN;
+      for (let more = 2 ** Math.floor(Math.log2(countMax) - 1); more >= 1; more /= 2)
+        if (fits(from, count + more)) count += more;
+      const span = spanOf(run.slice(from, from + count));
+      merges.push({ ...span, bytes: rewrittenBytes(runs, span) });
+      from += count - 1;
+    }
+  }
+  return merges;
+}
+
+/** A table that reaches beyond the span is merged with all that it overlaps in the next level. */
+function rewrittenBytes(runs: Runs, span: KeySpan): number {
+  const inputs = runs.flatMap((run, depth) => {
+    const own = overlapping(run, span);
+    return own.length === 0 ? [] : [...own, ...overlapping(runs[depth + 1] ?? [], spanOf(own))];
+  });
+  return bytesOf([...new Set(inputs)]);
+}
+
+function spanOf(tables: readonly LevelTable[]): KeySpan {
+  return { smallest: (tables[0] as LevelTable).smallest, largest: (tables.at(-1) as LevelTable).largest };
+}
+
+function bytesOf(tables: readonly LevelTable[]): number {
+  return tables.reduce((sum, { bytes }) => sum + bytes, 0);
+}

@@ -1,0 +1,90 @@
+import { closeSync, openSync, readSync } from "node:fs";
+import { join } from "node:path";
+import { Scratch } from "../bytes/scratch.js";
+import { VarintReader } from "../bytes/varint.js";
+import { FOOTER_BYTES, UNCOMPRESSED } from "../check/level-files.js";
+import { levelTableName } from "../check/level-manifest.js";
+import type { LevelTable } from "../check/level-manifest.js";
+import { BlockEntry } from "./level-block.js";
+import { overlapping } from "./level-tables.js";
+import type { Runs } from "./level-tables.js";
+import { uncompressed } from "./snappy.js";
+
+/** Reads single records from LevelDB's table files, without LevelDB. */
+export class TableReads {
+  readonly #location: string;
+  readonly #indexBytesMax: number;
+  readonly #search = new BlockEntry();
+  readonly #reader = new VarintReader();
+  readonly #scratch = new Scratch();
+  /** The index blocks by the number of their table, oldest first. */
+  readonly #indexes = new Map<number, Buffer>();
+  #indexBytes = 0;
+  /** The block in `#scratch`. A change is sought under two keys, which are mostly in one block. */
+  #last: { readonly table: LevelTable; readonly at: number; readonly block: Buffer } | null = null;
+
+  constructor(location: string, indexBytesMax: number) {
+    this.#location = location;
+    this.#indexBytesMax = indexBytesMax;
+  }
+
+  /** Looks a key up as LevelDB would have done when the tables were listed. @throws if a table cannot be read. */
+  get(runs: Runs, key: Buffer): Buffer | undefined {
+    for (const run of runs) {
+      const [table] = overlapping(run, { smallest: key, largest: key });
+      const block = table === undefined ? null : this.#blockOf(table, key);
+      if (block === null || this.#search.seek(block, key) !== 0) continue;
+      const { isValue, valueFrom, valueTo } = this.#search;
+      return isValue ? Buffer.from(block.subarray(valueFrom, valueTo)) : undefined;
+    }
+    return undefined;
+  }
+
+  #blockOf(table: LevelTable, key: Buffer): Buffer | null {
+    const index = this.#indexes.get(table.number) ?? this.#readIndex(table);
+    if (this.#search.seek(index, key) < 0) return null;
+    this.#reader.open(index, this.#search.valueFrom);
+    const at = this.#reader.next();
+    if (this.#last?.table === table && this.#last.at === at) return this.#last.block;
+    const block = this.#readBlock(table, at, this.#reader.next());
+    this.#last = { table, at, block };
+    return block;
+  }
+
+  #readIndex(table: LevelTable): Buffer {
+    const reader = this.#reader;
+    reader.open(this.#read(table, table.bytes - FOOTER_BYTES, FOOTER_BYTES), 0);
+    // The footer begins with the offset and the length of another block.
+    reader.skip(2);
+    const read = this.#readBlock(table, reader.next(), reader.next());
+    const index = Buffer.allocUnsafeSlow(read.length).fill(read);
+    this.#indexes.set(table.number, index);
+    this.#indexBytes += index.length;
+    for (const [number, { length }] of this.#indexes) {
+      if (this.#indexBytes <= this.#indexBytesMax) break;
+      this.#indexes.delete(number);
+      this.#indexBytes -= length;
+    }
+    return index;
+  }
+
+  #readBlock(table: LevelTable, at: number, length: number): Buffer {
+    const bytes = this.#read(table, at, length + 1);
+    const block = bytes.subarray(0, length);
+    return bytes[length] === UNCOMPRESSED ? block : uncompressed(block);
+  }
+
+  /** The file is opened each time, which takes microseconds and spares a descriptor for each of thousands of tables. */
+  #read(table: LevelTable, at: number, length: number): Buffer {
+    if (at + length > table.bytes) throw new RangeError("the block is not in its table");
+    this.#last = null;
+    const bytes = this.#scratch.take(length);
+    const file = openSync(join(this.#location, levelTableName(table.number)), "r");
+    try {
+      if (readSync(file, bytes, 0, length, at) < length) throw new RangeError("the table ends too early");
+      return bytes;
+    } finally {
+      closeSync(file);
+    }
+  }
+}

@@ -1,0 +1,78 @@
+import type { EntryOffsets, EntrySource } from "../entries.js";
+import type { TablesView } from "../table-scan.js";
+import { Gaps, deletedAt, nameOf } from "./gaps.js";
+import type { Gap } from "./gaps.js";
+
+/** This key sorts after every stored key. */
+const END = "\xff";
+
+/** Passes on the entries of a flush, and works out what they leave of the gaps: each live key cuts its gap (S21). */
+export class GapCutter implements EntrySource {
+  readonly countMax: number;
+  deletions = 0;
+  readonly #entries: EntrySource;
+  readonly #view: TablesView;
+  /** The gaps that the entries have not passed yet, the next one last. */
+  readonly #ahead: Gap[];
+  readonly #left = new Gaps();
+  /** A piece of a gap that ends before this key holds no whole block of any table. */
+  #blockEnd = "";
+
+  constructor(entries: EntrySource, view: TablesView) {
+    this.countMax = entries.countMax;
+    this.#entries = entries;
+    this.#view = view;
+    this.#ahead = view.gaps.all.toReversed();
+  }
+
+  get bytes(): Buffer {
+    return this.#entries.bytes;
+  }
+
+  get from(): number {
+    return this.#entries.from;
+  }
+
+  get offsets(): EntryOffsets {
+    return this.#entries.offsets;
+  }
+
+  next(): boolean {
+    if (!this.#entries.next()) return false;
+    const revision = deletedAt(this.#entries);
+    if (revision >= 0) this.deletions += 1;
+    if (this.#ahead.length > 0) this.#cut(nameOf(this.#entries), revision);
+    return true;
+  }
+
+  /** Returns the gaps that hold once the new table is live. `current` is the list that holds until then. */
+  remainderOf(current: Gaps): Gaps {
+    for (const gap of this.#ahead.splice(0).reverse()) this.#left.add(gap);
+    return current === this.#view.gaps ? this.#left : new Gaps();
+  }
+
+  #cut(key: string, deleted: number): void {
+    const ahead = this.#ahead;
+    let gap = ahead.at(-1);
+    for (; gap !== undefined && gap.to <= key; gap = ahead.at(-1)) this.#left.add(ahead.pop() as Gap);
+    if (gap === undefined || key < gap.from) return;
+    ahead.pop();
+    const { from, revision, to } = gap;
+    if (deleted >= 0) {
+      ahead.push({ from, to, revision: Math.max(revision, deleted), keys: gap.keys + 1 });
+      return;
+    }
+    const keys = this.#holdsBlock(from, key) ? gap.keys / 2 : 0;
+    if (keys > 0) this.#left.add({ from, to: key, revision, keys });
+    if (`${key}\0` < to) ahead.push({ from: `${key}\0`, to, revision, keys: Math.max(1, gap.keys - keys) });
+  }
+
+  /** Most pieces between new keys are empty, and would crowd out the useful gaps. */
+  #holdsBlock(from: string, to: string): boolean {
+    if (to < this.#blockEnd) return false;
+    const key = Buffer.from(from, "latin1");
+    const ends = this.#view.tables.map((table) => table.blockEndAfter(key)?.toString("latin1") ?? END);
+    this.#blockEnd = ends.reduce((first, end) => (end < first ? end : first), END);
+    return to >= this.#blockEnd;
+  }
+}

@@ -1,0 +1,85 @@
+import { asError } from "../../bytes/errors.js";
+import { briefPause } from "../../bytes/turns.js";
+import type { LatestOptions, LatestRecords } from "../../disk/database.js";
+import { ALL_LATEST } from "../../record/record-keys.js";
+
+/** A sweep starts once the new deletions reach both this count and this share of the entries that it would visit. */
+const DELETIONS_MIN = 2_048;
+const DELETIONS_SHARE = 1 / 4;
+/** One scan of a sweep visits this many entries. It yields at each read of a table (C5). */
+const ENTRIES_PER_SCAN = 16_384;
+const REST_MS = 10;
+
+interface ScannedTables {
+  scan(options: LatestOptions): LatestRecords;
+}
+
+/** Scans the tables in the background after many deletions, so that even a range's first reader finds its gaps (S21). */
+export class GapSweep {
+  readonly #tables: ScannedTables;
+  readonly #onFailure: (error: Error) => void;
+  #entries = 0;
+  #deletions = 0;
+  /** The key at which the sweep goes on, or null between two sweeps. */
+  #next: Buffer | null = null;
+  #state: "free" | "paused" | "stopped" = "free";
+  #running: Promise<void> | null = null;
+
+  constructor(tables: ScannedTables, onFailure: (error: Error) => void) {
+    this.#tables = tables;
+    this.#onFailure = onFailure;
+  }
+
+  /** A flush keeps only the gaps that were known at its start, so the sweep waits until `added` reports its end. */
+  pause(): void {
+    if (this.#state === "free") this.#state = "paused";
+  }
+
+  added({ deletions, entries }: { readonly deletions: number; readonly entries: number }): void {
+    if (this.#state === "paused") this.#state = "free";
+    this.#entries += entries;
+    this.#deletions += deletions;
+    this.#running ??= this.#run()
+      .catch((error: unknown) => this.#onFailure(asError(error)))
+      .finally(() => (this.#running = null));
+  }
+
+  async stop(): Promise<void> {
+    this.#state = "stopped";
+    await this.#running;
+  }
+
+  async #run(): Promise<void> {
+    while (
+      this.#next !== null ||
+      this.#deletions >= Math.max(DELETIONS_MIN, DELETIONS_SHARE * this.#entries)
+    ) {
+      await briefPause(REST_MS);
+      if (this.#state !== "free") return;
+      if (this.#next === null) [this.#next, this.#entries, this.#deletions] = [ALL_LATEST.gte, 0, 0];
+      const next = await this.#scanFrom(this.#next);
+      if (this.#state === "free") this.#next = next;
+    }
+  }
+
+  async #scanFrom(gte: Buffer): Promise<Buffer | null> {
+    const scan = this.#tables.scan({
+      gte,
+      lt: ALL_LATEST.lt,
+      reverse: false,
+      isLong: true,
+      liveAt: Infinity,
+    });
+    try {
+      for (let left = ENTRIES_PER_SCAN; ; left--, scan.advance()) {
+        if (!scan.isLoaded) await scan.load();
+        if (scan.current === null) return null;
+        const { bytes, offsets } = scan.current;
+        if (left === 0) return Buffer.from(bytes.subarray(offsets.keyFrom, offsets.keyTo));
+        this.#entries += 1;
+      }
+    } finally {
+      await scan.close();
+    }
+  }
+}
