@@ -43,6 +43,18 @@ export class LeaseIds {
   }
 }
 
+/** Repeats its first answer for each lease, because a page that is read twice must keep its length. */
+export class StableLeaseIds extends LeaseIds {
+  #given: Map<number, Id> | undefined;
+
+  override of(number: number): Id {
+    if (number < PLAIN_IDS) return number;
+    const id = this.#given?.get(number) ?? super.of(number);
+    if (id !== 0) (this.#given ??= new Map()).set(number, id);
+    return id;
+  }
+}
+
 /** Builds a write's response. If it refers to a lease that is unknown here, catches up and builds it again. */
 export async function withLeaseIds<Response>(
   caller: Caller,

@@ -11,11 +11,13 @@ import { fieldAt } from "../wire/fields.js";
 import { rangeOf } from "./keys.js";
 import type { Keys } from "./keys.js";
 import { clamped } from "./selection.js";
+import { isInMemory } from "./send-pieces.js";
+import type { Piece } from "./send-pieces.js";
 
 const TAG = { responses: 0x1a, range: 0x0a, put: 0x12, delete: 0x1a, txn: 0x22, prevKvs: 0x1a } as const;
 
 /** Returns an encoded `RangeResponse` without its header. The last piece holds the totals, the others hold entries. */
-export type ReadRange = (request: RangeRequest) => Promise<Uint8Array[]>;
+export type ReadRange = (request: RangeRequest) => Promise<Piece[]>;
 
 export interface Revisions {
   readonly before: number;
@@ -39,14 +41,14 @@ export class SplitTxn {
   }
 
   /** Encodes the full `TxnResponse`, given the response to `withoutReads`. */
-  pieces(response: Init<TxnResponse>, revisions: Revisions, read: ReadRange): Promise<Uint8Array[]> {
+  pieces(response: Init<TxnResponse>, revisions: Revisions, read: ReadRange): Promise<Piece[]> {
     const ofTxn = async (txn: TxnRequest, { responses = [], ...head }: Init<TxnResponse>) => {
-      const pieces: Uint8Array[][] = [[encode(TxnResponse, head)]];
+      const pieces: Piece[][] = [[encode(TxnResponse, head)]];
       for (const [at, op] of (head.succeeded === true ? txn.success : txn.failure).entries())
         pieces.push(field(TAG.responses, await ofOperation(op, responses[at] as Init<ResponseOp>)));
       return pieces.flat();
     };
-    const ofOperation = async (op: RequestOp, short: Init<ResponseOp>): Promise<Uint8Array[]> => {
+    const ofOperation = async (op: RequestOp, short: Init<ResponseOp>): Promise<Piece[]> => {
       if (op.request_txn !== null)
         return field(TAG.txn, await ofTxn(op.request_txn, short.response_txn as Init<TxnResponse>));
       const when = this.#deferred.get(op);
@@ -107,14 +109,21 @@ export async function deletePieces(
   response: Init<DeleteRangeResponse> | Encoded,
   revision: number,
   read: ReadRange,
-): Promise<Uint8Array[]> {
-  const entries = await entriesAt(keys, revision, read);
-  for (const piece of entries)
-    for (let at = 0; at < piece.length; at = fieldAt(piece, at).end) piece[at] = TAG.prevKvs;
+): Promise<Piece[]> {
+  const entries = (await entriesAt(keys, revision, read)).map((piece) =>
+    isInMemory(piece)
+      ? asPrevious(piece)
+      : { length: piece.length, read: () => piece.read().then(asPrevious) },
+  );
   return [encode(DeleteRangeResponse, response), ...entries];
 }
 
-async function entriesAt({ key, range_end }: Keys, revision: number, read: ReadRange): Promise<Uint8Array[]> {
+function asPrevious(entries: Uint8Array): Uint8Array {
+  for (let at = 0; at < entries.length; at = fieldAt(entries, at).end) entries[at] = TAG.prevKvs;
+  return entries;
+}
+
+async function entriesAt({ key, range_end }: Keys, revision: number, read: ReadRange): Promise<Piece[]> {
   const request = { ...RangeRequest.empty, key, range_end, revision } as RangeRequest;
   return (await read(request)).slice(0, -1);
 }
@@ -135,7 +144,7 @@ function overlap(a: KeyRange, b: KeyRange): boolean {
   return isBelow(a.start, b.end) && isBelow(b.start, a.end);
 }
 
-function field(tag: number, pieces: readonly Uint8Array[]): Uint8Array[] {
+function field(tag: number, pieces: readonly Piece[]): Piece[] {
   const head = [tag];
   let rest = pieces.reduce((sum, piece) => sum + piece.length, 0);
   for (; rest >= 128; rest = Math.floor(rest / 128)) head.push((rest & 127) | 128);

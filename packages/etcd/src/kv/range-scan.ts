@@ -1,8 +1,12 @@
-import type { HeldRevision, RangeList, RangeQuery } from "@raftkv/store";
+import type { HeldRevision, KeyValue, RangeList, RangeQuery } from "@raftkv/store";
 import { singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
 
+/** The approximate memory overhead of an entry object, excluding its key and value. */
+const ENTRY_BYTES = 256;
+/** This many lookups on disk take a few milliseconds (C5). */
+const GETS_MAX = 256;
 const PAGE_KEYS = 4_096;
 export const PAGE_BYTES = 1024 * 1024;
 
@@ -46,21 +50,22 @@ export class RangeScan {
   }
 
   async count(range: KeyRange): Promise<number> {
-    return (await this.#page({ range, countOnly: true })).count ?? 0;
+    return (await this.page({ range, countOnly: true })).count ?? 0;
   }
 
   /** Passes up to `query.limit` entries to `take`. Returns the rest of the range, or null if no more keys match. */
   async each(
     range: KeyRange,
     query: ScanQuery,
-    take: (entries: RangeList["entries"], isLast: boolean) => Promise<void>,
+    take: (entries: RangeList["entries"], isLast: boolean, page: RangeQuery) => Promise<void>,
   ): Promise<KeyRange | null> {
     let left = query.limit ?? Infinity;
     for (let rest = range; ;) {
       const limit = Math.min(left, PAGE_KEYS);
-      const { entries, more } = await this.#page({ ...query, range: rest, limit, maxBytes: PAGE_BYTES });
+      const page = { ...query, range: rest, limit, maxBytes: PAGE_BYTES };
+      const { entries, more } = await this.page(page);
       left -= entries.length;
-      await take(entries, !more || left === 0);
+      await take(entries, !more || left === 0, page);
       if (!more) return null;
       const last = lastKeyOf(entries);
       rest =
@@ -71,7 +76,28 @@ export class RangeScan {
     }
   }
 
-  #page(query: RangeQuery): Promise<RangeList> {
+  /** Reads the first of these keys, up to one page. A scan of `range` must have found them all. */
+  get(range: KeyRange, keys: readonly Uint8Array[], keysOnly: boolean): Promise<KeyValue[]> {
+    let bytes = 0;
+    const run = (): KeyValue[] => {
+      const entries: KeyValue[] = [];
+      for (const key of keys) {
+        const entry = (keysOnly ? this.#held.peek(key) : this.#held.get(key)) as KeyValue;
+        bytes += entryBytes(entry);
+        if (entries.push(entry) === GETS_MAX || bytes >= PAGE_BYTES) break;
+      }
+      return entries;
+    };
+    return this.#caller.read({
+      linearizable: false,
+      isLarge: true,
+      needs: range,
+      run,
+      bytesOf: () => PAGE_BYTES,
+    });
+  }
+
+  page(query: RangeQuery): Promise<RangeList> {
     const caller = this.#caller;
     // The revision is fixed, so a page does not need to confirm leadership again.
     return caller.read({
@@ -84,7 +110,11 @@ export class RangeScan {
   }
 }
 
-export function bytesOf({ length, numbers }: RangeList["entries"]): number {
+export function entryBytes({ key, value }: KeyValue): number {
+  return key.length + value.length + ENTRY_BYTES;
+}
+
+function bytesOf({ length, numbers }: RangeList["entries"]): number {
   let bytes = 0;
   for (let at = 0; at < length * 8; at += 8)
     bytes += (numbers[at + 1] ?? 0) - (numbers[at] ?? 0) + (numbers[at + 3] ?? 0) - (numbers[at + 2] ?? 0);

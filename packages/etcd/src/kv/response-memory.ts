@@ -9,24 +9,33 @@ export interface Reservation {
 }
 
 /**
- * Bounds the total memory of range responses (C7). A response is read from the store in pages, and all pages stay in
- * memory until the last is read, because the encoded response starts with its total length. When memory is short, only
- * the oldest response may read more pages, and the others wait.
+ * Bounds the total memory of range responses (C7). A response is read from the store in pages, and all are read before
+ * the first is sent, because the encoded response starts with its total length. Pages beyond `keptBytesMax` are dropped
+ * and read again. When memory is short, only the oldest response may read more pages, and the others wait.
  *
  * Every response may read its first page, so small responses never wait. A response that has to wait for its second
  * page discards the first, because thousands of waiting calls could otherwise hold a page each.
  */
 export class ResponseMemory {
-  readonly #answerBytesMax: number;
+  readonly answerBytesMax: number;
+  readonly keptBytesMax: number;
+  readonly #finishedBytesMax: number;
   readonly #sharedBytes: number;
   /** The responses that are being built, oldest first. */
   readonly #growing = new Set<Reservation>();
   #bytes = 0;
   #finishedBytes = 0;
 
-  constructor(answerBytesMax: number) {
-    this.#answerBytesMax = answerBytesMax;
-    this.#sharedBytes = Math.min(SHARED_BYTES, answerBytesMax);
+  constructor(answerBytesMax: number, keptBytesMax: number) {
+    this.answerBytesMax = answerBytesMax;
+    this.keptBytesMax = keptBytesMax;
+    // The second half is for responses that keep only the page that they are sending.
+    this.#finishedBytesMax = Math.min(answerBytesMax, 2 * keptBytesMax);
+    this.#sharedBytes = Math.min(SHARED_BYTES, this.#finishedBytesMax);
+  }
+
+  mayKeep(bytes: number): boolean {
+    return this.#bytes + bytes <= this.keptBytesMax;
   }
 
   reserve(): Reservation {
@@ -46,7 +55,7 @@ export class ResponseMemory {
     if (reservation !== oldest) return this.#bytes <= this.#sharedBytes;
     // The oldest response counts only the memory of finished responses, which is freed once they are sent. Counting
     // unfinished responses would deadlock, because they are themselves waiting for the oldest.
-    return this.#finishedBytes <= this.#answerBytesMax;
+    return this.#finishedBytes <= this.#finishedBytesMax;
   }
 
   /** Marks the response as finished. Its memory stays reserved until `release`. */

@@ -61,3 +61,9 @@ export function comparatorOf({ sort_order, sort_target }: RangeRequest): (a: Ent
       return (a, b) => sign * Buffer.compare(a.value, b.value);
   }
 }
+
+/** Returns the revision filters for the store, which expects an unset bound to be omitted rather than 0. */
+export function filterOf(request: RangeRequest): Partial<Bounds> {
+  if (!hasBounds(request)) return {};
+  return Object.fromEntries(Object.entries(boundsOf(request)).filter(([, bound]) => bound !== 0));
+}

@@ -11,20 +11,25 @@ const JSON_TURN_BYTES = 128 * 1024;
 /** The call fails after this many consecutive checks find that the client has read nothing. */
 const IDLE_CHECKS_MAX = 4;
 
+/** A part of a response. A part that did not fit in memory is read again when its turn comes. */
+export type Piece = Uint8Array | { readonly length: number; readonly read: () => Promise<Uint8Array> };
+
+export const isInMemory = (piece: Piece): piece is Uint8Array => !("read" in piece);
+
 /**
  * Sends one response and ends the call. A large response is sent only as fast as the client reads it, because the node
  * drops a connection with too much unsent data (C7). This function may empty `pieces`.
  */
-export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Uint8Array[]): Promise<void> {
+export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Piece[]): Promise<void> {
   const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-  if (bytes <= (call.isGateway ? JSON_TURN_BYTES : AT_ONCE_BYTES)) {
+  if (bytes <= (call.isGateway ? JSON_TURN_BYTES : AT_ONCE_BYTES) && pieces.every(isInMemory)) {
     call.replyInPieces(pieces);
     return;
   }
   const send = call.beginInPieces(bytes);
   let turnBytes = 0;
   for (let piece = pieces.shift(); piece !== undefined; piece = pieces.shift()) {
-    if (!send(piece)) await drained(caller, call);
+    if (!send(isInMemory(piece) ? piece : await piece.read())) await drained(caller, call);
     turnBytes += piece.length;
     if (!call.isGateway || turnBytes < JSON_TURN_BYTES) continue;
     // Yield to the event loop explicitly. Waiting for a drain is not enough, since a fast socket drains at once.

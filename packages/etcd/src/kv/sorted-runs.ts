@@ -3,46 +3,75 @@ import { nextTurn } from "@raftkv/protocol/timers";
 /** The number of elements merged per event-loop turn (C5). */
 const MERGED_PER_TURN = 16_384;
 
-/** A stable merge sort of paged input that yields to the event loop. Each run keeps only its first `limit` elements. */
+/** A run ends with the element that reaches `count` or `bytes`. */
+export interface RunLimit<Element> {
+  readonly count: number;
+  readonly bytes: number;
+  readonly bytesOf: (element: Element) => number;
+}
+
+interface Run<Element> {
+  readonly elements: Element[];
+  readonly bytes: number;
+}
+
+/** A stable merge sort of paged input that yields to the event loop. It keeps only the first elements, up to a limit. */
 export class SortedRuns<Element> {
   readonly #compare: (a: Element, b: Element) => number;
-  readonly #limit: number;
-  /** The sorted runs in arrival order. Each is longer than the next. */
-  readonly #runs: Element[][] = [];
+  readonly #limit: RunLimit<Element>;
+  /** The sorted runs in arrival order. Each is more than twice as large as the next. */
+  readonly #runs: Run<Element>[] = [];
+  /** The last element of a run that has reached the limit. */
+  #bound: Element | undefined;
 
-  constructor(compare: (a: Element, b: Element) => number, limit: number) {
+  constructor(compare: (a: Element, b: Element) => number, limit: RunLimit<Element>) {
     this.#compare = compare;
     this.#limit = limit;
   }
 
-  get size(): number {
-    return this.#runs.reduce((sum, run) => sum + run.length, 0);
+  get bytes(): number {
+    return this.#runs.reduce((sum, run) => sum + run.bytes, 0);
+  }
+
+  get isFull(): boolean {
+    return this.#bound !== undefined;
+  }
+
+  /** Returns false if the element would sort beyond the limit. */
+  mayKeep(element: Element): boolean {
+    return this.#bound === undefined || this.#compare(element, this.#bound) < 0;
   }
 
   async add(page: Element[]): Promise<void> {
-    let run = page.sort(this.#compare).slice(0, this.#limit);
-    while ((this.#runs.at(-1)?.length ?? Infinity) <= 2 * run.length)
-      run = await this.#merge(this.#runs.pop() ?? [], run);
+    let run = await this.#merge([], page.sort(this.#compare));
+    while ((this.#runs.at(-1)?.bytes ?? Infinity) <= 2 * run.bytes)
+      run = await this.#merge(this.#runs.pop()?.elements ?? [], run.elements);
     this.#runs.push(run);
   }
 
   async finish(): Promise<Element[]> {
-    let run = this.#runs.pop() ?? [];
-    while (this.#runs.length > 0) run = await this.#merge(this.#runs.pop() ?? [], run);
-    return run;
+    let elements = this.#runs.pop()?.elements ?? [];
+    while (this.#runs.length > 0)
+      ({ elements } = await this.#merge(this.#runs.pop()?.elements ?? [], elements));
+    return elements;
   }
 
-  async #merge(earlier: readonly Element[], later: readonly Element[]): Promise<Element[]> {
-    const merged: Element[] = [];
-    const length = Math.min(earlier.length + later.length, this.#limit);
-    for (let i = 0, j = 0; merged.length < length;) {
+  async #merge(earlier: readonly Element[], later: readonly Element[]): Promise<Run<Element>> {
+    const elements: Element[] = [];
+    let bytes = 0;
+    for (let i = 0, j = 0; i < earlier.length || j < later.length;) {
       const [a, b] = [earlier[i] as Element, later[j] as Element];
       const takesEarlier = j === later.length || (i < earlier.length && this.#compare(a, b) <= 0);
-      merged.push(takesEarlier ? a : b);
+      const taken = takesEarlier ? a : b;
       if (takesEarlier) i += 1;
       else j += 1;
-      if (merged.length % MERGED_PER_TURN === 0) await nextTurn();
+      bytes += this.#limit.bytesOf(taken);
+      if (elements.push(taken) >= this.#limit.count || bytes >= this.#limit.bytes) {
+        if (this.mayKeep(taken)) this.#bound = taken;
+        break;
+      }
+      if (elements.length % MERGED_PER_TURN === 0) await nextTurn();
     }
-    return merged;
+    return { elements, bytes };
   }
 }

@@ -8,7 +8,7 @@ const KEYS_SHOWN = 10;
 const PAGE_VERSIONS = 20_000;
 
 export interface Tally {
-  /** Any change of the revision. All of them have the same stamp. */
+  /** Any change of the revision, without its value. All of them have the same stamp. */
   readonly change: Version;
   readonly keys: Uint8Array[];
   puts: number;
@@ -35,7 +35,7 @@ export async function tallyRevisions(
       visited += 1;
       await past.pause();
       if (change === null || change.modRevision < from || change.modRevision > toRevision) break;
-      if (!isDeleted || change.version === 0) count(found, change, key);
+      if (!isDeleted || change.version === 0) count(found, past.withoutValue(change), key);
       if (--left === 0 || change.previous < from) break;
       change = past.back(change, change.modRevision - 1);
     }

@@ -11,6 +11,7 @@ const SHARES: Partial<Record<KnobName, number>> = {
 /** At or above this limit of a container, `SHARES` applies only if `--memory-bytes` is given. */
 const USUAL_FROM_BYTES = 2048 * MIB;
 const MEMTABLE_SHARE = 1 / 16;
+const ANSWERS_SHARE = 1 / 16;
 const BLOCK_CACHE_SHARE = 1 / 64;
 /** The kernel's cache counts against a container's limit, and can be trusted with a history of this share. */
 const MAPPED_SHARE = 1 / 4;
@@ -33,6 +34,11 @@ function limitOf(memoryBytes: number): number {
 /** Returns true if the memory limit is so small that saving memory matters more than saving CPU time. */
 export function isMemoryTight(memoryBytes: number): boolean {
   return limitOf(memoryBytes) < TIGHT_BYTES;
+}
+
+/** Returns the memory in which large answers may be put together. */
+export function answerMemoryBytes(memoryBytes: number): number {
+  return ANSWERS_SHARE * limitOf(memoryBytes);
 }
 
 /** Returns a knob's default, which for a cache is lower under a small memory limit. */

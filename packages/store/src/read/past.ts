@@ -69,6 +69,13 @@ export class Past {
     return Buffer.from(version.key, "latin1");
   }
 
+  /** A version is a view of the record that it was read from, so a reader that keeps many must drop their values (C7). */
+  withoutValue(version: Version): Version {
+    const { source, stampFrom, valueStart } = version;
+    const stamp = stampFrom < 0 ? Buffer.alloc(0) : Buffer.from(source.subarray(stampFrom, valueStart));
+    return { ...version, source: stamp, stampFrom: Math.min(stampFrom, 0), valueStart: -1, valueEnd: 0 };
+  }
+
   /** Returns a copy of the value. */
   valueOf(version: Version): Buffer {
     return this.#parts.history.valueOf(version, this.keyOf(version));

@@ -1,0 +1,92 @@
+import type { Caller } from "../api/caller.js";
+import { StableLeaseIds } from "../api/lease-ids.js";
+import { ownError, refuse } from "../wire/errors.js";
+import { STATUS } from "../wire/status.js";
+import { PAGE_BYTES } from "./range-scan.js";
+import type { RangeScan } from "./range-scan.js";
+import type { Reservation, ResponseMemory } from "./response-memory.js";
+import type { Piece } from "./send-pieces.js";
+
+/** Thrown when memory is short after a range's first page. The page is discarded, and the read restarts later. */
+const NO_MEMORY = new Error("there is no room for another large answer");
+/** A response keeps this much in any case, so that a small one is never read twice. */
+const KEPT_BYTES_MIN = 64 * 1024;
+
+/** One response of one or more ranges, from its first page until it is sent. It accounts for their memory (C7). */
+export class RangeAnswer {
+  readonly ids: StableLeaseIds;
+  readonly #caller: Caller;
+  readonly #memory: ResponseMemory;
+  readonly #reservation: Reservation;
+  readonly #scans: RangeScan[] = [];
+  #pieces: Piece[] = [];
+  /** The size of all pieces, and of those that are in memory. */
+  #bytes = 0;
+  #keptBytes = 0;
+  #isFirstRange = true;
+  /** False until a range's first page has been read. Only then does the range keep its pages while it waits. */
+  #isAdmitted = false;
+
+  constructor(caller: Caller, memory: ResponseMemory) {
+    this.ids = new StableLeaseIds(caller.member);
+    this.#caller = caller;
+    this.#memory = memory;
+    this.#reservation = memory.reserve();
+  }
+
+  /** Returns the pieces that `read` adds, and its result as the last one. The answer takes over `scan`. */
+  async collect(scan: RangeScan, read: () => Promise<Uint8Array>): Promise<Piece[]> {
+    this.#scans.push(scan);
+    const before = [this.#bytes, this.#keptBytes] as const;
+    this.#isFirstRange = this.#bytes === 0;
+    this.#isAdmitted = false;
+    const last = await read().catch(async (error: unknown) => {
+      if (error !== NO_MEMORY) throw error;
+      [this.#pieces, this.#bytes, this.#keptBytes] = [[], ...before];
+      await this.grow(false);
+      return read();
+    });
+    if (this.#keptBytes === this.#bytes) scan.release();
+    return [...this.#pieces.splice(0), last];
+  }
+
+  /** Keeps the piece if there is memory for it. Otherwise only its length is kept, and `again` reads it for sending. */
+  add(piece: Uint8Array, again: () => Promise<Uint8Array>): void {
+    const { length } = piece;
+    this.#bytes += length;
+    const isKept = this.#bytes <= KEPT_BYTES_MIN || this.#memory.mayKeep(length);
+    if (isKept) this.#keptBytes += length;
+    this.#pieces.push(isKept ? piece : { length, read: again });
+  }
+
+  /** Records the memory in use, with `sortedBytes` for entries that are no piece yet, and waits for room for a page. */
+  async grow(isLast: boolean, sortedBytes = 0): Promise<void> {
+    const [memory, reservation, isAdmitted] = [this.#memory, this.#reservation, this.#isAdmitted];
+    this.#isAdmitted = true;
+    if (Math.max(this.#bytes, this.#keptBytes + sortedBytes) > memory.answerBytesMax)
+      tooLarge(memory.answerBytesMax);
+    memory.resize(
+      reservation,
+      this.#keptBytes + sortedBytes + Math.min(PAGE_BYTES, this.#bytes - this.#keptBytes),
+    );
+    if ((isLast && this.#isFirstRange) || memory.mayGrow(reservation)) return;
+    if (!isAdmitted) throw NO_MEMORY;
+    await this.#caller.wait<void>((resolve) => {
+      reservation.proceed = resolve;
+    });
+  }
+
+  finish(): void {
+    this.#memory.finish(this.#reservation);
+  }
+
+  release(): void {
+    for (const scan of this.#scans) scan.release();
+    this.#memory.release(this.#reservation);
+  }
+}
+
+function tooLarge(bytesMax: number): never {
+  const text = `the response exceeds ${bytesMax} bytes: read the range in pages, or raise --etcd-response-bytes`;
+  return refuse(ownError(STATUS.resourceExhausted, text));
+}

@@ -1,0 +1,105 @@
+import type { KeyRange } from "@raftkv/protocol";
+import { nextTurn } from "@raftkv/protocol/timers";
+import type { KeyValue as Entry } from "@raftkv/store";
+import { RangeResponse, SORT_TARGET, encode } from "../wire/index.js";
+import type { RangeRequest } from "../wire/index.js";
+import { toKeyValue } from "./keys.js";
+import type { RangeAnswer } from "./range-answer.js";
+import { PAGE_BYTES, entryBytes } from "./range-scan.js";
+import type { RangeScan } from "./range-scan.js";
+import { clamped, comparatorOf, filterOf, sortsFirstKeysOnly } from "./selection.js";
+import { SortedRuns } from "./sorted-runs.js";
+
+export interface RangeJob {
+  readonly request: RangeRequest;
+  readonly range: KeyRange;
+  readonly scan: RangeScan;
+  readonly answer: RangeAnswer;
+}
+
+/**
+ * Adds a range to the answer in an order other than that of its keys. Each pass over the range picks the next entries
+ * that fit in `windowBytes`, so one pass is enough unless the node has a memory limit (C7).
+ */
+export async function addSorted(
+  job: RangeJob,
+  windowBytes: number,
+): Promise<{ readonly seen: number; readonly sawAll: boolean }> {
+  const { answer, range, request, scan } = job;
+  const limit = clamped(request.limit) || Infinity;
+  const compare = comparatorOf(request);
+  let last: Entry | undefined;
+  const isLeft = (entry: Entry): boolean =>
+    last === undefined || (compare(entry, last) || Buffer.compare(entry.key, last.key)) > 0;
+  for (let given = 0; ;) {
+    // Later passes leave out the values, and so hold many more entries.
+    const keysOnly = (request.keys_only || given > 0) && request.sort_target !== SORT_TARGET.VALUE;
+    const query = {
+      ...filterOf(request),
+      keysOnly,
+      limit: sortsFirstKeysOnly(request) ? limit + 1 : Infinity,
+    };
+    const runs = new SortedRuns(compare, { count: limit - given, bytes: windowBytes, bytesOf: entryBytes });
+    let seen = 0;
+    const rest = await scan.each(range, query, async (entries, isLast) => {
+      seen += entries.length;
+      const wanted = entries.toArray().filter((entry) => isLeft(entry) && runs.mayKeep(entry));
+      await runs.add(runs.isFull ? wanted.map(withOwnMemory) : wanted);
+      await answer.grow(isLast, runs.bytes);
+    });
+    const sorted = await runs.finish();
+    await addPieces(job, sorted, keysOnly && !request.keys_only);
+    given += sorted.length;
+    last = sorted.at(-1);
+    if (given >= Math.min(limit, seen)) return { seen, sawAll: rest === null };
+  }
+}
+
+/** A small buffer is a view of a pool, so a few entries of each page would keep all pages alive. */
+function withOwnMemory(entry: Entry): Entry {
+  return { ...entry, key: new Uint8Array(entry.key), value: new Uint8Array(entry.value) };
+}
+
+async function addPieces(job: RangeJob, sorted: readonly Entry[], lacksValues: boolean): Promise<void> {
+  for (let at = 0; at < sorted.length;) {
+    if (at > 0) await nextTurn();
+    let end = at;
+    for (let bytes = 0; bytes < PAGE_BYTES && end < sorted.length; end++)
+      bytes += entryBytes(sorted[end] as Entry);
+    const page = sorted.slice(at, end);
+    const entries = lacksValues
+      ? await job.scan.get(
+          job.range,
+          page.map(({ key }) => key),
+          false,
+        )
+      : page;
+    at += entries.length;
+    job.answer.add(
+      encoded(job, entries),
+      readerOf(
+        job,
+        Buffer.concat(entries.map(({ key }) => key)),
+        Uint32Array.from(entries, ({ key }) => key.length),
+      ),
+    );
+    await job.answer.grow(true);
+  }
+}
+
+function readerOf(job: RangeJob, joinedKeys: Buffer, lengths: Uint32Array): () => Promise<Uint8Array> {
+  return async () => {
+    let at = 0;
+    const keys = Array.from(lengths, (length) => joinedKeys.subarray(at, (at += length)));
+    const entries: Entry[] = [];
+    while (entries.length < keys.length)
+      entries.push(...(await job.scan.get(job.range, keys.slice(entries.length), job.request.keys_only)));
+    return encoded(job, entries);
+  };
+}
+
+function encoded({ answer, request }: RangeJob, entries: readonly Entry[]): Uint8Array {
+  return encode(RangeResponse, {
+    kvs: entries.map((entry) => toKeyValue(entry, answer.ids, request.keys_only)),
+  });
+}
