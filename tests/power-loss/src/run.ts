@@ -4,7 +4,13 @@ import { Random } from "@raftkv/kit";
 import { NodeFailure } from "@raftkv/kit/cluster";
 import { Life } from "./life.js";
 import type { RoundSize } from "./life.js";
-import { CONTROLS, MEMTABLE_BYTES, memtablePatch, patchedEnv } from "@raftkv/kit/harness/patches";
+import {
+  CONTROLS,
+  EAGER_UPKEEP,
+  MEMTABLE_BYTES,
+  memtablePatch,
+  patchedEnv,
+} from "@raftkv/kit/harness/patches";
 import type { Control, Patch } from "@raftkv/kit/harness/patches";
 
 /** After this many rounds, the cluster is replaced by a new one with different settings. */
@@ -146,5 +152,7 @@ function settings(random: Random): NodeJS.ProcessEnv {
 function patches(control: Control | null, random: Random): readonly Patch[] {
   // Half of the clusters keep the default memtable size.
   const memtable = random.chance(0.5) ? [] : [memtablePatch(random.pick(MEMTABLE_BYTES))];
-  return control === null ? memtable : [...memtable, ...CONTROLS[control]];
+  return control === null
+    ? [...memtable, ...(random.chance(0.5) ? EAGER_UPKEEP : [])]
+    : [...memtable, ...CONTROLS[control]];
 }

@@ -2,6 +2,7 @@ import { mutant, noticedBy } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import { MUTANTS_OF_CHECKS } from "./checks.js";
 import { MUTANTS_OF_MEMORY } from "./memory.js";
+import { MUTANTS_OF_AGEING } from "./ageing.js";
 import { MUTANTS_OF_STAMPS } from "./stamps.js";
 import { MUTANTS_OF_TABLES } from "./tables.js";
 import { MUTANTS_OF_TWO } from "./two-at-once.js";
@@ -10,6 +11,7 @@ import { MUTANTS_OF_TWO } from "./two-at-once.js";
 export const MUTANTS: readonly Mutant[] = [
   ...MUTANTS_OF_CHECKS,
   ...MUTANTS_OF_MEMORY,
+  ...MUTANTS_OF_AGEING,
   ...MUTANTS_OF_STAMPS,
   ...MUTANTS_OF_TABLES,
   ...MUTANTS_OF_TWO,

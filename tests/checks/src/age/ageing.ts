@@ -6,7 +6,7 @@ import { PATIENCE_MS, log, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { LOADS } from "./loads.js";
-import { costsOf, processorMs, sizesOf } from "./measures.js";
+import { atOneSpeed, costsOf, processorMs, sizesOf } from "./measures.js";
 import type { Sample } from "./measures.js";
 
 const SAMPLES = 24;
@@ -107,7 +107,7 @@ async function loadAndSample(cluster: NodeProcesses, run: Ageing): Promise<Sampl
     if (samples.length % 4 === 0) log(`  ${round} of ${run.checkpoints} checkpoints`);
   }
   await client.close();
-  return samples;
+  return atOneSpeed(samples);
 }
 
 async function copyAsAfterCrash(cluster: NodeProcesses, sample: number): Promise<void> {

@@ -23,7 +23,7 @@ export const MEASURES = {
 } as const;
 
 export type Measure = keyof typeof MEASURES;
-export type Sample = Partial<Record<Measure, number>>;
+export type Sample = Partial<Record<Measure | "clientMs", number>>;
 
 export interface Curve {
   readonly measure: Measure;
@@ -33,11 +33,16 @@ export interface Curve {
   readonly isLevel: boolean;
 }
 
-/** Compares the median of the samples in the last quarter with that of the quarter around the middle. */
+/**
+ * Compares the last quarter of the samples with the quarter around the middle. A time counts by its median. A size
+ * counts by its trough, because growth raises that, while a peak only shows that hundreds of checkpoints met one merge.
+ */
 export function curveOf(measure: Measure, samples: readonly Sample[]): Curve {
   const values = samples.map((sample) => sample[measure] ?? NaN);
   const quarter = (from: number): number =>
-    median(values.slice(from * values.length, (from + 1 / 4) * values.length));
+    (MEASURES[measure].unit === "ms" ? median : trough)(
+      values.slice(from * values.length, (from + 1 / 4) * values.length),
+    );
   const [middle, end] = [quarter(3 / 8), quarter(3 / 4)];
   return {
     measure,
@@ -46,6 +51,21 @@ export function curveOf(measure: Measure, samples: readonly Sample[]): Curve {
     end,
     isLevel: end <= MEASURES[measure].ratio * middle + MEASURES[measure].slack,
   };
+}
+
+function trough(values: readonly number[]): number {
+  return Math.min(...values);
+}
+
+/** Takes the changes in the machine's speed out of the requests' times. They show in the client too, which does not age. */
+export function atOneSpeed(samples: readonly Sample[]): Sample[] {
+  const usualMs = median(samples.map(({ clientMs = NaN }) => clientMs));
+  return samples.map((sample) => {
+    const scaled = { ...sample };
+    for (const request of ["put", "range", "lock", "checkpoint"] as const)
+      scaled[request] = ((sample[request] ?? NaN) * usualMs) / (sample.clientMs ?? NaN);
+    return scaled;
+  });
 }
 
 function median(values: readonly number[]): number {
@@ -90,11 +110,18 @@ export async function costsOf(
     lock: () => client.withLock("lock/0", async () => undefined),
     checkpoint,
   }).map(([name, send]) => ({ name, send, costs: [] as number[] }));
-  for (let left = TRIES; left > 0; left--)
+  const clientCosts: number[] = [];
+  while (clientCosts.length < TRIES) {
+    const clientBefore = processorMs(process.pid);
     for (const { costs, send } of requests) {
       const before = spentMs();
       await send();
       costs.push(spentMs() - before);
     }
-  return Object.fromEntries(requests.map(({ costs, name }) => [name, median(costs)]));
+    clientCosts.push(processorMs(process.pid) - clientBefore);
+  }
+  return {
+    ...Object.fromEntries(requests.map(({ costs, name }) => [name, median(costs)])),
+    clientMs: median(clientCosts),
+  };
 }

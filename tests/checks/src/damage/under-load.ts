@@ -3,7 +3,8 @@ import { LIGHT_NODES } from "@raftkv/kit/harness/light-nodes";
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { Random, until } from "@raftkv/kit";
-import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
+import { AS_DEPLOYED, planCluster } from "@raftkv/kit/cluster";
+import { EAGER_UPKEEP, patchedEnv } from "@raftkv/kit/harness/patches";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { flipBit } from "@raftkv/kit/harness/structures";
 import type { Structure } from "@raftkv/kit/harness/structures";
@@ -30,10 +31,13 @@ const ROUNDS: readonly Round[] = [
 
 /** Damages the stores of three nodes in turn while clients write. Returns the problems found. */
 export async function damageUnderLoad(seed: number, log: (line: string) => void): Promise<string[]> {
-  const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 3, env: ENV });
+  // With an odd seed, the damage meets merges of small tables and reopenings of LevelDB (S20).
+  const envOf = (name: string): NodeJS.ProcessEnv => patchedEnv(seed % 2 === 1 ? EAGER_UPKEEP : [], `${nodes.dataDir(name)}.patches`);
+  const nodes: NodeProcesses = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: ENV, envOf });
   const random = new Random(seed);
   const load = new Load();
   try {
+    await nodes.start();
     await load.start(nodes.endpoints);
     await until("the stores have tables", async () => (load.acknowledged.size > 2_500 ? true : null));
     for (const round of ROUNDS) {

@@ -93,6 +93,16 @@ export const CONTROLS = {
   ],
 } as const satisfies Readonly<Record<string, readonly Patch[]>>;
 
+/** Makes the store merge its small tables and reopen LevelDB at almost every checkpoint (S20). */
+export const EAGER_UPKEEP: readonly Patch[] = [
+  { url: store("disk/small-tables.js"), original: "TABLES_MIN = 16;", replacement: "TABLES_MIN = 2;" },
+  {
+    url: store("disk/level-upkeep.js"),
+    original: "LOGS_BYTES_MAX = MIB / 2;",
+    replacement: "LOGS_BYTES_MAX = -MIB;",
+  },
+];
+
 export type Control = keyof typeof CONTROLS;
 
 /**

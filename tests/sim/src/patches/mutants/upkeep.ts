@@ -3,6 +3,13 @@ import type { Mutant } from "@raftkv/kit";
 
 export const UPKEEP_MUTANTS: readonly Mutant[] = [
   {
+    rule: "S21",
+    says: "a flush leaves the gaps whole, which then hide its new keys",
+    file: "store/src/tables/sorted-tables.ts",
+    original: "cutter?.remainderOf(this.#gaps) ?? this.#gaps",
+    replacement: "this.#gaps",
+  },
+  {
     rule: "S10",
     says: "a start discards the snapshot whose installation a crash has interrupted",
     file: "store/src/snapshot/snapshot-install.ts",

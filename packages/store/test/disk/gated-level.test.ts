@@ -1,0 +1,97 @@
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import { closeWithTest, failure } from "@raftkv/kit";
+import { expect } from "chai";
+import { nextTurn } from "../../dist/bytes/turns.js";
+import { openLevel } from "../../dist/disk/database.js";
+import type { LevelDatabase } from "../../dist/disk/database.js";
+import { GatedLevel } from "../../dist/disk/gated-level.js";
+import { storeOptions } from "../../dist/options.js";
+import { makeDirectory, removeDirectories } from "../support/directory.js";
+import { ALL } from "../support/tables.js";
+
+async function open(): Promise<{
+  bare: LevelDatabase;
+  level: GatedLevel;
+  files: (kind: RegExp) => string[];
+}> {
+  const location = join(await makeDirectory(), "db");
+  const bare = await openLevel(location, { ...storeOptions({}), create: true });
+  const level = new GatedLevel(bare);
+  closeWithTest(level);
+  return { bare, level, files: (kind) => readdirSync(location).filter((name) => kind.test(name)) };
+}
+
+function put(level: LevelDatabase, key: string): Promise<void> {
+  const batch = level.batch();
+  batch.put(Buffer.from(key), Buffer.from("v"));
+  return batch.write({ sync: false });
+}
+
+describe("GatedLevel", () => {
+  after(removeDirectories);
+
+  it("S19: flushes although LevelDB skips every flush that meets a write", async () => {
+    const { bare, files, level } = await open();
+    const compactRange = bare.compactRange.bind(bare);
+    const writes: Promise<void>[] = [];
+    const batch = bare.batch.bind(bare);
+    let begun = 0;
+    bare.batch = () => {
+      const made = batch();
+      const write = made.write.bind(made);
+      return Object.assign(made, { write: (options: { sync: boolean }) => ((begun += 1), write(options)) });
+    };
+    bare.compactRange = async (start, end) => {
+      const before = begun;
+      writes.push(put(level, "beside"));
+      await nextTurn();
+      if (begun === before) await compactRange(start, end);
+    };
+    await put(level, "first");
+    await level.flush();
+    expect(files(/\.ldb$/)).to.have.length(1);
+    expect(await Promise.all(writes)).to.have.length(2);
+  });
+
+  it("S19: fails if LevelDB does not flush even when it is left alone", async () => {
+    const { bare, level } = await open();
+    await put(level, "first");
+    bare.compactRange = () => Promise.resolve();
+    expect((await failure(level.flush())).message).to.match(/could not replace its log/);
+  });
+
+  it("S20: keeps the calls that arrive during a reopening, and runs the reads before the writes", async () => {
+    const { bare, files, level } = await open();
+    await put(level, "a");
+    const filled = level.batch();
+    filled.put(Buffer.from("b"), Buffer.from("v"));
+    const keys = async (): Promise<string> => {
+      const iterator = level.iterator(ALL);
+      const found = await iterator.nextv(10).finally(() => iterator.close());
+      return found.map(([key]) => key.toString()).join("");
+    };
+    const [close, manifests] = [bare.close.bind(bare), files(/^MANIFEST/)];
+    let during: unknown[] = [];
+    bare.close = async () => {
+      await (bare.close = close)();
+      const a = Buffer.from("a");
+      during = [keys(), level.getSync(a), level.getMany([a]), put(level, "c"), filled.write({ sync: true })];
+    };
+    await level.reopen(() => Buffer.from("from a table"));
+    expect((await Promise.all(during)).slice(0, 3).map(String)).to.deep.equal(["a", "from a table", "v"]);
+    expect(await keys()).to.equal("abc");
+    expect(files(/^MANIFEST/)).not.to.deep.equal(manifests);
+  });
+
+  it("S20: stays open while one of two iterators does", async () => {
+    const { files, level } = await open();
+    await put(level, "a");
+    const [one, other, manifests] = [level.iterator(ALL), level.iterator(ALL), files(/^MANIFEST/)];
+    await one.close();
+    await one.close();
+    await level.reopen(() => undefined);
+    expect(await other.nextv(10)).to.have.length(1);
+    expect(files(/^MANIFEST/)).to.deep.equal(manifests);
+  });
+});
