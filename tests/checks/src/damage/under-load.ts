@@ -32,7 +32,8 @@ const ROUNDS: readonly Round[] = [
 /** Damages the stores of three nodes in turn while clients write. Returns the problems found. */
 export async function damageUnderLoad(seed: number, log: (line: string) => void): Promise<string[]> {
   // With an odd seed, the damage meets merges of small tables and reopenings of LevelDB (S20).
-  const envOf = (name: string): NodeJS.ProcessEnv => patchedEnv(seed % 2 === 1 ? EAGER_UPKEEP : [], `${nodes.dataDir(name)}.patches`);
+  const envOf = (name: string): NodeJS.ProcessEnv =>
+    patchedEnv(seed % 2 === 1 ? EAGER_UPKEEP : [], `${nodes.dataDir(name)}.patches`);
   const nodes: NodeProcesses = await planCluster({ ...AS_DEPLOYED, nodes: 3, env: ENV, envOf });
   const random = new Random(seed);
   const load = new Load();
