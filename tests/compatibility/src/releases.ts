@@ -32,6 +32,13 @@ export const RELEASES = [
     logFormat: 7,
     queueLayout: "v1",
   },
+  {
+    version: "0.4.0",
+    commit: "144d1a69964341443aa698f4a98c468151eeb617",
+    storeFormat: 7,
+    logFormat: 8,
+    queueLayout: "v1",
+  },
 ] as const satisfies readonly Release[];
 
 /** Returns the path of a release's fixture file. The path is in `src`, because the build copies no data files. */

@@ -36,9 +36,10 @@ async function withClient<T>(endpoint: string, use: (client: Client) => Promise<
 }
 
 async function expectContents(endpoint: string, expected: Contents): Promise<void> {
-  const { logFormat, ...found } = await withClient(endpoint, (client) => readContents(client, endpoint));
+  const { logFormat, stamps, ...found } = await withClient(endpoint, (client) => readContents(client, endpoint));
   // A later build may upgrade the log format.
   expect(logFormat).to.be.at.least(expected.logFormat ?? Infinity);
+  if (expected.stamps !== undefined) expect(stamps, "stamps").to.deep.equal(expected.stamps);
   for (const [name, value] of Object.entries(found)) {
     expect(value, name).to.deep.equal(expected[name as keyof Contents]);
   }
@@ -122,7 +123,7 @@ function storedTests(release: Release): void {
     expect(checkpoint.floor).to.be.within(2, floor - 1);
     const tables = readdirSync(join(group, `store-${checkpoint.generation}`, "tables"));
     expect(tables.filter((name) => name.endsWith(".table"))).to.have.length.above(1);
-    expect(expected.snapshot.inspection).to.include({ format: 1 });
+    expect(expected.snapshot.inspection).to.include({ format: release.logFormat < 8 ? 1 : 2 });
   });
 
   describe("a data directory whose node was killed", () => {

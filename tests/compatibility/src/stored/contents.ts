@@ -16,6 +16,8 @@ export interface Contents {
   readonly hashes: Readonly<Record<string, string | null>>;
   /** Every change after the floor, as reported by a watch. */
   readonly changes: readonly string[];
+  /** The time and author of the last thousand changes. Releases before 0.4.0 have none. */
+  readonly stamps?: readonly string[];
   readonly leases: readonly string[];
   readonly catalog: readonly string[];
 }
@@ -45,7 +47,11 @@ export async function readContents(client: Client, endpoint: string): Promise<Co
   });
   const changes = await changesOf(client, { floor, revision });
   const { logFormat } = await statusOf(endpoint);
-  return { revision, floor, logFormat, keys: entries.map(lineOf), hashes, changes, leases, catalog };
+  const contents = { revision, floor, logFormat, keys: entries.map(lineOf), hashes, changes, leases, catalog };
+  if ((logFormat ?? 0) < 8) return contents;
+  const past = await client.history(EVERYTHING, { limit: 1_000 });
+  const stamps = past.entries.map((entry) => JSON.stringify([entry.revision, entry.time, entry.author]));
+  return { ...contents, stamps };
 }
 
 /** Finds the oldest readable revision by binary search. */

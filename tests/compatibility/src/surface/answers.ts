@@ -84,6 +84,16 @@ const LATER_COMMANDS = [
   "auth status",
   "auth enable",
 ];
+/** The commands that exist since 0.4.0. */
+const PAST_COMMANDS = [
+  "kv put past 1",
+  "kv del past",
+  "kv history past",
+  "kv undelete past",
+  "kv usage",
+  "admin history",
+  "queue list",
+];
 /** "YQ==" is the key `a`. */
 const LATER_ROUTES = [
   "GET /version",
@@ -108,7 +118,8 @@ export async function answerFacts(build: Build): Promise<Facts> {
   const node = await (await build.load(build.hasStreams ? "@raftkv/etcd/node" : "@raftkv/node")).startNode();
   const folder = mkdtempSync(join(tmpdir(), "raftkv-answers-"));
   try {
-    const commands = build.hasStreams ? [...COMMANDS, ...LATER_COMMANDS] : COMMANDS;
+    const commands = build.hasStreams ? [...COMMANDS, ...LATER_COMMANDS] : [...COMMANDS];
+    if ("history" in (await build.load("@raftkv/client")).Client.prototype) commands.push(...PAST_COMMANDS);
     await askCommands(facts, build, { commands, endpoint: node.endpoint, file: join(folder, "saved.snap") });
     await askVariables(facts, build, { endpoint: node.endpoint, folder });
     for (const route of build.hasStreams ? [...ROUTES, ...LATER_ROUTES] : ROUTES)
