@@ -8,6 +8,7 @@ import { openRecord } from "./data-dir/identity.js";
 import { Frontend } from "./frontend.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import type { Serving } from "./group/serving.js";
+import { SpaceRecovery } from "./group/space-recovery.js";
 import { httpRoutes } from "./http/http-routes.js";
 import type { Logger } from "./log-lines/logger.js";
 import { ClientTraffic } from "./metrics/client-traffic.js";
@@ -18,6 +19,7 @@ import { Formation } from "./peer/formation.js";
 import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
 import { forAnybody, nodeStatus, whyNotServing } from "./service/status.js";
+import { ClusterSpace } from "./service/writes/cluster-space.js";
 import { segmentBytes } from "./settings/limits.js";
 import type { NodeOptions } from "./settings/options.js";
 
@@ -74,6 +76,7 @@ export function assemble(
       if (serving()?.group.leads === false) ticker()?.wake();
       serving()?.group.happened({ kind: "connectionLost", peer });
     },
+    onRoom: () => clusterSpace.count(serving()?.group),
     onUnreachable: (peer) => serving()?.group.happened({ kind: "unreachable", peer }),
     onRemoved,
     status: () => serving()?.group.status ?? null,
@@ -88,10 +91,21 @@ export function assemble(
     checkIntervalMs: options.spaceCheckMs,
     idleIntervalMs: idleSpaceCheckMs(options),
     inflightBytes: () => Math.max(frontend.admission.budget.inflightBytes, log.stats().queuedBytes),
+    hasNextSegment: () => log.lastSegment.hasNext,
     logger,
     onFull: () => frontend.admission.spaceLost(),
     statfs: parts.statfs,
   });
+  const clusterSpace: ClusterSpace = new ClusterSpace({
+    disk: space,
+    peers: transport,
+    segmentBytes: segmentBytes(options),
+    inflightBytes: () => frontend.admission.budget.inflightBytes,
+    nameOf: (id) => formation.member(id)?.name ?? id,
+    vitalsOf: (id) => frontend.vitals.of(id),
+    onLess: () => frontend.admission.spaceLost(),
+  });
+  const recovery = new SpaceRecovery(space, transport.rooms, onFailed);
   const metrics = createMetrics({
     node: options.name,
     fsmSyncMode: options.fsmSyncMode,
@@ -129,6 +143,7 @@ export function assemble(
     traffic,
     timings,
     space,
+    clusterSpace,
     group: () => serving()?.group ?? null,
     serving: life.servingNow,
     whyNot,
@@ -145,5 +160,5 @@ export function assemble(
     }),
     onFailed,
   });
-  return { backup, formation, transport, space, metrics, authority, frontend, source, whyNot };
+  return { backup, formation, transport, space, clusterSpace, recovery, metrics, authority, frontend, source, whyNot };
 }

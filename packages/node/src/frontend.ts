@@ -34,6 +34,7 @@ import { LoadLedger } from "./service/vitals/load-ledger.js";
 import { VitalsExchange } from "./service/vitals/vitals-exchange.js";
 import { Watches } from "./service/watch/watches.js";
 import { WriteAdmission } from "./service/writes/admission.js";
+import type { WriteSpace } from "./service/writes/admission.js";
 import { WriteBudget } from "./service/writes/write-budget.js";
 import type { HostPort } from "./settings/host-port.js";
 import {
@@ -57,6 +58,7 @@ type FromNode =
 export interface FrontendOptions extends Pick<NodeServiceOptions, FromNode | "onFailed"> {
   readonly traffic: ClientTraffic;
   readonly space: DiskSpace;
+  readonly clusterSpace: WriteSpace;
   readonly group: () => Group | null;
   readonly peers: PeerTransport;
   readonly parts: NodeParts;
@@ -102,7 +104,7 @@ export class Frontend {
     const scheduler = new RequestScheduler({ requests, bytes });
     const readPath = new ReadPath({ waitingMax: limits.frameRequests, serving, whyNot, timings, onFailed });
     const budget = new WriteBudget(inflightBytesMax(options));
-    const admission = new WriteAdmission({ budget, group, serving, space: frontend.space });
+    const admission = new WriteAdmission({ budget, group, serving, space: frontend.clusterSpace });
     const watches = new Watches({
       unsentBytesMax: Math.min(options.watchUnreadBytes, unreadBytesMax(options) >> 1),
       progressMs: options.watchProgressMs,

@@ -3,6 +3,7 @@ import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
 import { assemble } from "./assembly.js";
 import type { Assembly } from "./assembly.js";
+import { ROOM } from "./base/room.js";
 import { ReplicaDiffersError } from "./base/errors.js";
 import type { Timings } from "./base/timings.js";
 import { withResolvers } from "./base/with-resolvers.js";
@@ -184,6 +185,8 @@ export class Node implements RunningNode {
       logger: this.#logger,
       timings: this.#timings,
       space: this.#parts.space,
+      takesDeletes: () => this.#parts.clusterSpace.room >= ROOM.deletes,
+      isStranded: (member) => this.#parts.recovery.isStranded(member),
       send: (peer, lane, bytes) => this.#transport.send(peer, lane, bytes),
       logFormat: this.#formation.identity().logFormat,
       logFormatOf: (server) => this.#transport.logFormatOf(server),
@@ -196,6 +199,7 @@ export class Node implements RunningNode {
       onLeaderChanged: (leader) => {
         this.#ticker?.wake();
         this.#noteCluster(leader !== null);
+        this.#parts.clusterSpace.count(this.#serving?.group);
         this.#parts.metrics.leaderSeen(leader?.name ?? null);
         this.#frontend.leaderChanged(leader, this.#serving?.group.leads === true);
       },
@@ -221,12 +225,7 @@ export class Node implements RunningNode {
     }
     this.#applied();
     this.#parts.backup.opened(this.#serving);
-    this.#ticker = startTicks(opened.group, {
-      backup: this.#parts.backup.member,
-      transport: this.#transport,
-      space: this.#parts.space,
-      frontend: this.#frontend,
-    });
+    this.#ticker = startTicks(opened.group, { ...this.#parts, backup: this.#parts.backup.member });
   }
 
   #applied(): void {

@@ -29,10 +29,10 @@ export function overloaded(message: string): RequestRefusal {
 }
 
 /** The write had no effect because the disk is full. A retry may succeed under a new leader or once space is freed. */
-export function noSpace(freeBytes: number, neededBytes: number): RequestRefusal {
+export function noSpace(cause: string): RequestRefusal {
   return {
     code: "NO_SPACE",
-    message: `the leader's disk is full: ${freeBytes} bytes are free, ${neededBytes} are needed`,
+    message: `${cause}; free or add space, or run \`raftkv admin compact\`, which also frees that of deleted keys`,
     leader: null,
     retryAfterMs: NO_SPACE_RETRY_MS,
   };

@@ -1,5 +1,7 @@
 import { fileSystemSpace } from "@raftkv/store";
 import type { FileSystemSpace } from "@raftkv/store";
+import { ROOM } from "../base/room.js";
+import type { Room } from "../base/room.js";
 import { Periodic } from "../pace/periodic.js";
 import type { Logger } from "../log-lines/logger.js";
 
@@ -14,6 +16,8 @@ export interface DiskSpaceOptions {
   readonly idleIntervalMs?: number;
   /** Returns the bytes of accepted writes that have not reached the disk yet. */
   readonly inflightBytes: () => number;
+  /** Returns whether the log has already allocated the segment that the thresholds set aside for it. */
+  readonly hasNextSegment: () => boolean;
   readonly logger: Logger;
   /** Called when the node starts rejecting client writes. */
   readonly onFull: () => void;
@@ -21,28 +25,26 @@ export interface DiskSpaceOptions {
 }
 
 /** Each written byte may be stored three times at once: in the Raft log, in LevelDB's log and in a table. */
-const COPIES = 3;
+export const COPIES = 3;
 
 /** To prevent flapping, recovery requires free space to exceed the threshold by this fraction. */
 const HYSTERESIS = 1 / 16;
 
-/**
- * Free-space thresholds in bytes. Below `spare`, optional data is deleted. Below `admit`, client writes are rejected.
- * Below `append`, a follower stops accepting entries from the leader.
- */
-export interface SpaceThresholds {
-  readonly spare: number;
-  readonly admit: number;
-  readonly append: number;
-}
+/** Inodes have the thresholds of bytes, with a reserve for the files that a few checkpoints and merges create. */
+const INODES = { reserveBytes: 256, segmentBytes: 2 };
+
+/** The free space that optional data needs, each level of `ROOM`, and the next chunk of a snapshot. */
+export type SpaceThresholds = Readonly<Record<(typeof USES)[number], number>>;
+const USES = ["spare", "writes", "deletes", "upkeep", "snapshot"] as const;
 
 /**
  * Computes the thresholds. The node needs one whole log segment to store its term and vote, and a reserve for one
  * checkpoint. The reserve is capped at half of the file system, because with half of the disk free, LevelDB can rewrite
  * all of its data.
  *
- * `admit` is above `append`, so that followers with disks of the same size can store whatever the leader accepted.
- * `spare` is higher still, which leaves time for a checkpoint to free space before writes are rejected.
+ * `spare` leaves time for a checkpoint to free space before writes are rejected. A follower takes all entries down to
+ * `upkeep`, so that it can store whatever the leader accepted before it knew. A snapshot may take more, because it is
+ * the only way in which a member that has stopped there can shrink.
  */
 export function watermarks(
   totalBytes: number,
@@ -52,8 +54,10 @@ export function watermarks(
   const admit = reserve + segmentBytes;
   return {
     spare: admit + Math.min(reserveBytes, totalBytes / 8),
-    admit,
-    append: reserve * 0.75 + segmentBytes,
+    writes: admit,
+    deletes: reserve * (5 / 8) + segmentBytes,
+    upkeep: reserve / 4 + segmentBytes,
+    snapshot: reserve / 8 + segmentBytes,
   };
 }
 
@@ -67,10 +71,12 @@ export class DiskSpace {
   #freeBytes = 0;
   /** The estimated space used since the last check. */
   #spentBytes = 0;
-  #thresholds: SpaceThresholds = { spare: 0, admit: 0, append: 0 };
-  #admits = true;
-  #takesEntries = true;
-  #hasSpare = true;
+  #thresholds: SpaceThresholds = { spare: 0, writes: 0, deletes: 0, upkeep: 0, snapshot: 0 };
+  readonly #allows = { spare: true, writes: true, deletes: true, upkeep: true, snapshot: true };
+  /** The highest threshold below `spare` that the free space is still above. */
+  #nextBytes = -Infinity;
+  /** It is null if the file system has no limit. */
+  #inodes: { readonly free: number; readonly needed: number; readonly areLow: boolean } | null = null;
   #isChecking = false;
   #warnedOfFailure = false;
   #warnedOfGuess = false;
@@ -93,34 +99,62 @@ export class DiskSpace {
     return this.#freeBytes;
   }
 
+  /** The number of free inodes if they are running out, or else null. */
+  get scarceInodes(): number | null {
+    return this.#inodes?.areLow === true ? this.#inodes.free : null;
+  }
+
+  get room(): Room {
+    const { deletes, upkeep, writes } = this.#allows;
+    return writes ? ROOM.writes : deletes ? ROOM.deletes : upkeep ? ROOM.upkeep : ROOM.none;
+  }
+
   /** Whether client writes are accepted. */
   get admits(): boolean {
-    return this.#admits;
+    return this.#allows.writes;
   }
 
   /** Whether entries from the leader are accepted and acknowledged. */
   get takesEntries(): boolean {
-    return this.#takesEntries;
+    return this.#allows.upkeep;
+  }
+
+  get takesSnapshot(): boolean {
+    return this.#allows.snapshot;
   }
 
   /** Whether there is enough space to keep optional data, such as spare log segments. */
   get hasSpare(): boolean {
-    return this.#hasSpare;
+    return this.#allows.spare;
   }
 
   /** The free space required to accept client writes. */
   get neededBytes(): number {
-    return Math.ceil(this.#thresholds.admit * (this.#admits ? 1 : 1 + HYSTERESIS));
+    return needed(this.#thresholds.writes, this.admits);
+  }
+
+  /** Estimates the free bytes beyond those that writes need. No number of bytes helps if inodes are lacking. */
+  get headroomBytes(): number {
+    if (this.#thresholds.writes === 0) return Infinity;
+    return this.#lacksInodes ? -Infinity : this.#freeBytes - this.#spentBytes - this.neededBytes;
+  }
+
+  /** Says what is free and what writes need. */
+  get shortage(): string {
+    return this.#lacksInodes
+      ? `${this.#inodes?.free} inodes are free, ${this.#inodes?.needed} are needed`
+      : `${this.#freeBytes} bytes are free, ${this.neededBytes} are needed`;
+  }
+
+  get #lacksInodes(): boolean {
+    return this.#inodes !== null && this.#inodes.free < this.#inodes.needed && !this.admits;
   }
 
   spend(bytes: number): void {
     this.#spentBytes += bytes * COPIES;
     this.#hasWritten = true;
     if (this.#isIdle) this.#checkEvery(false);
-    const { admit, append } = this.#thresholds;
-    // Check at once if the estimated free space falls below the next threshold: first `admit`, then `append`.
-    const next = this.#admits ? admit : this.#takesEntries ? append : -Infinity;
-    if (this.#freeBytes - this.#spentBytes < next) void this.#check();
+    if (this.#freeBytes - this.#spentBytes < this.#nextBytes) void this.#check();
   }
 
   close(): void {
@@ -136,7 +170,7 @@ export class DiskSpace {
   }
 
   readonly #due = (): void => {
-    const isIdle = !this.#hasWritten && this.#hasSpare;
+    const isIdle = !this.#hasWritten && this.hasSpare;
     this.#hasWritten = false;
     if (isIdle !== this.#isIdle) this.#checkEvery(isIdle);
     void this.#check();
@@ -155,17 +189,28 @@ export class DiskSpace {
     }
   }
 
-  #update({ bsize, blocks, bavail, isGuessed }: FileSystemSpace): void {
+  #update({ bsize, blocks, bavail, ffree = 0, files = 0, isGuessed }: FileSystemSpace): void {
     if (isGuessed === true) this.#warnOfGuess(bsize);
     this.#thresholds = watermarks(bsize * blocks, this.#options);
     this.#freeBytes = bsize * bavail;
     const left = this.#freeBytes - COPIES * this.#options.inflightBytes();
-    this.#hasSpare = passes(left, this.#thresholds.spare, this.#hasSpare);
-    this.#takesEntries = passes(left, this.#thresholds.append, this.#takesEntries);
-    const admits = passes(left, this.#thresholds.admit, this.#admits);
-    if (admits === this.#admits) return;
-    this.#admits = admits;
-    const { directory, logger, onFull } = this.#options;
+    const { directory, hasNextSegment, logger, onFull, segmentBytes } = this.#options;
+    const ofInodes = watermarks(files, INODES);
+    const admitted = this.admits;
+    this.#nextBytes = -Infinity;
+    for (const use of USES) {
+      // Otherwise the allocation of one segment could take the disk past several thresholds at once.
+      const isAllocated = use !== "spare" && use !== "writes" && hasNextSegment();
+      const bytes = this.#thresholds[use] - (isAllocated ? segmentBytes : 0);
+      const before = this.#allows[use];
+      const hasInodes = files === 0 || ffree >= needed(ofInodes[use], before);
+      this.#allows[use] = hasInodes && left >= needed(bytes, before);
+      if (this.#allows[use] && use !== "spare") this.#nextBytes = Math.max(this.#nextBytes, bytes);
+    }
+    const { admits, hasSpare } = this;
+    const areLow = ffree < needed(ofInodes.spare, hasSpare);
+    this.#inodes = files === 0 ? null : { free: ffree, needed: needed(ofInodes.writes, admits), areLow };
+    if (admits === admitted) return;
     const facts = { directory, freeBytes: this.#freeBytes, neededBytes: this.neededBytes };
     if (admits) {
       logger.info(facts, `writes are accepted again: ${this.#freeBytes} bytes are free in ${directory}`);
@@ -173,7 +218,7 @@ export class DiskSpace {
     }
     logger.warn(
       facts,
-      `writes are refused: ${this.#freeBytes} bytes are free in ${directory}, ${this.neededBytes} are needed`,
+      `writes are refused: ${this.shortage} in ${directory}`,
     );
     onFull();
   }
@@ -201,6 +246,6 @@ export class DiskSpace {
   }
 }
 
-function passes(left: number, threshold: number, before: boolean): boolean {
-  return left >= (before ? threshold : threshold * (1 + HYSTERESIS));
+function needed(threshold: number, isMet: boolean): number {
+  return Math.ceil(isMet ? threshold : threshold * (1 + HYSTERESIS));
 }

@@ -17,6 +17,10 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly log: LogWriter;
   readonly timings: Timings;
   readonly space: SpaceForEntries;
+  /** Returns whether the leader and a majority have room for deletions (W14). */
+  readonly takesDeletes: () => boolean;
+  /** Returns whether only a snapshot can give a member room again (W15). */
+  readonly isStranded: (member: ServerId) => boolean;
   readonly send: (peer: ServerId, lane: Lane, frame: PackedFrame) => void;
   /** The newest log format that this node supports. */
   readonly logFormat: number;

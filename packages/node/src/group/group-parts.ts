@@ -183,6 +183,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     hashCheckDue: (nowMs) => data?.hashChecks.due(nowMs) ?? null,
     time,
     historyKeepMs: () => history.keepMs,
+    takesDeletes: host.takesDeletes,
     floor: () => replica?.store?.compactionFloor ?? Infinity,
     nowMs: () => performance.now(),
   });
@@ -277,7 +278,7 @@ function assembleData(
     hasRoom: (bytes) => {
       // Report each chunk, because a fast transfer could fill the disk between two periodic checks of the free space.
       space.spend(bytes);
-      return space.takesEntries;
+      return space.takesSnapshot;
     },
     sendBytes: (peer, bytes) => host.send(peer, "snapshot", bytes),
     announce: (message) => outgoing.send([message]),
@@ -328,7 +329,7 @@ function assembleHealing(
 }
 
 function assembleCheckpointer(
-  { compactable, id: group, log, logger, onFailed, options, space, timings }: GroupHost,
+  { compactable, id: group, isStranded, log, logger, onFailed, options, space, timings }: GroupHost,
   { applier, data, raft, step }: Pick<GroupParts, "raft" | "data" | "applier"> & Pick<GroupLoop, "step">,
 ): Checkpointer {
   const hasSpare = (): boolean => space.hasSpare;
@@ -339,6 +340,8 @@ function assembleCheckpointer(
     policy: options,
     isWitness: data === null,
     hasSpare,
+    isFull: () => !space.admits,
+    isStranded,
     logger,
     coveredFor: (peer) => data?.snapshots.coveredFor(peer) ?? null,
     heldIndex: () => data?.snapshots.heldIndex ?? Infinity,

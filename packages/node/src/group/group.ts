@@ -248,8 +248,8 @@ export class Group {
   }
 
   /** Transfers leadership (§3.10). Does nothing during a transfer, as the core would refuse and log a second one. */
-  handOver(): void {
-    if (this.status.transfer === null) this.happened({ kind: "transferLeadership", to: null });
+  handOver(to: ServerId | null = null): void {
+    if (this.status.transfer === null) this.happened({ kind: "transferLeadership", to });
   }
 
   tick(nowMs: number, ticks: number): void {

@@ -1,10 +1,12 @@
+import type { ServerId } from "raft-ts";
+
 /** The pause between transfers doubles each time, so two nodes with full disks do not keep trading leadership. */
 const PAUSE_MS = { first: 1_000, last: 60_000 };
 
 export interface LeadingGroup {
   readonly leads: boolean;
-  /** Transfers leadership to the most suitable member (§3.10). */
-  handOver(): void;
+  /** Transfers leadership to a member, or with null to the most suitable one (§3.10). */
+  handOver(to: ServerId | null): void;
 }
 
 /** Moves leadership away from a leader whose disk is full or stalled, so that writes can continue elsewhere (W12). */
@@ -17,8 +19,8 @@ export class HandOver {
     this.#group = group;
   }
 
-  tick(nowMs: number, canWrite: boolean): void {
-    if (canWrite) {
+  tick(nowMs: number, shouldStay: boolean, to: ServerId | null = null): void {
+    if (shouldStay) {
       this.#pauseMs = PAUSE_MS.first;
       this.#nextMs = 0;
       return;
@@ -26,6 +28,6 @@ export class HandOver {
     if (nowMs < this.#nextMs || !this.#group.leads) return;
     this.#nextMs = nowMs + this.#pauseMs;
     this.#pauseMs = Math.min(this.#pauseMs * 2, PAUSE_MS.last);
-    this.#group.handOver();
+    this.#group.handOver(to);
   }
 }

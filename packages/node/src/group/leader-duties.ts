@@ -58,6 +58,8 @@ export interface LeaderDutiesOptions {
   readonly time: LeaderCalendar;
   /** Returns how long old revisions are kept. With 0 they are kept until a client compacts them. */
   readonly historyKeepMs: () => number;
+  /** Expiry and trimming wait while this returns false, because they would use up the last reserve (W12). */
+  readonly takesDeletes: () => boolean;
   readonly floor: () => number;
   /** A monotonic clock. */
   readonly nowMs: () => number;
@@ -184,7 +186,7 @@ export class LeaderDuties {
   }
 
   #dueUpkeep(machine: StateMachine): Command | null {
-    if (machine.settings.logFormat < STREAMS_FORMAT) return null;
+    if (machine.settings.logFormat < STREAMS_FORMAT || !this.#options.takesDeletes()) return null;
     if (this.#upkeep?.machine !== machine)
       this.#upkeep = new Upkeep(machine, () => this.#options.time.agreedMs());
     return this.#upkeep.next(this.stampMs());

@@ -1,7 +1,9 @@
 import { readFrames } from "raft-ts";
 
 export interface SpaceForEntries {
+  readonly admits: boolean;
   readonly takesEntries: boolean;
+  readonly takesSnapshot: boolean;
   /** Whether there is enough space to keep optional data, such as spare log segments. */
   readonly hasSpare: boolean;
   /** Records that `bytes` bytes of entries were accepted. */

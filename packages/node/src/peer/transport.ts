@@ -19,6 +19,8 @@ import type {
 import { Watermarks } from "./watermarks.js";
 import type { WatermarksOptions } from "./watermarks.js";
 import type { Formation, PeerRefusal } from "./formation.js";
+import { decodeRoomPing, encodeRoomPing } from "../base/room.js";
+import type { RoomReport } from "../base/room.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { MemberRecord } from "../data-dir/identity.js";
@@ -59,6 +61,8 @@ export interface TransportOptions extends Pick<WatermarksOptions, "status" | "re
   readonly onConnectionLost: (peer: ServerId) => void;
   /** Called when messages in flight to this peer may have been lost. */
   readonly onUnreachable: (peer: ServerId) => void;
+  /** Called when `rooms` has changed. */
+  readonly onRoom: () => void;
   /** Called when a member reports that this server was removed. */
   readonly onRemoved: () => void;
   readonly onFailed: (error: unknown) => void;
@@ -78,6 +82,8 @@ interface Link {
  * (heartbeats and votes), bulk (entries) and snapshot. Each member dials this node in the same way.
  */
 export class PeerTransport {
+  /** What each connected server last reported of its disk, by server id (W14). */
+  readonly rooms = new Map<string, RoomReport>();
   readonly #options: TransportOptions;
   readonly #certificates: LiveCertificates | null;
   readonly #acceptor: PeerAcceptor;
@@ -85,6 +91,7 @@ export class PeerTransport {
   readonly #watermarks: Watermarks;
   readonly #strangers: ListedStrangers;
   #sentWatermark: LogFloor | null = null;
+  #roomPing: Buffer | null = null;
   #sentAtMs = 0;
   #closed = false;
   #closing: Promise<unknown> | null = null;
@@ -128,10 +135,15 @@ export class PeerTransport {
       onPing: (peer, data) => {
         const watermark = decodeFloorPing(peer.serverId, data);
         if (watermark !== null && formation.member(peer.serverId) !== null) this.#watermarks.heard(watermark);
+        const report = peer.lane === "control" ? decodeRoomPing(data) : null;
+        if (report === null) return;
+        this.rooms.set(peer.serverId, report);
+        transportOptions.onRoom();
       },
       // Heartbeats use the control lane, so its loss is the first sign that a leader has died (R4).
       onLost: (peer) => {
         if (peer.lane !== "control") return;
+        this.rooms.delete(peer.serverId);
         if (this.#closing === null) void this.#watermarks.save();
         onConnectionLost(serverId(peer.serverId));
       },
@@ -201,6 +213,11 @@ export class PeerTransport {
     if (watermark === this.#sentWatermark) return;
     this.#sentWatermark = watermark;
     for (const { lanes } of this.#links.values()) lanes.control.ping(encodeFloorPing(watermark));
+  }
+
+  reportRoom(report: RoomReport): void {
+    this.#roomPing = encodeRoomPing(report);
+    for (const { lanes } of this.#links.values()) lanes.control.ping(this.#roomPing);
   }
 
   get accepted(): AcceptedPeers {
@@ -383,6 +400,7 @@ export class PeerTransport {
         forward()?.found(address, version);
         // The watermark may have risen since the hello was sent, so it is sent again.
         this.#sentWatermark = null;
+        if (this.#roomPing !== null) this.#links.get(member.name)?.lanes.control.ping(this.#roomPing);
       },
       onDown: () => {
         logger.info({ peer: member.name, lane }, `lost the connection to ${member.name}`);

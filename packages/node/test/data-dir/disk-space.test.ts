@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { encodeFrame, groupId, logIndex, term } from "raft-ts";
 import { until } from "@raftkv/kit";
+import { ROOM } from "../../dist/base/room.js";
 import { DiskSpace, watermarks } from "../../dist/data-dir/disk-space.js";
 import { HandOver } from "../../dist/group/hand-over.js";
 import { needsRoom } from "../../dist/group/space-for-entries.js";
@@ -12,6 +13,7 @@ const MIB = 1024 * 1024;
 describe("the room on the disk (W12)", () => {
   let space: DiskSpace | null = null;
   let fulls = 0;
+  let hasNextSegment = false;
   let inflightBytes = 0;
 
   async function watch(
@@ -20,6 +22,7 @@ describe("the room on the disk (W12)", () => {
     idleIntervalMs = checkIntervalMs,
   ): Promise<DiskSpace> {
     fulls = 0;
+    hasNextSegment = false;
     inflightBytes = 0;
     space = new DiskSpace({
       directory: "/data",
@@ -28,6 +31,7 @@ describe("the room on the disk (W12)", () => {
       checkIntervalMs,
       idleIntervalMs,
       inflightBytes: () => inflightBytes,
+      hasNextSegment: () => hasNextSegment,
       logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
       onFull: () => (fulls += 1),
       statfs: disk.statfs,
@@ -47,13 +51,17 @@ describe("the room on the disk (W12)", () => {
     const options = { reserveBytes: 64 * MIB, segmentBytes: 16 * MIB };
     expect(watermarks(10_000 * MIB, options)).to.deep.equal({
       spare: 144 * MIB,
-      admit: 80 * MIB,
-      append: 64 * MIB,
+      writes: 80 * MIB,
+deletes: 56 * MIB,
+upkeep: 32 * MIB,
+snapshot: 24 * MIB,
     });
     expect(watermarks(8 * MIB, options)).to.deep.equal({
       spare: 21 * MIB,
-      admit: 20 * MIB,
-      append: 19 * MIB,
+      writes: 20 * MIB,
+deletes: 18.5 * MIB,
+upkeep: 17 * MIB,
+snapshot: 16.5 * MIB,
     });
   });
 
@@ -83,12 +91,41 @@ describe("the room on the disk (W12)", () => {
     };
     expect(await at(65)).to.deep.equal([true, true]);
     expect(await at(64)).to.deep.equal([false, true]);
-    expect(await at(48)).to.deep.equal([false, false]);
-    expect(await at(51)).to.deep.equal([false, false]);
-    expect(await at(53)).to.deep.equal([false, true]);
+    expect(await at(16)).to.deep.equal([false, false]);
+    expect(await at(18)).to.deep.equal([false, false]);
+    expect(await at(19)).to.deep.equal([false, true]);
     expect(await at(68)).to.deep.equal([false, true]);
     expect(await at(70)).to.deep.equal([true, true]);
     expect(fulls).to.equal(1);
+  });
+
+  it("counts inodes like bytes, and names them", async () => {
+    const disk = new SmallDisk(1_000 * MIB);
+    const watched = await watch(disk);
+    const at = async (ffree: number, files = 100_000): Promise<unknown[]> => {
+      disk.inodes = { files, ffree };
+      await looked(disk);
+      return [watched.hasSpare, watched.room, watched.scarceInodes];
+    };
+    expect(await at(600)).to.deep.equal([true, ROOM.writes, null]);
+    expect(await at(500)).to.deep.equal([false, ROOM.writes, 500]);
+    expect(await at(250)).to.deep.equal([false, ROOM.deletes, 250]);
+    expect(watched.shortage).to.equal("250 inodes are free, 275 are needed");
+    expect(await at(150)).to.deep.equal([false, ROOM.upkeep, 150]);
+    expect(await at(60)).to.deep.equal([false, ROOM.none, 60]);
+    expect(await at(0, 0), "Btrfs has no limit").to.deep.equal([true, ROOM.writes, null]);
+  });
+
+  it("does not set a second segment aside once the log has allocated its next one", async () => {
+    const disk = new SmallDisk(1_000 * MIB);
+    const watched = await watch(disk);
+    hasNextSegment = true;
+    disk.freeBytes = 16.5 * MIB;
+    await looked(disk);
+    expect(watched.room).to.equal(ROOM.upkeep);
+    hasNextSegment = false;
+    await looked(disk);
+    expect(watched.room).to.equal(ROOM.none);
   });
 
   it("what may go goes above the first mark, by the reserve or an eighth of the disk", async () => {
@@ -134,9 +171,9 @@ describe("the room on the disk (W12)", () => {
     disk.freeBytes = 60 * MIB;
     const watched = await watch(disk, 60_000);
     expect([watched.admits, watched.takesEntries]).to.deep.equal([false, true]);
-    watched.spend(3 * MIB);
+    watched.spend(6 * MIB);
     expect(disk.looks).to.equal(1);
-    disk.freeBytes = 40 * MIB;
+    disk.freeBytes = 4 * MIB;
     watched.spend(1 * MIB);
     await until("entries are let pass by", () => (watched.takesEntries ? null : true));
     watched.spend(100 * MIB);

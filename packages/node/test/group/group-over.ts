@@ -17,7 +17,9 @@ export function groupOver(raft: object): Group {
     id: groupId(1),
     options: parseNodeOptions(NEVER_STARTED, {}),
     record: { serverId: "1111111111111111" },
-    space: { takesEntries: true, hasSpare: true },
+    takesDeletes: () => true,
+isStranded: () => false,
+space: { admits: true, takesEntries: true, takesSnapshot: true, hasSpare: true },
     places: {
       entries: () => [],
       member: () => null,

@@ -6,6 +6,7 @@ const BLOCK_BYTES = 4096;
 export class SmallDisk {
   totalBytes: number;
   freeBytes: number;
+  inodes = { files: 0, ffree: 0 };
   looks = 0;
 
   constructor(totalBytes: number) {
@@ -16,6 +17,7 @@ export class SmallDisk {
   readonly statfs = async (): Promise<FileSystemSpace> => {
     this.looks += 1;
     return {
+      ...this.inodes,
       bsize: BLOCK_BYTES,
       blocks: Math.floor(this.totalBytes / BLOCK_BYTES),
       bavail: Math.floor(this.freeBytes / BLOCK_BYTES),

@@ -79,6 +79,11 @@ export class WalAppender {
     this.#preparer = new SegmentPreparer(options);
   }
 
+  /** @internal */
+  get hasNextSegment(): boolean {
+    return this.#preparer.isReady;
+  }
+
   get spares(): string[] {
     return this.#preparer.spares;
   }

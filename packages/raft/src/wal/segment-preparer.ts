@@ -16,6 +16,8 @@ type Prepared = { readonly segment: OpenSegment } | { readonly error: unknown };
 export class SegmentPreparer {
   /** The paths of compacted segments waiting to be recycled (W13). Shared with `Compaction`. */
   readonly spares: string[] = [];
+  /** Whether the next segment has its disk space already. */
+  isReady = false;
   readonly #options: PreparerOptions;
   #nextNumber: number;
   /** Never rejects. A failure is thrown later, by `take`. */
@@ -41,6 +43,7 @@ export class SegmentPreparer {
       prepared = await this.prepare();
       this.#prepared = null;
     }
+    this.isReady = false;
     if ("error" in prepared) throw prepared.error;
     const { segment } = prepared;
     return segment.bytes < bytesMin ? growSegment(segment, bytesMin) : segment;
@@ -51,7 +54,10 @@ export class SegmentPreparer {
     const number = this.#nextNumber;
     this.#nextNumber += 1;
     return this.#recycleOrCreate({ number, epoch, bytes: segmentBytes }).then(
-      (segment) => ({ segment }),
+      (segment) => {
+ this.isReady = true;
+ return { segment };
+},
       (error: unknown) => ({ error }),
     );
   }

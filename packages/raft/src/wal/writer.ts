@@ -259,6 +259,11 @@ export class LogWriter {
     return this.#appender.spares.length;
   }
 
+  /** @internal The bytes written to the last segment, and whether the next one has its disk space already. */
+  get lastSegment(): { readonly bytes: number; readonly hasNext: boolean } {
+    return { bytes: this.#appender.segments.at(-1)?.bytes ?? 0, hasNext: this.#appender.hasNextSegment };
+  }
+
   stats(): WalStats {
     let bytes = 0;
     for (const segment of this.#appender.segments) bytes += segment.bytes;

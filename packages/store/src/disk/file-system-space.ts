@@ -10,6 +10,9 @@ export interface FileSystemSpace {
   readonly blocks: number;
   /** The number of blocks available to unprivileged users. */
   readonly bavail: number;
+  /** The numbers of all inodes and of the free ones. Both are absent or 0 if the file system has no known limit. */
+  readonly files?: number;
+  readonly ffree?: number;
   /** True if the block size could not be determined and `bsize` is an assumption. */
   readonly isGuessed?: boolean;
 }
@@ -32,12 +35,14 @@ const asked = new Map<string, { readonly unit: Promise<number | null>; readonly 
  */
 export async function fileSystemSpace(path: string): Promise<FileSystemSpace> {
   const stats: StatsFs & { readonly frsize?: number } = await statfs(path);
-  const { bavail, blocks, bsize, frsize = 0, type } = stats;
-  if (process.platform !== "linux" || (frsize === 0 && bsize === USUAL_BLOCK_BYTES && LOCAL_TYPES.has(type)))
-    return { bsize, blocks, bavail };
+  const { bavail, blocks, bsize, ffree, files, frsize = 0, type } = stats;
+  if (process.platform !== "linux") return { bsize, blocks, bavail };
+  // Shared file systems may invent their numbers of inodes, which must not stop a node that has room.
+  const counts = LOCAL_TYPES.has(type) ? { blocks, bavail, files, ffree } : { blocks, bavail };
+  if (frsize === 0 && bsize === USUAL_BLOCK_BYTES && LOCAL_TYPES.has(type)) return { bsize, ...counts };
   const unit = frsize > 0 ? frsize : await unitOf(path, bsize);
-  if (unit !== null) return { bsize: unit, blocks, bavail };
-  if (!SHARED_TYPES.has(type) || bsize <= USUAL_BLOCK_BYTES) return { bsize, blocks, bavail };
+  if (unit !== null) return { bsize: unit, ...counts };
+  if (!SHARED_TYPES.has(type) || bsize <= USUAL_BLOCK_BYTES) return { bsize, ...counts };
   // Assume small blocks. A low estimate only rejects writes early, but a high one lets the disk fill up (W12).
   return { bsize: USUAL_BLOCK_BYTES, blocks, bavail, isGuessed: true };
 }

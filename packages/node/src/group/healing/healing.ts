@@ -15,6 +15,8 @@ import { Sources } from "./sources.js";
 
 const REMIND_MS = 30_000;
 const NOTE_AGAIN_MS = 250;
+/** A store that was given up is recorded as damaged, and is told from those by this expectation. */
+const OUTDATED = "room for a snapshot beside this outdated store";
 
 export interface HealingOptions {
   readonly self: ServerId;
@@ -69,6 +71,7 @@ export class Healing {
   /** The reason why this node is not serving, or null if its store is intact. */
   get reason(): string | null {
     if (this.#damage === null) return null;
+    if (this.#damage.expected === OUTDATED) return "it has given up its outdated store, to make room for a snapshot";
     return `its store is damaged, and heals from a snapshot of another member: ${this.#damage.message}`;
   }
 
@@ -97,6 +100,14 @@ export class Healing {
     step({ kind: "storeDamaged" });
     onBegun();
     return true;
+  }
+
+  /** Deletes an intact store whose space the leader's snapshot needs, and waits for that like a damaged one (W15). */
+  giveUpStore(): void {
+    const { directory, generation, store } = this.#options.replica;
+    const mayHeal = store !== null && this.#healed < this.#options.healingsMax && !this.#options.isStopped();
+    const outdated = new StoreCorruptError(directory, OUTDATED, "none");
+    if (mayHeal && saveDamageNote(directory, generation, outdated)) this.takes(outdated);
   }
 
   tick(nowMs: number): void {
@@ -157,8 +168,8 @@ export class Healing {
     const { applier, logger, replica, step } = this.#options;
     removeDamageNote(replica.directory);
     this.#healedDamage = this.#damage;
+    if (this.#damage?.expected !== OUTDATED) this.#healed += 1;
     this.#damage = null;
-    this.#healed += 1;
     step({ kind: "storeRestored", index });
     applier.resume(index);
     const tookMs = Math.round(performance.now() - this.#beganMs);
@@ -174,6 +185,12 @@ export class Healing {
     this.#sources.reset();
     replica.damaged(damage);
     snapshots.storeDamaged();
+    if (damage.expected === OUTDATED) {
+      logger.warn(`this node does not serve for now: ${this.reason}`);
+      // A restart comes here too, and finishes a deletion that was interrupted.
+      replica.discard(this.#suspended).then(() => snapshots.retry(), this.#options.onFailed);
+      return;
+    }
     logger.error({ code: damage.code }, `this node has stopped serving: ${this.reason}`);
     if (!this.#note(damage))
       logger.warn("the disk has no room for damaged.json or for a snapshot: free some space");

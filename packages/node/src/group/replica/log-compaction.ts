@@ -14,6 +14,7 @@ export interface LogCompactionPolicy {
   readonly logKeepSnapshotBytes: number;
   /** The number of compacted segment files kept for reuse while the disk has space to spare (W13). */
   readonly walSpareSegments: number;
+  readonly walSegmentBytes: number;
 }
 
 export interface LogCompactionOptions {
@@ -23,6 +24,9 @@ export interface LogCompactionOptions {
   readonly policy: LogCompactionPolicy;
   readonly isWitness: boolean;
   readonly hasSpare: () => boolean;
+  readonly isFull: () => boolean;
+  /** Returns whether only a snapshot can give a member room again (W15). */
+  readonly isStranded: (member: ServerId) => boolean;
   readonly logger: Logger;
   /** Returns the index of the snapshot that is being sent to a member, or null if there is none. */
   readonly coveredFor: (peer: ServerId) => LogIndex | null;
@@ -37,8 +41,8 @@ export interface LogCompactionOptions {
 /**
  * Compacts the log after a checkpoint, and never beyond the checkpoint (W5, S4). A short tail of the log is always kept
  * for slow followers, and a longer tail if an active member needs it. A member that is receiving a snapshot gets the
- * longest tail, so that it does not need a second snapshot, and so does a backup that lags (B4). That longest
- * tail is given up when disk space is low (W12).
+ * longest tail, so that it does not need a second snapshot, and so does a backup that lags (B4). The tails
+ * are given up as disk space runs out (W15).
  *
  * A witness cannot send snapshots, so it keeps its log until the leader reports that all data members have it (R24).
  */
@@ -80,11 +84,12 @@ export class LogCompaction {
   }
 
   #limit(checkpoint: LogIndex): LogIndex {
-    const { compactable, hasSpare, heldIndex, isWitness, policy, raft } = this.#options;
-    const tail = Math.max(checkpoint - policy.logKeepEntries, this.#beforeTail(policy.logKeepBytes));
+    const { compactable, hasSpare, heldIndex, isFull, isWitness, policy, raft } = this.#options;
+    const tail = Math.max(checkpoint - policy.logKeepEntries, this.#beforeTail(this.#tailBytes()));
     const { appliedIndex, dataDurableIndex, progress } = raft.status();
     if (isWitness) return logIndex(Math.min(checkpoint, tail, dataDurableIndex));
-    const behindActive = this.#beforeTail(policy.logKeepActiveBytes);
+    const activeBytes = Math.min(policy.logKeepActiveBytes, isFull() ? policy.walSegmentBytes : Infinity);
+    const behindActive = this.#beforeTail(activeBytes);
     const behindSnapshot = hasSpare()
       ? Math.min(behindActive, this.#beforeTail(policy.logKeepSnapshotBytes))
       : behindActive;
@@ -98,6 +103,15 @@ export class LogCompaction {
     // A gap in the backup is better than a full disk (B4).
     const forBackup = hasSpare() ? Math.max(compactable(wanted), behindSnapshot) : wanted;
     return logIndex(Math.min(wanted, forBackup));
+  }
+
+  /** Returns how much of the log is kept although no member is known to need it. */
+  #tailBytes(): number {
+    const { hasSpare, isFull, isStranded, log, policy, raft } = this.#options;
+    if (raft.status().progress.some(({ id }) => isStranded(id))) return 0;
+    if (hasSpare()) return policy.logKeepBytes;
+    // The last segment cannot be deleted, so its entries cost nothing.
+    return Math.min(policy.logKeepBytes, isFull() ? log.lastSegment.bytes : policy.walSegmentBytes);
   }
 
   /** Warns if compacting to `index` forces another snapshot on a member. This happens at most once per snapshot. */
@@ -118,7 +132,8 @@ export class LogCompaction {
   #neededBy({ id, matchIndex, recentlyActive, state }: ProgressStatus): number {
     const covered = this.#options.coveredFor(id);
     if (covered !== null) return covered;
-    const { raft } = this.#options;
+    const { isStranded, raft } = this.#options;
+    if (isStranded(id)) return Infinity;
     if (id === raft.status().id || !recentlyActive || state === "snapshot") return Infinity;
     return matchIndex;
   }

@@ -1,3 +1,5 @@
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
 import { StateMachine, bootstrapCatalog } from "@raftkv/fsm";
 import {
   Store,
@@ -122,6 +124,15 @@ export class Replica {
   damaged(damage: StoreCorruptError): void {
     this.#damage ??= damage;
     this.#live?.store.fail(damage);
+  }
+
+  /** Deletes the files of a store that is durably marked as damaged. Its checkpoint stays, and keeps its generation. */
+  async discard(unused: Promise<void>): Promise<void> {
+    const path = join(this.directory, `store-${this.generation}`);
+    const store = this.#live?.store;
+    await unused;
+    await store?.close();
+    await rm(path, { recursive: true, force: true });
   }
 
   /**

@@ -141,6 +141,14 @@ export class GroupSnapshots {
     return this.#receiver.given;
   }
 
+  get lacksRoom(): boolean {
+    return this.#receiver.lacksRoom;
+  }
+
+  retry(): void {
+    this.#receiver.retry();
+  }
+
   get isTakingIn(): boolean {
     return this.#receiver.isTakingIn;
   }

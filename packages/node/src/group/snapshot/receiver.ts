@@ -14,7 +14,6 @@ import { saysQuiet, sizeIn } from "./sender.js";
 const FETCH_AGAIN_MS = 500;
 /** The CPU throttle is loosened at this interval, so that a transfer finishes even on a busy machine. */
 const HURRY_MS = 15_000;
-/** A long transfer logs how far it is at this interval. */
 /** The retry delay after running out of disk space. It is long, because each attempt fills the disk again. */
 const ROOM_AGAIN_MS = 60_000;
 /** The most chunks queued for the disk. No sender's window is this large. Excess chunks are dropped and refetched. */
@@ -92,6 +91,7 @@ export class SnapshotReceiver {
   #fetchedMs = 0;
   /** No fetch is sent before this time. */
   #againMs = 0;
+  #lacksRoom = false;
   #received = 0;
   #receivedBytes = 0;
 
@@ -102,6 +102,16 @@ export class SnapshotReceiver {
   /** The number of snapshots installed. */
   get received(): number {
     return this.#received;
+  }
+
+  /** Whether the wanted snapshot is not being fetched, because the disk has no room for it. */
+  get lacksRoom(): boolean {
+    return this.#lacksRoom && this.#wanted !== null && this.#incoming === null;
+  }
+
+  /** Ends the wait that follows a lack of room. */
+  retry(): void {
+    this.#againMs = 0;
   }
 
   get receivedBytes(): number {
@@ -234,7 +244,8 @@ export class SnapshotReceiver {
   }
 
   #fetch({ base, from, term }: Wanted, nowMs: number): void {
-    if (nowMs < this.#againMs || !this.#options.hasRoom(0)) return;
+    this.#lacksRoom = nowMs < this.#againMs || !this.#options.hasRoom(0);
+    if (this.#lacksRoom) return;
     this.#fetchedMs = nowMs;
     const { transfer = 0, writer = null } = this.#incoming ?? {};
     const next = term === ASKED && transfer === 0 ? base.index : (writer?.next ?? 0);

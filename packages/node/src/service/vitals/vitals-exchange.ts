@@ -69,6 +69,13 @@ export class VitalsExchange {
     ]);
   }
 
+  /** Resolves with null if the member does not answer. */
+  async of(id: ServerId): Promise<Vitals | null> {
+    const member = this.#options.formation.member(id);
+    const answer = member === null ? null : await this.#ask(member, 0);
+    return answer?.state === "answered" ? answer.vitals : null;
+  }
+
   async clients(): Promise<ClientLoads> {
     const { formation, ledger, peers } = this.#options;
     const missing: string[] = [];

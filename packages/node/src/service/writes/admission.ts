@@ -1,6 +1,8 @@
 import type { LeaderHint } from "@raftkv/protocol";
 import { STOPPING, noSpace, notLeader } from "../../base/refusals.js";
 import type { RequestRefusal } from "../../base/refusals.js";
+import { ROOM } from "../../base/room.js";
+import type { Room } from "../../base/room.js";
 import type { Group } from "../../group/group.js";
 import type { ServingGroup } from "../../group/serving.js";
 import { ClientProposal } from "../../group/writes/client-proposal.js";
@@ -8,7 +10,7 @@ import type { WriteOrigin } from "../../group/writes/client-proposal.js";
 import type { LogProposal } from "../../group/writes/log-proposal.js";
 import { CalendarGate } from "./calendar-gate.js";
 import { FormatGate } from "./format-gate.js";
-import { growsStore } from "./grows-store.js";
+import { roomNeededBy } from "./room-needed.js";
 import type { WriteBudget } from "./write-budget.js";
 
 export interface WriteAdmissionOptions {
@@ -20,11 +22,9 @@ export interface WriteAdmissionOptions {
 
 /** The free disk space, as write admission sees it (W12). */
 export interface WriteSpace {
-  readonly admits: boolean;
-  /** True while the disk, even if it counts as full, still has room for writes that do not grow the store. */
-  readonly takesEntries: boolean;
-  readonly freeBytes: number;
-  readonly neededBytes: number;
+  readonly room: Room;
+  /** Names the disks that are full. */
+  readonly shortage: string;
   spend(bytes: number): void;
 }
 
@@ -75,7 +75,7 @@ export class WriteAdmission {
 
   /** Refuses the waiting writes for which the disk has no room any more (W12). */
   spaceLost(): void {
-    const refusal = noSpace(this.#space.freeBytes, this.#space.neededBytes);
+    const refusal = noSpace(this.#space.shortage);
     this.#refuseWaiting((write) => !this.#hasRoomFor(write), refusal);
   }
 
@@ -104,7 +104,7 @@ export class WriteAdmission {
     const space = this.#space;
     if (this.#closed || group === null) proposal.refused(STOPPING);
     else if (!group.leads) proposal.refused(notLeader(group.leader));
-    else if (!this.#hasRoomFor(proposal)) proposal.refused(noSpace(space.freeBytes, space.neededBytes));
+    else if (!this.#hasRoomFor(proposal)) proposal.refused(noSpace(space.shortage));
     else {
       space.spend(proposal.bytes);
       // A forwarded write already holds a permit on the node that forwarded it (C2).
@@ -114,8 +114,8 @@ export class WriteAdmission {
   }
 
   #hasRoomFor({ command }: LogProposal): boolean {
-    const { admits, takesEntries } = this.#space;
-    return admits || (takesEntries && !growsStore(command, this.#hasStream));
+    const { room } = this.#space;
+    return room === ROOM.writes || room >= roomNeededBy(command, this.#hasStream);
   }
 
   readonly #hasStream = (name: Uint8Array): boolean => {

@@ -16,6 +16,8 @@ interface Case {
   /** By the member, what the snapshot covers that it is being sent. */
   readonly covered?: Readonly<Record<string, number>>;
   readonly hasSpare?: boolean;
+  readonly isFull?: boolean;
+  readonly stranded?: string;
   readonly warned?: string[];
 }
 
@@ -39,6 +41,7 @@ async function cutAt(given: Case) {
     compactable: (wanted: number) => wanted,
     raft: { status: () => status, baseAt: (index: number) => ({ index, term: 1 }) },
     log: {
+      lastSegment: { bytes: 3 },
       tailStart: (_group: number, bytes: number) => 101 - bytes,
       compact: async (_group: number, base: unknown) => {
         cut.push(base);
@@ -51,10 +54,13 @@ async function cutAt(given: Case) {
       logKeepActiveBytes: 10,
       logKeepSnapshotBytes: 50,
       walSpareSegments: 0,
+      walSegmentBytes: 8,
       ...policy,
     },
     isWitness: dataDurableIndex !== undefined,
     hasSpare: () => hasSpare,
+    isFull: () => given.isFull === true,
+    isStranded: (id: string) => id === given.stranded,
     logger: { info: () => undefined, warn: (_facts: unknown, line: string) => void warned.push(line) },
     coveredFor: (peer: string) => covered[peer] ?? null,
     heldIndex: () => Infinity,
@@ -69,6 +75,23 @@ async function cutAt(given: Case) {
 describe("the log is cut as far as the core knows it to be applied (S4)", () => {
   it("also when the checkpoint lies further, in the middle of a range that is being applied", async () => {
     expect(await cutAt({ appliedIndex: 7 })).to.equal(7);
+  });
+});
+
+describe("the log gives up its optional tail as space runs out (W15)", () => {
+  const ample = { appliedIndex: 100, policy: { logKeepEntries: 60, logKeepBytes: 60, logKeepActiveBytes: 90 } };
+  const progress = [{ id: "b", matchIndex: 20, recentlyActive: true, state: "replicate" }];
+
+  it("keeps a segment's worth on a low disk, and only the last segment on a full one", async () => {
+    expect(await cutAt(ample)).to.equal(40);
+    expect(await cutAt({ ...ample, hasSpare: false })).to.equal(92);
+    expect(await cutAt({ ...ample, hasSpare: false, isFull: true })).to.equal(97);
+  });
+
+  it("keeps what a lagging member needs until the disk is full, or that member has no room for it", async () => {
+    expect(await cutAt({ ...ample, progress, hasSpare: false })).to.equal(20);
+    expect(await cutAt({ ...ample, progress, hasSpare: false, isFull: true })).to.equal(92);
+    expect(await cutAt({ ...ample, progress, stranded: "b" })).to.equal(100);
   });
 });
 

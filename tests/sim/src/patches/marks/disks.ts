@@ -133,6 +133,6 @@ export const DISK_MARKS: readonly Mark[] = [
   {
     name: "a leader with a full or stalled disk hands over",
     file: "node/src/group/hand-over.ts",
-    before: "this.#group.handOver();",
+    before: "this.#group.handOver(to);",
   },
 ];

@@ -1,11 +1,12 @@
 import type { Command, Op } from "@raftkv/fsm";
+import { ROOM } from "../../base/room.js";
+import type { Room } from "../../base/room.js";
 
 /**
- * Returns true if a write needs more disk space, and so must be refused on a full disk (W12). Deletes and compactions
- * are allowed because they free space. Sessions are allowed because the CLI needs one to send those commands.
- * Keep-alives are allowed so that a live client does not lose its lease and the lease's keys (F5).
+ * Returns the room that a write needs (W12). Only a compaction frees space, so deletions must leave room for it, and
+ * for the session that sends it. Keep-alives share that reserve, so that a live client does not lose its lease (F5).
  */
-export function growsStore(command: Command, hasStream: (name: Uint8Array) => boolean): boolean {
+export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => boolean): Room {
   switch (command.kind) {
     case "put":
     case "increment":
@@ -14,21 +15,22 @@ export function growsStore(command: Command, hasStream: (name: Uint8Array) => bo
     case "leaseGrant":
     case "catalogChange":
     case "settingsChange":
-      return true;
+      return ROOM.writes;
     case "txn":
-      return [...command.then, ...command.else].some(puts);
+      return [...command.then, ...command.else].some(puts) ? ROOM.writes : ROOM.deletes;
     case "streamChange":
       // `create` on an existing stream only changes its settings. That needs no space, and lower limits free some.
-      if (command.change.kind === "create") return !hasStream(command.name);
-      return command.change.kind === "fence";
+      if (command.change.kind === "create") return hasStream(command.name) ? ROOM.deletes : ROOM.writes;
+      return command.change.kind === "fence" ? ROOM.writes : ROOM.deletes;
     case "streamUpkeep":
     case "expire":
+    case "delete":
+    case "leaseRevoke":
+      return ROOM.deletes;
     case "revisionRaise":
     // A permission must be revocable on a full disk too.
     case "authChange":
     case "alarm":
-    case "delete":
-    case "leaseRevoke":
     case "leaseKeepAlive":
     case "sessionOpen":
     case "sessionKeepAlive":
@@ -41,7 +43,7 @@ export function growsStore(command: Command, hasStream: (name: Uint8Array) => bo
     case "backupNote":
     case "hashCheck":
     case "hashPart":
-      return false;
+      return ROOM.upkeep;
   }
 }
 

@@ -1,0 +1,36 @@
+/** What a disk still has room for (W12). Each level includes the lower ones. The numbers are sent to other members. */
+export const ROOM = {
+  none: 0,
+  /** The last reserve, which is for compactions, sessions and renewals. */
+  upkeep: 1,
+  /** A deletion is stored as history, so it takes space until it is compacted. */
+  deletes: 2,
+  writes: 3,
+} as const;
+export type Room = (typeof ROOM)[keyof typeof ROOM];
+
+/** What a member tells the others about its disk. */
+export interface RoomReport {
+  readonly room: Room;
+  /** The free bytes beyond those that writes need. It is negative on a full disk. */
+  readonly headroomBytes: number;
+  /** The size of the store. It is measured only while some member may lack room, and is NaN otherwise. */
+  readonly storeBytes: number;
+}
+
+/** A watermark's ping has 16 bytes, and earlier releases ignore a ping of any other length. */
+const PING_BYTES = 17;
+
+export function encodeRoomPing({ headroomBytes, room, storeBytes }: RoomReport): Buffer {
+  const bytes = Buffer.alloc(PING_BYTES, room);
+  bytes.writeDoubleBE(headroomBytes, 1);
+  bytes.writeDoubleBE(storeBytes, 9);
+  return bytes;
+}
+
+/** Returns null if the ping carries no report. */
+export function decodeRoomPing(bytes: Buffer): RoomReport | null {
+  if (bytes.length !== PING_BYTES) return null;
+  const room = Math.min(bytes.readUInt8(0), ROOM.writes) as Room;
+  return { room, headroomBytes: bytes.readDoubleBE(1), storeBytes: bytes.readDoubleBE(9) };
+}

@@ -1,0 +1,157 @@
+import type { RaftStatus, ServerId } from "raft-ts";
+import { ROOM } from "../../base/room.js";
+import type { Room, RoomReport } from "../../base/room.js";
+import { COPIES } from "../../data-dir/disk-space.js";
+import type { DiskSpace } from "../../data-dir/disk-space.js";
+import type { Group } from "../../group/group.js";
+import type { PeerTransport } from "../../peer/transport.js";
+import type { Vitals } from "../vitals/vitals.js";
+import type { WriteSpace } from "./admission.js";
+
+/** A voter that lacks what was committed this long ago cannot help to commit the next write. */
+const LAG_MS = 500;
+/** A member of an earlier release is asked at this interval, and when writes have taken this part of its headroom. */
+const ASK = { everyMs: 1_000, part: 1 / 16 };
+/** A member reports again when its headroom has changed by this part. */
+const REPORTED_PART = 1 / 16;
+const UNKNOWN: RoomReport = { room: ROOM.writes, headroomBytes: Infinity, storeBytes: NaN };
+
+export interface ClusterSpaceOptions {
+  readonly disk: DiskSpace;
+  readonly peers: Pick<PeerTransport, "reaches" | "reportRoom" | "rooms">;
+  readonly segmentBytes: number;
+  readonly inflightBytes: () => number;
+  readonly nameOf: (member: ServerId) => string;
+  readonly vitalsOf: (member: ServerId) => Promise<Vitals | null>;
+  /** Called when the majority has less room than before. */
+  readonly onLess: () => void;
+}
+
+type Voter = RoomReport & { readonly id: ServerId };
+
+/**
+ * Knows what the leader and a majority of the voters have room for (W14). An entry that a majority cannot store would
+ * block the log, and with it the compaction that frees space.
+ */
+export class ClusterSpace implements WriteSpace {
+  readonly #options: ClusterSpaceOptions;
+  /** Members of earlier releases report nothing, so their room is derived from their vitals. */
+  readonly #asked = new Map<ServerId, { report: RoomReport; atMs: number; spentBytes: number }>();
+  /** The members that can help to commit, the roomiest first. It is empty on a follower. */
+  #voters: readonly Voter[] = [];
+  /** The report of the fullest member of the roomiest majority. */
+  #majority = UNKNOWN;
+  #reported: RoomReport | null = null;
+  #commits = { older: 0, newer: 0, atMs: -Infinity };
+  #spentBytes = 0;
+
+  constructor(options: ClusterSpaceOptions) {
+    this.#options = options;
+  }
+
+  get room(): Room {
+    const { disk, inflightBytes } = this.#options;
+    const { headroomBytes, room } = this.#majority;
+    // The followers' reports cannot count the writes that are still on their way to them.
+    const isOverdrawn = COPIES * inflightBytes() > Math.max(0, headroomBytes);
+    return Math.min(disk.room, room, isOverdrawn ? ROOM.deletes : ROOM.writes) as Room;
+  }
+
+  get shortage(): string {
+    const { disk, nameOf } = this.#options;
+    if (!disk.admits) return `the leader's disk is full: ${disk.shortage}`;
+    const names = this.#voters.filter((voter) => byRoom(voter, this.#majority) >= 0).map(({ id }) => nameOf(id));
+    return `no majority has room, because the disk is full on ${names.sort().join(" and ")}`;
+  }
+
+  spend(bytes: number): void {
+    this.#spentBytes += COPIES * bytes;
+    this.#options.disk.spend(bytes);
+  }
+
+  /** Returns a member that could accept more as the leader than this one does, or null. */
+  betterLeader(group: Group): ServerId | null {
+    const { room } = this.#options.disk;
+    if (this.#majority.room <= room) return null;
+    const { voters, witnesses } = group.status.configuration;
+    const mayLead = (id: ServerId): boolean => voters.includes(id) && !witnesses.includes(id);
+    return this.#voters.find((voter) => voter.room > room && mayLead(voter.id))?.id ?? null;
+  }
+
+  tick(nowMs: number, group: Group, storeBytes: number): void {
+    this.#report(storeBytes);
+    if (nowMs - this.#commits.atMs < LAG_MS && this.#asked.size === 0) return;
+    if (nowMs - this.#commits.atMs >= LAG_MS)
+      this.#commits = { older: this.#commits.newer, newer: group.status.commitIndex, atMs: nowMs };
+    this.#askOlderMembers(nowMs, group);
+    this.count(group);
+  }
+
+  /** Finds the majority's room anew. Call it when a report arrives, and when the leader changes. */
+  count(group: Group | undefined): void {
+    const before = this.#majority.room;
+    const status = group?.leads === true ? group.status : null;
+    this.#voters = status === null ? [] : this.#inStep(status).sort(byRoom);
+    this.#majority = UNKNOWN;
+    for (const ids of [status?.configuration.voters ?? [], status?.configuration.outgoing ?? []]) {
+      const majority = this.#voters.filter(({ id }) => ids.includes(id)).slice(0, (ids.length >> 1) + 1);
+      const fullest = majority.at(-1) ?? UNKNOWN;
+      if (byRoom(fullest, this.#majority) > 0) this.#majority = fullest;
+    }
+    if (this.#majority.room < before) this.#options.onLess();
+  }
+
+  #inStep({ id: self, progress }: RaftStatus): Voter[] {
+    const { disk, peers } = this.#options;
+    const others = progress.flatMap(({ id, matchIndex }) => {
+      const report = peers.rooms.get(id) ?? this.#asked.get(id)?.report ?? UNKNOWN;
+      // A full member counts even if it lags, so that a new leader knows of it before it has heard any follower.
+      const counts = matchIndex >= this.#commits.older || report.room < ROOM.writes;
+      return id !== self && peers.reaches(id) && counts ? [{ ...report, id }] : [];
+    });
+    // The leader's own check counts the writes in flight already.
+    return [{ ...UNKNOWN, room: disk.room, id: self }, ...others];
+  }
+
+  #report(storeBytes: number): void {
+    const { disk, peers } = this.#options;
+    const { headroomBytes, room } = disk;
+    const last = this.#reported;
+    if (last?.room === room && Object.is(last.storeBytes, storeBytes)) {
+      const nearerBytes = Math.min(Math.abs(headroomBytes), Math.abs(last.headroomBytes));
+      if (!(Math.abs(headroomBytes - last.headroomBytes) > REPORTED_PART * nearerBytes)) return;
+    }
+    this.#reported = { room, headroomBytes, storeBytes };
+    peers.reportRoom(this.#reported);
+  }
+
+  #askOlderMembers(nowMs: number, group: Group): void {
+    const { peers, vitalsOf } = this.#options;
+    const voters = group.leads ? group.status.configuration.voters : [];
+    const silent = voters.filter((id) => peers.reaches(id) && !peers.rooms.has(id));
+    for (const id of this.#asked.keys()) if (!silent.includes(id)) this.#asked.delete(id);
+    for (const id of silent) {
+      const last = this.#asked.get(id) ?? { report: UNKNOWN, atMs: -Infinity, spentBytes: 0 };
+      const { headroomBytes, room } = last.report;
+      const isSpent = room === ROOM.writes && this.#spentBytes - last.spentBytes > ASK.part * headroomBytes;
+      if (last.atMs === Infinity || (!isSpent && nowMs - last.atMs < ASK.everyMs)) continue;
+      const asked = { report: last.report, atMs: Infinity, spentBytes: this.#spentBytes };
+      this.#asked.set(id, asked);
+      void vitalsOf(id).then((vitals) => {
+        asked.atMs = nowMs;
+        if (vitals !== null) asked.report = this.#reportFrom(vitals);
+      });
+    }
+  }
+
+  /** An earlier release drops all entries soon after its disk counts as full, so writes stop a segment before that. */
+  #reportFrom({ isDiskLow, status }: Vitals): RoomReport {
+    const { disk, segmentBytes } = this.#options;
+    const headroomBytes = status.diskFreeBytes - (isDiskLow ? disk.neededBytes + segmentBytes : 0);
+    return { ...UNKNOWN, headroomBytes, room: status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes };
+  }
+}
+
+function byRoom(a: RoomReport, b: RoomReport): number {
+  return b.room - a.room || b.headroomBytes - a.headroomBytes || 0;
+}
