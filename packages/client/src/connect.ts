@@ -66,7 +66,7 @@ export async function connectOnly(
       onChange = () => {
         const refusal =
           finder.limits === null
-            ? finder.refusalOfAll
+            ? (finder.refusalOfAll ?? channel.logins?.failure ?? null)
             : (finder.otherClusters.mixture ?? channel.logins?.failure ?? null);
         if (refusal !== null) fail(refusal);
         else if (finder.limits === null) return;

@@ -20,6 +20,8 @@ import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
 import { forAnybody, nodeStatus, whyNotServing } from "./service/status.js";
 import { ClusterSpace } from "./service/writes/cluster-space.js";
+import { earlier } from "./settings/certificate-end.js";
+import type { CertificateEnd } from "./settings/certificate-end.js";
 import { segmentBytes } from "./settings/limits.js";
 import type { NodeOptions } from "./settings/options.js";
 
@@ -125,7 +127,9 @@ export function assemble(
     nameOf: (id) => formation.member(id)?.name ?? id,
     failure,
   });
-  const source = { options, formation, space: () => space, serving, failure, backup };
+  const certificateEnd = (): CertificateEnd | null =>
+ earlier(frontend.certificates?.end ?? null, transport.certificates?.end ?? null);
+  const source = { certificateEnd, options, formation, space: () => space, serving, failure, backup };
   const whyNot = (): string => whyNotServing(source, authority);
   const authority: Authority = new Authority({
     options,

@@ -21,6 +21,7 @@ import { KeptBytes } from "./pace/kept-bytes.js";
 import { memberAddresses } from "./peer/member-lists.js";
 import type { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
+import { FindingsLog } from "./service/findings-log.js";
 import { Forwarding } from "./service/forward/forwarding.js";
 import { NodeService } from "./service/node-service.js";
 import type { NodeServiceOptions } from "./service/node-service.js";
@@ -71,6 +72,7 @@ export interface FrontendOptions extends Pick<NodeServiceOptions, FromNode | "on
  */
 export class Frontend {
   readonly address: ClientAddress;
+  readonly certificates: LiveCertificates | null;
   readonly readPath: ReadPath;
   readonly admission: WriteAdmission;
   readonly watches: Watches;
@@ -82,6 +84,7 @@ export class Frontend {
   readonly #frontend: FrontendOptions;
   readonly #dispatcher: NativeDispatcher;
   readonly #protocols: readonly Protocol[];
+  readonly #findings: FindingsLog;
   readonly #rootReset: RootReset;
   #metrics: MetricsListener | null = null;
 
@@ -90,9 +93,10 @@ export class Frontend {
     const { requestTimeoutMs } = options;
     const limits = clientLimits(options);
     const kept = new KeptBytes(keptBytesMax(options));
+    this.certificates = LiveCertificates.ofClientAddress(options, logger);
     const address = new ClientAddress({
       listen: options.listenClient,
-      certificates: LiveCertificates.ofClientAddress(options, logger),
+      certificates: this.certificates,
       limits: addressLimits(options),
       kept,
       logRepeatMs: options.logRepeatMs,
@@ -155,6 +159,7 @@ export class Frontend {
     const pages = new RelayedPages(address, authority);
     const { traffic } = frontend;
     this.native = new NativeListener({ address, dispatcher, ledger, pages, relays, scheduler, traffic });
+    this.#findings = new FindingsLog(() => frontend.status(false), logger);
     this.#rootReset = new RootReset(options.dataDir, forwarder, logger);
     this.#activity = new Activity({
       name: options.name,
@@ -231,6 +236,7 @@ export class Frontend {
     this.#dispatcher.tick(nowMs, hasSpare);
     this.forwarding.forwarder.tick(nowMs);
     this.#frontend.authority.tick(nowMs);
+    this.#findings.tick(nowMs, this.#frontend.onFailed);
     this.#rootReset.tick(nowMs);
     this.#activity.tick(nowMs);
     this.service.ledger.tick(nowMs);

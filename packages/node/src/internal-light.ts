@@ -1,10 +1,11 @@
 // This is the part of ./internal that loads neither the store nor the server, for commands and embedding services.
-export { foreignWarning } from "./peer/foreign-members.js";
 export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 export { changedSettings, openConfigFile } from "./settings/config-file.js";
 export { loadBetween } from "@raftkv/protocol/internal";
 export type { ClientLoad } from "@raftkv/protocol/internal";
-export { backupConcerns, backupOf } from "./service/backup-concerns.js";
+export { findingLine, findingsOf } from "./service/findings.js";
+export type { Finding } from "./service/findings.js";
+export { backupOf } from "./service/backup-concerns.js";
 export { keyFileOf } from "./settings/backup-keys.js";
 export { locationOf } from "./settings/backup-location.js";
 // The simulator bundles these from their sources, and needs only their types.

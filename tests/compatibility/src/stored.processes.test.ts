@@ -123,7 +123,7 @@ function storedTests(release: Release): void {
     expect(checkpoint.floor).to.be.within(2, floor - 1);
     const tables = readdirSync(join(group, `store-${checkpoint.generation}`, "tables"));
     expect(tables.filter((name) => name.endsWith(".table"))).to.have.length.above(1);
-    expect(expected.snapshot.inspection).to.include({ format: release.logFormat < 8 ? 1 : 2 });
+    expect(expected.snapshot.inspection).to.include({ format: 1 });
   });
 
   describe("a data directory whose node was killed", () => {

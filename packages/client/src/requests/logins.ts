@@ -15,6 +15,8 @@ const RETRY_MS = { first: 50, last: 1_000 };
 const TICKET_WAIT_MS = 1_000;
 /** Bounds on the delay before a ticket is renewed, whatever TTL the node reports (C6). */
 const RENEW_MS = { soonest: 50, latest: 3_600_000 };
+/** From this protocol version on, a node drops the certificate's user as soon as another user's login begins (A5). */
+const VERSION_OF_DISOWNING = 5;
 
 export interface LoginsOwner {
   /** Whether a connection may present a certificate. */
@@ -74,7 +76,12 @@ export class Logins {
     const login = this.#prove(connection, isRenewal)
       .then(
         () => (this.failure = null),
-        (error: RaftKvError) => (error.retryable ? null : (this.failure = error)),
+        async (error: RaftKvError) => {
+          if (!error.retryable) this.failure = error;
+          if (this.#keepsCertificate(connection) && (await this.#mayBeAnother(connection)))
+            connection.fail(new RaftKvError("UNAVAILABLE", `the login failed: ${error.message}`));
+          return error.retryable ? null : error;
+        },
       )
       .finally(() => {
         this.#cancel(limit);
@@ -87,6 +94,16 @@ export class Logins {
   close(): void {
     this.#closed = true;
     for (const timer of this.#timers) this.#cancel(timer);
+  }
+
+  /** Returns whether the node would run requests as the certificate's user after a failed login. */
+  #keepsCertificate({ welcome }: Connection): boolean {
+    return this.#owner.hasTls === true && (welcome?.version ?? Infinity) < VERSION_OF_DISOWNING;
+  }
+
+  async #mayBeAnother(connection: Connection): Promise<boolean> {
+    const reply = await this.#ask(connection, { kind: "connection" }).catch(() => null);
+    return reply === null || (reply.user !== null && reply.user !== this.#credentials.user);
   }
 
   /** Tries the cheapest proof first: the connection's existing login, then the ticket, then the password. */
@@ -120,7 +137,7 @@ export class Logins {
       const { enabled, ticket, user } = await this.#ask(connection, proof);
       // A node that has just started may not know any users yet, and then reports that authentication is off. The
       // ticket counts as accepted in that case, so that the password is not sent needlessly.
-      if (!enabled && proof.kind === "ticket") return true;
+      if (!enabled && proof.kind === "ticket" && !this.#keepsCertificate(connection)) return true;
       return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
     } catch (error) {
       if ((error as RaftKvError).retryable) throw error;

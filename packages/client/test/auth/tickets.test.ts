@@ -34,6 +34,24 @@ describe("a client's ticket", () => {
     }
   });
 
+  for (const [version, certified, isKept] of [[4, "root", false], [4, "ann", true], [4, null, true], [5, "root", true]] as const)
+    it(`A5: a failed login ${isKept ? "keeps" : "ends"} a connection of version ${version} with the certificate of ${certified ?? "nobody"}`, async () => {
+      for (const code of ["UNAVAILABLE", "LOGIN_FAILED"]) {
+        const logIn = async (_id: number, request: WireRequest): Promise<object> =>
+          (request[3] as unknown[])[1] === "ann"
+            ? { op: REPLY_ERROR, code, message: "not now", retryable: code === "UNAVAILABLE", leader: null }
+            : { op: Op.login, enabled: true, user: certified, ticket: null, ttlMs: 0 };
+        const ends: Error[] = [];
+        const connection = { logIn, welcome: { version }, fail: (error: Error) => ends.push(error) };
+        const credentials = { user: "ann", password: async () => Buffer.from("secret") };
+        const owner = { hasTls: true, nextRequestId: () => 2, anyConnection: () => null };
+        const logins = new Logins(credentials, 60_000, owner);
+        const failure = await logins.logIn(connection as unknown as Connection);
+        logins.close();
+        expect([failure?.code ?? "UNAVAILABLE", ends.length]).to.deep.equal([code, isKept ? 0 : 1]);
+      }
+    });
+
   it("A5: a client with TLS names its user to the node even if it cannot get the password", async () => {
     const sent: unknown[] = [];
     const logIn = async (_id: number, request: readonly unknown[]) => {

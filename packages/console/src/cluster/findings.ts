@@ -1,26 +1,15 @@
-// The advice follows docs/troubleshoot.md. Where a node has worded its own diagnosis, that text is passed on.
-import { backupConcerns } from "@raftkv/node/internal/light";
+// This file adds what only the connections between the members show to the findings that their statuses give.
+import type { NodeStatus } from "@raftkv/node";
+import { findingsOf } from "@raftkv/node/internal/light";
+import type { Finding } from "@raftkv/node/internal/light";
 import type { Member } from "./members.js";
 
-/** These two limits are those of contrib/prometheus/alerts.yaml. */
+/** This is the limit of contrib/prometheus/alerts.yaml. */
 const LAG_ENTRIES = 1_000;
-const CERTIFICATE_DAYS = 7;
 /** Under load, a healthy follower is always some entries behind, so it may also lack this many seconds of writes. */
 const LAG_SECONDS = 2;
-const DAY_MS = 86_400_000;
 
 export type Level = "good" | "warn" | "bad";
-
-/** Something that needs an operator. Text in backticks is a command. */
-export interface Finding {
-  readonly level: Exclude<Level, "good">;
-  /** The member concerned, and one or two words for its row. */
-  readonly about: { readonly name: string; readonly word: string } | null;
-  /** A clause that can follow "The cluster is serving, but". */
-  readonly title: string;
-  readonly reason: string;
-  readonly advice: string;
-}
 
 export interface Situation {
   readonly members: readonly Member[];
@@ -38,7 +27,7 @@ export function diagnose(situation: Situation) {
   const up = voters.filter(isUp).length;
   const needed = (voters.length >> 1) + 1;
   const leader = members.find(({ role }) => role === "leader");
-  const findings = [...members.flatMap((member) => [...ofMember(member, situation)]), ...ofCluster(members)];
+  const findings = allFindings(situation);
   findings.sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
   const verdict = (level: Level, text: string, detail: string) => ({ level, text, detail, findings });
   if (leader === undefined && up >= needed)
@@ -72,6 +61,9 @@ export function diagnose(situation: Situation) {
   if (first === undefined) return verdict("good", "The cluster is healthy.", detail);
   if (leader.vitals?.status.diskFull === true)
     return verdict("bad", `The cluster refuses writes, because the disk of ${leader.name} is full.`, detail);
+  const full = voters.filter((voter) => isUp(voter) && voter.vitals?.status.diskFull).length;
+  if (full > 0 && up - full < needed)
+    return verdict("bad", "The cluster refuses writes, because no majority has disk space.", detail);
   return verdict(
     "warn",
     `The cluster is serving, but ${first.title}${more.length > 0 ? ` (and ${more.length} more)` : ""}.`,
@@ -84,9 +76,30 @@ function isUp({ isHeard, state, vitals }: Member): boolean {
   return vitals?.status.role !== "failed" && (isHeard ?? (state !== "down" && state !== "late"));
 }
 
-function* ofMember(member: Member, situation: Situation): Generator<Finding> {
-  const { error, lag, name, peer, role, state, vitals } = member;
-  const { isAuto, members, node, nowMs, writesPerSecond } = situation;
+function allFindings(situation: Situation): Finding[] {
+  const { members, nowMs, writesPerSecond } = situation;
+  const ofLinks = members.flatMap((member) => [...ofLink(member, situation)]);
+  const excessiveLag = (name: string): number | null => {
+    const lag = members.find((member) => member.name === name)?.lag ?? 0;
+    const isExplained = ofLinks.some(({ about }) => about?.name === name);
+    return !isExplained && lag > Math.max(LAG_ENTRIES, LAG_SECONDS * writesPerSecond) ? lag : null;
+  };
+  const shared = findingsOf(members.flatMap(statusOf), { nowMs, excessiveLag });
+  const others = shared.filter(({ title }) => !ofLinks.some((one) => one.title === title));
+  return [...ofLinks, ...others].map((one) => ({ ...one, reason: sentence(one.reason) }));
+}
+
+/** Members before 0.5.0 report a low disk and their certificates only beside their status. */
+function statusOf(member: Member): NodeStatus[] {
+  const { vitals } = member;
+  const atMs = certificateEndMs(member);
+  const certificateEnd = atMs === null ? null : { atMs, issuer: null };
+  return vitals === null ? [] : [{ diskLow: vitals.isDiskLow ? "bytes" : null, certificateEnd, ...vitals.status }];
+}
+
+function* ofLink(member: Member, situation: Situation): Generator<Finding> {
+  const { error, name, peer, role, state, vitals } = member;
+  const { isAuto, members, node } = situation;
   const finding = (
     level: Finding["level"],
     word: string,
@@ -97,7 +110,7 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
     level,
     about: { name, word },
     title: `${name} ${is}`,
-    reason: sentence(reason),
+    reason,
     advice,
   });
   const replace = members.some((other) => other.state === "older")
@@ -145,22 +158,7 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
       "It is connected, but it may be paused or overloaded",
       "Check its machine's load, and the network.",
     );
-  else if (vitals?.status.failure)
-    yield finding(
-      "bad",
-      "failed",
-      "has failed",
-      vitals.status.failure.message,
-      `Keep its data directory and its log.${hasLeader ? ` Then ${replace}.` : ""}`,
-    );
-  else if (vitals?.status.healing)
-    yield finding(
-      "warn",
-      "healing",
-      "is healing its store",
-      vitals.status.healing,
-      "Wait until it has another member's snapshot, then check its disk.",
-    );
+  else if (vitals?.status.failure || vitals?.status.healing) return;
   else if (vitals?.whyNotServing)
     yield finding(
       "warn",
@@ -179,97 +177,6 @@ function* ofMember(member: Member, situation: Situation): Generator<Finding> {
       "is cut off from the leader",
       "It is running, but the leader does not hear it",
       "If this lasts, check the network between the two.",
-    );
-  else if (lag !== null && lag > Math.max(LAG_ENTRIES, LAG_SECONDS * writesPerSecond))
-    yield finding(
-      "warn",
-      "lagging",
-      "is lagging",
-      `It lacks ${lag.toLocaleString("en")} log entries`,
-      "If the lag does not shrink, look for a slow disk with `raftkv top`.",
-    );
-  if (vitals === null) return;
-  const freeSpace =
-    "Free or add disk space, or delete keys and limit the history with `raftkv admin history 1h`. Never delete files from the data directory.";
-  if (vitals.status.diskFull)
-    yield finding(
-      "bad",
-      "disk full",
-      "has a full disk",
-      "It refuses writes until there is room again",
-      freeSpace,
-    );
-  else if (vitals.isDiskLow)
-    yield finding("warn", "disk low", "is short of disk space", "It will soon refuse writes", freeSpace);
-  const daysLeft = ((certificateEndMs(member) ?? Infinity) - nowMs) / DAY_MS;
-  const renew =
-    "Renew it, for example with `raftkv setup renew`, and install the new files. No restart is needed.";
-  if (daysLeft <= 0)
-    yield finding("bad", "certificate", "has an expired certificate", "New connections to it fail", renew);
-  else if (daysLeft < CERTIFICATE_DAYS)
-    yield finding(
-      "warn",
-      "certificate",
-      "has a certificate that expires within a week",
-      "New connections to it will then fail",
-      renew,
-    );
-}
-
-function* ofCluster(members: readonly Member[]): Generator<Finding> {
-  const statuses = members.flatMap(({ vitals }) => vitals?.status ?? []);
-  const leader = members.find(({ role }) => role === "leader")?.vitals?.status;
-  const finding = (level: Finding["level"], title: string, reason: string, advice: string): Finding => ({
-    level,
-    about: null,
-    title,
-    reason: sentence(reason),
-    advice,
-  });
-  const differs = statuses.find(({ hashAlarm }) => hashAlarm !== null)?.hashAlarm;
-  if (differs)
-    yield finding(
-      "bad",
-      "replicas differ",
-      differs,
-      'Keep the data directories, and follow "Replicas differ" in docs/troubleshoot.md.',
-    );
-  const foreign = new Map(
-    statuses.flatMap(({ foreignMembers = [] }) => foreignMembers).map((one) => [one.name, one]),
-  );
-  for (const { clusterId, name, peer } of foreign.values())
-    yield finding(
-      "warn",
-      `${name} is of another cluster`,
-      `The listed member ${name} at ${peer} belongs to cluster ${clusterId}, so clients may write to both`,
-      'Follow "Two clusters" in docs/troubleshoot.md.',
-    );
-  for (const { advice, name, reason, title } of backupConcerns(statuses))
-    yield {
-      ...finding("warn", title, reason, advice),
-      about: name === null ? null : { name, word: "backup" },
-    };
-  if (leader?.clockAlarm)
-    yield finding(
-      "warn",
-      "a clock is wrong",
-      leader.clockAlarm,
-      "Set the clock, and keep it right with NTP.",
-    );
-  if (leader?.expiryHeld === true)
-    yield finding(
-      "warn",
-      "expiry is suspended",
-      "Since a restore, no key expires and no stream is trimmed",
-      "When the data is as you want it, run `raftkv admin resume-expiry`.",
-    );
-  // Only the leader compacts, so a follower's own limit does not matter. The alarm's text ends with this advice.
-  if (leader?.history?.alarm)
-    yield finding(
-      "warn",
-      "its history keeps growing",
-      leader.history.alarm.replace(/;.*/, ""),
-      "To keep one hour of it, run `raftkv admin history 1h`.",
     );
 }
 

@@ -99,9 +99,9 @@ export class DiskSpace {
     return this.#freeBytes;
   }
 
-  /** The number of free inodes if they are running out, or else null. */
-  get scarceInodes(): number | null {
-    return this.#inodes?.areLow === true ? this.#inodes.free : null;
+  /** What is running out, or null while there is space to spare. */
+  get low(): "bytes" | "inodes" | null {
+    return this.hasSpare ? null : this.#inodes?.areLow === true ? "inodes" : "bytes";
   }
 
   get room(): Room {

@@ -9,24 +9,27 @@ const STEP_MS = 250;
  */
 const QUIET_STEPS = 8;
 
-/** Keeps a node from forming a cluster while the members of an existing one are calling it (R33). */
+/** Keeps a node from forming a cluster beside an existing one whose members have called it (R33). */
 export class Callers {
   readonly #onQuiet: () => void;
+  readonly #remembers: () => boolean;
   readonly #names = new Set<string>();
   #stepsLeft = 0;
   #timer: Periodic | null = null;
 
-  constructor(onQuiet: () => void) {
+  /** @param remembers whether a caller still counts once it is silent. It may be paused, cut off or restarting. */
+  constructor(onQuiet: () => void, remembers: () => boolean) {
+    this.#remembers = remembers;
     this.#onQuiet = onQuiet;
   }
 
   get isQuiet(): boolean {
-    return this.#stepsLeft === 0;
+    return this.#stepsLeft === 0 && this.names.length === 0;
   }
 
-  /** The members that have called since it was last quiet. */
+  /** The members that have called, and still count. */
   get names(): string[] {
-    return [...this.#names].sort();
+    return this.#stepsLeft > 0 || this.#remembers() ? [...this.#names].sort() : [];
   }
 
   /** Starts the wait anew. */
@@ -40,6 +43,11 @@ export class Callers {
     this.listen();
   }
 
+  /** Forgets a caller that has come back without a cluster. */
+  emptied({ name }: PeerIdentity): void {
+    if (this.#remembers() && this.#names.delete(name)) this.listen();
+  }
+
   close(): void {
     this.#timer?.stop();
     this.#timer = null;
@@ -47,9 +55,9 @@ export class Callers {
 
   #step(): void {
     this.#stepsLeft -= 1;
-    if (!this.isQuiet) return;
+    if (this.#stepsLeft > 0) return;
     this.close();
-    this.#names.clear();
+    if (!this.#remembers()) this.#names.clear();
     this.#onQuiet();
   }
 }

@@ -43,7 +43,8 @@ export interface FormationContext extends RosterContext {
  */
 export class Formation extends Roster {
   readonly foreign = new ForeignMembers();
-  readonly callers = new Callers(() => this.#formWhenComplete());
+  /** With --auto, `Founding` remembers the callers. A restored node is meant to succeed their cluster. */
+  readonly callers: Callers = new Callers(() => this.#formWhenComplete(), () => this.#founding === null && !this.isJoining && this.record.restored === null);
   /** Null without --auto. */
   readonly #founding: Founding | null;
   readonly #successors: Successors;
@@ -193,6 +194,7 @@ export class Formation extends Roster {
       if (!peer.members.some(({ name }) => name === this.record.name)) return NOT_THEIRS;
       this.callers.called(peer);
     }
+    if (!this.formed && peer.clusterId === null) this.callers.emptied(peer);
     this.hold.met(peer);
     // The backup of a cluster that has formed with this node's confirmation is no reason to stay out of it.
     if (this.hold.reason !== null && peer.clusterId === clusterIdOf(this.record)) this.hold.reason = null;

@@ -85,7 +85,7 @@ export class PeerTransport {
   /** What each connected server last reported of its disk, by server id (W14). */
   readonly rooms = new Map<string, RoomReport>();
   readonly #options: TransportOptions;
-  readonly #certificates: LiveCertificates | null;
+  readonly certificates: LiveCertificates | null;
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
   readonly #watermarks: Watermarks;
@@ -99,7 +99,7 @@ export class PeerTransport {
   constructor(transportOptions: TransportOptions) {
     this.#options = transportOptions;
     const { options, formation, logger, onConnectionLost } = transportOptions;
-    this.#certificates = LiveCertificates.ofPeerAddress(options, logger);
+    this.certificates = LiveCertificates.ofPeerAddress(options, logger);
     this.#watermarks = new Watermarks({
       ...transportOptions,
       dataDir: options.dataDir,
@@ -111,7 +111,7 @@ export class PeerTransport {
     this.#strangers = new ListedStrangers(this.#greeting, (...refusal) => this.#refusedBy(...refusal));
     this.#acceptor = new PeerAcceptor({
       listen: options.listenPeer,
-      certificates: this.#certificates,
+      certificates: this.certificates,
       limits: {
         handshakeMs: options.handshakeTimeoutMs,
         waiting: options.maxWaitingPeers,
@@ -367,7 +367,7 @@ export class PeerTransport {
     return {
       name: options.name,
       frameBytesMax: peerFrameBytesMax(options),
-      certificates: this.#certificates,
+      certificates: this.certificates,
       identity: () => this.#identity(),
     };
   }

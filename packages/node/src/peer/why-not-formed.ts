@@ -20,6 +20,11 @@ export function whyNotFormed(formation: Formation): string {
   if (refusal !== null) return whyRefused(formation, refusal);
   if (formation.formed) return "this node is starting: it has not opened its data yet";
   if (wantedClusterId !== null) return `this node has not joined yet: waiting for cluster ${wantedClusterId}`;
+  if (callers.names.length > 0 && !isJoining && record.restored === null)
+    return (
+      `members of a cluster have called this node (${callers.names.join(", ")}), so it forms no other. Run ` +
+      `\`raftkv member replace ${name}\` and start it with --join, or restart it if that cluster is gone for good`
+    );
   if (callers.names.length > 0) {
     const next = isJoining ? "a leader gives it its place" : "they are stopped, and forms no cluster before";
     return `members of a cluster call this node (${callers.names.join(", ")}), so it waits until ${next}`;

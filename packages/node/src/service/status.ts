@@ -9,6 +9,8 @@ import type { Group } from "../group/group.js";
 import type { HashChecks } from "../group/replica/hash-checks.js";
 import type { HistoryStatus } from "../group/upkeep/history-monitor.js";
 import { isWitness } from "../data-dir/identity.js";
+import type { DiskSpace } from "../data-dir/disk-space.js";
+import type { CertificateEnd } from "../settings/certificate-end.js";
 import type { NodeOptions } from "../settings/options.js";
 import { VERSION } from "../base/version.js";
 
@@ -70,6 +72,10 @@ export interface NodeStatus {
   readonly diskFreeBytes: number;
   /** True while writes are refused because the disk is full (W12). */
   readonly diskFull: boolean;
+  /** What the disk is running out of, or null while it has space to spare. */
+  readonly diskLow?: "bytes" | "inodes" | null;
+  /** The earliest expiry among the certificates of both addresses and their CAs, or null without TLS. */
+  readonly certificateEnd?: CertificateEnd | null;
   readonly members: readonly StatusMember[];
   /** The nodes of other clusters that this node lists as members, or that list this node. */
   readonly foreignMembers?: readonly {
@@ -90,7 +96,8 @@ export interface StatusMember {
 export interface StatusSource {
   readonly options: NodeOptions;
   readonly formation: Formation;
-  readonly space: () => { readonly freeBytes: number; readonly admits: boolean };
+  readonly space: () => Pick<DiskSpace, "admits" | "freeBytes" | "low">;
+  readonly certificateEnd: () => CertificateEnd | null;
   readonly serving: () => {
     readonly group: Group;
     readonly store: Store | null;
@@ -150,6 +157,8 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     uptimeSeconds: Math.floor(process.uptime()),
     diskFreeBytes: source.space().freeBytes,
     diskFull: !source.space().admits,
+    diskLow: source.space().low,
+    certificateEnd: source.certificateEnd(),
     members: formation.members,
     foreignMembers: formation.foreign.all,
   };

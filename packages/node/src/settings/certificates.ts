@@ -5,6 +5,8 @@ import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import type { SecureContext, SecureContextOptions } from "node:tls";
 import { PemError, wholeCertificates } from "@raftkv/protocol/pem";
+import { certificateEndOf } from "./certificate-end.js";
+import type { CertificateEnd } from "./certificate-end.js";
 import { ConfigurationError } from "./settings.js";
 
 /** A file, and the setting that named it. */
@@ -27,6 +29,7 @@ export interface CertificateFiles {
 
 export interface Certificates {
   readonly certificate: X509Certificate;
+  readonly end: CertificateEnd;
   /** The TLS options, shared by the servers and by `context`. */
   readonly contextOptions: SecureContextOptions;
   /** The context for outgoing connections. */
@@ -48,17 +51,18 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
   checkUsage(cert, certificate, who);
   if (!certificate.checkPrivateKey(privateKeyIn(key, keyPem)))
     throw wrong(key, `the private key of the certificate in ${cert.path}`);
+  const caPem = ca === null ? null : certificatesIn(ca);
   const contextOptions: SecureContextOptions = {
     cert: certPem,
     key: keyPem,
-    ...(ca === null ? {} : { ca: certificatesIn(ca) }),
+    ...(caPem === null ? {} : { ca: caPem }),
     minVersion: "TLSv1.2",
     // Session tickets are disabled so that every connection is verified against the current CA. Node.js would trust a
     // session resumed from a ticket even without a certificate. Disabling tickets costs little, as connections are
     // long-lived. Renegotiation is disabled because in TLS 1.2 it can replace the verified certificate.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   };
-  return { certificate, contextOptions, context: contextOf(cert, contextOptions) };
+  return { certificate, contextOptions, context: contextOf(cert, contextOptions), end: certificateEndOf(certPem, caPem) };
 }
 
 /** Returns warnings about certificate problems that let the node start but make others refuse to connect. */

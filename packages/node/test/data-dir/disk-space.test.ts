@@ -105,14 +105,14 @@ snapshot: 16.5 * MIB,
     const at = async (ffree: number, files = 100_000): Promise<unknown[]> => {
       disk.inodes = { files, ffree };
       await looked(disk);
-      return [watched.hasSpare, watched.room, watched.scarceInodes];
+      return [watched.hasSpare, watched.room, watched.low];
     };
     expect(await at(600)).to.deep.equal([true, ROOM.writes, null]);
-    expect(await at(500)).to.deep.equal([false, ROOM.writes, 500]);
-    expect(await at(250)).to.deep.equal([false, ROOM.deletes, 250]);
+    expect(await at(500)).to.deep.equal([false, ROOM.writes, "inodes"]);
+    expect(await at(250)).to.deep.equal([false, ROOM.deletes, "inodes"]);
     expect(watched.shortage).to.equal("250 inodes are free, 275 are needed");
-    expect(await at(150)).to.deep.equal([false, ROOM.upkeep, 150]);
-    expect(await at(60)).to.deep.equal([false, ROOM.none, 60]);
+    expect(await at(150)).to.deep.equal([false, ROOM.upkeep, "inodes"]);
+    expect(await at(60)).to.deep.equal([false, ROOM.none, "inodes"]);
     expect(await at(0, 0), "Btrfs has no limit").to.deep.equal([true, ROOM.writes, null]);
   });
 

@@ -33,7 +33,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       }));
   }
 
-  it("waits with --init while the other members call, and forms a cluster once they are stopped", () =>
+  it("waits with --init once another member has called, and forms a cluster when it is restarted without that one", () =>
     simulate({ nodes: 4, hasGrown: true }, async (cluster, { clusterId }) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
@@ -47,7 +47,29 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       await pause(AMPLE_MS);
       expect(await clusterIds(cluster)).to.deep.equal([null, null, null, clusterId]);
       cluster.kill("n4");
+      await pause(AMPLE_MS);
+      expect(await clusterIds(cluster)).to.deep.equal([null, null, null]);
+      for (const name of founders) cluster.kill(name);
+      for (const name of founders) cluster.launch(name);
       await until("the founders have a leader", () => cluster.leader(), SLOWLY);
+    }));
+
+  it("remembers its callers with --init while they are cut off, and says what to do", () =>
+    simulate({ hasGrown: true }, async (cluster, { clusterId }) => {
+      restartEmpty(cluster, "n1");
+      await pause(AMPLE_MS);
+      for (const name of ["n2", "n3"]) cluster.cut(name, "n1");
+      await pause(AMPLE_MS);
+      expect(await clusterIds(cluster)).to.deep.equal([null, clusterId, clusterId]);
+      expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*member replace n1/);
+    }));
+
+  it("forms a cluster with --init once its callers have come back empty", () =>
+    simulate({}, async (cluster, { clusterId }) => {
+      restartEmpty(cluster, "n1");
+      await pause(AMPLE_MS);
+      restartEmpty(cluster, "n2", "n3");
+      expect(await until("there is a leader", () => cluster.leader(), SLOWLY)).to.not.include({ clusterId });
     }));
 
   it("forms no cluster with --cluster-file while it is cut off, and is replaced afterwards", () =>

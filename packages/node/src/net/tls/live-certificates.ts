@@ -6,7 +6,8 @@ import { formatHostPort, isLoopback } from "../../settings/host-port.js";
 import type { HostPort } from "../../settings/host-port.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { NodeOptions } from "../../settings/options.js";
-import { expiryOf, readCertificates, remarksOn } from "../../settings/certificates.js";
+import type { CertificateEnd } from "../../settings/certificate-end.js";
+import { readCertificates, remarksOn } from "../../settings/certificates.js";
 import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
 
 /** The `tls.connect` options for connecting to another member. */
@@ -57,7 +58,11 @@ export class LiveCertificates {
   }
 
   get expiresAtMs(): number {
-    return expiryOf(this.#certificates.certificate);
+    return this.end.atMs;
+  }
+
+  get end(): CertificateEnd {
+    return this.#certificates.end;
   }
 
   /** Whether incoming connections must present a certificate. */

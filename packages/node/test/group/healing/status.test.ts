@@ -19,7 +19,8 @@ describe("the status of a node whose hash finds the damage (S12)", () => {
       formation: { record: { members: [] }, members: [], foreign: { all: [] } },
       serving: () => ({ group, store }),
       failure: () => null,
-      space: () => ({}),
+      certificateEnd: () => null,
+space: () => ({}),
     };
     expect(await nodeStatus(source as unknown as StatusSource, true)).to.include({
       hash: null,

@@ -1,0 +1,165 @@
+// `raftkv health` and `status`, the console and each node's log take their findings from here, so that they agree.
+// The advice follows docs/troubleshoot.md. Where a node has worded its own diagnosis, that text is passed on.
+import { backupConcerns } from "./backup-concerns.js";
+import type { NodeStatus } from "./status.js";
+
+/** This is the limit of contrib/prometheus/alerts.yaml. */
+const CERTIFICATE_MS = 7 * 86_400_000;
+/** The statuses are not read at one moment, and a busy cluster commits thousands of entries between two of them. */
+const LAG_ENTRIES = 20_000;
+const FREE_SPACE =
+  "Free or add disk space, or delete keys and compact the history with `raftkv admin compact` or " +
+  "`raftkv admin history 1h`. Never delete files from the data directory.";
+
+/** Something that needs an operator. Text in backticks is a command. */
+export interface Finding {
+  readonly level: "warn" | "bad";
+  /** The member concerned, and one or two words for its row. */
+  readonly about: { readonly name: string; readonly word: string } | null;
+  /** A clause that can follow "The cluster is serving, but". */
+  readonly title: string;
+  /** A lowercase clause. */
+  readonly reason: string;
+  readonly advice: string;
+  /** Stands for the title in a line of text. Scripts may look for these words of earlier releases. */
+  readonly label?: string;
+}
+
+interface Circumstances {
+  readonly nowMs: number;
+  /** Returns the entries that a member lacks if they are too many, for a caller that knows more than the statuses. */
+  readonly excessiveLag?: (name: string) => number | null;
+}
+
+/** Returns what the statuses say is wrong. Those of earlier releases lack some fields. */
+export function findingsOf(statuses: readonly NodeStatus[], { excessiveLag, nowMs }: Circumstances): Finding[] {
+  // A deposed leader may not know of its successor yet.
+  const [leader] = statuses.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
+  const lagOf = ({ lastIndex, name }: NodeStatus): number | null => {
+    if (excessiveLag !== undefined) return excessiveLag(name);
+    const lag = (leader?.commitIndex ?? 0) - lastIndex;
+    return lag > LAG_ENTRIES ? lag : null;
+  };
+  return [
+    ...statuses.flatMap((status) => [...ofMember(status, lagOf(status), nowMs)]),
+    ...ofCluster(statuses),
+    ...(leader === undefined ? [] : ofLeader(leader)),
+  ];
+}
+
+export function findingLine({ advice, label, reason, title }: Finding): string {
+  return `${label ?? title}: ${reason}. ${advice}`;
+}
+
+function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Generator<Finding> {
+  const { certificateEnd, diskFull, diskLow, failure, healing, name } = status;
+  const about = (level: Finding["level"], word: string, is: string) => ({
+    level,
+    about: { name, word },
+    title: `${name} ${is}`,
+  });
+  if (failure)
+    yield {
+      ...about("bad", "failed", "has failed"),
+      label: `${name} is not serving`,
+      reason: failure.message,
+      advice: 'Keep its data directory and its log. Once another member leads, follow "Replace a member" in docs/maintain.md.',
+    };
+  else if (healing)
+    yield {
+      ...about("warn", "healing", "is healing its store"),
+      label: `${name} is temporarily not serving`,
+      reason: healing,
+      advice: "Wait until it has another member's snapshot, then check its disk.",
+    };
+  else if (lag !== null)
+    yield {
+      ...about("warn", "lagging", "is lagging"),
+      reason: `it lacks ${lag.toLocaleString("en")} log entries`,
+      advice: "If the lag does not shrink, look for a slow disk with `raftkv top`.",
+    };
+  const left = diskLow === "inodes" ? "few inodes are free" : `${Math.floor(status.diskFreeBytes / 2 ** 20)} MiB are free`;
+  const advice = diskLow === "inodes" ? `Look for other programs' files on that file system. ${FREE_SPACE}` : FREE_SPACE;
+  if (diskFull)
+    yield {
+      ...about("bad", "disk full", "has a full disk"),
+      label: `alarm of ${name}`,
+      reason: `its disk is full: ${left}`,
+      advice,
+    };
+  else if (diskLow)
+    yield { ...about("warn", "disk low", "is short of disk space"), reason: `it will soon refuse writes: ${left}`, advice };
+  if (!certificateEnd || certificateEnd.atMs - nowMs >= CERTIFICATE_MS) return;
+  const { atMs, issuer } = certificateEnd;
+  const which = issuer === null ? "its certificate" : `the certificate of its CA (${issuer})`;
+  yield {
+    ...(atMs <= nowMs
+      ? about("bad", "certificate", "has an expired certificate")
+      : about("warn", "certificate", "has a certificate that expires within a week")),
+    reason: `${which} is valid until ${new Date(atMs).toISOString()}, and new connections fail from then on`,
+    advice:
+      issuer === null
+        ? "Renew it, for example with `raftkv setup renew`, and install the new files. No restart is needed."
+        : 'Install a renewed certificate of that CA, or follow "Change the CA" in docs/maintain.md.',
+  };
+}
+
+function* ofCluster(statuses: readonly NodeStatus[]): Generator<Finding> {
+  const differing = statuses.find(({ hashAlarm }) => hashAlarm);
+  if (differing?.hashAlarm)
+    yield {
+      level: "bad",
+      about: null,
+      title: "replicas differ",
+      label: `alarm of ${differing.name}`,
+      reason: differing.hashAlarm,
+      advice: 'Keep the data directories, and follow "Replicas differ" in docs/troubleshoot.md.',
+    };
+  const sightings = statuses.flatMap(({ foreignMembers = [], name: by }) =>
+    foreignMembers.map((one) => [one.name, { ...one, by }] as const),
+  );
+  for (const { by, clusterId, name, peer } of new Map(sightings).values())
+    yield {
+      ...warning(`${name} is of another cluster`),
+      label: `alarm of ${by}`,
+      reason: `a listed member is of another cluster, so clients may write to both: ${name} at ${peer} belongs to cluster ${clusterId}`,
+      advice: 'Follow "Two clusters" in docs/troubleshoot.md.',
+    };
+  for (const { advice, name, reason, title } of backupConcerns(statuses))
+    yield { ...warning(title), about: name === null ? null : { name, word: "backup" }, reason, advice };
+  if (statuses.some(({ expiryHeld }) => expiryHeld))
+    yield {
+      ...warning("expiry is suspended"),
+      reason: "nothing expires or is trimmed since a restore",
+      advice: "When the data is as you want it, run `raftkv admin resume-expiry`.",
+    };
+}
+
+function* ofLeader({ clockAlarm, history, members = [], name: leader }: NodeStatus): Generator<Finding> {
+  for (const { name, peer } of members.filter(({ serverId }) => serverId === null))
+    yield {
+      ...warning(`${name} has not started yet`),
+      about: { name, word: "not started" },
+      reason: `${name} is a member, but no node has answered for it at ${peer}`,
+      advice: `Start it with \`--join\`, correct its address with \`raftkv member update\`, or run \`raftkv member remove ${name}\`.`,
+    };
+  if (clockAlarm)
+    yield {
+      ...warning("a clock is wrong"),
+      label: `alarm of ${leader}`,
+      reason: clockAlarm,
+      advice: "Set the clock, and keep it right with NTP.",
+    };
+  // Only the leader compacts, so a follower's own limit does not matter. The alarm's text ends with this advice.
+  if (history?.alarm)
+    yield {
+      ...warning("its history keeps growing"),
+      label: `alarm of ${leader}`,
+      reason: history.alarm.replace(/;.*/, ""),
+      advice: "To keep one hour of it, run `raftkv admin history 1h`.",
+    };
+}
+
+function warning(title: string): Pick<Finding, "level" | "about" | "title"> {
+  return { level: "warn", about: null, title };
+}

@@ -1,0 +1,46 @@
+import { X509Certificate } from "node:crypto";
+
+/** When an address stops working, because a certificate expires. */
+export interface CertificateEnd {
+  /** Milliseconds since 1970. */
+  readonly atMs: number;
+  /** The subject of the CA or intermediate that expires then, or null if it is the node's own certificate. */
+  readonly issuer: string | null;
+}
+
+/**
+ * Returns the end of the node's own chain, or of the last trusted CA if that comes first. An old CA that stays in a
+ * bundle beside its successor does not count.
+ */
+export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): CertificateEnd {
+  const [own, ...sent] = parseAll(chainPem) as [X509Certificate, ...X509Certificate[]];
+  const trusted = trustedPem === null ? [] : parseAll(trustedPem);
+  const endOf = (certificate: X509Certificate, pool: readonly X509Certificate[]): CertificateEnd => {
+    const { subject = "", validTo } = certificate;
+    const end = { atMs: Date.parse(validTo), issuer: certificate === own ? null : subject.replaceAll("\n", ", ") };
+    if (isSigned(certificate, certificate)) return end;
+    // OpenSSL prefers a trusted issuer to one that was sent along.
+    const all = pool.filter((other) => isSigned(certificate, other));
+    const known = all.filter((other) => trusted.includes(other));
+    const rest = pool.filter((other) => !all.includes(other));
+    return earlier(end, latest((known.length > 0 ? known : all).map((issuer) => endOf(issuer, rest))));
+  };
+  return earlier(endOf(own, [...sent, ...trusted]), latest(trusted.map((one) => endOf(one, trusted))));
+}
+
+export function earlier<First extends CertificateEnd | null>(a: First, b: CertificateEnd | null): First | CertificateEnd {
+  return b !== null && b.atMs < (a?.atMs ?? Infinity) ? b : a;
+}
+
+function latest(ends: CertificateEnd[]): CertificateEnd | null {
+  return ends.sort((a, b) => b.atMs - a.atMs)[0] ?? null;
+}
+
+function isSigned(certificate: X509Certificate, by: X509Certificate): boolean {
+  return certificate.checkIssued(by) && certificate.verify(by.publicKey);
+}
+
+function parseAll(pem: Buffer): X509Certificate[] {
+  const blocks = pem.toString("latin1").match(/-----BEGIN [A-Z\d ]*CERTIFICATE-----[^]*?-----END [A-Z\d ]+-----/g);
+  return (blocks ?? []).map((block) => new X509Certificate(block));
+}
