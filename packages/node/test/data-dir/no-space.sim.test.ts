@@ -8,8 +8,10 @@ import { ask, expectEqual } from "../support/simulated.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const MIB = 1024 * 1024;
-/** On disks of 100 MiB, a leader needs 50 MiB free and a follower 38 MiB. */
-const FREE_MIB = { ample: 90, forFollower: 40, none: 10 };
+/** On disks of 100 MiB, a leader needs 50 MiB free and a follower 13 MiB. */
+const FREE_MIB = { ample: 90, forFollower: 40, lastReserve: 25, none: 10 };
+/** A report has reached the leader after this time. */
+const REPORT_MS = 2_000;
 const REFUSALS = ["NO_SPACE", "NOT_LEADER", "UNAVAILABLE"];
 
 const put = (key: string, deadlineMs = 0) => putRequest(1, deadlineMs, Buffer.from(key), Buffer.from("v"));
@@ -68,21 +70,52 @@ describe("a cluster whose disks are full (W12)", () => {
       expect((await cluster.leader()).name).to.equal(to);
     }));
 
-  it("followers without room acknowledge nothing: nothing is committed, reads go on, and both resume by themselves", () =>
+  it("W14: a leader with room refuses what its followers could not store, and reads go on", () =>
     onSmallDisks(async (cluster, { name, revision, term }, setFree) => {
       const followers = cluster.others(name);
       await setFree(followers, "none");
-      expect(await ask(cluster, name, put("waits", 300))).to.include({ op: 0, code: "OUTCOME_UNKNOWN" });
-      expect(await ask(cluster, name, get("waits"))).to.include({ op: 2, value: null, revision });
+await pause(REPORT_MS);
+      const refused = await ask(cluster, name, put("a", 300));
+      expect(refused).to.include({ op: 0, code: "NO_SPACE" });
+      expect(refused).to.have.property("message").that.includes(followers.join(" and "));
+      expect(await ask(cluster, name, get("a"))).to.include({ op: 2, value: null, revision });
       await setFree(followers.slice(0, 1), "ample");
-      await until(
-        "the write that waited is committed",
-        async () => (await cluster.status(name)).revision === revision + 1,
-      );
+await pause(REPORT_MS);
+      expect(await ask(cluster, name, put("a"))).to.include({ op: 1 });
       expect(await ask(cluster, name, put("b"))).to.include({ op: 1 });
       await setFree(followers, "ample");
       await expectEqual(cluster, revision + 2);
       expect(await cluster.leader(), "nobody had to be elected").to.include({ name, term });
+    }));
+
+  it("W14: the room of a member that is down does not count", () =>
+    onSmallDisks(async (cluster, { name }, setFree) => {
+      const [full = "", roomy = ""] = cluster.others(name);
+      await setFree([full], "forFollower");
+      await pause(REPORT_MS);
+      expect(await ask(cluster, name, put("a"))).to.include({ op: 1 });
+      cluster.kill(roomy);
+      await pause(REPORT_MS);
+      expect(await ask(cluster, name, put("b"))).to.include({ code: "NO_SPACE" });
+      await cluster.start(roomy);
+    }));
+
+  it("keeps its last reserve from deletions and expiry, for sessions, renewals and a compaction, under one leader", () =>
+    onSmallDisks(async (cluster, { name, term }, setFree) => {
+      const client = await cluster.connect();
+      const lease = await client.lease({ ttlSeconds: 3 });
+      const { revision } = await client.put("brief", "v", { ttlSeconds: 10 });
+      await setFree(cluster.others(name), "lastReserve");
+      await pause(REPORT_MS);
+      await setFree([name], "lastReserve");
+      await pause(15_000);
+      const late = await cluster.connect();
+      expect(await late.delete("brief").catch((error: unknown) => error)).to.include({ code: "NO_SPACE" });
+      await late.compact(revision);
+      expect(lease.signal.aborted).to.equal(false);
+      expect(await cluster.leader()).to.include({ name, revision, term });
+      await setFree(cluster.names, "ample");
+      await until("the key expires", async () => (await cluster.leader()).keys === 0);
     }));
 
   it("with every disk full nothing is written, linearizable reads go on, and writes come back with the room", () =>
@@ -106,5 +139,57 @@ describe("a cluster whose disks are full (W12)", () => {
         "a write is taken",
         async () => (await ask(cluster, (await cluster.leader()).name, put("b"))).op === 1,
       );
+    }));
+});
+
+describe("a member whose disk is too small for the history (W15)", () => {
+  const settings = { spaceReserveBytes: MIB, walSegmentBytes: "64KiB", historyKeepMs: 0 };
+  const SLOWLY = { limitMs: 120_000, everyMs: 500 };
+
+  /** Fills the smallest disk with the history of some keys, and returns its member, which lags by then. */
+  async function outgrow(cluster: SimulatedCluster, leader: string, keys: number) {
+    const [small = ""] = cluster.others(leader);
+    cluster.machine(small).disk.capacityBytes = 3 * MIB;
+    const client = await cluster.connect();
+    let revision = 0;
+    for (let at = 0; at < 200; at += 1) {
+      ({ revision } = await client.put(`key/${at % keys}`, Buffer.alloc(20_000)));
+      await pause(50);
+    }
+    await pause(15_000);
+    const status = await cluster.status(small);
+    expect(status).to.include({ diskFull: true, healing: null });
+    expect(status.revision).to.be.within(2, revision - 1);
+    return { client, revision, small };
+  }
+
+  for (const [keys, how] of [[1, "beside"], [50, "only in place of"]] as const)
+    it(`comes back after a compaction, if the data fits ${how} its store`, () =>
+      simulate({ settings }, async (cluster, { name }) => {
+        const { client, revision, small } = await outgrow(cluster, name, keys);
+        await client.compact(revision);
+        await until("it has room", async () => !(await cluster.status(small)).diskFull, SLOWLY);
+        await expectEqual(cluster, revision);
+      }));
+
+  it("comes back if it loses power after it has given up its store", () =>
+    simulate({ settings: { ...settings, snapshotBytesPerSecond: "256KiB" } }, async (cluster, { name }) => {
+      const { client, revision, small } = await outgrow(cluster, name, 50);
+      await client.compact(revision);
+      await until("it gives up", async () => (await cluster.status(small)).healing, { ...SLOWLY, everyMs: 50 });
+      cluster.machine(small).losePower();
+      await cluster.start(small);
+      await expectEqual(cluster, revision);
+    }));
+
+  it("keeps its store beside a witness, where only one other member has the data", () =>
+    simulate({ settings, witnesses: 1 }, async (cluster, { name }) => {
+      const { client, revision, small } = await outgrow(cluster, name, 50);
+      await client.compact(revision);
+      await pause(30_000);
+      expect(await cluster.status(small)).to.include({ diskFull: true, healing: null, keys: 50 });
+      const deleted = await client.delete({ prefix: "key/" });
+      await client.compact(deleted.revision);
+      await until("it is back", async () => (await cluster.status(small)).keys === 0, SLOWLY);
     }));
 });

@@ -7,6 +7,9 @@ const KIB = 1024;
 /** These are the store's files that the node can replace with a snapshot from another member (S12). */
 const STORE_FILE = /\/checkpoint$|\/tables\//;
 
+/** The sizes of the disks that a workload has made small. */
+export const DISK_SIZES = new WeakMap<object, number>();
+
 export const diskStall: Fault = {
   name: "disk-stall",
   async strike(scene) {
@@ -26,10 +29,10 @@ export const diskFull: Fault = {
     const leftBytes = random.pick([0, 20, 600, 900]) * KIB;
     tell(scene, `the disks of ${names.join(" ")} are full but for ${leftBytes} bytes`);
     const disks = names.map((name) => cluster.machine(name).disk);
-    for (const disk of disks) disk.capacityBytes = disk.root.size + leftBytes;
+    for (const disk of disks) disk.capacityBytes = Math.min(disk.root.size + leftBytes, DISK_SIZES.get(disk) ?? Infinity);
     for (const name of names) operator.mayRunOutOfSpace.add(name);
     await last(scene, 2 * drawMs(scene));
-    for (const disk of disks) disk.capacityBytes = ROOMY_BYTES;
+    for (const disk of disks) disk.capacityBytes = DISK_SIZES.get(disk) ?? ROOMY_BYTES;
   },
 };
 

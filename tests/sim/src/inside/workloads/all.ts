@@ -9,6 +9,7 @@ import { etcdModel } from "./etcd/etcd-model.js";
 import { past, pastUsers } from "./past/past.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
+import { space } from "./space.js";
 import { users } from "./users/users.js";
 import { consumer } from "./state/consumer.js";
 import { history } from "./state/history.js";
@@ -53,10 +54,13 @@ export const WORKLOADS: readonly Workload[] = [
   mirror,
   past,
   pastUsers,
+  space,
 ];
 
 /** A workload with a login starts first, and runs only beside workloads whose clients all get that from the load. */
 export function compatible(drawn: readonly Workload[]): readonly Workload[] {
+  // Full disks and compactions would break what the other workloads expect.
+  if (drawn.length > 1 && drawn.includes(space)) return compatible(drawn.filter((one) => one !== space));
   const first = drawn.find(({ login }) => login !== undefined);
   if (first === undefined) return drawn;
   const withLogin = [keeper, ...REAL].map(({ name }) => name).filter((name) => name !== "etcd");

@@ -131,6 +131,11 @@ export const DISK_MARKS: readonly Mark[] = [
     before: "logger.info(facts, `writes are accepted",
   },
   {
+    name: "a full member gives up its outdated store",
+    file: "node/src/group/healing/healing.ts",
+    before: "replica.discard(",
+  },
+  {
     name: "a leader with a full or stalled disk hands over",
     file: "node/src/group/hand-over.ts",
     before: "this.#group.handOver(to);",
