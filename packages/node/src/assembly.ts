@@ -93,6 +93,7 @@ export function assemble(
     checkIntervalMs: options.spaceCheckMs,
     idleIntervalMs: idleSpaceCheckMs(options),
     inflightBytes: () => Math.max(frontend.admission.budget.inflightBytes, log.stats().queuedBytes),
+    unappliedBytes: () => serving()?.group.unappliedBytes ?? 0,
     hasNextSegment: () => log.lastSegment.hasNext,
     logger,
     onFull: () => frontend.admission.spaceLost(),

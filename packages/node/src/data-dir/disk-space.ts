@@ -16,6 +16,8 @@ export interface DiskSpaceOptions {
   readonly idleIntervalMs?: number;
   /** Returns the bytes of accepted writes that have not reached the disk yet. */
   readonly inflightBytes: () => number;
+  /** Returns the bytes of the entries that are in the log, but not yet in the store. */
+  readonly unappliedBytes: () => number;
   /** Returns whether the log has already allocated the segment that the thresholds set aside for it. */
   readonly hasNextSegment: () => boolean;
   readonly logger: Logger;
@@ -55,9 +57,9 @@ export function watermarks(
   return {
     spare: admit + Math.min(reserveBytes, totalBytes / 8),
     writes: admit,
-    deletes: reserve * (5 / 8) + segmentBytes,
-    upkeep: reserve / 4 + segmentBytes,
-    snapshot: reserve / 8 + segmentBytes,
+    deletes: reserve * (3 / 4) + segmentBytes,
+    upkeep: reserve * (3 / 8) + segmentBytes,
+    snapshot: reserve / 4 + segmentBytes,
   };
 }
 
@@ -75,6 +77,7 @@ export class DiskSpace {
   readonly #allows = { spare: true, writes: true, deletes: true, upkeep: true, snapshot: true };
   /** The highest threshold below `spare` that the free space is still above. */
   #nextBytes = -Infinity;
+  #bytesForEntries = Infinity;
   /** It is null if the file system has no limit. */
   #inodes: { readonly free: number; readonly needed: number; readonly areLow: boolean } | null = null;
   #isChecking = false;
@@ -117,6 +120,11 @@ export class DiskSpace {
   /** Whether entries from the leader are accepted and acknowledged. */
   get takesEntries(): boolean {
     return this.#allows.upkeep;
+  }
+
+  /** Estimates how many bytes of entries still fit. A burst can arrive faster than the disk is checked. */
+  get entryBytesMax(): number {
+    return this.takesEntries ? (this.#bytesForEntries - this.#spentBytes) / COPIES : 0;
   }
 
   get takesSnapshot(): boolean {
@@ -179,12 +187,13 @@ export class DiskSpace {
   async #check(): Promise<void> {
     if (this.#isChecking) return;
     this.#isChecking = true;
-    this.#spentBytes = 0;
+    const spentBytes = this.#spentBytes;
     try {
       this.#update(await this.#statfs(this.#options.directory));
     } catch (error) {
       this.#warnOfFailure(error as Error);
     } finally {
+      this.#spentBytes -= spentBytes;
       this.#isChecking = false;
     }
   }
@@ -193,7 +202,8 @@ export class DiskSpace {
     if (isGuessed === true) this.#warnOfGuess(bsize);
     this.#thresholds = watermarks(bsize * blocks, this.#options);
     this.#freeBytes = bsize * bavail;
-    const left = this.#freeBytes - COPIES * this.#options.inflightBytes();
+    const { inflightBytes, unappliedBytes } = this.#options;
+    const left = this.#freeBytes - Math.max(COPIES * inflightBytes(), unappliedBytes());
     const { directory, hasNextSegment, logger, onFull, segmentBytes } = this.#options;
     const ofInodes = watermarks(files, INODES);
     const admitted = this.admits;
@@ -202,6 +212,7 @@ export class DiskSpace {
       // Otherwise the allocation of one segment could take the disk past several thresholds at once.
       const isAllocated = use !== "spare" && use !== "writes" && hasNextSegment();
       const bytes = this.#thresholds[use] - (isAllocated ? segmentBytes : 0);
+      if (use === "upkeep") this.#bytesForEntries = left - bytes;
       const before = this.#allows[use];
       const hasInodes = files === 0 || ffree >= needed(ofInodes[use], before);
       this.#allows[use] = hasInodes && left >= needed(bytes, before);

@@ -112,6 +112,11 @@ export class Group {
     return this.#lasting;
   }
 
+  /** The size of the entries that will reach the store. A snapshot covers those of a damaged one. */
+  get unappliedBytes(): number {
+    return this.data?.replica.damage === null ? this.#parts.raft.unappliedBytes : 0;
+  }
+
   get pendingWrites(): number {
     return this.#parts.writes.size;
   }

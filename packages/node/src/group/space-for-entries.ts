@@ -2,12 +2,20 @@ import { readFrames } from "raft-ts";
 
 export interface SpaceForEntries {
   readonly admits: boolean;
-  readonly takesEntries: boolean;
+  readonly entryBytesMax: number;
   readonly takesSnapshot: boolean;
   /** Whether there is enough space to keep optional data, such as spare log segments. */
   readonly hasSpare: boolean;
   /** Records that `bytes` bytes of entries were accepted. */
   spend(bytes: number): void;
+}
+
+/** Returns the first entries, up to the one that reaches `bytesMax`. The leader sends the others again (R12). */
+export function entriesWithin(entries: Buffer, bytesMax: number): Buffer {
+  if (entries.length <= bytesMax || bytesMax <= 0) return entries;
+  let bytes = 0;
+  for (const { size } of readFrames(entries)) if (bytes < bytesMax) bytes += size;
+  return entries.subarray(0, bytes);
 }
 
 /**

@@ -4,7 +4,7 @@ import { until } from "@raftkv/kit";
 import { ROOM } from "../../dist/base/room.js";
 import { DiskSpace, watermarks } from "../../dist/data-dir/disk-space.js";
 import { HandOver } from "../../dist/group/hand-over.js";
-import { needsRoom } from "../../dist/group/space-for-entries.js";
+import { entriesWithin, needsRoom } from "../../dist/group/space-for-entries.js";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import { SmallDisk } from "../support/small-disk.js";
 
@@ -31,6 +31,7 @@ describe("the room on the disk (W12)", () => {
       checkIntervalMs,
       idleIntervalMs,
       inflightBytes: () => inflightBytes,
+      unappliedBytes: () => 0,
       hasNextSegment: () => hasNextSegment,
       logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
       onFull: () => (fulls += 1),
@@ -52,16 +53,16 @@ describe("the room on the disk (W12)", () => {
     expect(watermarks(10_000 * MIB, options)).to.deep.equal({
       spare: 144 * MIB,
       writes: 80 * MIB,
-deletes: 56 * MIB,
-upkeep: 32 * MIB,
-snapshot: 24 * MIB,
+deletes: 64 * MIB,
+upkeep: 40 * MIB,
+snapshot: 32 * MIB,
     });
     expect(watermarks(8 * MIB, options)).to.deep.equal({
       spare: 21 * MIB,
       writes: 20 * MIB,
-deletes: 18.5 * MIB,
-upkeep: 17 * MIB,
-snapshot: 16.5 * MIB,
+deletes: 19 * MIB,
+upkeep: 17.5 * MIB,
+snapshot: 17 * MIB,
     });
   });
 
@@ -91,9 +92,9 @@ snapshot: 16.5 * MIB,
     };
     expect(await at(65)).to.deep.equal([true, true]);
     expect(await at(64)).to.deep.equal([false, true]);
-    expect(await at(16)).to.deep.equal([false, false]);
-    expect(await at(18)).to.deep.equal([false, false]);
-    expect(await at(19)).to.deep.equal([false, true]);
+    expect(await at(24)).to.deep.equal([false, false]);
+    expect(await at(26)).to.deep.equal([false, false]);
+    expect(await at(27)).to.deep.equal([false, true]);
     expect(await at(68)).to.deep.equal([false, true]);
     expect(await at(70)).to.deep.equal([true, true]);
     expect(fulls).to.equal(1);
@@ -120,7 +121,7 @@ snapshot: 16.5 * MIB,
     const disk = new SmallDisk(1_000 * MIB);
     const watched = await watch(disk);
     hasNextSegment = true;
-    disk.freeBytes = 16.5 * MIB;
+    disk.freeBytes = 24.5 * MIB;
     await looked(disk);
     expect(watched.room).to.equal(ROOM.upkeep);
     hasNextSegment = false;
@@ -171,7 +172,7 @@ snapshot: 16.5 * MIB,
     disk.freeBytes = 60 * MIB;
     const watched = await watch(disk, 60_000);
     expect([watched.admits, watched.takesEntries]).to.deep.equal([false, true]);
-    watched.spend(6 * MIB);
+    watched.spend(3 * MIB);
     expect(disk.looks).to.equal(1);
     disk.freeBytes = 4 * MIB;
     watched.spend(1 * MIB);
@@ -187,6 +188,9 @@ snapshot: 16.5 * MIB,
     expect(needsRoom(entry("noop", 1))).to.equal(false);
     expect(needsRoom(Buffer.concat([entry("noop", 1), entry("configuration", 2)]))).to.equal(false);
     expect(needsRoom(Buffer.concat([entry("noop", 1), entry("command", 2)]))).to.equal(true);
+    const three = [1, 2, 3].map((index) => entry("command", index));
+    const taken = entriesWithin(Buffer.concat(three), entry("command", 1).length + 1);
+    expect(taken, "a burst is cut where the room ends").to.deep.equal(Buffer.concat(three.slice(0, 2)));
     expect(needsRoom(Buffer.alloc(0))).to.equal(true);
   });
 

@@ -8,7 +8,7 @@ import { ask, expectEqual } from "../support/simulated.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const MIB = 1024 * 1024;
-/** On disks of 100 MiB, a leader needs 50 MiB free and a follower 13 MiB. */
+/** On disks of 100 MiB, a leader needs 50 MiB free and a follower 19 MiB. */
 const FREE_MIB = { ample: 90, forFollower: 40, lastReserve: 25, none: 10 };
 /** A report has reached the leader after this time. */
 const REPORT_MS = 2_000;

@@ -65,7 +65,7 @@ class Member {
       timings: new Timings(),
       takesDeletes: () => true,
 isStranded: () => false,
-space: { admits: true, takesEntries: true, takesSnapshot: true, hasSpare: true, spend: ignore },
+space: { admits: true, entryBytesMax: Infinity, takesSnapshot: true, hasSpare: true, spend: ignore },
       logFormat: LOG_FORMAT,
       logFormatOf: ignore,
       hintOf: ignore,

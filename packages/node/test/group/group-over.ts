@@ -19,7 +19,7 @@ export function groupOver(raft: object): Group {
     record: { serverId: "1111111111111111" },
     takesDeletes: () => true,
 isStranded: () => false,
-space: { admits: true, takesEntries: true, takesSnapshot: true, hasSpare: true },
+space: { admits: true, entryBytesMax: Infinity, takesSnapshot: true, hasSpare: true },
     places: {
       entries: () => [],
       member: () => null,

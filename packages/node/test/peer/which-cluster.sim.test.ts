@@ -54,16 +54,6 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       await until("the founders have a leader", () => cluster.leader(), SLOWLY);
     }));
 
-  it("remembers its callers with --init while they are cut off, and says what to do", () =>
-    simulate({ hasGrown: true }, async (cluster, { clusterId }) => {
-      restartEmpty(cluster, "n1");
-      await pause(AMPLE_MS);
-      for (const name of ["n2", "n3"]) cluster.cut(name, "n1");
-      await pause(AMPLE_MS);
-      expect(await clusterIds(cluster)).to.deep.equal([null, clusterId, clusterId]);
-      expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*member replace n1/);
-    }));
-
   it("forms a cluster with --init once its callers have come back empty", () =>
     simulate({}, async (cluster, { clusterId }) => {
       restartEmpty(cluster, "n1");

@@ -205,6 +205,13 @@ export class Raft<P extends Proposal = Proposal> {
     return this.#state.commitIndex;
   }
 
+  /** @internal The size of the entries that the state machine has yet to store. */
+  get unappliedBytes(): number {
+    const { appliedIndex, log } = this.#state;
+    const from = Math.max(appliedIndex, log.base.index) + 1;
+    return from > log.lastIndex ? 0 : log.bytesIn(from as LogIndex, (log.lastIndex + 1) as LogIndex);
+  }
+
   #leaderDuties(): void {
     const state = this.#state;
     leaveJointWhenCommitted(state);

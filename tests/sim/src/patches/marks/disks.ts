@@ -122,8 +122,8 @@ export const DISK_MARKS: readonly Mark[] = [
   {
     name: "a full disk makes a follower drop entries",
     file: "node/src/group/incoming.ts",
-    before: "if (!space.takesEntries &&",
-    when: "!space.takesEntries && needsRoom(received.entries)",
+    before: "if (space.entryBytesMax <= 0 &&",
+    when: "space.entryBytesMax <= 0 && needsRoom(received.entries)",
   },
   {
     name: "a full disk has room again",
