@@ -60,7 +60,7 @@ groups:
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "the {{ $labels.address }} certificate of {{ $labels.node }} expires within a week"
+          summary: "the {{ $labels.address }} certificate of {{ $labels.node }}, or its CA, expires within a week"
 
       - alert: RaftkvElections
         expr: increase(raftkv_elections_stood_total[15m]) > 5

@@ -129,7 +129,7 @@ export function assemble(
     failure,
   });
   const certificateEnd = (): CertificateEnd | null =>
- earlier(frontend.certificates?.end ?? null, transport.certificates?.end ?? null);
+    earlier(frontend.certificates?.end ?? null, transport.certificates?.end ?? null);
   const source = { certificateEnd, options, formation, space: () => space, serving, failure, backup };
   const whyNot = (): string => whyNotServing(source, authority);
   const authority: Authority = new Authority({
@@ -165,5 +165,17 @@ export function assemble(
     }),
     onFailed,
   });
-  return { backup, formation, transport, space, clusterSpace, recovery, metrics, authority, frontend, source, whyNot };
+  return {
+    backup,
+    formation,
+    transport,
+    space,
+    clusterSpace,
+    recovery,
+    metrics,
+    authority,
+    frontend,
+    source,
+    whyNot,
+  };
 }

@@ -36,7 +36,9 @@ async function withClient<T>(endpoint: string, use: (client: Client) => Promise<
 }
 
 async function expectContents(endpoint: string, expected: Contents): Promise<void> {
-  const { logFormat, stamps, ...found } = await withClient(endpoint, (client) => readContents(client, endpoint));
+  const { logFormat, stamps, ...found } = await withClient(endpoint, (client) =>
+    readContents(client, endpoint),
+  );
   // A later build may upgrade the log format.
   expect(logFormat).to.be.at.least(expected.logFormat ?? Infinity);
   if (expected.stamps !== undefined) expect(stamps, "stamps").to.deep.equal(expected.stamps);

@@ -6,7 +6,7 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { EXIT } from "../../dist/base/exit-codes.js";
 import { raftkv } from "../support/captured.js";
 
-const REMEDY = "run: raftkv admin history 1h";
+const REMEDY = "raftkv admin history 1h";
 
 async function history(endpoint: string, ...words: string[]): Promise<string> {
   const { code, err, out } = await raftkv(["admin", "history", ...words, "--endpoints", endpoint]);

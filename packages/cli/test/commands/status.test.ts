@@ -91,7 +91,10 @@ describe("raftkv status", () => {
       answerJson(response, 200, url === "/v1/status" ? statusOf({ clockAlarm: "n2 is ahead" }) : probe);
     });
     const { code, err } = await raftkv(["health", "--endpoints", node.endpoint]);
-    expect([code, err]).to.deep.equal([0, "n1 says: ALARM NOSPACE\nalarm of n1: n2 is ahead. Set the clock, and keep it right with NTP.\n"]);
+    expect([code, err]).to.deep.equal([
+      0,
+      "n1 says: ALARM NOSPACE\nalarm of n1: n2 is ahead. Set the clock, and keep it right with NTP.\n",
+    ]);
   });
 
   it("draws a table on a terminal", async () => {

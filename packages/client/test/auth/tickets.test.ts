@@ -34,7 +34,12 @@ describe("a client's ticket", () => {
     }
   });
 
-  for (const [version, certified, isKept] of [[4, "root", false], [4, "ann", true], [4, null, true], [5, "root", true]] as const)
+  for (const [version, certified, isKept] of [
+    [4, "root", false],
+    [4, "ann", true],
+    [4, null, true],
+    [5, "root", true],
+  ] as const)
     it(`A5: a failed login ${isKept ? "keeps" : "ends"} a connection of version ${version} with the certificate of ${certified ?? "nobody"}`, async () => {
       for (const code of ["UNAVAILABLE", "LOGIN_FAILED"]) {
         const logIn = async (_id: number, request: WireRequest): Promise<object> =>

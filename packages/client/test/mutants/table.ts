@@ -4,6 +4,14 @@ import { QUEUE_MUTANTS } from "./queue.js";
 /** Errors that show only with two of something: batches, leases, watches, waiters, sessions or endpoints. */
 export const MUTANTS: readonly Mutant[] = [
   {
+    rule: "A5",
+    says: "a failed login at a node of 0.3.0 leaves the certificate's user",
+    file: "requests/logins.ts",
+    original: "VERSION_OF_DISOWNING = 5",
+    replacement: "VERSION_OF_DISOWNING = 4",
+    tests: ["auth/tickets"],
+  },
+  {
     rule: "F3",
     says: "a batch that failed counts as answered while others are behind it",
     file: "requests/chain.ts",

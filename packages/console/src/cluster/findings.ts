@@ -94,7 +94,9 @@ function statusOf(member: Member): NodeStatus[] {
   const { vitals } = member;
   const atMs = certificateEndMs(member);
   const certificateEnd = atMs === null ? null : { atMs, issuer: null };
-  return vitals === null ? [] : [{ diskLow: vitals.isDiskLow ? "bytes" : null, certificateEnd, ...vitals.status }];
+  return vitals === null
+    ? []
+    : [{ diskLow: vitals.isDiskLow ? "bytes" : null, certificateEnd, ...vitals.status }];
 }
 
 function* ofLink(member: Member, situation: Situation): Generator<Finding> {

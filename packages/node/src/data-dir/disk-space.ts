@@ -75,7 +75,7 @@ export class DiskSpace {
   #spentBytes = 0;
   #thresholds: SpaceThresholds = { spare: 0, writes: 0, deletes: 0, upkeep: 0, snapshot: 0 };
   readonly #allows = { spare: true, writes: true, deletes: true, upkeep: true, snapshot: true };
-  /** The highest threshold below `spare` that the free space is still above. */
+  /** The disk is checked at once if the estimate of its free space falls below this. */
   #nextBytes = -Infinity;
   #bytesForEntries = Infinity;
   /** It is null if the file system has no limit. */
@@ -218,6 +218,9 @@ export class DiskSpace {
       this.#allows[use] = hasInodes && left >= needed(bytes, before);
       if (this.#allows[use] && use !== "spare") this.#nextBytes = Math.max(this.#nextBytes, bytes);
     }
+    // Others may use the same disk, so the last check is not trusted for more than a reserve's worth of writes.
+    if (this.admits)
+      this.#nextBytes = Math.max(this.#nextBytes, this.#freeBytes - this.#options.reserveBytes);
     const { admits, hasSpare } = this;
     const areLow = ffree < needed(ofInodes.spare, hasSpare);
     this.#inodes = files === 0 ? null : { free: ffree, needed: needed(ofInodes.writes, admits), areLow };
@@ -227,10 +230,7 @@ export class DiskSpace {
       logger.info(facts, `writes are accepted again: ${this.#freeBytes} bytes are free in ${directory}`);
       return;
     }
-    logger.warn(
-      facts,
-      `writes are refused: ${this.shortage} in ${directory}`,
-    );
+    logger.warn(facts, `writes are refused: ${this.shortage} in ${directory}`);
     onFull();
   }
 

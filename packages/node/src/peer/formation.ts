@@ -44,7 +44,10 @@ export interface FormationContext extends RosterContext {
 export class Formation extends Roster {
   readonly foreign = new ForeignMembers();
   /** With --auto, `Founding` remembers the callers. A restored node is meant to succeed their cluster. */
-  readonly callers: Callers = new Callers(() => this.#formWhenComplete(), () => this.#founding === null && !this.isJoining && this.record.restored === null);
+  readonly callers: Callers = new Callers(
+    () => this.#formWhenComplete(),
+    () => this.#founding === null && !this.isJoining && this.record.restored === null,
+  );
   /** Null without --auto. */
   readonly #founding: Founding | null;
   readonly #successors: Successors;

@@ -32,7 +32,10 @@ interface Circumstances {
 }
 
 /** Returns what the statuses say is wrong. Those of earlier releases lack some fields. */
-export function findingsOf(statuses: readonly NodeStatus[], { excessiveLag, nowMs }: Circumstances): Finding[] {
+export function findingsOf(
+  statuses: readonly NodeStatus[],
+  { excessiveLag, nowMs }: Circumstances,
+): Finding[] {
   // A deposed leader may not know of its successor yet.
   const [leader] = statuses.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
   const lagOf = ({ lastIndex, name }: NodeStatus): number | null => {
@@ -63,7 +66,8 @@ function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Gener
       ...about("bad", "failed", "has failed"),
       label: `${name} is not serving`,
       reason: failure.message,
-      advice: 'Keep its data directory and its log. Once another member leads, follow "Replace a member" in docs/maintain.md.',
+      advice:
+        'Keep its data directory and its log. Once another member leads, follow "Replace a member" in docs/maintain.md.',
     };
   else if (healing)
     yield {
@@ -78,8 +82,12 @@ function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Gener
       reason: `it lacks ${lag.toLocaleString("en")} log entries`,
       advice: "If the lag does not shrink, look for a slow disk with `raftkv top`.",
     };
-  const left = diskLow === "inodes" ? "few inodes are free" : `${Math.floor(status.diskFreeBytes / 2 ** 20)} MiB are free`;
-  const advice = diskLow === "inodes" ? `Look for other programs' files on that file system. ${FREE_SPACE}` : FREE_SPACE;
+  const left =
+    diskLow === "inodes"
+      ? "few inodes are free"
+      : `${Math.floor(status.diskFreeBytes / 2 ** 20)} MiB are free`;
+  const advice =
+    diskLow === "inodes" ? `Look for other programs' files on that file system. ${FREE_SPACE}` : FREE_SPACE;
   if (diskFull)
     yield {
       ...about("bad", "disk full", "has a full disk"),
@@ -88,7 +96,11 @@ function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Gener
       advice,
     };
   else if (diskLow)
-    yield { ...about("warn", "disk low", "is short of disk space"), reason: `it will soon refuse writes: ${left}`, advice };
+    yield {
+      ...about("warn", "disk low", "is short of disk space"),
+      reason: `it will soon refuse writes: ${left}`,
+      advice,
+    };
   if (!certificateEnd || certificateEnd.atMs - nowMs >= CERTIFICATE_MS) return;
   const { atMs, issuer } = certificateEnd;
   const which = issuer === null ? "its certificate" : `the certificate of its CA (${issuer})`;

@@ -17,7 +17,10 @@ export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): C
   const trusted = trustedPem === null ? [] : parseAll(trustedPem);
   const endOf = (certificate: X509Certificate, pool: readonly X509Certificate[]): CertificateEnd => {
     const { subject = "", validTo } = certificate;
-    const end = { atMs: Date.parse(validTo), issuer: certificate === own ? null : subject.replaceAll("\n", ", ") };
+    const end = {
+      atMs: Date.parse(validTo),
+      issuer: certificate === own ? null : subject.replaceAll("\n", ", "),
+    };
     if (isSigned(certificate, certificate)) return end;
     // OpenSSL prefers a trusted issuer to one that was sent along.
     const all = pool.filter((other) => isSigned(certificate, other));
@@ -28,7 +31,10 @@ export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): C
   return earlier(endOf(own, [...sent, ...trusted]), latest(trusted.map((one) => endOf(one, trusted))));
 }
 
-export function earlier<First extends CertificateEnd | null>(a: First, b: CertificateEnd | null): First | CertificateEnd {
+export function earlier<First extends CertificateEnd | null>(
+  a: First,
+  b: CertificateEnd | null,
+): First | CertificateEnd {
   return b !== null && b.atMs < (a?.atMs ?? Infinity) ? b : a;
 }
 
@@ -41,6 +47,8 @@ function isSigned(certificate: X509Certificate, by: X509Certificate): boolean {
 }
 
 function parseAll(pem: Buffer): X509Certificate[] {
-  const blocks = pem.toString("latin1").match(/-----BEGIN [A-Z\d ]*CERTIFICATE-----[^]*?-----END [A-Z\d ]+-----/g);
+  const blocks = pem
+    .toString("latin1")
+    .match(/-----BEGIN [A-Z\d ]*CERTIFICATE-----[^]*?-----END [A-Z\d ]+-----/g);
   return (blocks ?? []).map((block) => new X509Certificate(block));
 }

@@ -62,7 +62,12 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
     // long-lived. Renegotiation is disabled because in TLS 1.2 it can replace the verified certificate.
     secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
   };
-  return { certificate, contextOptions, context: contextOf(cert, contextOptions), end: certificateEndOf(certPem, caPem) };
+  return {
+    certificate,
+    contextOptions,
+    context: contextOf(cert, contextOptions),
+    end: certificateEndOf(certPem, caPem),
+  };
 }
 
 /** Returns warnings about certificate problems that let the node start but make others refuse to connect. */

@@ -53,16 +53,16 @@ describe("the room on the disk (W12)", () => {
     expect(watermarks(10_000 * MIB, options)).to.deep.equal({
       spare: 144 * MIB,
       writes: 80 * MIB,
-deletes: 64 * MIB,
-upkeep: 40 * MIB,
-snapshot: 32 * MIB,
+      deletes: 64 * MIB,
+      upkeep: 40 * MIB,
+      snapshot: 32 * MIB,
     });
     expect(watermarks(8 * MIB, options)).to.deep.equal({
       spare: 21 * MIB,
       writes: 20 * MIB,
-deletes: 19 * MIB,
-upkeep: 17.5 * MIB,
-snapshot: 17 * MIB,
+      deletes: 19 * MIB,
+      upkeep: 17.5 * MIB,
+      snapshot: 17 * MIB,
     });
   });
 

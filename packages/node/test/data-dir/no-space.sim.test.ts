@@ -74,13 +74,13 @@ describe("a cluster whose disks are full (W12)", () => {
     onSmallDisks(async (cluster, { name, revision, term }, setFree) => {
       const followers = cluster.others(name);
       await setFree(followers, "none");
-await pause(REPORT_MS);
+      await pause(REPORT_MS);
       const refused = await ask(cluster, name, put("a", 300));
       expect(refused).to.include({ op: 0, code: "NO_SPACE" });
       expect(refused).to.have.property("message").that.includes(followers.join(" and "));
       expect(await ask(cluster, name, get("a"))).to.include({ op: 2, value: null, revision });
       await setFree(followers.slice(0, 1), "ample");
-await pause(REPORT_MS);
+      await pause(REPORT_MS);
       expect(await ask(cluster, name, put("a"))).to.include({ op: 1 });
       expect(await ask(cluster, name, put("b"))).to.include({ op: 1 });
       await setFree(followers, "ample");
@@ -163,7 +163,10 @@ describe("a member whose disk is too small for the history (W15)", () => {
     return { client, revision, small };
   }
 
-  for (const [keys, how] of [[1, "beside"], [50, "only in place of"]] as const)
+  for (const [keys, how] of [
+    [1, "beside"],
+    [50, "only in place of"],
+  ] as const)
     it(`comes back after a compaction, if the data fits ${how} its store`, () =>
       simulate({ settings }, async (cluster, { name }) => {
         const { client, revision, small } = await outgrow(cluster, name, keys);
@@ -176,7 +179,10 @@ describe("a member whose disk is too small for the history (W15)", () => {
     simulate({ settings: { ...settings, snapshotBytesPerSecond: "256KiB" } }, async (cluster, { name }) => {
       const { client, revision, small } = await outgrow(cluster, name, 50);
       await client.compact(revision);
-      await until("it gives up", async () => (await cluster.status(small)).healing, { ...SLOWLY, everyMs: 50 });
+      await until("it gives up", async () => (await cluster.status(small)).healing, {
+        ...SLOWLY,
+        everyMs: 50,
+      });
       cluster.machine(small).losePower();
       await cluster.start(small);
       await expectEqual(cluster, revision);

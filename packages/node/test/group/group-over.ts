@@ -18,8 +18,8 @@ export function groupOver(raft: object): Group {
     options: parseNodeOptions(NEVER_STARTED, {}),
     record: { serverId: "1111111111111111" },
     takesDeletes: () => true,
-isStranded: () => false,
-space: { admits: true, entryBytesMax: Infinity, takesSnapshot: true, hasSpare: true },
+    isStranded: () => false,
+    space: { admits: true, entryBytesMax: Infinity, takesSnapshot: true, hasSpare: true },
     places: {
       entries: () => [],
       member: () => null,

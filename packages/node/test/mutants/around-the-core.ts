@@ -7,14 +7,17 @@ const group = mutantsIn("group/group.ts", "group/core-clock");
 
 /** Mutants of the rules that the node upholds for the core and the log: leases and disk space. */
 export const AROUND_THE_CORE: readonly Mutant[] = [
-  diskSpace("W12", "writes are taken until the disk is full", [
-    "  return left >= (before ? threshold : threshold * (1 + HYSTERESIS));",
-    "  return left >= 0 * (before ? threshold : threshold * (1 + HYSTERESIS));",
-  ]),
+  diskSpace("W12", "writes are taken until the disk is full", ["left >= needed(bytes, before)", "left >= 0"]),
   diskSpace("W12", "a follower takes entries until there is no room for a segment", [
-    "append: reserve * 0.75 + segmentBytes,",
-    "append: 0 * segmentBytes,",
+    "upkeep: reserve * (3 / 8) + segmentBytes,",
+    "upkeep: 0 * segmentBytes,",
   ]),
+  diskSpace("W12", "inodes are not counted", ["files === 0 || ffree", "files >= 0 || ffree"]),
+  mutantsIn("group/replica/log-compaction.ts", "group/replica/log-cut")(
+    "W15",
+    "a full disk keeps the log's tail",
+    ["if (hasSpare()) return policy", "if (hasSpare() || isFull()) return policy"],
+  ),
   readPath("R19", "a process that stood still between the reading and the answer answers what is old", [
     "    if (attempt.permit.isValid()) return true;",
     "    if (attempt.permit.isValid() || attempt.expiresAtMs >= 0) return true;",

@@ -55,9 +55,9 @@ export class SegmentPreparer {
     this.#nextNumber += 1;
     return this.#recycleOrCreate({ number, epoch, bytes: segmentBytes }).then(
       (segment) => {
- this.isReady = true;
- return { segment };
-},
+        this.isReady = true;
+        return { segment };
+      },
       (error: unknown) => ({ error }),
     );
   }

@@ -47,7 +47,16 @@ export async function readContents(client: Client, endpoint: string): Promise<Co
   });
   const changes = await changesOf(client, { floor, revision });
   const { logFormat } = await statusOf(endpoint);
-  const contents = { revision, floor, logFormat, keys: entries.map(lineOf), hashes, changes, leases, catalog };
+  const contents = {
+    revision,
+    floor,
+    logFormat,
+    keys: entries.map(lineOf),
+    hashes,
+    changes,
+    leases,
+    catalog,
+  };
   if ((logFormat ?? 0) < 8) return contents;
   const past = await client.history(EVERYTHING, { limit: 1_000 });
   const stamps = past.entries.map((entry) => JSON.stringify([entry.revision, entry.time, entry.author]));

@@ -102,6 +102,9 @@ export function drawPlan(random: Random, overrides: Overrides): Plan {
   if (hasGrown) Object.assign(settings, { clusterFile: CLUSTER_FILE });
   const hasBackup = overrides.faults.includes(location.name) || (!isBrief && random.chance(BACKUP_SHARE));
   if (hasBackup) Object.assign(settings, drawBackup(random, isAuto));
+  // The backup's audit accepts a gap only if a limit is set. Here the small disks are that limit (B4).
+  if (workloads.some(({ name }) => name === "space"))
+    Object.assign(settings, { logKeepSnapshotBytes: "8GiB" });
   if (hasBackup && random.chance(0.85) && !faults.includes(location)) faults.push(location);
   // Only the successor of a witness is added as one, and beside a witness no member with data is replaced in place.
   const witnessShare = isBrief ? Number(overrides.faults.includes("member")) : 0.2;

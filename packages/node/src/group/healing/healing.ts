@@ -71,7 +71,8 @@ export class Healing {
   /** The reason why this node is not serving, or null if its store is intact. */
   get reason(): string | null {
     if (this.#damage === null) return null;
-    if (this.#damage.expected === OUTDATED) return "it has given up its outdated store, to make room for a snapshot";
+    if (this.#damage.expected === OUTDATED)
+      return "it has given up its outdated store, to make room for a snapshot";
     return `its store is damaged, and heals from a snapshot of another member: ${this.#damage.message}`;
   }
 

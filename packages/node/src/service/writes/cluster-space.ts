@@ -60,7 +60,9 @@ export class ClusterSpace implements WriteSpace {
   get shortage(): string {
     const { disk, nameOf } = this.#options;
     if (!disk.admits) return `the leader's disk is full: ${disk.shortage}`;
-    const names = this.#voters.filter((voter) => byRoom(voter, this.#majority) >= 0).map(({ id }) => nameOf(id));
+    const names = this.#voters
+      .filter((voter) => byRoom(voter, this.#majority) >= 0)
+      .map(({ id }) => nameOf(id));
     return `no majority has room, because the disk is full on ${names.sort().join(" and ")}`;
   }
 
@@ -72,10 +74,14 @@ export class ClusterSpace implements WriteSpace {
   /** Returns a member that could accept more as the leader than this one does, or null. */
   betterLeader(group: Group): ServerId | null {
     const { room } = this.#options.disk;
-    if (this.#majority.room <= room) return null;
-    const { voters, witnesses } = group.status.configuration;
-    const mayLead = (id: ServerId): boolean => voters.includes(id) && !witnesses.includes(id);
-    return this.#voters.find((voter) => voter.room > room && mayLead(voter.id))?.id ?? null;
+    if (room === ROOM.writes || !group.leads) return null;
+    const { configuration, id: self } = group.status;
+    const { voters, witnesses } = configuration;
+    const roomier = this.#voters.filter(
+      (one) => one.room > room && one.id !== self && voters.includes(one.id),
+    );
+    if (2 * roomier.length <= voters.length) return null;
+    return roomier.find(({ id }) => !witnesses.includes(id))?.id ?? null;
   }
 
   tick(nowMs: number, group: Group, storeBytes: number): void {
@@ -91,6 +97,8 @@ export class ClusterSpace implements WriteSpace {
   count(group: Group | undefined): void {
     const before = this.#majority.room;
     const status = group?.leads === true ? group.status : null;
+    // A new leader has heard no follower yet, so it takes none for lagging.
+    if (status === null) this.#commits.older = this.#commits.newer = 0;
     this.#voters = status === null ? [] : this.#inStep(status).sort(byRoom);
     this.#majority = UNKNOWN;
     for (const ids of [status?.configuration.voters ?? [], status?.configuration.outgoing ?? []]) {
@@ -102,15 +110,15 @@ export class ClusterSpace implements WriteSpace {
   }
 
   #inStep({ id: self, progress }: RaftStatus): Voter[] {
-    const { disk, peers } = this.#options;
+    const { peers } = this.#options;
     const others = progress.flatMap(({ id, matchIndex }) => {
       const report = peers.rooms.get(id) ?? this.#asked.get(id)?.report ?? UNKNOWN;
-      // A full member counts even if it lags, so that a new leader knows of it before it has heard any follower.
+      // A full member counts even if it lags, because its disk is then what the operator must hear of.
       const counts = matchIndex >= this.#commits.older || report.room < ROOM.writes;
       return id !== self && peers.reaches(id) && counts ? [{ ...report, id }] : [];
     });
-    // The leader's own check counts the writes in flight already.
-    return [{ ...UNKNOWN, room: disk.room, id: self }, ...others];
+    // The leader's own disk is judged apart, because it must have room whatever the majority has.
+    return [{ ...UNKNOWN, id: self }, ...others];
   }
 
   #report(storeBytes: number): void {
@@ -148,7 +156,11 @@ export class ClusterSpace implements WriteSpace {
   #reportFrom({ isDiskLow, status }: Vitals): RoomReport {
     const { disk, segmentBytes } = this.#options;
     const headroomBytes = status.diskFreeBytes - (isDiskLow ? disk.neededBytes + segmentBytes : 0);
-    return { ...UNKNOWN, headroomBytes, room: status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes };
+    return {
+      ...UNKNOWN,
+      headroomBytes,
+      room: status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes,
+    };
   }
 }
 

@@ -20,7 +20,7 @@ describe("the status of a node whose hash finds the damage (S12)", () => {
       serving: () => ({ group, store }),
       failure: () => null,
       certificateEnd: () => null,
-space: () => ({}),
+      space: () => ({}),
     };
     expect(await nodeStatus(source as unknown as StatusSource, true)).to.include({
       hash: null,

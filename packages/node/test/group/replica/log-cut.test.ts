@@ -79,7 +79,10 @@ describe("the log is cut as far as the core knows it to be applied (S4)", () => 
 });
 
 describe("the log gives up its optional tail as space runs out (W15)", () => {
-  const ample = { appliedIndex: 100, policy: { logKeepEntries: 60, logKeepBytes: 60, logKeepActiveBytes: 90 } };
+  const ample = {
+    appliedIndex: 100,
+    policy: { logKeepEntries: 60, logKeepBytes: 60, logKeepActiveBytes: 90 },
+  };
   const progress = [{ id: "b", matchIndex: 20, recentlyActive: true, state: "replicate" }];
 
   it("keeps a segment's worth on a low disk, and only the last segment on a full one", async () => {

@@ -29,7 +29,8 @@ export const diskFull: Fault = {
     const leftBytes = random.pick([0, 20, 600, 900]) * KIB;
     tell(scene, `the disks of ${names.join(" ")} are full but for ${leftBytes} bytes`);
     const disks = names.map((name) => cluster.machine(name).disk);
-    for (const disk of disks) disk.capacityBytes = Math.min(disk.root.size + leftBytes, DISK_SIZES.get(disk) ?? Infinity);
+    for (const disk of disks)
+      disk.capacityBytes = Math.min(disk.root.size + leftBytes, DISK_SIZES.get(disk) ?? Infinity);
     for (const name of names) operator.mayRunOutOfSpace.add(name);
     await last(scene, 2 * drawMs(scene));
     for (const disk of disks) disk.capacityBytes = DISK_SIZES.get(disk) ?? ROOMY_BYTES;

@@ -36,7 +36,10 @@ export const space: Workload = {
         await until("deleting and compacting makes the cluster writable", () => remedy(client), REMEDY);
       } while (!load.isEnding);
     };
-    RUNS.set(load, rounds().catch((error: unknown) => cluster.world.fail(error)));
+    RUNS.set(
+      load,
+      rounds().catch((error: unknown) => cluster.world.fail(error)),
+    );
   },
   // The disks keep their sizes, so the run's last comparison shows that every member has come back on its own.
   async finish({ load }, client) {
@@ -70,7 +73,10 @@ async function fill({ cluster, load, random }: Stage, client: Client): Promise<v
 
 async function remedy(client: Client): Promise<boolean> {
   const options = { timeoutMs: 3_000 };
-  const isDeleted = await client.delete({ prefix: PREFIX }, options).then(() => true, () => false);
+  const isDeleted = await client.delete({ prefix: PREFIX }, options).then(
+    () => true,
+    () => false,
+  );
   const { revision } = await client.getRange({ prefix: NAME }, { limit: 1, keysOnly: true });
   await client.compact(revision, options).catch((error: RaftKvError) => {
     if (error.code !== "COMPACTED") throw error;

@@ -48,6 +48,14 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   },
   {
     rule: "R33",
+    says: "a founder with --init forgets a caller that has fallen silent",
+    file: "node/src/peer/callers.ts",
+    original: " && this.names.length === 0",
+    replacement: "",
+    tests: WHICH_CLUSTER,
+  },
+  {
+    rule: "R33",
     says: "a node that lists only itself forms a cluster without listening",
     file: "node/src/peer/formation.ts",
     original: "if (listensFirst) this.callers.listen();",

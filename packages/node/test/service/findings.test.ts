@@ -1,0 +1,60 @@
+import { setImmediate } from "node:timers/promises";
+import { expect } from "chai";
+import type { Logger } from "../../dist/log-lines/logger.js";
+import { FindingsLog } from "../../dist/service/findings-log.js";
+import { findingLine, findingsOf } from "../../dist/service/findings.js";
+import type { NodeStatus } from "../../dist/service/status.js";
+
+const DAY_MS = 86_400_000;
+const LEADER = {
+  name: "n1",
+  role: "leader",
+  commitIndex: 50_000,
+  lastIndex: 50_000,
+  diskFreeBytes: 2 ** 26,
+} as NodeStatus;
+
+function linesOf(changes: Partial<NodeStatus>): string[] {
+  return findingsOf([LEADER, { ...LEADER, name: "n2", role: "follower", ...changes }], { nowMs: 0 }).map(
+    findingLine,
+  );
+}
+
+describe("findingsOf", () => {
+  it("finds nothing in a healthy cluster", () => {
+    expect(linesOf({ lastIndex: 45_000, certificateEnd: { atMs: 7 * DAY_MS, issuer: null } })).to.deep.equal(
+      [],
+    );
+  });
+
+  for (const [changes, line] of [
+    [{ diskLow: "bytes" }, /^n2 is short of disk space: .*64 MiB.*raftkv admin compact/],
+    [{ diskLow: "inodes", diskFull: true }, /^alarm of n2: its disk is full: few inodes.*other programs/],
+    [{ certificateEnd: { atMs: DAY_MS, issuer: null } }, /within a week.*1970-01-02.*raftkv setup renew/],
+    [{ certificateEnd: { atMs: 0, issuer: "CN=root" } }, /expired.*CN=root.*Change the CA/],
+    [{ lastIndex: 10 }, /^n2 is lagging: it lacks 49,990.*raftkv top/],
+  ] as const)
+    it(`names the cause and the remedy of ${JSON.stringify(changes)}`, () => {
+      expect(linesOf(changes)).to.have.length(1);
+      expect(linesOf(changes)[0]).to.match(line);
+    });
+});
+
+describe("FindingsLog", () => {
+  it("logs each finding when it appears, and then once an hour", async () => {
+    const logged: string[] = [];
+    let [status, minute] = [LEADER, 0];
+    const logger = { warn: ({ finding }: { finding: string }) => logged.push(`${minute} ${finding}`) };
+    const log = new FindingsLog(async () => status, logger as unknown as Logger);
+    for (; minute < 64; minute += 1) {
+      status = { ...LEADER, diskLow: minute >= 2 ? "bytes" : null, expiryHeld: minute >= 5 };
+      log.tick(minute * 60_000, (error) => logged.push(String(error)));
+      await setImmediate();
+    }
+    expect(logged).to.deep.equal([
+      "2 n1 is short of disk space",
+      "5 expiry is suspended",
+      "62 n1 is short of disk space",
+    ]);
+  });
+});

@@ -1,0 +1,64 @@
+import { X509Certificate, webcrypto } from "node:crypto";
+import { expect } from "chai";
+import { certificateEndOf } from "../../dist/settings/certificate-end.js";
+
+await import("reflect-metadata");
+const { BasicConstraintsExtension, X509CertificateGenerator } = await import("@peculiar/x509");
+
+interface Issued {
+  readonly subject: string;
+  readonly keys: webcrypto.CryptoKeyPair;
+  readonly pem: string;
+}
+
+async function issue(name: string, year: number, by?: Issued, oldKeys?: Issued["keys"]): Promise<Issued> {
+  const algorithm = { name: "ECDSA", namedCurve: "P-256" };
+  const keys = oldKeys ?? (await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]));
+  const subject = `CN=${name}`;
+  const { rawData } = await X509CertificateGenerator.create({
+    subject,
+    issuer: by?.subject ?? subject,
+    notBefore: new Date(0),
+    notAfter: new Date(Date.UTC(year)),
+    publicKey: keys.publicKey,
+    signingKey: (by?.keys ?? keys).privateKey,
+    extensions: [new BasicConstraintsExtension(name !== "node")],
+  });
+  return { subject, keys, pem: new X509Certificate(Buffer.from(rawData)).toString() };
+}
+
+function endOf(chain: readonly Issued[], trusted: readonly Issued[] | null): string {
+  const file = (list: readonly Issued[]): Buffer => Buffer.from(list.map(({ pem }) => pem).join(""));
+  const { atMs, issuer } = certificateEndOf(file(chain), trusted && file(trusted));
+  return `${issuer ?? "own"} ${new Date(atMs).getUTCFullYear()}`;
+}
+
+describe("certificateEndOf", () => {
+  it("finds the earliest end among a certificate, its intermediate and its CA", async () => {
+    for (const [own, middle, top, expected] of [
+      [2030, 2031, 2032, "own 2030"],
+      [2032, 2030, 2031, "CN=middle 2030"],
+      [2031, 2032, 2030, "CN=root 2030"],
+    ] as const) {
+      const root = await issue("root", top);
+      const intermediate = await issue("middle", middle, root);
+      const node = await issue("node", own, intermediate);
+      expect(endOf([node, intermediate], [root])).to.equal(expected);
+      expect(endOf([node], [root, intermediate])).to.equal(expected);
+      expect(endOf([node, intermediate, root], null)).to.equal(expected);
+    }
+  });
+
+  it("ignores an old CA beside its successor, unless the node still depends on it", async () => {
+    const [old, next] = [await issue("root", 2030), await issue("root", 2040)];
+    const node = await issue("node", 2035, old);
+    expect(endOf([node], [next, old])).to.equal("CN=root 2030");
+    expect(endOf([await issue("node", 2035, next)], [old, next])).to.equal("own 2035");
+    expect(endOf([node], [old, await issue("root", 2040, undefined, old.keys)])).to.equal("own 2035");
+  });
+
+  it("counts the clients' CA, although another has signed the node's certificate", async () => {
+    const node = await issue("node", 2035, await issue("public", 2040));
+    expect(endOf([node], [await issue("clients", 2030)])).to.equal("CN=clients 2030");
+  });
+});

@@ -1,0 +1,54 @@
+import type { Mutant } from "@raftkv/kit";
+
+const NO_SPACE = ["packages/node/test/data-dir/no-space.sim.test.ts"];
+
+export const SPACE: readonly Mutant[] = [
+  {
+    rule: "W12",
+    says: "deletions use up the last reserve",
+    file: "node/src/service/writes/room-needed.ts",
+    original: "return ROOM.deletes;",
+    replacement: "return ROOM.upkeep;",
+    tests: NO_SPACE,
+  },
+  {
+    rule: "W12",
+    says: "expiry uses up the last reserve",
+    file: "node/src/group/leader-duties.ts",
+    original: " || !this.#options.takesDeletes()",
+    replacement: "",
+    tests: NO_SPACE,
+  },
+  {
+    rule: "W14",
+    says: "the leader counts only its own room",
+    file: "node/src/service/writes/cluster-space.ts",
+    original: "if (byRoom(fullest, this.#majority) > 0) this.#majority = fullest;",
+    replacement: "",
+    tests: NO_SPACE,
+  },
+  {
+    rule: "W15",
+    says: "a member that is too full for the log gets no snapshot",
+    file: "node/src/group/space-recovery.ts",
+    original: "report?.room === ROOM.none &&",
+    replacement: "false &&",
+    tests: NO_SPACE,
+  },
+  {
+    rule: "W15",
+    says: "a member keeps the store whose space its snapshot needs",
+    file: "node/src/group/space-recovery.ts",
+    original: "return isOutdated &&",
+    replacement: "return false &&",
+    tests: NO_SPACE,
+  },
+  {
+    rule: "W15",
+    says: "a member gives up its store beside a witness",
+    file: "node/src/group/space-recovery.ts",
+    original: " && configuration.witnesses.length === 0",
+    replacement: "",
+    tests: NO_SPACE,
+  },
+];
