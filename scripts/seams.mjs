@@ -15,6 +15,7 @@ export const NOT_SIMULATED = [
   "client/src/options/tls-options.ts",
   "node/src/net/tls/live-certificates.ts",
   "node/src/settings/certificates.ts",
+  "node/src/settings/certificate-end.ts",
   // The real process around a node
   "node/src/run-node.ts",
   "node/src/compiler-flags.ts",

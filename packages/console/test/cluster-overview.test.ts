@@ -19,6 +19,7 @@ function vitalsOf(name: string, status: object = {}, rest: object = {}): Vitals 
       term: 2,
       leader: "n1",
       lastIndex: 9_000,
+      members: [],
       failure: null,
       hashAlarm: null,
       ...status,

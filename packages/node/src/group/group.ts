@@ -16,7 +16,7 @@ import { assembleGroup } from "./group-parts.js";
 import type { GroupParts, RecoveredGroup } from "./group-parts.js";
 import type { Healing } from "./healing/healing.js";
 import { incoming } from "./incoming.js";
-import { isOwn } from "./leader-duties.js";
+import { isFleeting, isOwn } from "./leader-duties.js";
 import type { Leadership } from "./leadership.js";
 import { leasesOf } from "./members/leases.js";
 import type { Members } from "./members/members.js";
@@ -391,13 +391,4 @@ export class Group {
     this.#stopped = true;
     this.#host.onFailed(error);
   }
-}
-
-function isFleeting({ kind }: CommandResult): boolean {
-  return (
-    kind === "leaseKeepAlive" ||
-    kind === "sessionKeepAlive" ||
-    kind === "sessionOpen" ||
-    kind === "sessionClose"
-  );
 }

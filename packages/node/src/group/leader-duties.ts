@@ -246,3 +246,12 @@ function isSame(a: Settings, b: Partial<Settings>): boolean {
 export function isOwn({ kind }: CommandResult): boolean {
   return kind === "clock" || kind === "settingsChange" || kind === "hashCheck" || kind === "upkeep";
 }
+
+export function isFleeting({ kind }: CommandResult): boolean {
+  return (
+    kind === "leaseKeepAlive" ||
+    kind === "sessionKeepAlive" ||
+    kind === "sessionOpen" ||
+    kind === "sessionClose"
+  );
+}

@@ -7,35 +7,24 @@ import {
   decodePeerFrame,
   encodeFloorPing,
 } from "@raftkv/protocol";
-import type {
-  DataMessage,
-  Lane,
-  LogFloor,
-  PackedFrame,
-  PeerFrame,
-  PeerHello,
-  PeerIdentity,
-} from "@raftkv/protocol";
+import type { Lane, LogFloor, PackedFrame, PeerHello, PeerIdentity } from "@raftkv/protocol";
 import { Watermarks } from "./watermarks.js";
-import type { WatermarksOptions } from "./watermarks.js";
-import type { Formation, PeerRefusal } from "./formation.js";
+import type { TransportOptions } from "./transport-options.js";
+import type { PeerRefusal } from "./formation.js";
 import { decodeRoomPing, encodeRoomPing } from "../base/room.js";
 import type { RoomReport } from "../base/room.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";
 import type { HostPort } from "../settings/host-port.js";
 import type { MemberRecord } from "../data-dir/identity.js";
 import { largestWriteBytes } from "../group/inflight-bytes.js";
-import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
-import type { AcceptorOptions } from "./acceptor.js";
 import { clusterIn } from "./check-peer.js";
 import { foreignWarning } from "./foreign-members.js";
 import type { ForeignMember } from "./foreign-members.js";
 import { ListedStrangers } from "./listed-strangers.js";
 import { ForwardLane } from "./forward-lane.js";
-import type { ForwardEnds } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
 import type { Dialling } from "./member-lane.js";
 
@@ -48,25 +37,6 @@ function peerFrameBytesMax(options: NodeOptions): number {
 }
 
 export type AcceptedPeers = Pick<PeerAcceptor, "certificateExpiresAtMs" | "waiting" | "cutCount" | "refused">;
-
-export interface TransportOptions extends Pick<WatermarksOptions, "status" | "recovered"> {
-  readonly options: NodeOptions;
-  readonly formation: Formation;
-  readonly logger: Logger;
-  readonly forwarding: () => ForwardEnds;
-  readonly onRelayed: AcceptorOptions["onRelayed"];
-  readonly onFrame: (frame: PeerFrame) => void;
-  readonly onDataMessage: (peer: ServerId, message: DataMessage) => void;
-  /** Called when a peer's control connection to this node has closed. */
-  readonly onConnectionLost: (peer: ServerId) => void;
-  /** Called when messages in flight to this peer may have been lost. */
-  readonly onUnreachable: (peer: ServerId) => void;
-  /** Called when `rooms` has changed. */
-  readonly onRoom: () => void;
-  /** Called when a member reports that this server was removed. */
-  readonly onRemoved: () => void;
-  readonly onFailed: (error: unknown) => void;
-}
 
 interface Link {
   /** The member's address in the current configuration, which may be uncommitted. */

@@ -26,7 +26,9 @@ export class FindingsLog {
 
   async #look(nowMs: number): Promise<void> {
     for (const [title, atMs] of this.#loggedMs) if (nowMs - atMs >= REPEAT_MS) this.#loggedMs.delete(title);
-    for (const finding of findingsOf([await this.#status()], { nowMs: Date.now() })) {
+    // `HistoryMonitor` logs its own alarm, on followers too.
+    const status = { ...(await this.#status()), history: null };
+    for (const finding of findingsOf([status], { nowMs: Date.now() })) {
       if (this.#loggedMs.has(finding.title)) continue;
       this.#loggedMs.set(finding.title, nowMs);
       this.#logger.warn({ finding: finding.title }, findingLine(finding));

@@ -147,7 +147,7 @@ function* ofCluster(statuses: readonly NodeStatus[]): Generator<Finding> {
     };
 }
 
-function* ofLeader({ clockAlarm, history, members = [], name: leader }: NodeStatus): Generator<Finding> {
+function* ofLeader({ clockAlarm, history, members, name: leader }: NodeStatus): Generator<Finding> {
   for (const { name, peer } of members.filter(({ serverId }) => serverId === null))
     yield {
       ...warning(`${name} has not started yet`),

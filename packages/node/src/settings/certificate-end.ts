@@ -16,7 +16,7 @@ export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): C
   const [own, ...sent] = parseAll(chainPem) as [X509Certificate, ...X509Certificate[]];
   const trusted = trustedPem === null ? [] : parseAll(trustedPem);
   const endOf = (certificate: X509Certificate, pool: readonly X509Certificate[]): CertificateEnd => {
-    const { subject = "", validTo } = certificate;
+    const { subject, validTo } = certificate;
     const end = {
       atMs: Date.parse(validTo),
       issuer: certificate === own ? null : subject.replaceAll("\n", ", "),

@@ -53,6 +53,7 @@ function elected(inForce: Partial<Settings>, own: Partial<Settings>): LeaderDuti
     machine: () => machine,
     settings: own,
     time,
+    takesDeletes: () => true,
     formatOfAll: nothing,
     hashCheckDue: nothing,
     historyKeepMs: () => 0,

@@ -9,10 +9,11 @@ const DAY_MS = 86_400_000;
 const LEADER = {
   name: "n1",
   role: "leader",
+  members: [],
   commitIndex: 50_000,
   lastIndex: 50_000,
   diskFreeBytes: 2 ** 26,
-} as NodeStatus;
+} as unknown as NodeStatus;
 
 function linesOf(changes: Partial<NodeStatus>): string[] {
   return findingsOf([LEADER, { ...LEADER, name: "n2", role: "follower", ...changes }], { nowMs: 0 }).map(

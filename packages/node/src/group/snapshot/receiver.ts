@@ -152,9 +152,8 @@ export class SnapshotReceiver {
     this.#wanted = wanted;
     if (this.given !== null) this.#complete = null;
     const incoming = this.#incoming;
-    if (incoming !== null && incoming.base.index >= wanted.base.index) {
+    if (incoming !== null && incoming.base.index >= wanted.base.index)
       if (incoming.outlivedMs !== null || isSender(incoming.wanted, wanted.from, wanted.term)) return;
-    }
     this.#drop();
     this.#fetch(wanted, nowMs);
   }

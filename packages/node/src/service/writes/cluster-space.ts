@@ -145,10 +145,11 @@ export class ClusterSpace implements WriteSpace {
       if (last.atMs === Infinity || (!isSpent && nowMs - last.atMs < ASK.everyMs)) continue;
       const asked = { report: last.report, atMs: Infinity, spentBytes: this.#spentBytes };
       this.#asked.set(id, asked);
-      void vitalsOf(id).then((vitals) => {
+      const note = (vitals: Vitals | null): void => {
         asked.atMs = nowMs;
         if (vitals !== null) asked.report = this.#reportFrom(vitals);
-      });
+      };
+      void vitalsOf(id).then(note);
     }
   }
 

@@ -8,7 +8,7 @@ import { FORWARDING_MUTANTS } from "./forwarding.js";
 import { PAST_MUTANTS } from "./past.js";
 import { QUEUE_MUTANTS } from "./queue.js";
 import { READ_MUTANTS } from "./reads.js";
-import { SPACE } from "./space.js";
+import { SPACE_MUTANTS } from "./space.js";
 import { STATE_MUTANTS } from "./state.js";
 import { UPKEEP_MUTANTS } from "./upkeep.js";
 import { USER_MUTANTS } from "./users.js";
@@ -19,7 +19,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...CALL_MUTANTS,
   ...QUEUE_MUTANTS,
   ...READ_MUTANTS,
-  ...SPACE,
+  ...SPACE_MUTANTS,
   ...STATE_MUTANTS,
   ...USER_MUTANTS,
   ...UPKEEP_MUTANTS,

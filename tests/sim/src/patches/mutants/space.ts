@@ -2,7 +2,7 @@ import type { Mutant } from "@raftkv/kit";
 
 const NO_SPACE = ["packages/node/test/data-dir/no-space.sim.test.ts"];
 
-export const SPACE: readonly Mutant[] = [
+export const SPACE_MUTANTS: readonly Mutant[] = [
   {
     rule: "W12",
     says: "deletions use up the last reserve",

@@ -1,0 +1,27 @@
+import type { DataMessage, PeerFrame } from "@raftkv/protocol";
+import type { ServerId } from "raft-ts";
+import type { Logger } from "../log-lines/logger.js";
+import type { NodeOptions } from "../settings/options.js";
+import type { AcceptorOptions } from "./acceptor.js";
+import type { Formation } from "./formation.js";
+import type { ForwardEnds } from "./forward-lane.js";
+import type { WatermarksOptions } from "./watermarks.js";
+
+export interface TransportOptions extends Pick<WatermarksOptions, "status" | "recovered"> {
+  readonly options: NodeOptions;
+  readonly formation: Formation;
+  readonly logger: Logger;
+  readonly forwarding: () => ForwardEnds;
+  readonly onRelayed: AcceptorOptions["onRelayed"];
+  readonly onFrame: (frame: PeerFrame) => void;
+  readonly onDataMessage: (peer: ServerId, message: DataMessage) => void;
+  /** Called when a peer's control connection to this node has closed. */
+  readonly onConnectionLost: (peer: ServerId) => void;
+  /** Called when messages in flight to this peer may have been lost. */
+  readonly onUnreachable: (peer: ServerId) => void;
+  /** Called when `rooms` has changed. */
+  readonly onRoom: () => void;
+  /** Called when a member reports that this server was removed. */
+  readonly onRemoved: () => void;
+  readonly onFailed: (error: unknown) => void;
+}
