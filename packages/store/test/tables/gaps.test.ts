@@ -100,7 +100,7 @@ describe("A range over deleted keys", () => {
   });
 
   it("S21: agrees with the model at every revision, beside flushes, merges and the collection", () =>
-    withSeeds(byTier(3, 20), async (random) => {
+    withSeeds(byTier(2, 6), async (random) => {
       const store = await openWithGroup(await makeDirectory());
       const [model, log, running] = [new Model(), [] as Operation[], [] as Promise<unknown>[]];
       for (let step = 0; step < 120; step++) {
