@@ -61,6 +61,7 @@ function withOwnMemory(entry: Entry): Entry {
 }
 
 async function addPieces(job: RangeJob, sorted: readonly Entry[], lacksValues: boolean): Promise<void> {
+  let leftBytes = sorted.reduce((sum, entry) => sum + entryBytes(entry), 0);
   for (let at = 0; at < sorted.length;) {
     if (at > 0) await nextTurn();
     let end = at;
@@ -83,7 +84,8 @@ async function addPieces(job: RangeJob, sorted: readonly Entry[], lacksValues: b
         Uint32Array.from(entries, ({ key }) => key.length),
       ),
     );
-    await job.answer.grow(true);
+    for (const entry of page.slice(0, entries.length)) leftBytes -= entryBytes(entry);
+    await job.answer.grow(true, leftBytes);
   }
 }
 

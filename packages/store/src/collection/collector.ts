@@ -96,7 +96,7 @@ export class Collector {
     this.#lacksRoom = false;
     this.wake();
     // The survey and the upkeep wait for a checkpoint or a quiet moment, so that they do not slow down startup.
-    if (!this.#stopped && (!this.#surveyed || this.#isUpkeepDue)) this.#running ??= this.#run();
+    if (!this.#stopped && !this.#surveyed) this.#running ??= this.#run();
   }
 
   get #isUpkeepDue(): boolean {
@@ -107,7 +107,8 @@ export class Collector {
   wake(): void {
     this.#isWoken = true;
     if (this.#stopped || this.#running !== null) return;
-    if (this.#limit() > this.#collected || this.#nextMerge() !== null) this.#running = this.#run();
+    const hasWork = this.#limit() > this.#collected || this.#nextMerge() !== null;
+    if (hasWork || (this.#surveyed && this.#isUpkeepDue)) this.#running = this.#run();
   }
 
   /** Resolves when the collector has stopped, possibly in the middle of a window. */

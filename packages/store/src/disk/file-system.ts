@@ -5,6 +5,9 @@ import { dirname } from "node:path";
 import { fileSystemSpace } from "./file-system-space.js";
 import { isError } from "../bytes/errors.js";
 
+/** A merge creates up to this many files before it removes any, so with fewer inodes the disk counts as full (W12). */
+const FREE_INODES_MIN = 10;
+
 /** The file operations that the store uses. Tests substitute an implementation that injects failures. */
 export interface FileSystem {
   readFile(path: string): Promise<Buffer | null>;
@@ -76,8 +79,8 @@ export const nodeFileSystem: FileSystem = {
   },
 
   async freeBytes(path) {
-    const { bavail, bsize } = await fileSystemSpace(path);
-    return bavail * bsize;
+    const { bavail, bsize, ffree = 0, files = 0 } = await fileSystemSpace(path);
+    return files > 0 && ffree < FREE_INODES_MIN ? 0 : bavail * bsize;
   },
 
   async syncDirectory(path) {

@@ -1,4 +1,4 @@
-import { existsSync } from "node:fs";
+import { access } from "node:fs/promises";
 import { join } from "node:path";
 import { isError } from "../bytes/errors.js";
 import { briefPause } from "../bytes/turns.js";
@@ -131,7 +131,8 @@ export class GatedLevel implements SeekingLevel {
   async #hasFlushed(): Promise<boolean> {
     const logs = (await nodeFileSystem.list(this.location)).filter((name) => /^\d{6,}\.log$/.test(name));
     await this.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
-    return !logs.some((name) => existsSync(join(this.location, name)));
+    for (const name of logs) if (!(await isGone(join(this.location, name)))) return false;
+    return true;
   }
 
   async #flushAlone(): Promise<void> {
@@ -171,6 +172,13 @@ export class GatedLevel implements SeekingLevel {
     this.#readers += 1;
     return call();
   }
+}
+
+function isGone(path: string): Promise<boolean> {
+  return access(path).then(
+    () => false,
+    (error: unknown) => isError(error) && "code" in error && error.code === "ENOENT",
+  );
 }
 
 class GatedBatch implements DatabaseBatch {

@@ -12,7 +12,7 @@ import type { TableMerge } from "./small-tables.js";
 import { TableReads } from "./table-reads.js";
 
 const MIB = 1024 * 1024;
-/** The manifest and the text logs may take this much, plus a multiple of what a new manifest would take. */
+/** The manifest and the text log may take this much, plus a multiple of what a new manifest would take. */
 const LOGS_BYTES_MAX = MIB / 2;
 const LOGS_RATIO_MAX = 8;
 /** A table takes about this much in the manifest, beside its two keys. */
@@ -22,6 +22,8 @@ const TABLES_PER_FLUSH = 64;
 /** Every step flushes LevelDB's write buffer, and a failure for lack of space would stop the store (W12). */
 const FREE_BYTES_MIN = 8 * MIB;
 const LISTINGS_MAX = 16;
+/** The bound of a span may be an unused key of an earlier merge, and would grow with each one. */
+const BOUND_BYTES_MAX = 64;
 
 /**
  * Keeps LevelDB's files in proportion to its records (S20). Each flush leaves a table, which LevelDB never merges unless
@@ -51,6 +53,8 @@ export class LevelUpkeep {
       if (await hasRoomFor(merge.bytes)) await this.rewrite(merge);
       return;
     }
+    // An opening renames the text log, which an earlier release may have written for years.
+    await nodeFileSystem.remove(join(this.#level.location, "LOG.old"));
     await this.#tables.follow();
     const runs = this.#tables.runs();
     const tables = runs.flat();
@@ -65,7 +69,6 @@ export class LevelUpkeep {
     if ((await this.#logsBytes()) <= LOGS_BYTES_MAX + LOGS_RATIO_MAX * listed || !(await hasRoomFor(listed)))
       return;
     await this.#level.reopen(this.#readerOfFiles());
-    await nodeFileSystem.remove(join(this.#level.location, "LOG.old"));
   }
 
   /**
@@ -73,7 +76,7 @@ export class LevelUpkeep {
    * so this method writes one, with the deletions of two keys that do not exist.
    */
   async rewrite({ largest, smallest }: KeySpan): Promise<void> {
-    const [start, end] = [unusedKeyAfter(smallest), unusedKeyAfter(largest)];
+    const [start, end] = [unusedKeyNear(smallest, 0x00), unusedKeyNear(largest, 0xff)];
     // An older iterator keeps LevelDB from dropping the two deletions before they have reached the deepest level.
     const older = this.#level.iterator({
       gte: EMPTY_RANGE.start,
@@ -83,7 +86,7 @@ export class LevelUpkeep {
     });
     try {
       await this.#level.deleteIsolated([start, end]);
-      await this.#level.compactRange(smallest, end);
+      await this.#level.compactRange(smallest.subarray(0, BOUND_BYTES_MAX), end);
     } finally {
       await older.close();
     }
@@ -91,7 +94,7 @@ export class LevelUpkeep {
 
   async #logsBytes(): Promise<number> {
     const { location } = this.#level;
-    const paths = [await manifestPath(location), join(location, "LOG"), join(location, "LOG.old")];
+    const paths = [await manifestPath(location), join(location, "LOG")];
     const found = await Promise.all(paths.map((path) => stat(path).catch(() => ({ size: 0 }))));
     return found.reduce((sum, { size }) => sum + size, 0);
   }
@@ -120,6 +123,6 @@ export class LevelUpkeep {
 }
 
 /** The key's end is random, because any key that a user can know may exist (S7). */
-function unusedKeyAfter(key: Buffer): Buffer {
-  return Buffer.concat([key, Buffer.alloc(1), randomBytes(16)]);
+function unusedKeyNear(key: Buffer, next: number): Buffer {
+  return Buffer.concat([key.subarray(0, BOUND_BYTES_MAX), Buffer.of(next), randomBytes(16)]);
 }

@@ -13,7 +13,7 @@ import type { Version } from "../record/version.js";
 import type { StoreParts } from "../store-parts.js";
 import { isTimeLeft, scanTurn } from "./scan-turns.js";
 
-/** One page of a scan visits this many keys, or this many bytes of keys. */
+/** One page of a scan visits this many keys, or this many bytes of keys and of the values that it keeps. */
 const PAGE_KEYS = 20_000;
 const PAGE_KEY_BYTES = 512 * 1024;
 const CHANGES_PER_READ = 256;
@@ -101,7 +101,9 @@ export class Past {
           if (keys >= PAGE_KEYS || bytes >= PAGE_KEY_BYTES) return { versions, next: at.key };
           keys += 1;
           bytes += at.keyTo - at.keyFrom;
-          if (at.header.modRevision >= fromRevision) versions.push(at.latest);
+          if (at.header.modRevision < fromRevision) continue;
+          versions.push(at.latest);
+          if (!at.isHeld && at.header.valueFrom >= 0) bytes += at.to - at.header.valueFrom;
         }
       }
       return { versions, next: null };

@@ -5,6 +5,8 @@ import { expect } from "chai";
 import { nextTurn } from "../../dist/bytes/turns.js";
 import type { LevelTable } from "../../dist/check/level-manifest.js";
 import { openDatabase } from "../../dist/disk/database.js";
+import { LevelTables } from "../../dist/disk/level-tables.js";
+import type { KeySpan } from "../../dist/disk/level-tables.js";
 import { planTableMerges } from "../../dist/disk/small-tables.js";
 import { storeOptions } from "../../dist/options.js";
 import { changeKey } from "../../dist/record/record-keys.js";
@@ -45,6 +47,20 @@ describe("LevelUpkeep", () => {
     await store.close();
   });
 
+  it("S20: writes no longer keys when it rewrites its own tables again and again", async () => {
+    const location = join(await makeDirectory(), "db");
+    const database = await openDatabase(location, { ...storeOptions({}), create: true });
+    const tables = new LevelTables(location);
+    let span: KeySpan = { smallest: changeKey(1, Buffer.alloc(0)), largest: changeKey(9, Buffer.alloc(0)) };
+    for (let round = 0; round < 10; round++) {
+      await database.upkeep?.rewrite(span);
+      await tables.follow();
+      span = tables.runs()[0]?.[0] as KeySpan;
+    }
+    await database.close();
+    expect(Math.max(span.smallest.length, span.largest.length)).to.be.below(100);
+  });
+
   for (const compression of [false, true])
     it(`S20: answers every get while it reopens a LevelDB ${compression ? "with" : "without"} compression`, () =>
       withSeeds(2, async (random) => {
@@ -68,7 +84,7 @@ describe("LevelUpkeep", () => {
             }
             await batch.write({ sync: false });
           }
-          writeFileSync(join(location, "LOG.old"), Buffer.alloc(MIB));
+          writeFileSync(join(location, "LOG"), Buffer.alloc(MIB));
           const [manifest = ""] = filesIn(location, /^MANIFEST/);
           const step = { isDone: false };
           const stepped = database.upkeep?.step(async () => Infinity).finally(() => (step.isDone = true));
@@ -77,7 +93,7 @@ describe("LevelUpkeep", () => {
             expect(database.getSync(keyOf(revision))?.toString()).to.equal(model.get(revision)?.toString());
           }
           await stepped;
-          expect([manifest, "LOG.old"].filter((name) => existsSync(join(location, name)))).to.deep.equal([]);
+          expect([manifest].filter((name) => existsSync(join(location, name)))).to.deep.equal([]);
         }
         await database.close();
       }));

@@ -5,7 +5,7 @@ const inGate = mutantsIn("disk/gated-level.ts", "disk/gated-level");
 const inFinder = mutantsIn("tables/gaps/gap-finder.ts", "tables/gaps");
 
 export const MUTANTS_OF_AGEING: readonly Mutant[] = [
-  inGate("S19", "a flush is believed", ["return !logs.some(", "return !logs.slice(9).some("]),
+  inGate("S19", "a flush is believed", ["of logs)", "of logs.slice(9))"]),
   inGate("S19", "a flush is repeated beside writes", [
     "this.#withoutWrites(() => this.#flushAlone())",
     "this.#flushAlone()",

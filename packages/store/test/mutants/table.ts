@@ -238,7 +238,7 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S8", "what a life removed and did not merge keeps its room", "collection/collector.ts", [
-    "    if (!this.#stopped && (!this.#surveyed || this.#isUpkeepDue)) this.#running ??= this.#run();\n",
+    "    if (!this.#stopped && !this.#surveyed) this.#running ??= this.#run();\n",
     "",
   ]),
   mutant("S8", "who takes in a snapshot removes what was removed", "store.ts", [
