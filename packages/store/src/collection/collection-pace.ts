@@ -1,5 +1,5 @@
 import type { Position } from "../record/position.js";
-import { briefPause } from "../bytes/turns.js";
+import { briefPause, nextTurn } from "../bytes/turns.js";
 import { performance } from "../bytes/timers.js";
 
 /** The collector pauses after this many changes, which is about half a millisecond of work (C5). */
@@ -39,6 +39,8 @@ export interface PaceOptions {
  * behind schedule takes only the minimum pauses.
  */
 export class CollectionPace {
+  /** While this is true, the collector only yields to the event loop. */
+  isUrgent = false;
   readonly #options: PaceOptions;
   #done = 0;
   /** The collector is ahead of schedule until the store reaches this revision. */
@@ -91,7 +93,8 @@ export class CollectionPace {
     const revisions = (changes * this.#allowed) / Math.max(1, changesPerRevision());
     this.#dueRevision = Math.min(this.#dueRevision + revisions, this.#lastRevision);
     const aheadMs = Math.max(0, this.#dueRevision - position.revision) / (writtenPerMs() || Infinity);
-    const restMs = Math.max(leastMs, Math.min(aheadMs, REST_RATIO_MAX * tookMs));
+    if (this.isUrgent) await nextTurn();
+    const restMs = this.isUrgent ? 0 : Math.max(leastMs, Math.min(aheadMs, REST_RATIO_MAX * tookMs));
     for (let leftMs = restMs; leftMs >= 1 && !isStopped(); leftMs -= REST_PIECE_MS)
       await sleep(Math.min(leftMs, REST_PIECE_MS));
     this.#sinceMs = performance.now();

@@ -19,6 +19,8 @@ import { performance } from "../bytes/timers.js";
 
 /** Limits the deleted keys per window, because all their tombstones are removed in one event-loop turn. */
 const TOMBSTONES_PER_STEP = 4_096;
+/** With less free space than this, a node may be refusing writes until the collector has made room (W15). */
+const URGENT_BYTES = 128 * 1024 * 1024;
 const UNSEEN: HistorySample = { changes: 0, bytes: 0, diskBytes: 0 };
 
 export interface CollectorSource extends DurabilityTarget {
@@ -130,8 +132,8 @@ export class Collector {
         // A call to `wake` after this point causes another iteration.
         this.#isWoken = false;
         // Only a merge frees disk space. Under steady writes the next run is always due, so the merges must go first.
-        if (this.#collected >= this.#goal && this.#nextMerge() !== null && (await this.#mergeNext()))
-          continue;
+        const mayMerge = this.#collected >= this.#goal || this.#pace.isUrgent;
+        if (mayMerge && this.#nextMerge() !== null && (await this.#mergeNext())) continue;
         const unprobed = this.#collected >= this.#goal ? this.#garbage.unprobed() : null;
         if (unprobed !== null) {
           await this.#probe(unprobed);
@@ -218,10 +220,13 @@ export class Collector {
     return this.#due;
   }
 
-  /** A merge temporarily needs free disk space of twice the size of its range (W12). */
-  async #hasRoomFor({ bytes }: MergeRange): Promise<boolean> {
-    const { database, fileSystem } = this.#source;
-    return 2 * bytes <= (await fileSystem.freeBytes(database.location));
+  /** A merge temporarily needs free disk space of twice what it keeps, with the tables at its edges (W12). */
+  async #hasRoomFor({ bytes, deadBytes }: MergeRange): Promise<boolean> {
+    const { database, fileSystem, tableBytes } = this.#source;
+    return (
+      2 * Math.min(bytes, bytes - deadBytes + 3 * tableBytes) <=
+      (await fileSystem.freeBytes(database.location))
+    );
   }
 
   async #merge({ from, to }: MergeRange): Promise<void> {
@@ -238,6 +243,7 @@ export class Collector {
 
   async #step(to: number): Promise<void> {
     const { database, collectable, collectedPerStep, recorded } = this.#source;
+    this.#pace.isUrgent = (await this.#source.fileSystem.freeBytes(database.location)) < URGENT_BYTES;
     const window = new CollectionWindow(database, this.#garbage, {
       collected: this.#collected,
       next: this.#next,

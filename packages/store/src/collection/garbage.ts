@@ -26,6 +26,7 @@ export interface MergeRange {
   readonly from: number;
   readonly to: number;
   readonly bytes: number;
+  readonly deadBytes: number;
   readonly records: number;
 }
 
@@ -158,6 +159,7 @@ export class Garbage {
       from: (blocks[0] as Block).from,
       to: this.#blocks[end]?.from ?? this.#last + 1,
       bytes: blocks.reduce((sum, { bytes }) => sum + bytes, 0),
+      deadBytes: blocks.reduce((sum, { dead }) => sum + dead, 0),
       records: blocks.reduce((sum, { records }) => sum + records, 0),
     };
   }

@@ -18,7 +18,7 @@ const ENTRIES_PER_CLOCK_CHECK = 16;
 const TURN_MS = 1;
 /** This key sorts after every stored key. */
 const END = Buffer.from([0xff]);
-const ALL = { from: Buffer.alloc(0), to: END, reverse: false } as const;
+export const ALL = { from: Buffer.alloc(0), to: END, reverse: false } as const;
 
 /** Extends entries during a merge, for example by copying in values that were stored only in LevelDB. */
 export interface EntryFiller {

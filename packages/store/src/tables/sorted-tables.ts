@@ -17,6 +17,7 @@ import { find, findMany } from "./look-up.js";
 import { isTableName, readManifest, tablePath, writeManifest } from "./manifest.js";
 import { isMergeOfAllDue, planMerge } from "./merge-plan.js";
 import { mergeTables } from "./merge-tables.js";
+import { Pruner } from "./prune-table.js";
 import { ScanWaste } from "./scan-waste.js";
 import { Table } from "./table.js";
 import { writeTable } from "./table-writer.js";
@@ -77,6 +78,7 @@ export class SortedTables implements Records {
   readonly #waste: ScanWaste;
   #gaps = new Gaps();
   readonly #sweep: GapSweep;
+  readonly #pruner: Pruner;
   #isClosed = false;
   /** Set when a step fails. The state of the disk is then unknown, so all further writes are rejected (S9). */
   #failure: Error | null = null;
@@ -92,7 +94,15 @@ export class SortedTables implements Records {
     this.#revision = opened.revision;
     this.#sweep = new GapSweep(this, (error) => (this.#failure ??= error));
     const entries = opened.tables.reduce((sum, { size }) => sum + size.entries, 0);
-    this.#sweep.added({ entries, deletions: Math.max(0, entries - (options.liveKeys ?? entries)) });
+    this.#pruner = new Pruner({
+      fileSystem,
+      location,
+      takeNumber: () => this.#takeNumber(),
+      replace: (table, by) => this.#step(() => this.#replace([table], by)),
+      isStopped: () => this.#isStopped,
+    });
+    this.#pruner.hidden = Math.max(0, entries - (options.liveKeys ?? entries));
+    this.#sweep.added({ entries, deletions: this.#pruner.hidden });
   }
 
   /** The revision passed to the last `add`, or null if there was none. It survives restarts. */
@@ -210,6 +220,7 @@ export class SortedTables implements Records {
       await this.#take({ number, ...size }, (table) => [table, ...this.#tables], cutter);
     });
     this.#sweep.added({ entries: size.entries, deletions: cutter.deletions });
+    this.#pruner.hidden += cutter.deletions;
     this.#mergeWhatIsDue();
     await this.#waitForMerges();
   }
@@ -272,6 +283,8 @@ export class SortedTables implements Records {
     );
     await this.#take({ number, ...size }, (table) => [table, ...this.#tables]);
     this.#flushing = null;
+    // A removal goes together with the tombstone that it hides.
+    this.#pruner.hidden += 2 * (size.removals ?? 0);
     this.#mergeWhatIsDue();
   }
 
@@ -285,17 +298,20 @@ export class SortedTables implements Records {
   /** Runs merges until none is due. If `oldest` is given, only tables newer than it are considered. */
   async #merge(oldest: Table | null): Promise<void> {
     for (;;) {
+      const hasPruned = oldest === null && this.#pruner.hidden > 0 && (await this.#pruner.pass(this.#tables));
       const tables = oldest === null ? this.#tables : this.#tables.slice(0, this.#tables.indexOf(oldest));
       const sizes = tables.map(({ size }) => size);
       const isForScans = oldest === null && this.#waste.isWorthMerging(sizes);
       const all =
         oldest === null && (isForScans || isMergeOfAllDue(sizes)) ? { from: 0, to: tables.length } : null;
       const plan = isForScans ? all : (planMerge(sizes) ?? all);
+      if (plan === null && hasPruned) continue;
       if (plan === null || this.#isStopped) return;
       const merged = tables.slice(plan.from, plan.to);
       const isLast = oldest === null && plan.to === tables.length;
       const wanted = isForScans ? this.#waste.take() : null;
       const spareBytes = await this.#spareBytes(merged);
+      if (spareBytes < 0 && hasPruned) continue;
       if (spareBytes < 0) return;
       const filling = wanted === null ? null : { ...wanted, bytesMax: spareBytes * FILLING_SHARE };
       const number = this.#takeNumber();

@@ -112,6 +112,10 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "snapshot/snapshot-reader.ts",
     ["    if (this.#failure !== null) throw this.#failure;\n", ""],
   ),
+  mutant("W15", "pruning drops removals that still hide a key", "tables/prune-table.ts", [
+    "hidesNothing = false;",
+    "hidesNothing = true;",
+  ]),
   mutant("W12", "a merge takes the room that is left", "tables/sorted-tables.ts", [
     "      if (spareBytes < 0) return;\n",
     "",

@@ -208,6 +208,34 @@ describe("Merging tables", () => {
     await tables.close();
   });
 
+  for (const oldestKeys of [200, 2_000])
+    it(`W15: removals free space without room for a merge, beside an oldest table of ${oldestKeys} keys`, async () => {
+      const location = await makeDirectory();
+      const fileSystem: FileSystem = { ...nodeFileSystem, freeBytes: () => Promise.resolve(50_000) };
+      const model: TablesModel = new Map();
+      const tables = await open(location, true, fileSystem);
+      // The larger one is too large to be copied, so the removals of its keys must stay.
+      await flushTable(tables, model, { keys: oldestKeys, valueBytes: 100, fill: 9 });
+      for (let i = 1; i <= 4; i++)
+        await flushTable(tables, model, { keys: 200, valueBytes: 100, fill: i, from: 150 * i });
+      const before = await tableNames(location);
+      const batch = tables.batch();
+      for (const key of [...model.keys()].filter((_, at) => at < 800 && at % 10 > 0)) {
+        batch.del(Buffer.from(key, "hex"));
+        model.delete(key);
+      }
+      await batch.write({ sync: true });
+      await until("the tables are pruned", async () => {
+        const old = (await tableNames(location)).filter((name) => before.includes(name));
+        return old.length === Number(oldestKeys > 200);
+      });
+      await expectSame(tables, model, new Random(1));
+      await tables.close();
+      const reopened = await open(location, false, fileSystem);
+      await expectSame(reopened, model, new Random(2));
+      await reopened.close();
+    });
+
   it("S2: a table and its name are synced before the manifest is written, and the manifest and its name before it counts", async () => {
     const location = await makeDirectory();
     const log = new FileLog();
