@@ -355,12 +355,13 @@ describe("The collection of compacted history", () => {
     operations.push(compact);
     await applyTo(store, operations, operations.length);
     await store.checkpoint(durableNow);
-    await until("it asks for room", () => room.asked > 0);
+    // It asks once for its pace, and once for the merge.
+    await until("it asks for room", () => room.asked > 1);
     for (let read = 0; read < 50; read++) {
       await store.range({ range: { start: bytes(""), end: null } });
       await nextTurn();
     }
-    expect(room.asked).to.equal(1);
+    expect(room.asked).to.equal(2);
     const before = tableBytesIn(directory);
     room.free = Number.MAX_SAFE_INTEGER;
     await store.checkpoint(durableNow);

@@ -27,7 +27,7 @@ describe("Garbage of the collection", () => {
     remove(garbage, 9, 12);
     expect(garbage.takeDue()).to.equal(null);
     garbage.removed(12);
-    expect(garbage.takeDue()).to.deep.equal({ from: 9, to: 17, bytes: 800, records: 8 });
+    expect(garbage.takeDue()).to.include({ from: 9, to: 17, bytes: 800, deadBytes: 400, records: 8 });
     expect(garbage.takeDue()).to.equal(null);
   });
 
@@ -36,7 +36,7 @@ describe("Garbage of the collection", () => {
     remove(garbage, 1, 9);
     expect(garbage.takeDue()).to.equal(null);
     garbage.passed(9, CHANGE_BYTES);
-    expect(garbage.takeDue()).to.deep.equal({ from: 1, to: 9, bytes: 800, records: 8 });
+    expect(garbage.takeDue()).to.include({ from: 1, to: 9, bytes: 800, records: 8 });
   });
 
   it("C5: is not looked for again by each read that ends, while nothing changes", () => {
@@ -45,7 +45,7 @@ describe("Garbage of the collection", () => {
     for (let read = 0; read < 100_000; read++) found += garbage.takeDue() === null ? 0 : 1;
     expect(found).to.equal(0);
     remove(garbage, 1, 9);
-    expect(garbage.takeDue()).to.deep.equal({ from: 1, to: 9, bytes: 800, records: 8 });
+    expect(garbage.takeDue()).to.include({ from: 1, to: 9, bytes: 800, records: 8 });
   });
 
   it("takes neighbours together, a bounded piece at a time, and leaves out what is mostly of use", () => {
@@ -53,11 +53,11 @@ describe("Garbage of the collection", () => {
     remove(garbage, 1, 17);
     remove(garbage, 33, 8 * 11 + 1);
     expect(allDue(garbage)).to.deep.equal([
-      { from: 1, to: 17, bytes: 1_600, records: 16 },
-      { from: 33, to: 49, bytes: 1_600, records: 16 },
-      { from: 49, to: 65, bytes: 1_600, records: 16 },
-      { from: 65, to: 81, bytes: 1_600, records: 16 },
-      { from: 81, to: 89, bytes: 800, records: 8 },
+      { from: 1, to: 17, bytes: 1_600, deadBytes: 1_600, records: 16 },
+      { from: 33, to: 49, bytes: 1_600, deadBytes: 1_600, records: 16 },
+      { from: 49, to: 65, bytes: 1_600, deadBytes: 1_600, records: 16 },
+      { from: 65, to: 81, bytes: 1_600, deadBytes: 1_600, records: 16 },
+      { from: 81, to: 89, bytes: 800, deadBytes: 800, records: 8 },
     ]);
   });
 
@@ -65,24 +65,24 @@ describe("Garbage of the collection", () => {
     const garbage = passed(17);
     for (let revision = 1; revision <= 16; revision += 2) garbage.removed(revision);
     // Eight are left, the even ones.
-    expect(garbage.takeDue()).to.deep.equal({ from: 1, to: 17, bytes: 1_600, records: 16 });
+    expect(garbage.takeDue()).to.include({ from: 1, to: 17, bytes: 1_600, records: 16 });
     for (const revision of [2, 4, 6]) garbage.removed(revision);
     expect(garbage.takeDue()).to.equal(null);
     garbage.removed(8);
-    expect(garbage.takeDue()).to.deep.equal({ from: 1, to: 17, bytes: 800, records: 8 });
+    expect(garbage.takeDue()).to.include({ from: 1, to: 17, bytes: 800, records: 8 });
   });
 
   it("makes one block of what is left of several, so that their number follows the bytes", () => {
     const garbage = passed(8 * 4 + 1);
     remove(garbage, 1, 8);
     remove(garbage, 9, 16);
-    expect(garbage.takeDue()).to.deep.equal({ from: 1, to: 17, bytes: 1_600, records: 16 });
+    expect(garbage.takeDue()).to.include({ from: 1, to: 17, bytes: 1_600, records: 16 });
     remove(garbage, 17, 24);
     remove(garbage, 25, 32);
-    expect(garbage.takeDue()).to.deep.equal({ from: 17, to: 33, bytes: 1_600, records: 16 });
+    expect(garbage.takeDue()).to.include({ from: 17, to: 33, bytes: 1_600, records: 16 });
     // Two are left of each, together.
     for (const revision of [8, 16, 24, 32]) garbage.removed(revision);
-    expect(garbage.takeDue(), "both remainders are one block").to.deep.equal({
+    expect(garbage.takeDue(), "both remainders are one block").to.include({
       from: 1,
       to: 33,
       bytes: 400,
