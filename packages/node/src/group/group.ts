@@ -43,6 +43,8 @@ export class Group {
   /** Null on a witness (R24). */
   readonly data: GroupData | null;
   readonly healing: Healing | null;
+  /** The commit index of the last append that was dropped for lack of disk space (W12). */
+  missedIndex = 0;
   readonly #host: GroupHost;
   readonly #parts: GroupParts;
   #turnScheduled = false;
@@ -216,6 +218,7 @@ export class Group {
   #receive(received: PeerMessage, nowMicros: number): void {
     const { bodies, outgoing, raft } = this.#parts;
     const message = incoming(received, { bodies, space: this.#host.space, hasData: this.hasData });
+    if (received.kind === "appendRequest") this.missedIndex = message === null ? received.commitIndex : 0;
     if (message === null) return;
     if (message.kind === "readIndexRequest") this.#parts.activity.noteRead();
     outgoing.received(message);

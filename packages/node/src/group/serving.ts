@@ -43,10 +43,14 @@ export function readRefusal(serving: ServingGroup | null, whyNot: () => string):
   return { code: "UNAVAILABLE", message, leader: group.leader };
 }
 
-/** Returns the progress of a long transfer to this node, for which a read or a probe should not wait, or null. */
-export function whyReceiving({ data }: ServingGroup["group"]): string | null {
+/** Returns why a read or a probe should not wait for this node to catch up: a long transfer, or a full disk. */
+export function whyReceiving(group: ServingGroup["group"]): string | null {
+  const { data, missedIndex } = group;
   const progress = data?.snapshots.progress ?? null;
-  return progress === null ? null : `this node is ${progress}`;
+  if (progress !== null) return `this node is ${progress}`;
+  const isLeftBehind =
+    data?.snapshots.lacksRoom === true || (missedIndex > 0 && missedIndex > group.status.lastIndex);
+  return isLeftBehind ? "this node has no disk space to catch up with the leader" : null;
 }
 
 /** Returns the error for a watch, or null if it can be served. Watches simply wait while a snapshot is installed. */

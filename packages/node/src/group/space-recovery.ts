@@ -1,4 +1,4 @@
-import type { RaftStatus, ServerId } from "raft-ts";
+import type { ServerId } from "raft-ts";
 import { ROOM } from "../base/room.js";
 import type { RoomReport } from "../base/room.js";
 import type { DiskSpace } from "../data-dir/disk-space.js";
@@ -6,6 +6,8 @@ import type { Group } from "./group.js";
 import { isStoreGone } from "./upkeep/store-gone.js";
 
 const ROUND_MS = 1_000;
+/** A snapshot that did not fit is tried again once the leader's store has shrunk to this part. */
+const SHRUNK_PART = 3 / 4;
 
 /**
  * Wins back the space of a full disk (W15). Checkpoints cut the log and start the collection of compacted history. A
@@ -18,6 +20,8 @@ export class SpaceRecovery {
   readonly #rooms: ReadonlyMap<string, RoomReport>;
   readonly #onFailed: (error: unknown) => void;
   #nextMs = 0;
+  /** The largest size of the leader's store since this member last tried to fetch it, and its own index then. */
+  #tried = { bytes: Infinity, index: -1 };
 
   constructor(disk: DiskSpace, rooms: ReadonlyMap<string, RoomReport>, onFailed: (error: unknown) => void) {
     this.#disk = disk;
@@ -47,24 +51,31 @@ export class SpaceRecovery {
       !this.#disk.admits ||
       group.data?.snapshots.lacksRoom === true ||
       progress.some(({ id }) => (this.#rooms.get(id)?.storeBytes ?? NaN) >= 0);
-    const sizes = mayLackRoom ? await group.data?.replica.store?.sizes() : undefined;
-    this.storeBytes = sizes === undefined ? NaN : sizes.historyBytes + sizes.latestBytes;
+    const store = group.data?.replica.store;
+    const sizes = mayLackRoom ? await store?.sizes() : undefined;
+    // A follower without a usable store reports 0, so that the leader reports its own size.
+    const unknown = mayLackRoom && !group.leads ? 0 : NaN;
+    this.storeBytes = sizes === undefined ? unknown : sizes.historyBytes + sizes.latestBytes;
     if (!mayLackRoom) return;
-    if (group.data?.snapshots.lacksRoom === true && this.#mayGiveUpStore(group.status))
-      group.healing?.giveUpStore();
+    if (group.data?.snapshots.lacksRoom === true) this.#fitSnapshot(group);
     const stranded = progress.filter(({ id, state }) => state !== "snapshot" && this.isStranded(id));
-    if (!this.#disk.admits || stranded.length > 0) await group.checkpoint();
+    // A snapshot holds compacted history until that is collected, which begins at a checkpoint (S4).
+    const isCompacted = (store?.compactionFloor ?? 0) > (store?.checkpointed?.floor ?? 0);
+    if (!this.#disk.admits || isCompacted || stranded.length > 0) await group.checkpoint();
     // The member answers no append, so the core would never notice that the entries that it lacks are gone.
     for (const { id: peer } of stranded) group.happened({ kind: "unreachable", peer });
   }
 
-  /**
-   * A snapshot beyond this member's log was committed by a majority of the others. They hold all that this store does,
-   * unless one of them is a witness.
-   */
-  #mayGiveUpStore({ configuration, incomingSnapshot, lastIndex, leader }: RaftStatus): boolean {
+  #fitSnapshot({ appliedIndex: index, data, healing, status }: Group): void {
+    const { configuration, incomingSnapshot, lastIndex, leader } = status;
+    const bytes = this.#rooms.get(leader ?? "")?.storeBytes ?? NaN;
+    if (Number.isNaN(bytes)) return;
+    const mayFit = index !== this.#tried.index || bytes < SHRUNK_PART * this.#tried.bytes;
+    if (mayFit || bytes > this.#tried.bytes) this.#tried = { bytes, index };
+    // A snapshot beyond this member's log was committed by a majority of the others. They hold all that this store does,
+    // unless one of them is a witness.
     const isOutdated = (incomingSnapshot?.index ?? 0) > lastIndex && configuration.witnesses.length === 0;
-    const wantedBytes = this.#rooms.get(leader ?? "")?.storeBytes ?? NaN;
-    return isOutdated && wantedBytes < this.storeBytes + this.#disk.headroomBytes;
+    if (mayFit) data?.snapshots.retry();
+    else if (isOutdated && bytes < this.storeBytes + this.#disk.headroomBytes) healing?.giveUpStore();
   }
 }

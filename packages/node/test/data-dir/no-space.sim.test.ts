@@ -160,6 +160,8 @@ describe("a member whose disk is too small for the history (W15)", () => {
     const status = await cluster.status(small);
     expect(status).to.include({ diskFull: true, healing: null });
     expect(status.revision).to.be.within(2, revision - 1);
+    const read = await ask(cluster, small, get("key/0"));
+    expect(read, "it sends readers away").to.have.property("message").that.includes("no disk space");
     return { client, revision, small };
   }
 

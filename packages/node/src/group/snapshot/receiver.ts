@@ -111,7 +111,7 @@ export class SnapshotReceiver {
 
   /** Ends the wait that follows a lack of room. */
   retry(): void {
-    this.#againMs = 0;
+    [this.#againMs, this.#lacksRoom] = [0, false];
   }
 
   get receivedBytes(): number {

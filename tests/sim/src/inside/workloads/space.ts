@@ -41,10 +41,11 @@ export const space: Workload = {
       rounds().catch((error: unknown) => cluster.world.fail(error)),
     );
   },
-  // The disks keep their sizes, so the run's last comparison shows that every member has come back on its own.
-  async finish({ load }, client) {
+  // The disks keep their sizes, so every member must come back by itself. Some seeds make its snapshot very slow.
+  async finish({ cluster, load }, client) {
     await RUNS.get(load);
     await until("the last values are gone", () => remedy(client), REMEDY);
+    await until("every member is back", () => cluster.settled(), REMEDY);
   },
   judge: judgedAtOnce,
 };

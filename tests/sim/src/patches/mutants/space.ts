@@ -39,8 +39,8 @@ export const SPACE_MUTANTS: readonly Mutant[] = [
     rule: "W15",
     says: "a member keeps the store whose space its snapshot needs",
     file: "node/src/group/space-recovery.ts",
-    original: "return isOutdated &&",
-    replacement: "return false &&",
+    original: "if (isOutdated &&",
+    replacement: "if (false &&",
     tests: NO_SPACE,
   },
   {
