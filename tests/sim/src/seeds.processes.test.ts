@@ -62,6 +62,12 @@ describe("The simulator of whole nodes", () => {
     expect(code, output).to.equal(0);
   });
 
+  itLong("finds that deleting and compacting frees full disks of unequal size (W12, W14, W15)", async () => {
+    const seeds = ["--from", from, "--seeds", 4, "--jobs", 1];
+    const { code, output } = await run("main.js", "--whole", "--workloads", "space", ...seeds);
+    expect(code, output).to.equal(0);
+  });
+
   itLong("gives seeds the same traces after other earlier seeds", async () => {
     const again = tracesOf(await runSeeds(from + SEEDS - REPEATED, REPEATED));
     expect(again).to.have.length(REPEATED).and.deep.equal(tracesOf(first).slice(-REPEATED));

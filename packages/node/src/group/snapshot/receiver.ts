@@ -244,6 +244,7 @@ export class SnapshotReceiver {
 
   #fetch({ base, from, term }: Wanted, nowMs: number): void {
     this.#lacksRoom = nowMs < this.#againMs || !this.#options.hasRoom(0);
+    if (this.#lacksRoom && this.#incoming?.writer?.complete === false) this.#giveBack(nowMs);
     if (this.#lacksRoom) return;
     this.#fetchedMs = nowMs;
     const { transfer = 0, writer = null } = this.#incoming ?? {};
@@ -297,16 +298,9 @@ export class SnapshotReceiver {
       const { writer } = incoming;
       // Ignore a chunk that follows a lost one. `tick` repeats the fetch from the lost chunk on.
       if (writer === null || message.number > writer.next) return;
-      if (message.number < writer.next) {
-        // Acknowledge a duplicate too. It shows the sender that the link is slow, not dead.
-        this.#acknowledge(incoming, writer);
-        return;
-      }
-      if (!this.#options.hasRoom(message.bytes.length)) {
-        // Throwing discards the partial snapshot, which frees its space for other users of the disk (W12).
-        this.#againMs = nowMs + ROOM_AGAIN_MS;
-        throw new Error("the disk has no room for the whole snapshot");
-      }
+      // Acknowledge a duplicate too. It shows the sender that the link is slow, not dead.
+      if (message.number < writer.next) return this.#acknowledge(incoming, writer);
+      if (!this.#options.hasRoom(message.bytes.length)) return this.#giveBack(nowMs);
       incoming.isChunkQuiet = isSenderQuiet;
       await writer.add(message.bytes);
       incoming.arrival.add(message.bytes.length, nowMs);
@@ -367,13 +361,18 @@ export class SnapshotReceiver {
         await step();
       } catch (error) {
         // The current store is untouched, and the snapshot is fetched again from the start.
-        this.#options.logger.warn(
-          { error: (error as Error).message },
-          `a snapshot was thrown away: ${(error as Error).message}`,
-        );
+        const { message } = error as Error;
+        this.#options.logger.warn({ error: message }, `a snapshot was thrown away: ${message}`);
         if (this.#incoming === incoming) this.#drop();
       }
     }).then(() => (incoming.unfinished -= 1));
+  }
+
+  /** Discards a partial snapshot, which frees its space for other users of the disk (W12). */
+  #giveBack(nowMs: number): void {
+    this.#againMs = nowMs + ROOM_AGAIN_MS;
+    this.#options.logger.warn({}, "a snapshot was thrown away: the disk has no room for the whole snapshot");
+    this.#drop();
   }
 
   #drop(): void {

@@ -291,6 +291,16 @@ describe("a snapshot on its way (S10, R23)", () => {
     await link.installs();
   });
 
+  it("W12: gives back a part that has used up the room, although no further chunk arrives", async () => {
+    link.onWay = ({ message }) => (message.kind === "chunk" && message.number >= 2 ? null : message);
+    link.announce();
+    await until("a part is stored", () => (link.kinds().get("ack") ?? 0) >= 2);
+    link.hasRoom = () => false;
+    await link.skip(1_000);
+    await until("it is gone", () => readdirSync(link.directory).length === 0);
+    expect(link.receiver.lacksRoom).to.equal(true);
+  });
+
   it("W12: says how much it takes from the disk: a fast one could fill that between two looks at it", async () => {
     let bytes = 0;
     link.hasRoom = (more) => {

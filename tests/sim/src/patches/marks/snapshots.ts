@@ -15,7 +15,7 @@ export const SNAPSHOT_MARKS: readonly Mark[] = [
   {
     name: "a snapshot's chunk arrives twice",
     file: "node/src/group/snapshot/receiver.ts",
-    before: "if (message.number < writer.next) {",
+    before: "if (message.number < writer.next)",
     when: "message.number < writer.next",
   },
   {
