@@ -2,7 +2,7 @@
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
-import { pause } from "@raftkv/kit/sim";
+import { ROOMY_BYTES, pause } from "@raftkv/kit/sim";
 import { DISK_SIZES } from "../faults/disks.js";
 import { judgedAtOnce } from "../ledger/examiner.js";
 import type { Stage, Workload } from "./workload.js";
@@ -14,6 +14,9 @@ const SIZES_KIB = [2_048, 2_100, 2_300, 2_800, 3_500];
 const PREFIX = "space/";
 const WRITERS = 3;
 const REMEDY = { limitMs: 120_000, everyMs: 1_000 };
+/** By this time the faults are long over, and a lost member has been replaced if that is possible. */
+const LOSSES_MS = 50_000;
+const SET_ASIDE = /^\/data\/damaged[^/]*$/;
 
 const RUNS = new WeakMap<Stage["load"], Promise<void>>();
 
@@ -29,6 +32,7 @@ export const space: Workload = {
         value: (await client.get(NAME))?.text() ?? null,
       }));
     });
+    tendLosses(stage).catch((error: unknown) => cluster.world.fail(error));
     const rounds = async (): Promise<void> => {
       do {
         await fill(stage, client);
@@ -49,6 +53,21 @@ export const space: Workload = {
   },
   judge: judgedAtOnce,
 };
+
+/**
+ * Does the two things that the manual leaves to the operator when a member has lost its log: deleting the data that it
+ * has set aside, and adding space if the only majority that could replace it has a member that was left behind.
+ */
+async function tendLosses({ cluster }: Stage): Promise<void> {
+  await pause(LOSSES_MS);
+  const statuses = await cluster.statuses().catch(() => null);
+  const isLost =
+    statuses !== null && statuses.filter(({ clusterId }) => clusterId !== null).length < cluster.names.length;
+  for (const { disk, name } of cluster.machines.values()) {
+    for (const path of disk.paths()) if (SET_ASIDE.test(path)) disk.remove(path);
+    if (isLost && statuses.some((one) => one.name === name && one.diskFull)) disk.capacityBytes = ROOMY_BYTES;
+  }
+}
 
 /** Writes either new keys or the history of a few, until a write is refused for lack of space. */
 async function fill({ cluster, load, random }: Stage, client: Client): Promise<void> {
