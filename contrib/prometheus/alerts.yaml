@@ -137,6 +137,13 @@ groups:
         annotations:
           summary: "{{ $labels.node }} reports that the backup lacks the writes of the last {{ $value | humanizeDuration }}"
 
+      - alert: RaftkvBackupAtRisk
+        expr: raftkv_backup_findings > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.node }} finds that the backup has stopped, changed, lost moments or goes unverified; raftkv status gives the reason"
+
       - alert: RaftkvBackupFailing
         expr: raftkv_backup_failing == 1
         for: 2m

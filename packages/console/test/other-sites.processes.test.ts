@@ -14,7 +14,12 @@ import { startWebServer } from "./support/web-server.js";
 
 const PAGES = ["/health", "/ready", "/voting", "/livez", "/version", "/metrics", "/v1/status"];
 const ROOT_ROUTES = ["/v1/snapshot", "/v1/status?hash=true", "/v1/admin/history"];
-const ROOT_POSTS = ["/v1/admin/checkpoint", "/v1/admin/history?keep=1h", "/v1/admin/resume-expiry"];
+const ROOT_POSTS = [
+  "/v1/admin/accept-backup",
+  "/v1/admin/checkpoint",
+  "/v1/admin/history?keep=1h",
+  "/v1/admin/resume-expiry",
+];
 const SECRET = { key: "secret", revision: 0, known: 0 };
 const GATEWAY_PUT = JSON.stringify({ key: btoa("planted"), value: btoa("value") });
 

@@ -18,6 +18,7 @@ import type { Ticker } from "./pace/ticker.js";
 import { Formation } from "./peer/formation.js";
 import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
+import { writeAsMember } from "./service/forward/member-write.js";
 import { forAnybody, nodeStatus, whyNotServing } from "./service/status.js";
 import { ClusterSpace } from "./service/writes/cluster-space.js";
 import { earlier } from "./settings/certificate-end.js";
@@ -58,7 +59,13 @@ export function assemble(
     whyNotReplaced: (...asked) => serving()?.group.members.whyNotReplaced(...asked) ?? null,
     onRemoved,
   });
-  const backup = new NodeBackup({ options, logger, formation, onFailed });
+  const backup: NodeBackup = new NodeBackup({
+    options,
+    logger,
+    formation,
+    onFailed,
+    propose: (command) => writeAsMember(frontend.forwarding.forwarder, command),
+  });
   const transport: PeerTransport = new PeerTransport({
     options,
     formation,

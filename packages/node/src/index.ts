@@ -24,6 +24,7 @@ export type * from "./service/service.js";
 export { runNode } from "./run-node.js";
 export type { NodeParts, RunningNode } from "./running-node.js";
 export type { NodeStatus, StatusMember } from "./service/status.js";
+export type { BackupFinding, BackupPromise } from "./backup/promise/findings.js";
 export type { BackupStatus } from "./backup/ship/backup.js";
 export type { HistoryStatus } from "./group/upkeep/history-monitor.js";
 export { freePorts } from "./testing/free-ports.js";

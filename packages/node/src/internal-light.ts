@@ -5,8 +5,8 @@ export { loadBetween } from "@raftkv/protocol/internal";
 export type { ClientLoad } from "@raftkv/protocol/internal";
 export { findingLine, findingsOf } from "./service/findings.js";
 export type { Finding } from "./service/findings.js";
-export { backupOf } from "./service/backup-concerns.js";
-export { keyFileOf } from "./settings/backup-keys.js";
+export { backupConcerns, backupOf } from "./service/backup-concerns.js";
+export { keyFileOf, keyIdOf, readBackupKeys } from "./settings/backup-keys.js";
 export { locationOf } from "./settings/backup-location.js";
 // The simulator bundles these from their sources, and needs only their types.
 export type { Destination } from "./backup/destination.js";

@@ -114,11 +114,17 @@ function Store({ historyBytes, keepMs, keys, revision, storeBytes }: NonNullable
   );
 }
 
-function Backup({ lagMs, location, revision }: NonNullable<State["backup"]>) {
+function Backup({ lagMs, location, promise, revision }: NonNullable<State["backup"]>) {
   const lag = lagMs < 1000 ? "0 s" : duration(lagMs);
   return (
     <>
-      <Facts of={{ Lag: lag, "Restorable revision": revision === null ? "none known" : number(revision) }} />
+      <Facts
+        of={{
+          Lag: lag,
+          "Restorable revision": revision === null ? "none known" : number(revision),
+          Verified: promise?.verifiedMs ? time(promise.verifiedMs) : "never",
+        }}
+      />
       <p class="backup-location muted">
         <Escaped text={location} />
       </p>

@@ -152,6 +152,7 @@ export const NEEDS: {
     "/v1/clients": "root",
     "/v1/snapshot": "root",
     "/v1/admin/checkpoint": "root",
+    "/v1/admin/accept-backup": "root",
     "/v1/admin/history": "root",
     "/v1/admin/resume-expiry": "root",
   },

@@ -6,28 +6,37 @@ import { Folder } from "./format/folder.js";
 import { newId } from "./format/names.js";
 import type { Location } from "./location/location.js";
 import { openLocation } from "./location/open-location.js";
+import { RetryingLocation } from "./location/retrying.js";
 import { catalogOf } from "./replay/catalog.js";
 import type { ClusterBackup } from "./replay/catalog.js";
 
 /** A location together with the keys of its objects. */
 export class Destination {
   readonly location: Location;
+  readonly #direct: Location;
   readonly #keys: BackupKeys;
 
   /** @throws {ConfigurationError} if the key file is unusable. */
   constructor(url: string, keyFile: string, environment: Environment) {
     this.#keys = readBackupKeys(keyFile);
-    this.location = openLocation(url, environment);
+    this.#direct = openLocation(url, environment);
+    this.location = new RetryingLocation(this.#direct);
   }
 
   folder(clusterId: string): Folder {
     return new Folder(this.location, this.#keys, clusterId);
   }
 
+  /** Returns a member's folder twice. The shipper repeats its own requests, so that it can report each failure. */
+  ownFolders(clusterId: string, keptKeyId: () => string | undefined): Record<"folder" | "retrying", Folder> {
+    const over = (location: Location): Folder => new Folder(location, this.#keys, clusterId, keptKeyId);
+    return { folder: over(this.#direct), retrying: over(this.location) };
+  }
+
   /** Tries every kind of request that a leader makes, and the key. Returns the clusters that have a backup there. */
   async try(ownClusterId: string | null): Promise<ClusterBackup[]> {
     const { location } = this;
-    const clusters = await catalogOf(location);
+    const clusters = await catalogOf(location, "recent");
     const [name, bytes] = [`check-${newId()}`, Buffer.from("raftkv")];
     await location.put(name, bytes);
     const read = await location.get(name);

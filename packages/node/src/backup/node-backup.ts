@@ -1,3 +1,4 @@
+import type { Group } from "../group/group.js";
 import type { Serving } from "../group/serving.js";
 import type { Logger } from "../log-lines/logger.js";
 import { KEY_FILE_ALLOWED } from "../settings/backup-keys.js";
@@ -7,12 +8,19 @@ import { Destination } from "./destination.js";
 import { EmptyFounder } from "./founding/empty-founder.js";
 import type { Forming } from "./founding/empty-founder.js";
 import { discardUnfinished } from "./founding/restore-in-place.js";
+import { promiseOf } from "./promise/findings.js";
+import type { BackupPromise } from "./promise/findings.js";
+import { accepted } from "./promise/record.js";
+import { ReplicatedRecord } from "./promise/replicated-record.js";
+import type { Propose } from "./promise/replicated-record.js";
 import { Backup } from "./ship/backup.js";
+import { periodsFor } from "./ship/host.js";
 
 export interface NodeBackupHost {
   readonly options: NodeOptions;
   readonly logger: Logger;
   readonly formation: Forming & { readonly isJoining: boolean };
+  readonly propose: Propose;
   readonly onFailed: (error: unknown) => void;
 }
 
@@ -23,6 +31,7 @@ export class NodeBackup {
   readonly #host: NodeBackupHost;
   readonly #destination: Destination | null = null;
   readonly #founder: EmptyFounder | null = null;
+  #record: ReplicatedRecord | null = null;
 
   constructor(host: NodeBackupHost) {
     const { formation, options } = host;
@@ -46,14 +55,32 @@ export class NodeBackup {
 
   opened(serving: Serving): void {
     const { clusterId } = this.#host.formation.record;
-    if (this.#destination === null || serving.data === null || clusterId === null) return;
+    if (serving.data === null || clusterId === null) return;
+    const record = (this.#record = new ReplicatedRecord(clusterId, serving, this.#host.propose));
+    if (this.#destination === null) return;
     const founded = this.#founder?.ended ?? Promise.resolve();
-    this.member = new Backup({
-      ...this.#host,
-      serving,
-      founded,
-      folder: this.#destination.folder(clusterId),
-    });
+    const folders = this.#destination.ownFolders(clusterId, () => record.value?.keyId);
+    const periods = periodsFor(this.#host.options);
+    this.member = new Backup({ ...this.#host, ...folders, ...periods, serving, founded, record });
+  }
+
+  /** Null if the cluster remembers no backup. A member without `--backup-to` knows the promise too (B12). */
+  get promise(): BackupPromise | null {
+    const record = this.#record?.value ?? null;
+    return (
+      record &&
+      promiseOf(record, this.member?.recorder.own ?? null, this.member?.inspector.isOverdue(record) ?? false)
+    );
+  }
+
+  /** Makes this member's settings the promise, or ends it if there are none. Returns whether that is committed. */
+  async accept({ appliedIndex, time }: Group): Promise<boolean> {
+    const [own = null, nowMs] = [this.member?.recorder.own, Math.round(time.nowMs())];
+    const isDone = await this.#record?.replace(
+      (record) => record && own && accepted(record, own, nowMs, appliedIndex),
+    );
+    if (isDone) this.#host.logger.warn({ audit: "backupAccept" }, "the backup has been accepted as it is");
+    return isDone === true;
   }
 
   async stop(how: { readonly isClean: boolean }): Promise<void> {

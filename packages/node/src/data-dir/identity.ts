@@ -28,6 +28,8 @@ export interface RestoredFrom {
   readonly term: number;
   /** A fingerprint that is equal on all members restored from the same snapshot with the same options. */
   readonly source: string;
+  /** The members that had no vote in the snapshot's cluster. It is absent if there were none (B15). */
+  readonly standbys?: readonly string[];
 }
 
 type OlderMemberRecord = Omit<MemberRecord, "witness"> & { readonly witness?: boolean };
@@ -316,6 +318,12 @@ function isMember(value: unknown): boolean {
   return (
     typeof name === "string" && typeof peer === "string" && isTextOrNull(serverId) && isTextOrNull(client)
   );
+}
+
+/** Returns the founders of a restored cluster that begin as learners. Some member with data must vote. */
+export function standbysOf({ members, restored }: NodeRecord): MemberRecord[] {
+  const standbys = members.filter(({ name }) => restored?.standbys?.includes(name));
+  return members.some((member) => !member.witness && !standbys.includes(member)) ? standbys : [];
 }
 
 export function isWitness({ name, members }: NodeRecord): boolean {

@@ -27,6 +27,7 @@ const READY_MS = 1_000;
 
 const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/v1/admin/checkpoint": ["POST"],
+  "/v1/admin/accept-backup": ["POST"],
   "/v1/admin/history": ["GET", "POST"],
   "/v1/admin/resume-expiry": ["POST"],
   "/v1/snapshot": ["GET"],
@@ -136,6 +137,9 @@ async function answer(
     case "/v1/admin/checkpoint":
       await checkpoint(options, response);
       return;
+    case "/v1/admin/accept-backup":
+      await acceptBackup(options, response);
+      return;
     case "/v1/admin/history":
       await history(options, request, response, url.searchParams.get("keep") ?? "");
       return;
@@ -229,6 +233,14 @@ async function history(
   if (reason === null) await monitor?.measureBriefly();
   if (reason === null && monitor?.status) json(response, 200, monitor.status);
   else json(response, 503, { error: reason ?? "this node holds no data" });
+}
+
+async function acceptBackup({ backup, serving }: HttpRoutesOptions, response: ServerResponse): Promise<void> {
+  const group = serving()?.group;
+  if (group?.isCaughtUpLeader !== true || !group.leads)
+    json(response, 503, { error: "this node is not the leader" });
+  else if (await backup.accept(group)) json(response, 200, { backupPromise: backup.promise });
+  else json(response, 503, { error: "the change was not committed in time" });
 }
 
 /** Resumes the expiry of keys, which is suspended after a restore. Repeat the request until `expiryHeld` is false. */

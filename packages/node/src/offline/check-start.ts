@@ -129,7 +129,7 @@ async function backupRemarks(
   const destination = new Destination(backupTo, backupKeyFile, environment);
   const clusters = await destination.try(clusterId).finally(() => destination.location.close());
   if (clusters.length === 0 || clusterId !== null || restored !== null) return [];
-  const otherwise = autoRestore === true ? "restores that backup" : "waits for `raftkv snapshot restore`";
+  const otherwise = autoRestore === true ? "restores that backup" : "waits for `raftkv backup restore`";
   return [
     `${backupTo} holds a backup, so this node joins its cluster or ${otherwise}, and founds no empty one`,
   ];

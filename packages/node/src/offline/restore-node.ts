@@ -5,7 +5,7 @@ import { peekCheckpoint } from "@raftkv/store";
 import { nodeFileSystem } from "raft-ts";
 import { entryOf, readClusterFile } from "../data-dir/cluster-file.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
-import { createDirectory, openRecordOf, recordPath } from "../data-dir/identity.js";
+import { createDirectory, openRecordOf, recordPath, standbysOf } from "../data-dir/identity.js";
 import type { NodeRecord } from "../data-dir/identity.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
 import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
@@ -30,6 +30,21 @@ export interface RestoredNode extends Restored {
   readonly formerCluster: string | null;
   /** The highest revision that this node is known to have reached before, or 0. */
   readonly formerRevision: number;
+  /** The members that begin without a vote. */
+  readonly standbys: readonly string[];
+}
+
+export function formerClusterOf(options: NodeOptions): string | null {
+  return recordIn(options.dataDir)?.clusterId ?? readClusterFile(options)?.clusterId ?? null;
+}
+
+/** Spares the operator a replay that would be refused at its end. @throws {WalLockedError} if the node is running. */
+export async function requireStopped({ dataDir }: NodeOptions): Promise<void> {
+  demandMounted(dataDir);
+  demandWritable(dataDir);
+  const log = join(dataDir, "wal");
+  // Root must not create a lock file that the node's user cannot open.
+  if (existsSync(join(log, "LOCK"))) await (await nodeFileSystem.lock(log)).release();
 }
 
 /**
@@ -110,6 +125,7 @@ export async function restoreNode(
         aside,
         formerCluster: old?.clusterId ?? known?.clusterId ?? null,
         formerRevision,
+        standbys: standbysOf(openRecordOf(dataDir)).map((member) => member.name),
       };
     } finally {
       rmSync(staging, { recursive: true, force: true });

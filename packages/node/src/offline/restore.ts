@@ -11,6 +11,7 @@ import {
   receiveSnapshot,
 } from "@raftkv/store";
 import type { Checkpoint, SnapshotAbout, SnapshotWriter } from "@raftkv/store";
+import { standbysIn } from "../backup/promise/record.js";
 import { demandMounted, markMounts, markerOf } from "../data-dir/mount-marker.js";
 import { DataDirectoryError } from "../base/errors.js";
 import { FIRST_GROUP } from "../group/open-group.js";
@@ -147,7 +148,7 @@ async function namesIn(directory: string): Promise<readonly string[]> {
   return names.filter((name) => name !== "lost+found");
 }
 
-async function demandEmpty(dataDir: string): Promise<void> {
+export async function demandEmpty(dataDir: string): Promise<void> {
   // A `wal` directory is allowed if it is empty, because it may be the mount point of a separate disk for the log.
   const log = join(dataDir, "wal");
   const isLogEmpty =
@@ -202,7 +203,12 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
   // This is the caller's last chance to give up, which it does by throwing.
   onProgress(total, total);
   for (const { name, dataDir } of pending) {
-    saveRecord(dataDir, newRecord(name, options.members, { restored: { index, term, source } }));
+    saveRecord(
+      dataDir,
+      newRecord(name, options.members, {
+        restored: { index, term, source, ...standbysIn(head, about.clusterId) },
+      }),
+    );
   }
   return { about, index, term, revision, floor, keys, source, hash: contents, stateHash };
 }

@@ -1,9 +1,26 @@
 // `raftkv status` and the console judge the backup with these functions, so that they agree.
 import type { NodeStatus } from "./status.js";
+import type { BackupFinding, BackupPromise } from "../backup/promise/findings.js";
 import type { BackupStatus } from "../backup/ship/backup.js";
 
 /** This is the limit of contrib/prometheus/alerts.yaml. */
 const LAG_MS_MAX = 120_000;
+
+const SAME = "Give every member the same backup settings, and restart those that change, one at a time.";
+const ACCEPT = "`raftkv backup accept`";
+const OR_ACCEPT = `${SAME} If the change is meant, make it on all members, and run ${ACCEPT}.`;
+
+// prettier-ignore
+const FINDINGS: Readonly<Record<BackupFinding["kind"], readonly [isOfMember: boolean, is: string, advice: string]>> = {
+  stopped: [true, "has no backup", `Restart it with backup-to and backup-key-file. To end the backup, remove those from all members, and run ${ACCEPT}.`],
+  location: [true, "backs up elsewhere", OR_ACCEPT],
+  key: [true, "has other backup keys", OR_ACCEPT],
+  retention: [true, "asks for a shorter backup", OR_ACCEPT],
+  strayKey: [false, "needs a second key", `Add it to every key file, also to the one that you keep, and run ${ACCEPT}. Without that key, the command gives up the earlier moments.`],
+  loss: [false, "has lost a part of its period", `Put the objects back, or give up those moments with ${ACCEPT}.`],
+  shared: [false, "shares its location", `Give the copy a backup-to of its own. Then delete its folder there, or run ${ACCEPT}.`],
+  unverified: [false, "is not being verified", "Give every member backup-verify-ms, and read the followers' logs."],
+};
 
 export interface BackupConcern {
   /** The member concerned, if it is only one. */
@@ -15,20 +32,30 @@ export interface BackupConcern {
 }
 
 /** Returns the leader's view of the backup, or else the view that reaches furthest. It is null if nobody has one. */
-export function backupOf(statuses: readonly NodeStatus[]): BackupStatus | null {
+export function backupOf(
+  statuses: readonly NodeStatus[],
+): (BackupStatus & { readonly promise: BackupPromise | null }) | null {
   const rank = ({ backup, role }: NodeStatus): number =>
     role === "leader" ? Number.MAX_SAFE_INTEGER : (backup?.revision ?? -1);
-  return statuses.filter(({ backup }) => backup).sort((a, b) => rank(b) - rank(a))[0]?.backup ?? null;
+  const [best] = statuses.filter(({ backup }) => backup).sort((a, b) => rank(b) - rank(a));
+  return best?.backup ? { ...best.backup, promise: best.backupPromise ?? null } : null;
 }
 
 export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[] {
   const main = backupOf(statuses);
-  if (main === null) return [];
   const lagOf = ({ lagMs }: BackupStatus): string => `${Math.floor(lagMs / 60_000)} minutes`;
-  const same = "Give every member the same backup-to, and restart those that change, one at a time.";
   const concerns: BackupConcern[] = [];
-  const add = (name: string | null, is: string, reason: string, advice: string): number =>
-    concerns.push({ name, title: `${name ?? "the backup"} ${is}`, reason, advice });
+  const add = (name: string | null, is: string, reason: string, advice: string): void => {
+    const title = `${name ?? "the backup"} ${is}`;
+    if (!concerns.some((concern) => concern.title === title)) concerns.push({ name, title, reason, advice });
+  };
+  for (const { backupPromise, name } of statuses)
+    for (const { kind, message } of backupPromise?.findings ?? []) {
+      // A newer node may know further kinds.
+      const [isOfMember, is, advice] = FINDINGS[kind] ?? [false, "is at risk", "Read the leader's log."];
+      add(isOfMember ? name : null, is, message, advice);
+    }
+  if (main === null) return concerns;
   if (main.lagMs > LAG_MS_MAX)
     add(
       null,
@@ -43,7 +70,7 @@ export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[]
         name,
         "has no backup",
         "nothing is backed up while it leads",
-        backup === undefined ? "Upgrade it, and give it the same backup-to." : same,
+        backup === undefined ? "Upgrade it, and give it the same backup-to." : SAME,
       );
     if (!backup) continue;
     if (backup.failure !== null)
@@ -53,8 +80,8 @@ export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[]
         `${backup.failure.message} (${backup.failure.code})`,
         "It keeps trying, and the cluster keeps serving.",
       );
-    if (backup.location !== main.location)
-      add(name, "backs up elsewhere", `its location is ${backup.location}, and not ${main.location}`, same);
+    if (main.promise === null && backup.location !== main.location)
+      add(name, "backs up elsewhere", `its location is ${backup.location}, and not ${main.location}`, SAME);
     else if (backup.failure === null && backup.lagMs > LAG_MS_MAX && main.lagMs <= LAG_MS_MAX)
       add(
         name,

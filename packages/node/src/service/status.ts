@@ -2,7 +2,9 @@ import type { LeaderLeaseSettings } from "@raftkv/protocol";
 import { StoreClosedError, StoreCorruptError } from "@raftkv/store";
 import type { StateHash, Store } from "@raftkv/store";
 import type { Authority } from "../auth/authority.js";
-import type { Backup, BackupStatus } from "../backup/ship/backup.js";
+import type { NodeBackup } from "../backup/node-backup.js";
+import type { BackupPromise } from "../backup/promise/findings.js";
+import type { BackupStatus } from "../backup/ship/backup.js";
 import type { Formation } from "../peer/formation.js";
 import { whyNotFormed } from "../peer/why-not-formed.js";
 import type { Group } from "../group/group.js";
@@ -57,6 +59,8 @@ export interface NodeStatus {
   readonly history?: HistoryStatus | null;
   /** Null without `--backup-to`, on a witness, and before the cluster has formed. */
   readonly backup?: BackupStatus | null;
+  /** Null on a witness, and if the cluster remembers no backup. */
+  readonly backupPromise?: BackupPromise | null;
   /** The log format in effect at the applied index. Null on a witness and before the cluster has formed. */
   readonly logFormat: number | null;
   /** The leader lease settings in this node's log, or null if leader leases are off (R19). */
@@ -104,7 +108,7 @@ export interface StatusSource {
     readonly data: { readonly hashChecks: HashChecks; readonly logFormat: number } | null;
   } | null;
   readonly failure: () => Error | null;
-  readonly backup: { readonly member: Backup | null };
+  readonly backup: Pick<NodeBackup, "member" | "promise" | "accept">;
 }
 
 /** @param hash true to compute both hashes, or a revision to compute only `hash` at that revision. */
@@ -148,6 +152,7 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     expiryHeld: serving?.group.time.isHeld ?? false,
     history: serving?.group.history.status ?? null,
     backup: source.backup.member?.status ?? null,
+    backupPromise: source.backup.promise,
     logFormat: healing === null ? (serving?.data?.logFormat ?? null) : null,
     leaderLeases: leases?.settings ?? null,
     leaseRemainingMs: failure === null ? (leases?.remainingMs ?? 0) : 0,

@@ -1,3 +1,4 @@
+import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { filePath } from "./given-path.js";
 import type { Surroundings } from "./given-path.js";
@@ -10,6 +11,11 @@ export const KEY_FILE_ALLOWED =
 
 /** The first key encrypts, and each one decrypts. */
 export type BackupKeys = readonly [Buffer, ...Buffer[]];
+
+/** Returns a fingerprint that anybody may see. */
+export function keyIdOf(key: Buffer): string {
+  return createHash("sha256").update("raftkv backup key").update(key).digest("hex").slice(0, 12);
+}
 
 /** Returns the absolute path of a key file. A key that was given in its place is not echoed. */
 export function keyFileOf(given: Given, around: Surroundings): string {

@@ -11,10 +11,12 @@ export interface S3Address {
   /** The origin of a provider other than Amazon. */
   readonly endpoint: string | null;
   readonly usesRole: boolean;
+  /** Whether that provider wants the bucket in the host name, and not in the path. */
+  readonly isInHost: boolean;
 }
 
 const FORM = "a directory, or s3://BUCKET/PREFIX";
-const PARAMETERS = ["region", "endpoint", "credentials"];
+const PARAMETERS = ["region", "endpoint", "credentials", "addressing"];
 const BUCKET = /^(?!.*\.\.)(?!.*\d+\.\d+\.\d+\.\d+)[a-z\d][a-z\d.-]{1,61}[a-z\d]$/;
 /** Providers disagree on how they encode other characters in a listing, and on what `.` and `..` mean. */
 const PREFIX_PART = /^(?!\.\.?$)[\w.=-]+$/;
@@ -55,8 +57,12 @@ export function s3AddressOf(text: string, setting = "--backup-to"): S3Address {
     throw refusal(`${FORM}, where PREFIX has only letters, digits and / . _ = -`);
   const parameters = new URLSearchParams(query);
   if ([...parameters.keys()].some((name) => !PARAMETERS.includes(name) || parameters.getAll(name).length > 1))
-    throw refusal("a URL with no parameters but region, endpoint and credentials, each once and joined by &");
-  const [region = null, endpoint = null, credentials = null] = PARAMETERS.map((name) => parameters.get(name));
+    throw refusal(
+      "a URL with no parameters but region, endpoint, credentials and addressing, each once and joined by &",
+    );
+  const [region = null, endpoint = null, credentials = null, addressing = null] = PARAMETERS.map((name) =>
+    parameters.get(name),
+  );
   if (region !== null && !REGION.test(region))
     throw refusal("a URL whose region is a name such as eu-west-1, and whose parameters are joined by &");
   if (credentials !== null && credentials !== "role")
@@ -64,7 +70,16 @@ export function s3AddressOf(text: string, setting = "--backup-to"): S3Address {
   const origin = endpoint === null ? null : originOf(endpoint);
   if (endpoint !== null && origin === null)
     throw refusal("a URL whose endpoint is https://HOST or http://HOST, with an optional port and no path");
-  return { bucket, prefix: parts.join("/"), region, endpoint: origin, usesRole: credentials !== null };
+  if (addressing !== null && (addressing !== "host" || !/\/\/[^[]*[a-z]/.test(origin ?? "")))
+    throw refusal("a URL with addressing=host and an endpoint that has a host name, or without addressing=");
+  return {
+    bucket,
+    prefix: parts.join("/"),
+    region,
+    endpoint: origin,
+    usesRole: credentials !== null,
+    isInHost: addressing !== null,
+  };
 }
 
 function originOf(text: string): string | null {
@@ -72,8 +87,8 @@ function originOf(text: string): string | null {
   return new URL(text).origin;
 }
 
-function urlOf({ bucket, endpoint, prefix, region, usesRole }: S3Address): string {
-  const values = [region, endpoint, usesRole ? "role" : null];
+function urlOf({ bucket, endpoint, isInHost, prefix, region, usesRole }: S3Address): string {
+  const values = [region, endpoint, usesRole ? "role" : null, isInHost ? "host" : null];
   const query = PARAMETERS.flatMap((name, at) => (values[at] === null ? [] : `${name}=${values[at]}`));
   return `s3://${bucket}${prefix === "" ? "" : "/"}${prefix}${query.length === 0 ? "" : "?"}${query.join("&")}`;
 }
@@ -84,5 +99,5 @@ export function restoreCommand(location: string | undefined): string {
     location === undefined || /^[\w/.:-]+$/.test(location)
       ? location
       : `'${location.replaceAll("'", "'\\''")}'`;
-  return `raftkv snapshot restore ${word ?? "FILE"} --config SETTINGS`;
+  return `raftkv ${word === undefined ? "snapshot restore FILE" : `backup restore ${word}`} --config SETTINGS`;
 }

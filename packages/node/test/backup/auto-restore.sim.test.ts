@@ -215,7 +215,7 @@ describe("empty founders with --backup-to (B10)", () => {
         await writeAndLoseAll(cluster, "value");
         launchAll(cluster);
         await expectNoCluster(cluster, ...cluster.names);
-        expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*snapshot restore.*BACKUP_EXISTS/);
+        expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*backup restore.*BACKUP_EXISTS/);
       }));
 
   it("found no cluster of one member beside a backup", () =>

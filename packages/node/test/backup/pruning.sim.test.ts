@@ -82,6 +82,22 @@ describe("pruning (B7)", () => {
       await expectSound(cluster);
     }));
 
+  it("is not taken for damage by a verification that listed the backup before it", () =>
+    simulate(OPTIONS, async (cluster) => {
+      const { backup, product } = cluster;
+      const { client, first } = await untilSecondSnapshot(cluster);
+      const listed = await backup.latest();
+      while (backup.bucket.objects.has(first)) await writeFor(cluster, client, 500);
+      const work = { directory: "/replay", onProgress: () => undefined, onWarning: () => undefined };
+      const { last, problems } = await product.backup.verify(
+        backup.folder(listed.clusterId),
+        listed,
+        true,
+        work,
+      );
+      expect([problems.length, last?.index]).to.deep.equal([0, listed.highestIndex]);
+    }));
+
   it("leaves no snapshot without its parts when a removal breaks off", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;

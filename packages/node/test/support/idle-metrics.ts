@@ -8,7 +8,7 @@ export function idleSource(): MetricsSource {
     node: "n1",
     fsmSyncMode: "nosync",
     tickMs: 10,
-    backup: { member: null },
+    backup: { member: null, promise: null },
     serving: () => null,
     traffic: new ClientTraffic(),
     timings: new Timings(),

@@ -13,6 +13,9 @@ import type { World } from "./system/world.js";
 /** With these settings, a node backs up to the simulated location. */
 export const BACKUP = { backupTo: "/backup", backupKeyFile: "/backup.key" };
 const KEY = Buffer.alloc(32, 7);
+const OTHER_KEY = Buffer.alloc(32, 8);
+/** A member may have any of these key files. The driver restores with the first. */
+const KEY_FILES = { [BACKUP.backupKeyFile]: [KEY], "/other.key": [OTHER_KEY], "/both.key": [OTHER_KEY, KEY] };
 const OUTSTANDING_MAX = 2;
 const MANIFEST = /^(\w+)\/snapshots\/(\d+)-.*-(\w+)$/;
 const WORK: Work = {
@@ -21,12 +24,14 @@ const WORK: Work = {
   onWarning: () => undefined,
 };
 
-/** Gives a disk the key file, as a Secret that is mounted at every start does. */
+/** Gives a disk the key files, as a Secret that is mounted at every start does. */
 export function mountKey(disk: Disk): void {
-  if (disk.find(BACKUP.backupKeyFile) !== undefined) disk.remove(BACKUP.backupKeyFile);
-  const file = new File();
-  file.write(Buffer.from(KEY.toString("hex")), 0);
-  disk.link(file, BACKUP.backupKeyFile);
+  for (const [path, keys] of Object.entries(KEY_FILES)) {
+    if (disk.find(path) !== undefined) disk.remove(path);
+    const file = new File();
+    file.write(Buffer.from(keys.map((key) => key.toString("hex")).join("\n")), 0);
+    disk.link(file, path);
+  }
 }
 
 /** Watches the requests to the location, and fails the run if one breaks B1 or B5. It also reads the backup. */
@@ -62,9 +67,9 @@ export class SimulatedBackup {
     return this.#product.backup.catalogOf(this.#destination().location);
   }
 
-  /** Lists the cluster that was written last. */
-  async latest(): Promise<ClusterBackup> {
-    const backup = (await this.catalog()).at(-1);
+  /** Lists the named cluster, or the one that was written last. */
+  async latest(clusterId = ""): Promise<ClusterBackup> {
+    const backup = (await this.catalog()).findLast((one) => one.clusterId.startsWith(clusterId));
     if (backup === undefined) throw new Error("the location holds no backup");
     return backup;
   }
@@ -76,8 +81,8 @@ export class SimulatedBackup {
   }
 
   /** Replays the backup to a point, and returns what `look` finds in that store. */
-  async restore<T>(point: Point, look: (store: Store) => Promise<T> | T): Promise<T> {
-    const backup = await this.latest();
+  async restore<T>(point: Point, look: (store: Store) => Promise<T> | T, clusterId?: string): Promise<T> {
+    const backup = await this.latest(clusterId);
     const own = point instanceof Date ? new SimulatedDate(point.getTime()) : point;
     const { replay } = await this.#product.backup.replayTo(this.folder(backup.clusterId), backup, own, WORK);
     try {
@@ -99,7 +104,7 @@ export class SimulatedBackup {
   #watch({ bytes, kind, machine, names }: BucketRequest): (() => void) | undefined {
     const [name = ""] = names;
     if (kind === "remove") this.onRemove(names);
-    if (bytes !== null) this.#checkPut(name, this.#product.backup.unseal([KEY], name, bytes));
+    if (bytes !== null) this.#checkPut(name, this.#product.backup.unseal([KEY, OTHER_KEY], name, bytes));
     // A replay reads ahead, but its process has no log that a hanging mount could hold up.
     const isReplay = kind === "get" && machine.disk.find("/data/auto-restore") !== undefined;
     if (isReplay || machine.name === "driver") return undefined;

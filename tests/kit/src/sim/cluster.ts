@@ -2,7 +2,7 @@ import type { Client, ConnectOptions } from "@raftkv/client";
 import type { NodeParts, NodeStatus, RawNodeOptions, RunningNode, Service } from "@raftkv/node";
 import { metricIn } from "../metric.js";
 import { until } from "../until.js";
-import { BACKUP, SimulatedBackup, mountKey } from "./backup.js";
+import { SimulatedBackup, mountKey } from "./backup.js";
 import { getPage } from "./modules/http.js";
 import type { Page } from "./modules/http.js";
 import type { Product } from "./product.js";
@@ -131,7 +131,7 @@ export class SimulatedCluster {
   /** Starts a node's process, and does not wait for anything. */
   launch(name: string): void {
     // The driver parses the settings, so it needs the key too.
-    if (this.settings.get(name)?.backupKeyFile === BACKUP.backupKeyFile)
+    if (this.settings.get(name)?.backupKeyFile !== undefined)
       for (const { disk } of [this.driver.machine, this.machine(name)]) mountKey(disk);
     const options = this.product.parseNodeOptions(this.settings.get(name) ?? {}, {});
     const process = this.machine(name).spawn((error) => this.onFailed(name, error));

@@ -1,7 +1,10 @@
+import { keyIdOf } from "../../settings/backup-keys.js";
 import type { BackupKeys } from "../../settings/backup-keys.js";
 import { BackupError } from "../errors.js";
+import { namesIn } from "../location/location.js";
 import type { Location } from "../location/location.js";
-import { CLUSTER_FOLDER, parseName, partName, sortable } from "./names.js";
+import { clustersIn, listStored } from "./listing.js";
+import { partName } from "./names.js";
 import type { Kind, Stored } from "./names.js";
 import { seal, unseal } from "./seal.js";
 
@@ -15,54 +18,59 @@ export interface Manifest {
   readonly version: string;
 }
 
-/** Lists one kind of a cluster's objects from an index on, ordered by their last index. It needs no key. */
-export async function listStored(
-  location: Location,
-  clusterId: string,
-  kind: Kind,
-  fromIndex = 0,
-): Promise<Stored[]> {
-  const names = await location.list(`${clusterId}/${kind}`, sortable(fromIndex));
-  return names.flatMap((name) => parseName(kind, name) ?? []);
-}
-
 /** One cluster's objects. All names are relative to its folder, so it cannot touch those of another cluster (B7). */
 export class Folder {
   readonly clusterId: string;
-  readonly #location: Location;
+  readonly location: Location;
+  /** The first is that of the key which encrypts. */
+  readonly keyIds: readonly [string, ...string[]];
   readonly #keys: BackupKeys;
+  readonly #keptKeyId: () => string | undefined;
 
-  constructor(location: Location, keys: BackupKeys, clusterId: string) {
+  /** @param keptKeyId names the key that must restore this backup. For its holder, any other key is damage (B12). */
+  constructor(
+    location: Location,
+    keys: BackupKeys,
+    clusterId: string,
+    keptKeyId: () => string | undefined = () => undefined,
+  ) {
     this.clusterId = clusterId;
-    this.#location = location;
+    this.location = location;
     this.#keys = keys;
+    this.keyIds = [keyIdOf(keys[0]), ...keys.slice(1).map(keyIdOf)];
+    this.#keptKeyId = keptKeyId;
   }
 
   list(kind: Kind, fromIndex = 0): Promise<Stored[]> {
-    return listStored(this.#location, this.clusterId, kind, fromIndex);
+    return listStored(this, kind, fromIndex);
   }
 
   /** Lists the other clusters that have an object in the location. */
   async neighbours(): Promise<string[]> {
     const others: string[] = [];
-    for (const name of await this.#location.list("")) {
-      if (name === this.clusterId || !CLUSTER_FOLDER.test(name)) continue;
+    for (const name of await clustersIn(this.location)) {
+      if (name === this.clusterId) continue;
       const has = async (kind: Kind): Promise<boolean> =>
-        (await listStored(this.#location, name, kind)).length > 0;
+        (await listStored({ location: this.location, clusterId: name }, kind)).length > 0;
       if ((await has("snapshots")) || (await has("log"))) others.push(name);
     }
     return others;
   }
 
   async parts(): Promise<string[]> {
-    return (await this.#location.list(`${this.clusterId}/parts`)).map((name) => `parts/${name}`);
+    return (await namesIn(this.location, `${this.clusterId}/parts`)).map((name) => `parts/${name}`);
   }
 
   async read(name: string): Promise<Buffer> {
     const path = this.#path(name);
-    const sealed = await this.#location.get(path);
+    const sealed = await this.location.get(path);
     if (sealed === null) throw new BackupError("BACKUP_DAMAGED", `${path} is missing`);
-    return unseal(this.#keys, path, sealed);
+    try {
+      return unseal(this.#keys, path, sealed);
+    } catch (error) {
+      if ((error as BackupError).code !== "BACKUP_KEY" || this.#keptKeyId() !== this.keyIds[0]) throw error;
+      throw new BackupError("BACKUP_DAMAGED", `${path} was encrypted with another key than the cluster's`);
+    }
   }
 
   async manifest(snapshot: Stored): Promise<Manifest> {
@@ -77,11 +85,11 @@ export class Folder {
 
   write(name: string, pieces: readonly Uint8Array[]): Promise<void> {
     const path = this.#path(name);
-    return this.#location.put(path, seal(this.#keys, path, pieces));
+    return this.location.put(path, seal(this.#keys, path, pieces));
   }
 
   async remove(names: readonly string[]): Promise<void> {
-    if (names.length > 0) await this.#location.remove(names.map((name) => this.#path(name)));
+    if (names.length > 0) await this.location.remove(names.map((name) => this.#path(name)));
   }
 
   #path(name: string): string {

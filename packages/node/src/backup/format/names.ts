@@ -57,3 +57,8 @@ export function indexOfPart(name: string): number | null {
   const digits = /^parts\/(\d{16})-[\da-f]{8}-\d+$/.exec(name)?.[1];
   return digits === undefined ? null : Number(digits);
 }
+
+/** Returns the index in any object's name. */
+export function indexOf(name: string): number {
+  return Number.parseInt(name.slice(name.indexOf("/") + 1), 10);
+}

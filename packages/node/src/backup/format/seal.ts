@@ -11,6 +11,8 @@ const CHECK_AT = 32;
 const CRC_AT = 40;
 const HEADER_BYTES = 44;
 const TAG_BYTES = 16;
+/** Sealing makes an object this much larger. */
+export const SEAL_BYTES = HEADER_BYTES + TAG_BYTES;
 const CIPHER = "aes-256-gcm";
 
 /** Each object has a key of its own, so no nonce repeats. `check` tells a wrong key from an altered object. */

@@ -5,10 +5,12 @@ import { isWitness } from "../../data-dir/identity.js";
 import type { NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
 import type { Logger } from "../../log-lines/logger.js";
 import { restoreCommand } from "../../settings/backup-location.js";
+import { formatHostPort } from "../../settings/host-port.js";
 import type { NodeOptions } from "../../settings/options.js";
 import type { Destination } from "../destination.js";
 import { BackupError } from "../errors.js";
 import { markText } from "../format/periods.js";
+import { isCopyFor, parseRecord } from "../promise/record.js";
 import { catalogOf, choose, revisionAfter } from "../replay/catalog.js";
 import type { ClusterBackup } from "../replay/catalog.js";
 import { replayTo } from "../replay/to-point.js";
@@ -97,7 +99,7 @@ export class EmptyFounder {
     const { destination, formation, options } = this.#host;
     const { url } = destination.location;
     try {
-      const clusters = await catalogOf(destination.location);
+      const clusters = await catalogOf(destination.location, "recent");
       if (this.#isOver) return null;
       if (clusters.length === 0) formation.release(null);
       else if (options.autoRestore === true) return clusters;
@@ -162,7 +164,7 @@ export class EmptyFounder {
 
   async #demandUnchanged(clusters: readonly ClusterBackup[]): Promise<void> {
     const { location } = this.#host.destination;
-    if (fingerprintOf(await catalogOf(location)) === fingerprintOf(clusters)) return;
+    if (fingerprintOf(await catalogOf(location, "recent")) === fingerprintOf(clusters)) return;
     this.#say(`a cluster still writes to ${location.url}, so it is not restored`);
     throw new Overtaken();
   }
@@ -190,6 +192,15 @@ export class EmptyFounder {
       const reached = markText({ revision: replay.store.revision, timeMs });
       let restored: RestoredFrom;
       try {
+        const isCopy = isCopyFor(
+          parseRecord(replay.machine.backupNote),
+          formatHostPort(options.advertisePeer),
+        );
+        if (isCopy && clusters.length > 1)
+          throw new BackupError(
+            "BACKUP_AMBIGUOUS",
+            `cluster ${clusterId} is a copy of this node's cluster that ran on other machines: restore by hand, with --cluster`,
+          );
         restored = await stage(dataDir, replay.store, { clusterId, revision }, goOn);
       } finally {
         await replay.close();

@@ -7,6 +7,7 @@ import { createDirectory } from "../../data-dir/identity.js";
 import type { NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
 import { FIRST_GROUP } from "../../group/open-group.js";
 import { changedHead, replayedDigest, sourceOf } from "../../group/snapshot/restored-head.js";
+import { standbysIn } from "../promise/record.js";
 
 /** While this folder exists, an empty node's store is a part of an unfinished restore (B11). */
 export const stagingOf = (dataDir: string): string => join(dataDir, "auto-restore");
@@ -45,7 +46,7 @@ export async function stage(
     await writer.finish(() => changed);
     await installSnapshot(directory);
     const source = sourceOf(replayedDigest(clusterId, head), changed, false);
-    return { index: head.index, term: head.term, source };
+    return { index: head.index, term: head.term, source, ...standbysIn(head, clusterId) };
   } catch (error) {
     await writer.abort();
     throw error;

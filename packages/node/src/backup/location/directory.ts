@@ -1,9 +1,11 @@
 import { randomBytes } from "node:crypto";
-import { mkdir, open, readFile, readdir, rename, stat, unlink } from "node:fs/promises";
+import { mkdir, open, opendir, readFile, rename, stat, unlink } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { BackupError } from "../errors.js";
-import type { Location } from "./location.js";
+import { isWithin } from "./location.js";
+import type { Listed, Listing, Location } from "./location.js";
 
+const PAGE = 500;
 const TEMPORARY = /^\.raftkv-[\da-f]{16}$/;
 /** No write takes this long, so an older temporary file belongs to a writer that was killed. */
 const STALE_MS = 3_600_000;
@@ -14,6 +16,7 @@ const STALE_MS = 3_600_000;
  */
 export class DirectoryLocation implements Location {
   readonly url: string;
+  readonly isOrdered = false;
   /** When each folder was last swept, by the file server's clock. */
   readonly #sweptMs = new Map<string, number>();
 
@@ -43,11 +46,21 @@ export class DirectoryLocation implements Location {
     return this.#call(() => readFile(join(this.url, name)).catch(this.#ifAbsent(null)));
   }
 
-  list(folder: string, after = ""): Promise<string[]> {
-    return this.#call(async () => {
-      const names = await readdir(join(this.url, folder)).catch(this.#ifAbsent<string[]>([]));
-      return names.filter((name) => name > after && !name.startsWith(".")).sort();
-    });
+  async *pages(folder: string, listing: Listing = {}): AsyncGenerator<Listed[], void, void> {
+    const path = join(this.url, folder);
+    const page: Listed[] = [];
+    try {
+      for await (const { name } of await opendir(path, { bufferSize: PAGE }).catch(this.#ifAbsent([]))) {
+        if (name.startsWith(".") || !isWithin(name, listing)) continue;
+        const found = listing.withSizes
+          ? await stat(join(path, name)).catch(this.#ifAbsent(null))
+          : { size: null };
+        if (found !== null && page.push({ name, bytes: found.size }) === PAGE) yield page.splice(0);
+      }
+    } catch (error) {
+      throw explained(this.url, error as NodeJS.ErrnoException);
+    }
+    yield page;
   }
 
   remove(names: readonly string[]): Promise<void> {
@@ -78,8 +91,9 @@ export class DirectoryLocation implements Location {
   async #sweep(folder: string, nowMs: number): Promise<void> {
     if (nowMs - (this.#sweptMs.get(folder) ?? -Infinity) < STALE_MS) return;
     this.#sweptMs.set(folder, nowMs);
-    for (const name of (await readdir(folder)).filter((one) => TEMPORARY.test(one)))
-      if (nowMs - (await stat(join(folder, name))).mtimeMs > STALE_MS) await unlink(join(folder, name));
+    for await (const { name } of await opendir(folder, { bufferSize: PAGE }))
+      if (TEMPORARY.test(name) && nowMs - (await stat(join(folder, name))).mtimeMs > STALE_MS)
+        await unlink(join(folder, name));
   }
 
   /** A file counts as absent only if the root is still there afterwards. A lost mount must not look empty (B10). */

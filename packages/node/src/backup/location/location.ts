@@ -1,3 +1,18 @@
+export interface Listed {
+  /** The last part of the name. */
+  readonly name: string;
+  /** Null if the size is unknown. */
+  readonly bytes: number | null;
+}
+
+/** The bounds are exclusive, and need not exist. */
+export interface Listing {
+  readonly after?: string;
+  readonly before?: string;
+  /** In a directory, each size costs a further call. */
+  readonly withSizes?: boolean;
+}
+
 /**
  * A place that stores objects under names such as `a/b/c`. A call settles only once it holds no thread or socket, so
  * a caller that awaits its calls bounds what a hanging location can occupy (B5).
@@ -8,17 +23,30 @@
 export interface Location {
   /** The address, for messages. It holds no secret. */
   readonly url: string;
+  /** Whether a listing is in byte order, so that it can be resumed. */
+  readonly isOrdered: boolean;
   /** Stores the object durably. No reader ever sees a part of it (B1). */
   put(name: string, bytes: Buffer): Promise<void>;
   /** Resolves to null if there is no such object. */
   get(name: string): Promise<Buffer | null>;
   /**
-   * Lists the last name parts of the objects and folders directly in `folder`, in byte order. "" is the top folder.
-   * @param after omits the names up to this one, which need not exist.
+   * Lists the objects and folders directly in `folder`, where "" is the top. Each page has an event-loop turn of its
+   * own, because a folder may hold millions (B16). A name may come twice.
    */
-  list(folder: string, after?: string): Promise<string[]>;
+  pages(folder: string, listing?: Listing): AsyncIterable<readonly Listed[]>;
   /** Removes the objects that exist. */
   remove(names: readonly string[]): Promise<void>;
   /** Ends the calls that can be ended, and frees idle connections. */
   close(): void;
+}
+
+export function isWithin(name: string, { after = "", before }: Listing): boolean {
+  return name > after && (before === undefined || name < before);
+}
+
+/** Returns the sorted names in a small folder. */
+export async function namesIn(location: Location, folder: string, after = ""): Promise<string[]> {
+  const names = new Set<string>();
+  for await (const page of location.pages(folder, { after })) for (const { name } of page) names.add(name);
+  return [...names].sort();
 }

@@ -1,7 +1,6 @@
 // Lists the clusters in a location, and chooses the one to restore.
 import { BackupError } from "../errors.js";
-import { listStored } from "../format/folder.js";
-import { CLUSTER_FOLDER } from "../format/names.js";
+import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
 import type { Stored } from "../format/names.js";
 import { markText, periodsOf } from "../format/periods.js";
 import type { Period } from "../format/periods.js";
@@ -15,6 +14,8 @@ export interface ClusterBackup {
   readonly snapshots: readonly Stored[];
   readonly logs: readonly Stored[];
   readonly periods: readonly Period[];
+  /** The objects that the periods omit, because their sizes are wrong. */
+  readonly incomplete: readonly string[];
   /** The times of the first and the last object. */
   readonly fromMs: number;
   readonly toMs: number;
@@ -24,19 +25,35 @@ export interface ClusterBackup {
 /** A revision, a time, or null for the last moment. */
 export type Point = number | Date | null;
 
-/** Returns the clusters that have any object, in the order in which they were last written. */
-export async function catalogOf(location: Location): Promise<ClusterBackup[]> {
+/**
+ * Returns the clusters that have any object, in the order in which they were last written.
+ * @param depth is "recent" to omit the log before the second-newest snapshot, and "sizes" to check all sizes (B13).
+ */
+export async function catalogOf(
+  location: Location,
+  depth: "recent" | "names" | "sizes" = "names",
+): Promise<ClusterBackup[]> {
   const clusters: ClusterBackup[] = [];
-  for (const clusterId of (await location.list("")).filter((name) => CLUSTER_FOLDER.test(name))) {
-    const snapshots = await listStored(location, clusterId, "snapshots");
-    const logs = await listStored(location, clusterId, "log");
+  for (const clusterId of await clustersIn(location)) {
+    const place = { location, clusterId };
+    const snapshots = await listStored(place, "snapshots");
+    const logs = await listStored(place, "log", depth === "recent" ? snapshots.at(-2)?.index : 0);
+    const incomplete = new Set(depth === "sizes" ? await lackingParts(place, snapshots) : []);
+    if (depth === "sizes")
+      await visitStored(
+        place,
+        "log",
+        { withSizes: true },
+        ({ name }, isCut) => isCut && incomplete.add(name),
+      );
+    const isWhole = ({ name }: Stored): boolean => !incomplete.has(name);
     // Only the ends are asked for their time, so that a clock that was wrong once does not decide for ever.
     const ends = [snapshots[0], logs[0], snapshots.at(-1), logs.at(-1)].filter((end) => end !== undefined);
     const [first, last] = [ends.sort((a, b) => a.index - b.index)[0], ends.at(-1)];
     if (first === undefined || last === undefined) continue;
-    const periods = periodsOf(snapshots, logs);
+    const periods = periodsOf(snapshots.filter(isWhole), logs.filter(isWhole));
     const span = { fromMs: first.timeMs, toMs: last.timeMs, highestIndex: last.index };
-    clusters.push({ clusterId, snapshots, logs, periods, ...span });
+    clusters.push({ clusterId, snapshots, logs, periods, incomplete: [...incomplete], ...span });
   }
   return clusters.sort((a, b) => a.toMs - b.toMs);
 }

@@ -4,6 +4,8 @@ import { handOut } from "../../group/snapshot/save.js";
 import type { TakePiece } from "../../group/snapshot/save.js";
 import type { Folder } from "../format/folder.js";
 import type { Mark } from "../format/names.js";
+import { parseRecord } from "../promise/record.js";
+import type { BackupRecord } from "../promise/record.js";
 import type { ClusterBackup, Point } from "./catalog.js";
 import { replayTo } from "./to-point.js";
 import type { Work } from "./to-point.js";
@@ -11,6 +13,7 @@ import type { Work } from "./to-point.js";
 export interface Fetched extends Mark {
   readonly clusterId: string;
   readonly keys: number;
+  readonly record: BackupRecord | null;
 }
 
 /** Passes the cluster's state at a point to `take`, in the file format of `raftkv snapshot save`. */
@@ -33,7 +36,14 @@ export async function fetchSnapshot(
       { about, reader: await replay.store.openSnapshot(), bandwidth: new Bandwidth(Infinity) },
       take,
     );
-    return { clusterId, index: replay.index, revision, timeMs, keys };
+    return {
+      clusterId,
+      index: replay.index,
+      revision,
+      timeMs,
+      keys,
+      record: parseRecord(replay.machine.backupNote),
+    };
   } finally {
     await replay.close();
   }

@@ -32,6 +32,9 @@ export async function verify(
   const logs = backup.logs.filter(({ index }) => isAll || index >= (snapshots[0]?.index ?? 0));
   const total = [...snapshots, ...logs].reduce((sum, { bytes }) => sum + bytes, 0);
   const problems = new Map<string, BackupError>();
+  /** The snapshot from which each problem was met, by its message. */
+  const metFrom = new Map<string, number>();
+  let fromIndex = Infinity;
   const unread = new Set(logs);
   let [done, entries, compared] = [0, 0, 0];
   const onBytes = (bytes: number): void => work.onProgress(Math.min((done += bytes), total), total);
@@ -39,6 +42,7 @@ export async function verify(
     const isFinding =
       isDamage(error) || ["BACKUP_GAP", "BACKUP_DIVERGED"].includes((error as BackupError).code);
     if (!isFinding) throw error;
+    metFrom.set((error as Error).message, fromIndex);
     problems.set((error as Error).message, error as BackupError);
   };
   let replay = null as Replay | null;
@@ -65,6 +69,7 @@ export async function verify(
   const arriveAt = async (snapshot: Stored, at: number): Promise<void> => {
     const hasArrived = replay !== null && (await follow(replay, snapshot.index).catch(note)) === true;
     const expected = hasArrived ? (await replay?.store.hashState())?.hash : null;
+    fromIndex = snapshot.index;
     const place = { directory: `${work.directory}/${at}`, onBytes };
     const next = await Replay.from(folder, snapshot, place).catch(note);
     if (next === undefined && hasArrived) return;
@@ -84,13 +89,21 @@ export async function verify(
   } finally {
     await replay?.close();
   }
+  // Pruning removes a snapshot before the objects that follow it (B7), so nobody misses what was met from there.
+  const [oldest] = problems.size === 0 ? [] : await folder.list("snapshots");
+  for (const [message, index] of metFrom) if (index < (oldest?.index ?? 0)) problems.delete(message);
+  if (fromIndex < (oldest?.index ?? 0))
+    note(new BackupError("BACKUP_GAP", "all snapshots were pruned while they were read: verify again"));
   if (snapshots.length === 0) note(new BackupError("BACKUP_GAP", "the backup has no complete snapshot yet"));
   if (isAll) {
     // No restore needs these objects, but damage to them is a warning about the location.
     const isLoose = (name: string): boolean =>
       indexOfPart(name) !== null && !snapshots.some(({ id }) => name.includes(`-${id}-`));
     const loose = (await folder.parts()).filter(isLoose);
-    for (const name of [...[...unread].map((log) => log.name), ...loose]) await folder.read(name).catch(note);
+    for (const name of [...[...unread].map((log) => log.name), ...loose])
+      await folder.read(name).catch(async (error: unknown) => {
+        if ((await folder.location.get(`${folder.clusterId}/${name}`)) !== null) note(error);
+      });
   }
   return { problems: [...problems.values()], last, snapshots: snapshots.length, entries, compared };
 }

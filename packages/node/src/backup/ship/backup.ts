@@ -1,28 +1,24 @@
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { LogCorruptError } from "raft-ts";
-import type { Serving } from "../../group/serving.js";
-import type { Logger } from "../../log-lines/logger.js";
-import type { NodeOptions } from "../../settings/options.js";
 import { BackupError } from "../errors.js";
-import type { Folder } from "../format/folder.js";
+import { indexOf } from "../format/names.js";
+import { Inspector, stateOf } from "../promise/inspector.js";
+import { damageIn } from "../promise/record.js";
+import { Recorder } from "../promise/recorder.js";
 import { Backlog } from "./backlog.js";
+import type { BackupHost } from "./host.js";
 import { Lane } from "./lane.js";
 import type { BackupFailure } from "./lane.js";
 import { fillsObject } from "./log-objects.js";
-import { prune } from "./prune.js";
+import { oldestNeeded, prune } from "./prune.js";
 import { Shipper } from "./shipper.js";
 import { upload } from "./upload.js";
 import { look, withLogs } from "./view.js";
 import type { View } from "./view.js";
 
-/** This many shipping periods make the period of listings and of the cluster's own entries: a minute by default. */
-const SLOW_PERIODS = 12;
-const SLOW_MS_MAX = 60_000;
-/** This many slow periods make the period of complete listings and of pruning: an hour by default. */
-const RARE_PERIODS = 60;
 /** A stopping leader waits this long for its last object. */
 const STOP_MS = 3_000;
-/** The leader soon takes another snapshot, so this is reported for a rare period, or nobody would learn of it. */
+/** The leader soon takes another snapshot, so this is reported for a rare period, even where there is no record yet. */
 const LOSS = {
   code: "BACKUP_MISSING",
   message: "the backup's snapshots have vanished. It begins anew, and the earlier moments are lost",
@@ -39,26 +35,17 @@ export interface BackupStatus {
   readonly failure: BackupFailure | null;
 }
 
-export interface BackupHost {
-  readonly options: NodeOptions;
-  readonly logger: Logger;
-  readonly folder: Folder;
-  readonly serving: Serving;
-  /** Resolves once the requests that the node made as an empty founder have settled. It never rejects. */
-  readonly founded: Promise<void>;
-  readonly onFailed: (error: unknown) => void;
-}
-
 /**
  * A data member's part in the continuous backup. The leader ships the log, takes snapshots and prunes. Every member
  * lists what has been shipped, and keeps the rest of its log (B4). No write waits for any of this (B5).
  */
 export class Backup {
+  readonly recorder: Recorder;
+  readonly inspector: Inspector;
   readonly #host: BackupHost;
   readonly #backlog = new Backlog();
   readonly #logLane: Lane;
   readonly #snapshotLane: Lane;
-  readonly #slowMs: number;
   #view: View | null = null;
   /** Null unless this member leads, and has found that the backup continues its history (B3). */
   #shipper: Shipper | null = null;
@@ -70,15 +57,22 @@ export class Backup {
   #listedTerm = 0;
   /** When this member found that the snapshots had vanished. */
   #lostMs = -Infinity;
+  /** Whether the record covered those snapshots, and so tells when their loss has been mended or accepted. */
+  #wasPromised = false;
+  /** The damage that the record had at the last complete listing. */
+  #listedDamage = "";
+  /** The snapshot up to which this member has pruned. */
+  #prunedIndex = 0;
   #isHoldingLog = false;
   #isStopping = false;
 
   constructor(host: BackupHost) {
     const { logger, options } = host;
     this.#host = host;
-    this.#slowMs = Math.min(SLOW_PERIODS * options.backupEveryMs, SLOW_MS_MAX);
+    this.recorder = new Recorder(host);
+    this.inspector = new Inspector(host);
     this.#logLane = new Lane(`the backup to ${options.backupTo}`, logger, options.backupEveryMs);
-    this.#snapshotLane = new Lane("taking and pruning the backup's snapshots", logger, this.#slowMs);
+    this.#snapshotLane = new Lane("taking and pruning the backup's snapshots", logger, this.#host.slowMs);
     // A node that has joined meanwhile may still have a request hanging, which counts as one of its two (B5).
     void this.#snapshotLane.run(() => host.founded);
   }
@@ -87,15 +81,18 @@ export class Backup {
     const { options, serving } = this.#host;
     const { failure, running, startedMs } = this.#logLane;
     const nowMs = performance.now();
-    const isStuck = running !== null && nowMs - startedMs > this.#slowMs;
+    const isStuck = running !== null && nowMs - startedMs > this.#host.slowMs;
     const knownMs = serving.group.leads || failure !== null || isStuck ? nowMs : this.#last.look;
-    const loss = nowMs - this.#lostMs < RARE_PERIODS * this.#slowMs ? LOSS : null;
+    const { record } = this.recorder;
+    const ofChecks = record && this.inspector.failure(record);
+    const loss =
+      nowMs - this.#lostMs < this.#host.rareMs && !(this.#wasPromised && record?.loss === null) ? LOSS : null;
     return {
       location: options.backupTo ?? "",
       lagMs: Math.max(0, Math.round(knownMs - (this.#backlog.sinceMs ?? Infinity))),
       revision: this.#view?.end?.revision ?? null,
       timeMs: this.#view?.end?.timeMs ?? null,
-      failure: failure ?? (serving.group.leads ? this.#snapshotLane.failure : null) ?? loss,
+      failure: failure ?? (serving.group.leads ? this.#snapshotLane.failure : null) ?? loss ?? ofChecks,
     };
   }
 
@@ -118,13 +115,35 @@ export class Backup {
       else if (group.leads) this.#lead(nowMs);
       else if (this.#followerMustLook(nowMs)) void this.#logLane.run(() => this.#follow());
     }
-    if (shipper !== null && !isDeposed && this.#snapshotLane.isFree(nowMs))
-      this.#tendSnapshots(shipper, nowMs);
+    const view = shipper === null || isDeposed ? null : this.#view;
+    this.recorder.tick(nowMs, view);
+    if (group.leads && (view === null || this.#isOutdated)) return;
+    // A loss is recorded before a new snapshot hides it. Otherwise, snapshots come first.
+    if (view?.hasSnapshots === false) this.#inspect(nowMs, view);
+    if (
+      shipper !== null &&
+      view !== null &&
+      this.#snapshotLane.isFree(nowMs) &&
+      this.inspector.lane.running === null
+    )
+      this.#tendSnapshots(shipper, view, nowMs);
+    this.#inspect(nowMs, view);
+  }
+
+  /** Checks and snapshots take turns, so that a member has two requests at most (B5). */
+  #inspect(nowMs: number, view: View | null): void {
+    const { record } = this.recorder;
+    if (record !== null && this.#snapshotLane.running === null) this.inspector.tick(nowMs, record, view);
+  }
+
+  get #isOutdated(): boolean {
+    return this.#last.look < this.#snapshotEndedMs || this.#listedDamage !== stateOf(this.recorder.record);
   }
 
   /** Ships once more, if this member has been shipping. Call it after the last write, and before the log closes. */
   async stop({ isClean }: { readonly isClean: boolean }): Promise<void> {
     this.#isStopping = true;
+    this.inspector.isStopping = true;
     if (!isClean || this.#shipper === null) return;
     const last = async (): Promise<void> => {
       while (this.#logLane.running !== null) await this.#logLane.running;
@@ -141,13 +160,14 @@ export class Backup {
     const sinceMs = nowMs - this.#last.look;
     if (this.#isHoldingLog) return sinceMs >= this.#host.options.backupEveryMs;
     const isOpen = this.#backlog.sinceMs !== null || this.#logLane.failure !== null;
-    return sinceMs >= (isOpen ? 1 : RARE_PERIODS) * this.#slowMs;
+    return sinceMs >= (isOpen ? this.#host.slowMs : this.#host.rareMs);
   }
 
   async #follow(): Promise<void> {
     const startMs = (this.#last.look = performance.now());
     this.#isHoldingLog = false;
-    this.#take(await this.#look(), startMs);
+    const damage = stateOf(this.recorder.record);
+    this.#take(await this.#look(), startMs, damage);
   }
 
   #lead(nowMs: number): void {
@@ -156,10 +176,10 @@ export class Backup {
     const mustLook =
       this.#shipper === null ||
       this.#logLane.failure !== null ||
-      this.#last.look < this.#snapshotEndedMs ||
-      nowMs - this.#last.look >= this.#slowMs;
+      this.#isOutdated ||
+      nowMs - this.#last.look >= this.#host.slowMs;
     const shipped = this.#shipper?.shipped ?? Infinity;
-    const periodMs = this.#backlog.lastIndex > shipped ? options.backupEveryMs : this.#slowMs;
+    const periodMs = this.#backlog.lastIndex > shipped ? options.backupEveryMs : this.#host.slowMs;
     const mustShip =
       serving.group.appliedIndex > shipped &&
       (nowMs - this.#last.ship >= periodMs || fillsObject(serving.log, shipped));
@@ -176,6 +196,7 @@ export class Backup {
     const startMs = performance.now();
     const shipper = this.#shipper ?? new Shipper(folder, serving);
     if (shipper.term !== this.#listedTerm) this.#last.wholeLook = -Infinity;
+    const damage = stateOf(this.recorder.record);
     const view = await this.#look();
     let isAdopted: boolean;
     try {
@@ -191,27 +212,36 @@ export class Backup {
       throw error;
     }
     if (!isAdopted) return false;
+    if (!(await this.recorder.enterKey())) return false;
+    if (shipper.term !== this.#listedTerm) this.inspector.suspect();
     this.#listedTerm = shipper.term;
     this.#shipper = shipper;
-    this.#take(view, startMs);
+    this.#take(view, startMs, damage);
     return true;
   }
 
   async #look(): Promise<View> {
     const startMs = performance.now();
-    const isWhole = startMs - this.#last.wholeLook >= RARE_PERIODS * this.#slowMs;
-    const view = await look(this.#host.folder, isWhole ? null : this.#view);
+    const { record } = this.recorder;
+    const isWhole =
+      this.#listedDamage !== stateOf(record) || startMs - this.#last.wholeLook >= this.#host.rareMs;
+    const view = await look(this.#host.folder, isWhole ? null : this.#view, damageIn(record));
     if (isWhole) this.#last.wholeLook = startMs;
     return view;
   }
 
-  #take(view: View, startMs: number): void {
-    if ((view.end?.index ?? 0) < (this.#view?.end?.index ?? 0)) this.#backlog.setBack();
+  #take(view: View, startMs: number, damage: string): void {
+    if ((view.end?.index ?? 0) < (this.#view?.end?.index ?? 0)) {
+      this.#backlog.setBack();
+      this.inspector.suspect();
+    }
     if ((this.#view?.snapshot ?? null) !== null && !view.hasSnapshots) {
       this.#lostMs = startMs;
+      this.#wasPromised = (this.recorder.record?.fromMs ?? 0) > 0;
       this.#host.logger.error({ code: LOSS.code }, LOSS.message);
     }
     this.#view = view;
+    this.#listedDamage = damage;
     this.#last.look = startMs;
   }
 
@@ -239,25 +269,35 @@ export class Backup {
     throw error;
   };
 
-  #tendSnapshots(shipper: Shipper, nowMs: number): void {
-    const { folder, logger, options, serving } = this.#host;
-    const view = this.#view;
-    if (view === null || this.#last.look < this.#snapshotEndedMs) return;
-    const why = this.#logLane.failure === null ? shipper.whySnapshot(view, options.backupKeepMs) : null;
+  #tendSnapshots(shipper: Shipper, view: View, nowMs: number): void {
+    const { serving } = this.#host;
+    const { keepMs, record } = this.recorder;
+    const soundIndex = Math.max(record?.fromIndex ?? 0, ...damageIn(record).map((name) => indexOf(name) + 1));
+    const why = this.#logLane.failure === null ? shipper.whySnapshot(view, keepMs, soundIndex) : null;
     // Pruning gets its turn after a failed snapshot, because it may make room for the next one.
     const { failingSinceMs } = this.#snapshotLane;
-    const mayPrune = why === null || failingSinceMs !== null;
+    const mayPrune = (why === null || failingSinceMs !== null) && this.recorder.mayPrune(nowMs);
     // Only a success ends a failure. An attempt may read a whole snapshot, so the pauses between attempts double.
     const againMs = why === null && failingSinceMs !== null ? this.#last.prune - failingSinceMs : Infinity;
-    const pruneMs = Math.min(RARE_PERIODS * this.#slowMs, options.backupKeepMs / 2, againMs);
+    const pruneMs = Math.min(this.#host.rareMs, keepMs / 2, againMs);
     const agreedMs = mayPrune && nowMs - this.#last.prune >= pruneMs ? serving.group.time.agreedMs() : null;
     if (agreedMs !== null) {
       this.#last.prune = nowMs;
-      void this.#snapshotLane.run(async () => {
-        const objects = await prune(folder, agreedMs, options.backupKeepMs);
-        if (objects > 0) logger.info({ objects }, `pruned ${objects} objects from the backup`);
-      });
+      void this.#snapshotLane.run(() => this.#prune(agreedMs, keepMs));
     } else if (why !== null) void this.#snapshotLane.run(() => this.#snapshot(shipper, why));
+  }
+
+  async #prune(agreedMs: number, keepMs: number): Promise<void> {
+    const { folder, logger, retrying } = this.#host;
+    const snapshots = await folder.list("snapshots");
+    const kept = oldestNeeded(snapshots, agreedMs, keepMs);
+    if (kept === null || (kept === snapshots[0] && kept.index === this.#prunedIndex)) return;
+    const release = (): Promise<boolean> => this.recorder.release(kept, keepMs);
+    const objects = await prune(retrying, kept, release);
+    // A loss leaves nothing to delete, and it too ends with the retention period.
+    if (objects === null || !(await release())) return;
+    this.#prunedIndex = kept.index;
+    if (objects > 0) logger.info({ objects }, `pruned ${objects} objects from the backup`);
   }
 
   async #snapshot(shipper: Shipper, why: string): Promise<void> {

@@ -104,12 +104,12 @@ export class Shipper {
     this.#agreed = name;
   }
 
-  /** Returns why the backup needs a snapshot, or null. */
-  whySnapshot({ end, logBytes, snapshot }: View, keepMs: number): string | null {
+  /** Returns why the backup needs a snapshot, or null. Objects before `soundIndex` are known to be damaged. */
+  whySnapshot({ end, logBytes, snapshot }: View, keepMs: number, soundIndex: number): string | null {
     const { group } = this.#serving;
     if (snapshot === null || end === null) return "it has none";
     if (this.shipped === null || end.index < this.#baseIndex) return "the log that it lacks is gone";
-    if (snapshot.index < this.#damagedIndex) return "one of its objects is damaged";
+    if (snapshot.index < Math.max(this.#damagedIndex, soundIndex)) return "one of its objects is damaged";
     if (snapshot.version !== VERSION) return `version ${snapshot.version} took the last one`;
     if (logBytes > Math.max(snapshot.bytes, SNAPSHOT_AFTER_BYTES)) return "much was written since the last";
     const isOld = Math.abs(group.time.nowMs() - snapshot.timeMs) >= Math.min(SNAPSHOT_EVERY_MS, keepMs);

@@ -18,17 +18,20 @@ export interface View {
 }
 
 /** Lists the backup. While the objects that `known` relies on are still there, only newer ones are listed. */
-export async function look(folder: Folder, known: View | null): Promise<View> {
+export async function look(folder: Folder, known: View | null, damaged: readonly string[]): Promise<View> {
+  const isSound = ({ name }: Stored): boolean => !damaged.includes(name);
   const newest = (await folder.list("snapshots")).at(-1) ?? null;
   if (known !== null && known.end !== null && known.snapshot?.name === newest?.name) {
     const { index } = known.end;
-    const logs = await folder.list("log", index);
+    const logs = (await folder.list("log", index)).filter(isSound);
     if (index === newest?.index || logs[0]?.index === index) return withLogs(known, logs);
   }
   // Reading the manifest also proves that this member has the key.
-  const manifest = await (newest === null ? null : folder.manifest(newest))?.catch((error: unknown) => {
-    if (!isDamage(error)) throw error;
-  });
+  const manifest = await (newest === null || !isSound(newest) ? null : folder.manifest(newest))?.catch(
+    (error: unknown) => {
+      if (!isDamage(error)) throw error;
+    },
+  );
   const snapshot =
     newest === null || manifest === undefined ? null : { ...newest, version: manifest.version };
   const highestIndex = newest?.index ?? 0;
@@ -40,7 +43,7 @@ export async function look(folder: Folder, known: View | null): Promise<View> {
     lastLog: null,
     highestIndex,
   };
-  return withLogs(begun, await folder.list("log", highestIndex));
+  return withLogs(begun, (await folder.list("log", highestIndex)).filter(isSound));
 }
 
 export function withLogs(view: View, logs: readonly Stored[]): View {

@@ -1,6 +1,7 @@
 import { logIndex, serverId, term } from "raft-ts";
 import type { Configuration, GroupId, LogIndex, LogWriter, RaftRestart, ServerId } from "raft-ts";
 import { DataDirectoryError } from "../../base/errors.js";
+import { standbysOf } from "../../data-dir/identity.js";
 import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
 import { configurationOf } from "../writes/entry-bodies.js";
 import { LEASE_BASE_FORMAT, leaseBaseEntry } from "./lease-base.js";
@@ -108,10 +109,11 @@ function initialConfiguration(record: NodeRecord): Configuration {
   if (record.start === "join") return nobody;
   const ids = (members: readonly MemberRecord[]): ServerId[] =>
     members.flatMap((member) => (member.serverId === null ? [] : [serverId(member.serverId)])).sort();
+  const standbys = standbysOf(record);
   return {
-    voters: ids(record.members),
+    voters: ids(record.members.filter((member) => !standbys.includes(member))),
     outgoing: [],
-    learners: [],
+    learners: ids(standbys),
     witnesses: ids(record.members.filter((member) => member.witness)),
     autoLeave: false,
   };

@@ -16,4 +16,12 @@ export const BACKUP_KNOBS = {
     unit: "ms",
     description: "with --backup-to: how far back every moment can be restored",
   },
+  backupVerifyMs: {
+    default: 0,
+    min: 0,
+    max: 366 * 24 * HOUR_MS,
+    unit: "ms",
+    zero: "never",
+    description: "with --backup-to: how often a follower reads the backup back; 0 or never turns that off",
+  },
 } as const satisfies Readonly<Record<string, Knob>>;

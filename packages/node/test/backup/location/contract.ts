@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { expect } from "chai";
+import { namesIn } from "../../../dist/backup/location/location.js";
 import type { Location } from "../../../dist/backup/location/location.js";
 
 /** Declares the tests that every kind of location must pass. `open` returns an empty location. */
@@ -18,17 +19,26 @@ export function itIsALocation(open: () => Location | Promise<Location>): void {
 
   it("lists objects and folders in byte order, after a name that need not exist", async () => {
     const location = await open();
-    expect(await location.list("")).to.deep.equal([]);
+    expect(await namesIn(location, "")).to.deep.equal([]);
     for (const name of ["a/log/0010-b", "a/log/0002-a", "a/log/0010-a", "a/logs/1", "a-b/log/1", "check"])
       await location.put(name, BYTES);
-    expect(await location.list("")).to.deep.equal(["a", "a-b", "check"]);
-    expect(await location.list("a")).to.deep.equal(["log", "logs"]);
-    expect(await location.list("a", "log")).to.deep.equal(["logs"]);
-    expect(await location.list("a/log")).to.deep.equal(["0002-a", "0010-a", "0010-b"]);
-    expect(await location.list("a/log", "0010")).to.deep.equal(["0010-a", "0010-b"]);
-    expect(await location.list("a/log", "0010-a")).to.deep.equal(["0010-b"]);
-    expect(await location.list("a/log", "1")).to.deep.equal([]);
-    expect(await location.list("b/log")).to.deep.equal([]);
+    expect(await namesIn(location, "")).to.deep.equal(["a", "a-b", "check"]);
+    expect(await namesIn(location, "a")).to.deep.equal(["log", "logs"]);
+    expect(await namesIn(location, "a", "log")).to.deep.equal(["logs"]);
+    expect(await namesIn(location, "a/log")).to.deep.equal(["0002-a", "0010-a", "0010-b"]);
+    expect(await namesIn(location, "a/log", "0010")).to.deep.equal(["0010-a", "0010-b"]);
+    expect(await namesIn(location, "a/log", "0010-a")).to.deep.equal(["0010-b"]);
+    expect(await namesIn(location, "a/log", "1")).to.deep.equal([]);
+    expect(await namesIn(location, "b/log")).to.deep.equal([]);
+  });
+
+  it("lists the sizes of the objects between two names", async () => {
+    const location = await open();
+    for (const size of [1, 2, 3]) await location.put(`a/log/${size}-x`, Buffer.alloc(size));
+    const listed = [];
+    for await (const page of location.pages("a/log", { after: "2", before: "3", withSizes: true }))
+      listed.push(...page);
+    expect(listed).to.deep.equal([{ name: "2-x", bytes: 2 }]);
   });
 
   it("removes the objects that exist", async () => {
@@ -36,7 +46,7 @@ export function itIsALocation(open: () => Location | Promise<Location>): void {
     for (const name of ["a/log/1", "a/log/2"]) await location.put(name, BYTES);
     await location.remove([]);
     await location.remove(["a/log/1", "a/log/3", "b/log/1"]);
-    expect([await location.list("a/log"), await location.get("a/log/1")]).to.deep.equal([["2"], null]);
+    expect([await namesIn(location, "a/log"), await location.get("a/log/1")]).to.deep.equal([["2"], null]);
   });
 
   it("lists and removes more objects than fit in one request", async () => {
@@ -44,10 +54,10 @@ export function itIsALocation(open: () => Location | Promise<Location>): void {
     const names = Array.from({ length: 1010 }, (_, at) => `${String(at).padStart(16, "0")}-x`);
     for (let at = 0; at < names.length; at += 10)
       await Promise.all(names.slice(at, at + 10).map((name) => location.put(`a/log/${name}`, BYTES)));
-    expect(await location.list("a/log")).to.deep.equal(names);
-    expect(await location.list("a/log", names[2])).to.deep.equal(names.slice(3));
+    expect(await namesIn(location, "a/log")).to.deep.equal(names);
+    expect(await namesIn(location, "a/log", names[2])).to.deep.equal(names.slice(3));
     await location.remove(names.slice(1).map((name) => `a/log/${name}`));
-    expect(await location.list("a/log")).to.deep.equal(names.slice(0, 1));
+    expect(await namesIn(location, "a/log")).to.deep.equal(names.slice(0, 1));
   });
 }
 
@@ -59,7 +69,7 @@ export async function codesOfEveryCall(location: Location): Promise<unknown[]> {
       () => codes.push("no error"),
       (error: { code?: string }) => codes.push(error.code),
     );
-  await note(location.list("a/log"));
+  await note(namesIn(location, "a/log"));
   await note(location.get("a/log/1"));
   await note(location.remove(["a/log/1"]));
   await note(location.put("a/log/1", Buffer.from("x")));

@@ -4,6 +4,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { join, relative } from "node:path";
 import { closeWithTest, codeOf, failure, temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
+import { namesIn } from "../../../dist/backup/location/location.js";
 import { DirectoryLocation } from "../../../dist/backup/location/directory.js";
 import { codesOfEveryCall, everyCall, itIsALocation } from "./contract.js";
 
@@ -89,7 +90,7 @@ describe("a backup's directory", () => {
     mkdirSync(folder, { recursive: true });
     for (const name of [stale, fresh, foreign]) writeFileSync(join(folder, name), "");
     for (const name of [stale, foreign]) utimesSync(join(folder, name), 1, 1);
-    expect(await location.list("a/log")).to.deep.equal([]);
+    expect(await namesIn(location, "a/log")).to.deep.equal([]);
     await location.put("a/log/1", BYTES);
     expect(readdirSync(folder)).to.have.members([fresh, foreign, "1"]);
   });

@@ -37,34 +37,56 @@ export function refusal(status: number, code: string, more = ""): Handler {
   return (_, response) => response.writeHead(status).end(`<Error><Code>${code}</Code>${more}</Error>`);
 }
 
-/** Answers the four requests of a location from memory. It checks no signature. */
-export function bucket(): Handler {
-  const objects = new Map<string, string>();
+/** Answers the requests of a location from memory. It checks no signature. Only it may change `objects` afterwards. */
+export function bucket(objects = new Map<string, string>()): Handler {
+  /** A deleted key stays here, so that a large bucket is never sorted again. */
+  const keys = [...objects.keys()].sort();
   return (request, response, body) => {
     const { pathname, searchParams } = new URL(request.url ?? "", "http://mock");
     const key = pathname.split("/").slice(2).join("/");
-    if (request.method === "PUT") objects.set(key, body);
+    if (request.method === "PUT") {
+      const at = firstAfter(keys, key);
+      if (keys[at - 1] !== key) keys.splice(at, 0, key);
+      objects.set(key, body);
+    } else if (request.method === "DELETE") objects.delete(key);
     else if (request.method === "POST") {
       for (const [, name = ""] of body.matchAll(/<Key>(.*?)<\/Key>/g)) objects.delete(name);
       response.write("<DeleteResult></DeleteResult>");
-    } else if (key === "") response.write(listing([...objects.keys()], searchParams));
+    } else if (key === "") response.write(listing(keys, objects, searchParams));
     else if (objects.has(key)) response.write(objects.get(key), "latin1");
     else return refusal(404, "NoSuchKey")(request, response, body);
     response.end();
   };
 }
 
-function listing(keys: string[], query: URLSearchParams): string {
-  const [prefix, after] = [query.get("prefix") ?? "", query.get("start-after") ?? ""];
-  // The token is a number, and it carries the start, as a real one does.
-  const wanted = keys.filter((key) => key.startsWith(prefix)).sort();
-  const from = Number(query.get("continuation-token") ?? wanted.filter((key) => key <= after).length);
-  const items = wanted.slice(from, from + 1000).map((key) => {
-    const slash = key.indexOf("/", prefix.length);
-    return slash === -1
-      ? `<Contents><Key>${key}</Key></Contents>`
-      : `<CommonPrefixes><Prefix>${key.slice(0, slash + 1)}</Prefix></CommonPrefixes>`;
-  });
-  const next = `<IsTruncated>${from + 1000 < wanted.length}</IsTruncated><NextContinuationToken>${from + 1000}</NextContinuationToken>`;
+function firstAfter(keys: readonly string[], key: string): number {
+  let [low, high] = [0, keys.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if ((keys[middle] as string) <= key) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/** The token has characters that need escaping, both in XML and in a URL. */
+function listing(keys: readonly string[], objects: Map<string, string>, query: URLSearchParams): string {
+  const prefix = query.get("prefix") ?? "";
+  let last = query.get("continuation-token")?.replace("&+=", "") ?? query.get("start-after") ?? prefix;
+  const items: string[] = [];
+  for (let at = firstAfter(keys, last); items.length < 1000;) {
+    const key = keys[at++];
+    if (!key?.startsWith(prefix)) break;
+    if (!objects.has(key)) continue;
+    const folder = key.slice(0, key.indexOf("/", prefix.length) + 1);
+    items.push(
+      folder === ""
+        ? `<Contents><Key>${key}</Key><LastModified>2026-01-01T00:00:00.000Z</LastModified><ETag>&quot;${"e".repeat(32)}&quot;</ETag><Size>${objects.get(key)?.length}</Size></Contents>`
+        : `<CommonPrefixes><Prefix>${folder}</Prefix></CommonPrefixes>`,
+    );
+    last = folder === "" ? key : `${folder}~`;
+    at = firstAfter(keys, last);
+  }
+  const next = `<IsTruncated>${items.length === 1000}</IsTruncated><NextContinuationToken>&amp;&#43;=${last}</NextContinuationToken>`;
   return `<ListBucketResult>${next}${items.join("")}</ListBucketResult>`;
 }

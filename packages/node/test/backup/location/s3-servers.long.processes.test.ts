@@ -2,6 +2,7 @@ import { closeWithTest, codeOf } from "@raftkv/kit";
 import { NO_S3_SERVER, S3_PROGRAMS, installedS3Programs, startS3Server } from "@raftkv/kit/harness/s3-server";
 import type { S3Server } from "@raftkv/kit/harness/s3-server";
 import { expect } from "chai";
+import { namesIn } from "../../../dist/backup/location/location.js";
 import { openLocation } from "../../../dist/backup/location/open-location.js";
 import { codesOfEveryCall, everyCall, itIsALocation } from "./contract.js";
 
@@ -28,7 +29,9 @@ for (const program of S3_PROGRAMS)
     });
 
     it("does not take a missing bucket for an empty one (B10)", async () => {
-      expect(await codeOf(open(server.url.replace("backups", "other")).list(""))).to.equal("BACKUP_MISSING");
+      expect(await codeOf(namesIn(open(server.url.replace("backups", "other")), ""))).to.equal(
+        "BACKUP_MISSING",
+      );
     });
 
     it("is unavailable while the server is down, and has its objects afterwards", async () => {

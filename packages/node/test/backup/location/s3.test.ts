@@ -1,7 +1,9 @@
+import dns from "node:dns";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { closeWithTest, codeOf, failure, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
+import { namesIn } from "../../../dist/backup/location/location.js";
 import { S3Location } from "../../../dist/backup/location/s3/s3.js";
 import { codesOfEveryCall, everyCall, itIsALocation } from "./contract.js";
 import { bucket, refusal, startMock } from "./mock-s3.js";
@@ -56,7 +58,11 @@ describe("a backup's bucket", () => {
     [403, "QuotaExceeded", "BACKUP_FULL", "make room"],
     [507, "XMinioStorageFull", "BACKUP_FULL", "make room"],
     [301, "PermanentRedirect", "BACKUP_UNAVAILABLE", "region="],
-    [503, "SlowDown", "BACKUP_UNAVAILABLE", "503"],
+    [503, "SlowDown", "BACKUP_UNAVAILABLE", "503 SlowDown"],
+    [429, "TooManyRequests", "BACKUP_UNAVAILABLE", "throttles"],
+    [200, "InternalError", "BACKUP_UNAVAILABLE", "InternalError"],
+    [403, "InvalidObjectState", "BACKUP_DENIED", "archived"],
+    [403, "SecondLevelDomainForbidden", "BACKUP_DENIED", "addressing=host"],
   ] as const)
     it(`reports ${status} ${answer} as ${code}, without a retry or a secret`, async () => {
       s3.handle = refusal(status, answer, "<Message>the-id the-secret the-token</Message>");
@@ -97,11 +103,44 @@ describe("a backup's bucket", () => {
   it("takes neither a web page nor an endless listing for an empty bucket (B10)", async () => {
     for (const page of [
       "<html>hi</html>",
+      "<ListBucketResult><Name>backups</Name>",
       "<ListBucketResult><IsTruncated>true</IsTruncated></ListBucketResult>",
     ]) {
       s3.handle = (_, response) => response.end(page);
-      expect(await codeOf(open().list(""))).to.equal("BACKUP_UNAVAILABLE");
+      expect(await codeOf(namesIn(open(), ""))).to.equal("BACKUP_UNAVAILABLE");
     }
+  });
+
+  for (const [status, code] of [
+    [400, "NotImplemented"],
+    [501, ""],
+    [405, ""],
+  ] as const)
+    it(`deletes objects one by one once a batch has got ${status} ${code}`, async () => {
+      const objects = new Map(["a", "b", "c", "d"].map((name) => [`shop/${name}`, "x"]));
+      const serve = bucket(objects);
+      s3.handle = (request, ...rest) =>
+        (request.method === "POST" ? refusal(status, code) : serve)(request, ...rest);
+      const location = open();
+      await location.remove(["a", "b"]);
+      await location.remove(["c"]);
+      expect([...objects.keys()]).to.deep.equal(["shop/d"]);
+      expect(s3.requests.map(({ method }) => method)).to.deep.equal(["POST", "DELETE", "DELETE", "DELETE"]);
+    });
+
+  it("puts the bucket into the host name with addressing=host", async () => {
+    // Not every resolver knows that the names below localhost are loopback.
+    const { lookup } = dns;
+    closeWithTest({ close: () => void Object.assign(dns, { lookup }) });
+    Object.assign(dns, { lookup: (_: string, ...rest: [never, never]) => lookup("127.0.0.1", ...rest) });
+    const host = `localhost:${new URL(s3.endpoint).port}`;
+    await closeWithTest(new S3Location(`s3://backups/shop?endpoint=http://${host}&addressing=host`, KEY)).put(
+      "a",
+      BYTES,
+    );
+    expect(s3.requests.map(({ headers, url }) => `${headers.host}${url}`)).to.deep.equal([
+      `backups.${host}/shop/a`,
+    ]);
   });
 
   it("notices a key that a batch did not delete", async () => {
@@ -183,20 +222,33 @@ describe("a backup's bucket", () => {
     it("asks again when the key expires or is refused", async () => {
       const location = open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE);
       roles.handle = (_, response) => response.end(json("2001-01-01T00:00:00Z"));
-      await location.list("");
+      await namesIn(location, "");
       roles.handle = (_, response) => response.end(json());
       s3.handle = refusal(400, "ExpiredToken");
-      await failure(location.list(""));
+      await failure(namesIn(location, ""));
       s3.handle = bucket();
       await codesOfEveryCall(location);
       expect(roles.requests).to.have.length(3);
     });
 
+    for (const [how, fail] of [
+      ["fails", refusal(500, "")],
+      ["is silent", () => undefined],
+    ] as const)
+      it(`goes on with a key that is still valid while its service ${how}`, async () => {
+        const location = open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE, 1_500);
+        roles.handle = (_, response) => response.end(json(new Date(Date.now() + 180_000).toISOString()));
+        await location.get("a");
+        roles.handle = fail;
+        expect(await codesOfEveryCall(location)).to.deep.equal(everyCall("no error"));
+        expect(roles.requests).to.have.length(2);
+      });
+
     it("says that there is none, and quotes no answer", async () => {
-      expect(await codeOf(open({}, ROLE).list(""))).to.equal("BACKUP_DENIED");
+      expect(await codeOf(namesIn(open({}, ROLE), ""))).to.equal("BACKUP_DENIED");
       roles.handle = (_, response) => response.end('{"SecretAccessKey": "role-secret"');
       const { message } = await failure(
-        open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE).list(""),
+        namesIn(open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE), ""),
       );
       expect(message).to.include("credentials=role").and.not.include("role-secret");
     });

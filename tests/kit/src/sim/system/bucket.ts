@@ -76,8 +76,14 @@ export class Bucket {
       act: (isWhole: boolean) => T,
     ): Promise<T> =>
       this.#send({ kind, names, bytes }, act, (code) => errorOf(code, `${url} cannot ${kind} ${names[0]}`));
+    const list = (folder: string, after: string) =>
+      this.#list(folder, after).map((name) => ({
+        name,
+        bytes: this.objects.get(`${folder}/${name}`)?.length ?? null,
+      }));
     return {
       url,
+      isOrdered: true,
       put: (name, given) => {
         const bytes = Buffer.from(given);
         return send("put", [name], bytes, () => {
@@ -90,7 +96,11 @@ export class Bucket {
           const bytes = this.objects.get(name);
           return bytes === undefined ? null : Buffer.from(bytes);
         }),
-      list: (folder, after = "") => send("list", [folder], null, () => this.#list(folder, after)),
+      async *pages(folder, { after = "", before = "~" } = {}) {
+        yield await send("list", [folder], null, () =>
+          list(folder, after).filter(({ name }) => name < before),
+        );
+      },
       remove: (names) =>
         send("remove", names, null, (isWhole) => {
           for (const name of names) if (isWhole || this.#random.chance(0.5)) this.objects.delete(name);

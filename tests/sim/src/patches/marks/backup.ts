@@ -47,7 +47,8 @@ export const BACKUP_MARKS: readonly Mark[] = [
   {
     name: "pruning has removed the manifests, and not yet the rest",
     file: "node/src/backup/ship/prune.ts",
-    before: "await folder.remove(others);",
+    before: "await folder.remove(names);",
+    when: 'kind === "parts" && count > 0',
   },
   {
     name: "the backup holds back a compaction",

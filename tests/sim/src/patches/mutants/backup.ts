@@ -14,6 +14,10 @@ const inReplay = mutantsIn("node/src/backup/replay/replay.ts");
 const inToPoint = mutantsIn("node/src/backup/replay/to-point.ts");
 const inFounder = mutantsIn("node/src/backup/founding/empty-founder.ts");
 const inRestore = mutantsIn("node/src/backup/founding/restore-in-place.ts");
+const inRecord = mutantsIn("node/src/backup/promise/record.ts");
+const inRecorder = mutantsIn("node/src/backup/promise/recorder.ts");
+const inInspect = mutantsIn("node/src/backup/promise/inspect.ts");
+const inInspector = mutantsIn("node/src/backup/promise/inspector.ts");
 const inHold = mutantsIn("node/src/peer/founding-hold.ts");
 
 export const BACKUP_MUTANTS: readonly Mutant[] = [
@@ -47,6 +51,49 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     "&& object.revision !== 0 &&",
     "&&",
   ]),
+  ...noticedBy(
+    testOf("promise"),
+    mutantsIn("node/src/backup/node-backup.ts")("B12", "a member without the settings knows no record", [
+      "if (serving.data === null ||",
+      "if (this.#destination === null || serving.data === null ||",
+    ]),
+    inRecord("B12", "any leader's key counts as kept", ["id === record.keyId ||", "true ||"]),
+    inInspector("B12", "a backup that has begun anew counts as whole", [
+      "from?.index === seen.fromIndex",
+      "true",
+    ]),
+    inInspect("B13", "a log object's size is ignored", ["if (isCut) cut", "if (false) cut"]),
+    inInspect("B13", "the parts are not listed", ["await lackingParts(folder, snapshots)", "[] as string[]"]),
+    inInspect("B13", "only the manifest is read back", [
+      "[last.name, ...record.unreadable]",
+      "record.unreadable",
+    ]),
+    inShipper("B13", "damage causes no snapshot", [
+      "Math.max(this.#damagedIndex, soundIndex)",
+      "this.#damagedIndex",
+    ]),
+    inInspector("B13", "the leader verifies", ["=> !leader)", "=> leader)"]),
+    inRecorder("B14", "a leader prunes by its own retention", ["this.#host.record.value?.keepMs ?? 0", "0"]),
+    inRecord("B14", "one member shortens the retention", [
+      "shorter.length < members.length",
+      "shorter.length === 0",
+    ]),
+    inRecord("B14", "a forgotten setting shortens the retention", [
+      "keepMs !== KNOBS.backupKeepMs.default",
+      "true",
+    ]),
+    inInspect("B15", "a copy does not notice that its source lives", [
+      "if (last > known)",
+      "if (known === 0 && last > 0)",
+    ]),
+    inFounder("B15", "a copy is restored as the node's own", ["isCopy && clusters.length > 1", "false"]),
+    inRecord("B15", "a standby gets a vote", ["record.standbys.length > 0", "false"]),
+    inBackup("B16", "every pruning lists the old objects", ["this.#prunedIndex = kept.index;", ""]),
+    mutantsIn("node/src/backup/location/retrying.ts")("B17", "a failed read ends a restore", [
+      ".catch(backOff)",
+      "",
+    ]),
+  ),
   ...noticedBy(
     testOf("histories"),
     inShipper("B2", "a log object does not repeat the entry before it", [
@@ -117,21 +164,15 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
   ),
   ...noticedBy(
     testOf("pruning"),
-    inBackup("B7", "the leader prunes by its own clock", [
-      "prune(folder, agreedMs,",
-      "prune(folder, Date.now(),",
-    ]),
+    inBackup("B7", "the leader prunes by its own clock", ["#prune(agreedMs,", "#prune(Date.now(),"]),
     inBackup("B7", "the leader prunes while no majority agrees on the time", [
       "time.agreedMs()",
       "time.nowMs()",
     ]),
-    inPrune("B7", "the snapshot that remains is not read back", [
-      "for await (const part of folder.snapshotFile(kept)) void part;",
-      "",
-    ]),
+    inPrune("B7", "the snapshot that remains is not read back", ["await requireReadable(folder, kept);", ""]),
     inPrune("B7", "parts are pruned before their manifest", [
-      "await folder.remove(manifests);",
-      "await folder.remove(parts); await folder.remove(manifests);",
+      '["snapshots", "parts", "log"]',
+      '["parts", "snapshots", "log"]',
     ]),
   ),
   ...noticedBy(
@@ -142,8 +183,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     ]),
     inRestore("B9", "a restore keeps the history", ["markCompacted: true", "markCompacted: false"]),
     inFounder("B10", "a location that fails counts as empty", [
-      "const clusters = await catalogOf(destination.location);",
-      "const clusters = await catalogOf(destination.location).catch(() => []);",
+      'catalogOf(destination.location, "recent");',
+      'catalogOf(destination.location, "recent").catch(() => []);',
     ]),
     mutantsIn("node/src/peer/check-peer.ts")("B10", "a held node confirms other founders", [
       "hold.reason !== null && peer.clusterId === null",

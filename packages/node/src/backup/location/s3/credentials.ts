@@ -57,7 +57,7 @@ export async function roleCredentials(
     });
     const text = (await bodyOf(response)).toString();
     if (response.statusCode === 200) return text;
-    throw new Error(`${url.host} answered ${response.statusCode} ${fieldOf(text, "Code")}`.trim());
+    throw new Error(`${url.host} answered ${requests.status} ${fieldOf(text, "Code")}`.trim());
   };
 
   if (variable("WEB_IDENTITY_TOKEN_FILE") !== "") {

@@ -26,6 +26,8 @@ export class Requests {
     this.status = 0;
     const request = httpRequest({ ...options, agent, timeout: idleMs }, (response) => {
       this.status = response.statusCode ?? 0;
+      // The library would drop the body of a status that it can retry, and the server's code with it.
+      if (this.status >= 408) response.statusCode = 400;
       respond(response);
     });
     request.on("timeout", () => this.end(`the server was silent for ${idleMs / 1000} s`));

@@ -1,36 +1,45 @@
 import { createHash } from "node:crypto";
 import { Readable } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { performance } from "@raftkv/protocol/timers";
 import type { Client, ClientOptions } from "minio";
 import { REGION, s3AddressOf } from "../../../settings/backup-location.js";
 import type { S3Address } from "../../../settings/backup-location.js";
 import { ConfigurationError } from "../../../settings/settings.js";
 import type { Environment } from "../../../settings/settings.js";
 import { BackupError } from "../../errors.js";
-import type { Location } from "../location.js";
+import { isWithin } from "../location.js";
+import type { Listed, Listing, Location } from "../location.js";
+import { pageOf, successOf } from "./answers.js";
 import { amazonHost, keyCredentials, roleCredentials, variableOf } from "./credentials.js";
 import type { Credentials } from "./credentials.js";
 import { s3Error } from "./errors.js";
 import type { S3Failure } from "./errors.js";
-import { Connections, bodyOf } from "./requests.js";
+import { Connections } from "./requests.js";
 import type { Requests } from "./requests.js";
 
 const IDLE_MS = 30_000;
-/** S3 lists and deletes at most this many objects in a request. */
-const PAGE = 1000;
+/** The library builds the request for a batch of deletions in one event-loop turn (B16). */
+const BATCH = 200;
+const NO_BATCHES =
+  /NotImplemented|MethodNotAllowed|NotSupported|Unsupported|Invalid(?:Argument|Request)|Malformed/;
 /** An object is hashed and sent in slices, so that the node keeps serving and the idle timeout sees the progress. */
 const SLICE_BYTES = 256 * 1024;
 const RENEW_BEFORE_MS = 4 * 60_000;
+const RENEW_AGAIN_MS = 10_000;
 
-/** A location in a bucket. The library signs requests and parses answers. It neither retries nor looks up a region. */
+/** A location in a bucket. The library signs requests. It neither retries nor looks up a region. */
 export class S3Location implements Location {
   readonly url: string;
+  readonly isOrdered = true;
   readonly #address: S3Address;
   readonly #region: string;
   readonly #endpoint: URL;
   readonly #environment: Environment;
   readonly #connections: Connections;
   #credentials: Credentials | null = null;
+  #renewalFailedMs = -Infinity;
+  #hasBatches = true;
 
   constructor(url: string, environment: Environment, idleMs = IDLE_MS) {
     this.url = url;
@@ -61,61 +70,70 @@ export class S3Location implements Location {
         headers,
       };
       const hash = sha256?.digest("hex") ?? "";
-      await bodyOf(
+      await successOf(
         await client.makeRequestStreamAsync(target, Readable.from(slices), hash, [200], this.#region),
       );
     });
   }
 
   get(name: string): Promise<Buffer | null> {
-    return this.#call("read from", async (client) => {
-      try {
-        const target = { method: "GET", bucketName: this.#address.bucket, objectName: this.#key(name) };
-        return await bodyOf(await client.makeRequestAsync(target));
-      } catch (error) {
-        if ((error as S3Failure).code === "NoSuchKey") return null;
-        throw error;
-      }
-    });
+    const target = { method: "GET", bucketName: this.#address.bucket, objectName: this.#key(name) };
+    return this.#call("read from", (client) => client.makeRequestAsync(target).then(successOf, ifAbsent));
   }
 
-  list(folder: string, after = ""): Promise<string[]> {
+  async *pages(folder: string, listing: Listing = {}): AsyncGenerator<Listed[], void, void> {
     const prefix = this.#key(folder === "" ? "" : `${folder}/`);
-    return this.#call("list", async (client) => {
-      const names = new Set<string>();
-      for (let token = ""; ;) {
-        // rclone omits the wrong objects if it is told to start after one that exists. No name of ours has a "!".
-        const start = token === "" && after !== "" ? `${prefix}${after}!` : "";
-        const page = await client.listObjectsV2Query(this.#address.bucket, prefix, token, "/", PAGE, start);
-        for (const item of page.objects)
-          names.add((item.name ?? item.prefix).slice(prefix.length).replace(/\/$/, ""));
-        // The folder that is named `after` comes back, because its slash sorts it later.
-        if (!page.isTruncated) return [...names].filter((name) => name > after).sort();
-        // The library turns a token of digits into a number.
-        const given: unknown = page.nextContinuationToken;
-        const next = String(given);
-        if (next === "" || next === token)
+    const { after = "", before } = listing;
+    // rclone omits the wrong objects if it is told to start after one that exists. No name of ours has a "!".
+    let from = after === "" ? "" : `&start-after=${escaped(`${prefix}${after}!`)}`;
+    for (;;) {
+      const page = await this.#call("list", async (client) => {
+        const query = `delimiter=%2F&list-type=2&max-keys=1000&prefix=${escaped(prefix)}${from}`;
+        const response = await client.makeRequestAsync({
+          method: "GET",
+          bucketName: this.#address.bucket,
+          query,
+        });
+        const { items, next } = pageOf((await successOf(response)).toString(), prefix);
+        const continued = `&continuation-token=${escaped(next ?? "")}`;
+        if (next === "" || continued === from)
           throw new Error("the server cut a listing short and cannot continue it");
-        token = next;
-      }
-    });
+        from = continued;
+        const isLast = next === null || (before !== undefined && items.some(({ name }) => name >= before));
+        return { isLast, items };
+      });
+      yield page.items.filter(({ name }) => isWithin(name, listing));
+      if (page.isLast) return;
+    }
   }
 
   async remove(names: readonly string[]): Promise<void> {
+    const { bucket: bucketName } = this.#address;
     // The library would send all batches at once (B5).
-    for (let at = 0; at < names.length; at += PAGE) {
-      const keys = names.slice(at, at + PAGE).map((name) => this.#key(name));
-      await this.#call("delete from", async (client) => {
-        // The library's type nests each failure in `Error`, but its parser does not.
-        const failures = (await client.removeObjects(this.#address.bucket, keys)) as Record<
-          string,
-          unknown
-        >[];
-        const failure = failures.find(({ Code }) => Code !== "NoSuchKey");
-        if (failure !== undefined)
-          throw Object.assign(new Error(), { code: failure["Code"], message: failure["Message"] });
-      });
+    for (let at = 0; at < names.length; at += BATCH) {
+      const keys = names.slice(at, at + BATCH).map((name) => this.#key(name));
+      this.#hasBatches &&= await this.#removeBatch(keys);
+      for (const objectName of this.#hasBatches ? [] : keys)
+        await this.#call("delete from", (client) =>
+          client
+            .makeRequestAsync({ method: "DELETE", bucketName, objectName }, "", [200, 204])
+            .then(successOf, ifAbsent),
+        );
     }
+  }
+
+  /** Returns false if the server deletes only single objects. */
+  #removeBatch(keys: string[]): Promise<boolean> {
+    return this.#call("delete from", async (client, requests) => {
+      const failures = await client.removeObjects(this.#address.bucket, keys).catch((error: S3Failure) => {
+        if (![405, 501].includes(requests.status) && !NO_BATCHES.test(String(error.code))) throw error;
+      });
+      // The library's type nests each failure in `Error`, but its parser does not.
+      const failure = (failures as S3Failure[] | undefined)?.find(({ Code }) => Code !== "NoSuchKey");
+      if (failure !== undefined)
+        throw Object.assign(new Error(), { code: failure.Code, message: failure.Message });
+      return failures !== undefined;
+    });
   }
 
   close(): void {
@@ -126,9 +144,12 @@ export class S3Location implements Location {
     return this.#address.prefix === "" ? name : `${this.#address.prefix}/${name}`;
   }
 
-  #call<T>(verb: string, body: (client: Client) => Promise<T>): Promise<T> {
+  #call<T>(verb: string, body: (client: Client, requests: Requests) => Promise<T>): Promise<T> {
     return this.#connections.call(async (requests) => {
-      const { accessKey, secretKey, sessionToken } = await this.#credentialsFor(requests);
+      // A role service that falls silent must not end the requests to the bucket.
+      const { accessKey, secretKey, sessionToken } = await this.#connections.call((own) =>
+        this.#credentialsFor(own),
+      );
       try {
         const { hostname, port, protocol } = this.#endpoint;
         // A client is cheap, and one for each call tells which sockets belong to the call.
@@ -136,7 +157,7 @@ export class S3Location implements Location {
           endPoint: hostname.replaceAll(/[[\]]/g, ""),
           port: Number(port),
           useSSL: protocol === "https:",
-          pathStyle: this.#address.endpoint !== null,
+          pathStyle: this.#address.endpoint !== null && !this.#address.isInHost,
           region: this.#region,
           accessKey,
           secretKey,
@@ -144,7 +165,7 @@ export class S3Location implements Location {
           retryOptions: { disableRetry: true },
           transport: requests as unknown as NonNullable<ClientOptions["transport"]>,
         });
-        return await body(client);
+        return await body(client, requests);
       } catch (error) {
         const failure = requests.ended ?? (error as S3Failure);
         const secrets = [sessionToken, secretKey, accessKey];
@@ -159,17 +180,34 @@ export class S3Location implements Location {
   async #credentialsFor(requests: Requests): Promise<Credentials> {
     if (!this.#address.usesRole) return keyCredentials(this.#environment, this.url);
     const known = this.#credentials;
-    if (known !== null && known.expiresMs - Date.now() > RENEW_BEFORE_MS) return known;
+    const isValid = (forMs: number): boolean => (known?.expiresMs ?? 0) - Date.now() > forMs;
+    const isResting = performance.now() - this.#renewalFailedMs < RENEW_AGAIN_MS;
+    if (known !== null && isValid(isResting ? 0 : RENEW_BEFORE_MS)) return known;
     try {
       return (this.#credentials = await roleCredentials(this.#environment, this.#region, requests));
     } catch (error) {
+      this.#renewalFailedMs = performance.now();
+      if (known !== null && isValid(0)) return known;
       throw new BackupError(
-        requests.status >= 400 && requests.status < 500 ? "BACKUP_DENIED" : "BACKUP_UNAVAILABLE",
+        requests.status >= 400 && requests.status < 408 ? "BACKUP_DENIED" : "BACKUP_UNAVAILABLE",
         `cannot get a role's credentials for ${this.url}: give this machine or pod a role, or remove credentials=role ` +
           `(${(requests.ended ?? (error as Error)).message})`,
       );
     }
   }
+}
+
+function ifAbsent(error: unknown): null {
+  if ((error as S3Failure).code === "NoSuchKey") return null;
+  throw error;
+}
+
+/** A signature needs all but the unreserved characters of RFC 3986 escaped. */
+function escaped(text: string): string {
+  return encodeURIComponent(text).replaceAll(
+    /[!'()*]/g,
+    (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`,
+  );
 }
 
 function regionIn(environment: Environment): string {

@@ -1,0 +1,165 @@
+import { delay, performance } from "@raftkv/protocol/timers";
+import { Bandwidth } from "../../group/snapshot/bandwidth.js";
+import { BackupError } from "../errors.js";
+import { markText } from "../format/periods.js";
+import { Lane } from "../ship/lane.js";
+import type { BackupFailure } from "../ship/lane.js";
+import type { BackupHost } from "../ship/host.js";
+import type { View } from "../ship/view.js";
+import { audit, findRivals, readBack } from "./inspect.js";
+import { beginningAt, damageIn } from "./record.js";
+import type { BackupRecord } from "./record.js";
+
+/** Audits are this many slow periods apart, or so far that they list this many objects for each period (B16). */
+const AUDIT_PERIODS = 10;
+const AUDIT_OBJECTS = 300;
+/** A request costs about as much as decrypting this many bytes. */
+const REQUEST_BYTES = 256 * 1024;
+
+/** Ends a verification on a member that has other work now. */
+class Interrupted extends Error {}
+
+/** The text changes whenever the record's damage does. */
+export const stateOf = (record: BackupRecord | null): string =>
+  `${record?.loss ?? ""}${damageIn(record).join()}`;
+
+/** Decides when this member audits the backup, reads it back or looks for rivals, and records the results (B13, B15). */
+export class Inspector {
+  readonly lane: Lane;
+  isStopping = false;
+  readonly #host: BackupHost;
+  /** The monotonic times before which each task is not repeated. */
+  readonly #next = { audit: 0, reaudit: 0, rivals: 0, verify: 0 };
+  /** What the last audit began with. */
+  #audited = "";
+  #turn = 0;
+  /** The outcome of this member's last verification, and the record that it began with. */
+  #tried: { readonly failure: BackupFailure | null; readonly seen: BackupRecord } | null = null;
+
+  constructor(host: BackupHost) {
+    this.#host = host;
+    this.lane = new Lane("checking the backup", host.logger, host.slowMs);
+  }
+
+  /** A failed verification counts until any member has made a successful one. */
+  failure({ sinceMs, verifiedMs }: BackupRecord): BackupFailure | null {
+    const { failure = null, seen } = this.#tried ?? {};
+    const isOpen = seen?.sinceMs === sinceMs && seen.verifiedMs === verifiedMs;
+    return (isOpen ? failure : null) ?? (this.#host.serving.group.leads ? this.lane.failure : null);
+  }
+
+  /** Makes an audit due at once. */
+  suspect(): void {
+    this.#next.audit = 0;
+  }
+
+  /** Starts a task if one is due. `view` is null unless this member ships. */
+  tick(nowMs: number, record: BackupRecord, view: View | null): void {
+    if (!this.lane.isFree(nowMs)) return;
+    const { options, rareMs, slowMs } = this.#host;
+    const next = this.#next;
+    const isOpen = record.fromMs === 0 || record.loss !== null;
+    const state = `${stateOf(record)}${isOpen ? [record.sinceMs, record.fromIndex, view?.snapshot?.name].join() : ""}`;
+    const isStale = state !== this.#audited && (record.fromMs === 0 || nowMs >= next.reaudit);
+    if (view !== null && (isStale || nowMs >= next.audit)) {
+      [this.#audited, next.audit, next.reaudit] = [state, 0, nowMs + slowMs];
+      void this.lane.run(async () => void (await this.#audit(view.end?.index ?? 0, null)));
+    } else if (view !== null && nowMs >= next.rivals) {
+      void this.lane.run(() => this.#findRivals(record));
+    } else if (nowMs >= next.verify) {
+      const isDue = this.#mustVerify(record);
+      next.verify = nowMs + (isDue ? Math.min(options.backupVerifyMs, rareMs) : options.backupEveryMs);
+      if (isDue)
+        void this.lane
+          .run(() => this.#verify(record))
+          .then(() => (this.#tried = { failure: this.lane.failure, seen: record }));
+    }
+  }
+
+  isOverdue(record: BackupRecord): boolean {
+    const { options, rareMs } = this.#host;
+    return options.backupVerifyMs > 0 && this.#ageMs(record) > 2 * Math.max(options.backupVerifyMs, rareMs);
+  }
+
+  #ageMs({ sinceMs, verifiedMs }: BackupRecord): number {
+    return Math.abs(this.#host.serving.group.time.nowMs() - (verifiedMs || sinceMs));
+  }
+
+  /** The first follower verifies, and each further one steps in later. A leader does so only if it is alone. */
+  #mustVerify(record: BackupRecord): boolean {
+    const { backupVerifyMs, name } = this.#host.options;
+    if (backupVerifyMs === 0 || record.fromMs === 0 || this.#host.serving.group.leader === null) return false;
+    const members = this.#host.serving.group.members
+      .list()
+      .filter(({ role, witness }) => !witness && role !== "unstarted");
+    const able = members.length === 1 ? members : members.filter(({ leader }) => !leader);
+    const rank = able.findIndex((member) => member.name === name);
+    const periods = (record.verifiedMs === 0 ? 0 : 1) + rank / (2 * able.length);
+    return rank >= 0 && this.#ageMs(record) >= periods * backupVerifyMs;
+  }
+
+  async #findRivals(seen: BackupRecord): Promise<void> {
+    const finding = findRivals(this.#host.folder, seen, (this.#turn += 1));
+    const found = await finding.finally(() => (this.#next.rivals = performance.now() + this.#host.slowMs));
+    await this.#host.record.update(seen, (record) => ({ ...record, ...found }));
+  }
+
+  /** Returns what it has found of the last moment. The result is dropped if the record has changed meanwhile. */
+  async #audit(reachedIndex: number, verifiedMs: number | null): Promise<"sound" | "lost" | "dropped"> {
+    const { record: replicated, retrying, slowMs } = this.#host;
+    const seen = replicated.value;
+    if (seen?.location !== retrying.location.url) return "dropped";
+    // A suspicion that arises during the listing must outlast it.
+    this.#next.audit = Infinity;
+    let periods = 1;
+    try {
+      const { from, incomplete, objects } = await audit(retrying, seen, reachedIndex);
+      const lost = from === null ? "the last moment" : `moments before ${markText(from)}`;
+      const isKept = seen.fromMs === 0 || from?.index === seen.fromIndex;
+      const loss = isKept
+        ? null
+        : `${lost} cannot be restored, because objects in ${seen.location} are missing or damaged`;
+      let isCurrent = false as boolean;
+      const isStored = await replicated.update(seen, (record) => {
+        isCurrent = record.fromIndex === seen.fromIndex && stateOf(record) === stateOf(seen);
+        if (!isCurrent) return record;
+        if (from === null) return { ...record, incomplete, loss };
+        const begun = record.fromMs === 0 ? beginningAt(record, from) : record;
+        return { ...begun, incomplete, loss, verifiedMs: verifiedMs ?? record.verifiedMs };
+      });
+      if (!isStored || !isCurrent) return "dropped";
+      periods = Math.max(AUDIT_PERIODS, objects / AUDIT_OBJECTS);
+      return from === null ? "lost" : "sound";
+    } finally {
+      this.#next.audit = Math.min(this.#next.audit, performance.now() + periods * slowMs);
+    }
+  }
+
+  async #verify(seen: BackupRecord): Promise<void> {
+    const { logger, options, record: replicated, retrying, serving, slowMs } = this.#host;
+    const { group } = serving;
+    const [beganMs, hasLed] = [Math.round(group.time.nowMs()), group.leads];
+    const bandwidth = new Bandwidth(options.snapshotBytesPerSecond);
+    const pace = async (bytes: number): Promise<void> => {
+      const wishes = { isQuiet: group.activity.isQuiet() };
+      await delay(bandwidth.take(bytes + REQUEST_BYTES, performance.now(), wishes), { ref: false });
+      if (this.isStopping || (group.leads && !hasLed)) throw new Interrupted();
+    };
+    const read = await readBack(retrying, seen, pace).catch((error: unknown) => {
+      if (!(error instanceof Interrupted)) throw error;
+    });
+    if (read === undefined) return;
+    const { isSound, unreadable } = read;
+    if (!(await replicated.update(seen, (record) => ({ ...record, unreadable })))) return;
+    const outcome = await this.#audit(0, isSound ? beganMs : null);
+    if (outcome === "sound" && isSound) return logger.info("the backup has been read back, and is sound");
+    // The leader mends new damage soon, and lasting damage is not read again and again.
+    if (this.failure(seen) === null)
+      this.#next.verify = Math.min(this.#next.verify, performance.now() + AUDIT_PERIODS * slowMs);
+    if (outcome !== "dropped")
+      throw new BackupError(
+        "BACKUP_DAMAGED",
+        `${unreadable.at(-1) ?? "an object"} is missing or damaged, so the leader mends the backup`,
+      );
+  }
+}

@@ -1,0 +1,135 @@
+// The cluster's record of its backup is replicated as JSON. Every change keeps the fields that it does not know.
+import { backupNoteIn } from "@raftkv/fsm";
+import type { Checkpoint } from "@raftkv/store";
+import { KNOBS } from "../../settings/knobs/knobs.js";
+import { indexOf } from "../format/names.js";
+
+/** The promise is that the key `keyId` restores from `location` every moment from `fromIndex` to `index` (B12). */
+export interface BackupRecord {
+  /** A restored cluster inherits the record of its source, and does not take it for its own. */
+  readonly clusterId: string;
+  readonly location: string;
+  readonly keyId: string;
+  readonly keepMs: number;
+  /** When the promise was made. */
+  readonly sinceMs: number;
+  /** The first promised snapshot. While its time is 0, the next audit chooses one from that index on. */
+  readonly fromIndex: number;
+  readonly fromMs: number;
+  /** How far the backup is known to have come. */
+  readonly index: number;
+  readonly revision: number;
+  /** When a member last read back all that the last moment needs, or 0. */
+  readonly verifiedMs: number;
+  /** The keys that objects of the period may have. `untilIndex` is null for the one in use. */
+  readonly keys: readonly {
+    readonly id: string;
+    readonly untilIndex: number | null;
+    readonly isKept: boolean;
+  }[];
+  /** The retentions of the members that ask for less than `keepMs`. */
+  readonly shorter: readonly { readonly name: string; readonly keepMs: number }[];
+  /** The objects that a listing, or a reading, has found damaged. */
+  readonly incomplete: readonly string[];
+  readonly unreadable: readonly string[];
+  /** Says which promised moments cannot be restored. */
+  readonly loss: string | null;
+  /** The last index of each other cluster in the location when it was first listed, and those that have written since. */
+  readonly neighbours: Readonly<Record<string, number>> | null;
+  readonly rivals: readonly string[];
+  /** A restore needs the names of the standbys, and the peer addresses of this cluster and of its source (B15). */
+  readonly standbys: readonly string[];
+  readonly peers: readonly string[];
+  readonly sourcePeers: readonly string[];
+}
+
+/** One member's settings. */
+export interface OwnSettings {
+  readonly name: string;
+  readonly location: string;
+  readonly keyIds: readonly [string, ...string[]];
+  readonly keepMs: number;
+}
+
+export function parseRecord({ text }: { readonly text: string }): BackupRecord | null {
+  return text === "" ? null : (JSON.parse(text) as BackupRecord);
+}
+
+/** Returns the field of `RestoredFrom` for a snapshot of this cluster (B15). */
+export function standbysIn(
+  { state }: Checkpoint,
+  clusterId: string,
+): { readonly standbys?: readonly string[] } {
+  const record = parseRecord(backupNoteIn((name) => state.get(name) ?? null));
+  return record?.clusterId === clusterId && record.standbys.length > 0 ? { standbys: record.standbys } : {};
+}
+
+export function newRecord(
+  clusterId: string,
+  own: OwnSettings,
+  sinceMs: number,
+  source: BackupRecord | null,
+): BackupRecord {
+  const { keepMs, keyIds, location } = own;
+  // The operator still relies on the key with which this cluster was restored.
+  const keyId = source?.location === location && !keyIds.includes(source.keyId) ? source.keyId : keyIds[0];
+  const period = { sinceMs, fromIndex: 0, fromMs: 0, index: 0, revision: 0, verifiedMs: 0 };
+  const found = { incomplete: [], unreadable: [], loss: null, neighbours: null, rivals: [] };
+  const members = { shorter: [], standbys: [], peers: [], sourcePeers: source?.peers ?? [] };
+  return { clusterId, location, keyId, keepMs, keys: [], ...period, ...found, ...members };
+}
+
+/** Makes the promise anew from a member's settings. The period begins after the objects whose keys it lacks. */
+export function accepted(record: BackupRecord, own: OwnSettings, nowMs: number, index: number): BackupRecord {
+  const { clusterId, keys, peers, sourcePeers, standbys, unreadable } = record;
+  const isHeld = ({ id }: { readonly id: string }): boolean => own.keyIds.includes(id);
+  const lost = keys.filter((key) => !isHeld(key)).map(({ untilIndex }) => (untilIndex ?? index) + 1);
+  const kept = { peers, sourcePeers, standbys, unreadable, fromIndex: Math.max(record.fromIndex, ...lost) };
+  const held = keys.filter(isHeld).map((key) => ({ ...key, isKept: true }));
+  return { ...record, ...newRecord(clusterId, own, nowMs, null), ...kept, keys: held };
+}
+
+/** Notes that a leader encrypts with this key from `index` on. */
+export function withKey(record: BackupRecord, id: string, index: number): BackupRecord {
+  const isKept = id === record.keyId || record.keys.some((key) => key.id === id && key.isKept);
+  const others = record.keys
+    .filter((key) => key.id !== id)
+    .map((key) => ({ ...key, untilIndex: key.untilIndex ?? index }));
+  return { ...record, keys: [...others, { id, untilIndex: null, isKept }] };
+}
+
+/** One member lengthens the retention, and only all together shorten it. A forgotten setting asks for nothing (B14). */
+export function withRetention(
+  record: BackupRecord,
+  { keepMs, name }: OwnSettings,
+  members: readonly string[],
+): BackupRecord {
+  const isShorter = keepMs < record.keepMs && keepMs !== KNOBS.backupKeepMs.default;
+  const others = record.shorter.filter((one) => one.name !== name && members.includes(one.name));
+  const shorter = [...others, ...(isShorter ? [{ name, keepMs }] : [])].sort((a, b) =>
+    a.name < b.name ? -1 : 1,
+  );
+  if (shorter.length < members.length) return { ...record, keepMs: Math.max(record.keepMs, keepMs), shorter };
+  return { ...record, keepMs: Math.max(...shorter.map((one) => one.keepMs)), shorter: [] };
+}
+
+/** Lets the period begin at a later snapshot, and forgets what concerns only the time before it. */
+export function beginningAt(
+  record: BackupRecord,
+  from: { readonly index: number; readonly timeMs: number },
+): BackupRecord {
+  if (from.index < record.fromIndex) return record;
+  const keys = record.keys.filter(({ untilIndex }) => (untilIndex ?? Infinity) >= from.index);
+  const unreadable = record.unreadable.filter((name) => indexOf(name) >= from.index);
+  return { ...record, fromIndex: from.index, fromMs: from.timeMs, keys, unreadable };
+}
+
+export function damageIn(record: BackupRecord | null): string[] {
+  return record === null ? [] : [...record.incomplete, ...record.unreadable];
+}
+
+/** Whether the record is that of a copy which was made, on other machines, from the cluster of this peer address (B15). */
+export function isCopyFor(record: BackupRecord | null, peer: string): boolean {
+  if (record === null || !record.sourcePeers.includes(peer)) return false;
+  return !record.peers.some((one) => record.sourcePeers.includes(one));
+}

@@ -1,0 +1,259 @@
+import { until } from "@raftkv/kit";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { SLOWLY } from "../support/auto-cluster.js";
+import { NO_BACKUP, VERIFYING, accept, finds, lead, restart, startCopy } from "../support/promised-backup.js";
+import {
+  SHORT_LOG,
+  SHORT_PERIODS,
+  backedUp,
+  leaderReports,
+  linesLike,
+  restoredValue,
+  writeFor,
+} from "../support/simulated-backup.js";
+
+const ALONE = { nodes: 1, settings: SHORT_PERIODS };
+
+/** Returns the first revision of a backup that has some log objects. */
+async function begin(cluster: SimulatedCluster, ms = 1_000): Promise<number> {
+  await finds(cluster, "n1");
+  const client = await cluster.connect();
+  const { revision } = await client.put("first", "value");
+  await writeFor(cluster, client, ms, 50);
+  await client.close();
+  await backedUp(cluster);
+  return revision;
+}
+
+async function loseDisks(cluster: SimulatedCluster): Promise<void> {
+  const initialCluster = cluster.names.map((name) => `${name}=${cluster.peer(name)}`).join();
+  for (const name of cluster.names) cluster.kill(name);
+  for (const name of cluster.names) {
+    cluster.wipe(name);
+    cluster.configure(name, {
+      init: undefined,
+      join: undefined,
+      auto: true,
+      autoRestore: true,
+      initialCluster,
+    });
+    cluster.launch(name);
+  }
+}
+
+describe("the cluster's record of its backup (B12)", () => {
+  it("reports a restart without the settings, until the backup is ended on purpose", () =>
+    simulate(ALONE, async (cluster) => {
+      await begin(cluster);
+      await restart(cluster, ["n1"], NO_BACKUP);
+      await finds(cluster, "n1", "stopped");
+      expect(await cluster.metric("n1", "raftkv_backup_findings")).to.equal(1);
+      await accept(cluster);
+      await restart(cluster, ["n1"], {});
+      expect((await cluster.settled()).backupPromise).to.equal(null);
+    }));
+
+  it("reports another location and key until they are accepted, and then an old key that is dropped too early", () =>
+    simulate(ALONE, async (cluster) => {
+      await begin(cluster);
+      await restart(cluster, ["n1"], { backupTo: "/moved", backupKeyFile: "/both.key" });
+      await finds(cluster, "n1", "location", "key", "strayKey");
+      await accept(cluster);
+      await finds(cluster, "n1");
+      await restart(cluster, ["n1"], { backupKeyFile: "/other.key" });
+      await finds(cluster, "n1", "key");
+    }));
+
+  it("remembers a key that one leader has used, and goes on without it", () =>
+    simulate(ALONE, async (cluster) => {
+      await begin(cluster);
+      await restart(cluster, ["n1"], { backupKeyFile: "/both.key" });
+      await (await cluster.connect()).put("later", "value");
+      await backedUp(cluster);
+      await restart(cluster, ["n1"], SHORT_PERIODS);
+      await finds(cluster, "n1", "strayKey");
+      await until("the kept key restores", () => restoredValue(cluster, null, "later"), SLOWLY);
+    }));
+
+  it("reports a location that is empty after a restart, until the objects are back", () =>
+    simulate(ALONE, async (cluster) => {
+      const { objects } = cluster.backup.bucket;
+      const first = await begin(cluster);
+      await cluster.stop("n1");
+      const unmounted = new Map(objects);
+      objects.clear();
+      await cluster.start();
+      await finds(cluster, "n1", "loss");
+      await backedUp(cluster);
+      await cluster.stop("n1");
+      objects.clear();
+      for (const [name, bytes] of unmounted) objects.set(name, bytes);
+      await cluster.start();
+      await finds(cluster, "n1");
+      expect(await restoredValue(cluster, first, "first")).to.equal("value");
+    }));
+
+  it("is not proposed while a member is older (F10)", () =>
+    simulate({ settings: VERIFYING, partsOf: { n3: { logFormat: 8 } } }, async (cluster) => {
+      await writeFor(cluster, await cluster.connect(), 3_000);
+      await backedUp(cluster);
+      expect((await cluster.statuses()).map(({ backupPromise }) => backupPromise)).to.deep.equal([
+        null,
+        null,
+        null,
+      ]);
+      cluster.partsOf.clear();
+      await restart(cluster, ["n3"], {});
+      await finds(cluster, "n3");
+    }));
+});
+
+describe("the checks of a backup (B13)", () => {
+  for (const [kind, at] of [
+    ["parts", 0],
+    ["log", 4],
+  ] as const)
+    it(`notice a cut object in ${kind}/ by its size, and cause a new snapshot`, () =>
+      simulate({ nodes: 1, settings: { ...SHORT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
+        const { bucket } = cluster.backup;
+        await begin(cluster, 5_000);
+        bucket.objects.set(bucket.names(`/${kind}/`)[at] ?? "", Buffer.alloc(3));
+        await finds(cluster, "n1", "loss");
+        await until("the last moment restores", () => restoredValue(cluster, null, "first"), SLOWLY);
+      }));
+
+  for (const [kind, at] of [
+    ["parts", 0],
+    ["log", 4],
+  ] as const)
+    it(`have a follower find a flipped bit in ${kind}/, and verify the new snapshot`, () =>
+      simulate({ settings: VERIFYING }, async (cluster, { name }) => {
+        const { bucket } = cluster.backup;
+        await begin(cluster);
+        const object = bucket.objects.get(bucket.names(`/${kind}/`)[at] ?? "") as Buffer;
+        object.writeUInt8(object.readUInt8(50) ^ 1, 50);
+        const { timeMs } = await until(
+          "there is a new snapshot",
+          async () => (await cluster.backup.latest()).snapshots[1] ?? null,
+          SLOWLY,
+        );
+        await until(
+          "it is verified",
+          async () => ((await cluster.leader()).backupPromise?.verifiedMs ?? 0) > timeMs,
+          SLOWLY,
+        );
+        await finds(cluster, name, ...(kind === "parts" ? ["loss"] : []));
+        expect(await restoredValue(cluster, null, "first")).to.equal("value");
+        const reads = bucket.requests.filter(
+          (one) => one.kind === "get" && one.names.join().includes("/parts/"),
+        );
+        expect(reads.map(({ machine }) => machine.name)).not.to.include(name);
+      }));
+
+  it("keep reporting a verification that fails, and then that it is overdue", () =>
+    simulate({ nodes: 1, settings: VERIFYING }, async (cluster) => {
+      await begin(cluster);
+      const end = cluster.backup.bucket.impair({
+        kind: "fails",
+        code: "BACKUP_DENIED",
+        hits: ({ names }) => names.join().includes("/parts/"),
+      });
+      await leaderReports(cluster, "BACKUP_DENIED");
+      for (let count = 0; count < 100; count += 1) {
+        await pause(1_100);
+        expect((await cluster.leader()).backup?.failure?.code).to.equal("BACKUP_DENIED");
+      }
+      await finds(cluster, "n1", "unverified");
+      end();
+      await finds(cluster, "n1");
+      await leaderReports(cluster, null);
+    }));
+});
+
+describe("the retention (B14)", () => {
+  it("is the longest of any member, and falls once all ask for less", () =>
+    simulate({ settings: SHORT_PERIODS }, async (cluster) => {
+      const first = await begin(cluster);
+      await restart(cluster, ["n1", "n2"], { backupKeepMs: 1_000 });
+      await lead(cluster, "n1");
+      await writeFor(cluster, await cluster.connect(), 5_000);
+      await finds(cluster, "n1", "retention");
+      expect(await restoredValue(cluster, first, "first")).to.equal("value");
+      await restart(cluster, ["n3"], { backupKeepMs: 1_000 });
+      await writeFor(cluster, await cluster.connect(), 6_000);
+      await finds(cluster, "n1");
+      expect((await cluster.backup.latest()).snapshots[0]?.revision).to.be.above(first);
+    }));
+
+  it("does not fall to the default because the setting was forgotten", () =>
+    simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: "30d" } }, async (cluster) => {
+      await begin(cluster);
+      await restart(cluster, ["n1"], { backupKeepMs: undefined });
+      await pause(2_000);
+      await finds(cluster, "n1", "retention");
+    }));
+
+  it("costs no listing of old objects while there is nothing to prune (B16)", () =>
+    simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 1_000 } }, async (cluster) => {
+      const { bucket } = cluster.backup;
+      await begin(cluster, 4_000);
+      // Without further snapshots, nothing more becomes old.
+      bucket.impair({
+        kind: "fails",
+        code: "BACKUP_FULL",
+        hits: ({ kind, names }) => kind === "put" && names.join().includes("/parts/"),
+      });
+      await pause(15_000);
+      bucket.requests.length = 0;
+      await pause(10_000);
+      // An audit lists the parts too.
+      expect(bucket.requests.filter(({ names }) => names[0]?.endsWith("/parts"))).to.have.length.below(3);
+    }));
+});
+
+describe("a restore (B15)", () => {
+  it("beside its living source makes both clusters say so", () =>
+    simulate(ALONE, async (cluster) => {
+      await begin(cluster);
+      await startCopy(cluster, "copy");
+      await finds(cluster, "n1", "shared");
+      await (await cluster.connect({ endpoints: [cluster.endpoint("n1")] })).put("still", "here");
+      await finds(cluster, "copy", "shared");
+    }));
+
+  it("does not take a copy for the node's own cluster, although that wrote last", () =>
+    simulate(ALONE, async (cluster) => {
+      await begin(cluster);
+      cluster.kill("n1");
+      const endCopy = await startCopy(cluster, "copy");
+      await pause(3_000);
+      endCopy();
+      await loseDisks(cluster);
+      await until("n1 refuses", () => linesLike(cluster, /is a copy of this node's cluster/) > 0, SLOWLY);
+      expect((await cluster.status("n1")).clusterId).to.equal(null);
+    }));
+
+  it("leaves a standby without a vote, and outlasts failing reads (B17)", () =>
+    simulate(ALONE, async (cluster) => {
+      cluster.plan("n2", { join: true, initialCluster: `n1=${cluster.peer("n1")}` });
+      const client = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });
+      await client.members.add("n2", { peer: cluster.peer("n2"), learner: true });
+      await client.close();
+      await cluster.start();
+      await begin(cluster, 3_000);
+      let reads = 0;
+      cluster.backup.bucket.impair({
+        kind: "fails",
+        hits: ({ kind }) => kind === "get" && (reads += 1) % 5 === 0,
+      });
+      await loseDisks(cluster);
+      await finds(cluster, "n2");
+      const members = await (await cluster.connect()).members.list();
+      expect(members.map(({ role, willVote }) => [role, willVote])).to.deep.equal([
+        ["voter", false],
+        ["learner", false],
+      ]);
+    }));
+});
