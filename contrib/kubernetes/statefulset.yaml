@@ -52,6 +52,7 @@ spec:
             - --history-keep-ms=1h
             # The location is RAFTKV_BACKUP_TO in the ConfigMap. With this flag, a node refuses to start without one.
             - --backup-key-file=/etc/raftkv-backup/backup.key
+            - --backup-verify-ms=1d
             # [::] stands for every address of the pod, in IPv4 and in IPv6.
             - --listen-client=[::]:7401
             - --advertise-client=$(POD).$(DOMAIN):7401

@@ -1,4 +1,4 @@
-# Rehearses a restore every day. It needs no member and no login, and it fails if the backup cannot be restored.
+# Rehearses a restore every day. It needs no member and no login, and it fails if the backup is stale or cannot be restored.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -30,7 +30,7 @@ spec:
           containers:
             - name: verify
               image: raftkv
-              command: [raftkv, backup, verify, $(RAFTKV_BACKUP_TO)]
+              command: [raftkv, backup, verify, $(RAFTKV_BACKUP_TO), --max-age=2h]
               env:
                 - { name: RAFTKV_BACKUP_KEY_FILE, value: /etc/raftkv-backup/backup.key }
               envFrom:

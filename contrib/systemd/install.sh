@@ -4,6 +4,9 @@
 #   install.sh [SSH OPTION...] USER@HOST   copies this folder over SSH, and installs it there
 #   install.sh --local                     installs this folder on this machine
 #
+# With --restore LOCATION before those, the node starts from that backup. --at, --revision, --cluster, --initial-cluster,
+# --bump-revision, --mark-compacted and --hold-expiry may follow it, as for `raftkv backup restore`.
+#
 # USER is root, or may use sudo without a password. A second run replaces the node's certificate, its key and the
 # credentials of its backup. It changes the installed settings only to add a backup.
 set -eu
@@ -21,6 +24,41 @@ backup_in() {
   tr -d '\r' <"$1" | sed -n 's/^backup-to: *//p' | sed "s/  *#.*//; s/ *$//; s/^[\"']//; s/[\"']$//"
 }
 
+quoted() {
+  printf "'%s'" "$(printf %s "$1" | sed "s/'/'\\\\''/g")"
+}
+
+keys_in() {
+  sed 's/#.*//' "$1" | tr -cd '0-9a-fA-F' | tr A-F a-f
+}
+
+# The options of a restore are taken out of the arguments, and are kept as words for a shell.
+source=
+options=
+left=$#
+while [ $left -gt 0 ]; do
+  word=$1
+  shift
+  left=$((left - 1))
+  case $word in
+    --restore | --at | --revision | --cluster | --initial-cluster | --bump-revision)
+      [ $left -gt 0 ] || fail "$word needs a value"
+      if [ "$word" = --restore ]; then source=$(quoted "$1"); else options="$options $word $(quoted "$1")"; fi
+      shift
+      left=$((left - 1))
+      ;;
+    --hold-expiry | --mark-compacted) options="$options $word" ;;
+    --restore=* | --at=* | --revision=* | --cluster=* | --initial-cluster=* | --bump-revision=*)
+      set -- "${word%%=*}" "${word#*=}" "$@"
+      left=$((left + 2))
+      ;;
+    *) set -- "$@" "$word" ;;
+  esac
+done
+[ -n "$source" ] || [ -z "$options" ] || fail "give --restore LOCATION together with$options"
+restore=${source:+ --restore $source$options}
+[ -z "$source" ] || [ $# -gt 0 ] || fail "give --restore the backup's location, and then USER@HOST or --local"
+[ -z "$source" ] || [ "$1" != --local ] || [ $# = 1 ] || fail "a restore has no option $2"
 [ $# -gt 0 ] || fail "give the machine as USER@HOST, or --local for this one"
 files="install.sh raftkv.yaml raftkv@.service ca.pem cert.pem key.pem"
 ! grep -qs '^backup-key-file:.*configDir}/backup.key' "$folder/raftkv.yaml" || files="$files backup.key"
@@ -33,12 +71,17 @@ shared=.
 credentials=
 ! grep -qs '^[A-Z_]* *= *[^[:space:]]' "$folder/$shared/backup.env" || credentials=backup.env
 
+kept=$folder/../../backup.key
+if [ -r "$kept" ] && [ -r "$folder/backup.key" ] && [ "$(keys_in "$kept")" != "$(keys_in "$folder/backup.key")" ]; then
+  echo "warning: the node gets $folder/backup.key, which differs from the key at the top of the setup directory" >&2
+fi
+
 if [ "$1" != --local ]; then
   remote='copy=$(mktemp -d); trap "rm -rf $copy" EXIT; tar -xmof - -C "$copy"; sh "$copy/install.sh" --local'
-  tar -cf - -C "$folder" $files ${credentials:+-C $shared $credentials} | ssh "$@" "sh -ec '$remote'"
+  tar -cf - -C "$folder" $files ${credentials:+-C $shared $credentials} | ssh "$@" "sh -ec $(quoted "$remote$restore")"
   exit
 fi
-[ "$(id -u)" = 0 ] || exec sudo sh "$0" --local
+[ "$(id -u)" = 0 ] || eval 'exec sudo sh "$0" --local'"$restore"
 PATH=$PATH:/usr/sbin:/sbin
 
 name=$(sed -n "s/^name: *[\"']\{0,1\}\([A-Za-z0-9][A-Za-z0-9._-]*\).*/\1/p" "$folder/raftkv.yaml")
@@ -82,18 +125,20 @@ fi
 # A key is never replaced, because older objects may need it.
 if [ -e "$folder/backup.key" ] && [ ! -e "$certificates/backup.key" ]; then
   install --owner=raftkv --group=raftkv --mode=0600 "$folder/backup.key" "$certificates/backup.key"
+elif [ -e "$folder/backup.key" ] && [ "$(keys_in "$folder/backup.key")" != "$(keys_in "$certificates/backup.key")" ]; then
+  echo "warning: $name keeps $certificates/backup.key, which differs from this folder's key: keep a copy of the node's" >&2
 fi
 [ -z "$credentials" ] || install --mode=0600 "$folder/$shared/backup.env" "$certificates/backup.env"
 
-# Runs the node's own check as its user, with the variables that systemd will give it.
-try_backup() (
+# Runs the command as the node's user, with the variables that systemd will give it.
+as_node() (
   unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY AWS_SESSION_TOKEN
   while IFS='= ' read -r variable value; do
     case $variable in AWS_* | NODE_EXTRA_CA_CERTS) export "$variable=$value" ;; esac
   done <<END
 $(cat "$certificates/backup.env" 2>/dev/null | tr -d "\r\"'")
 END
-  cd / && runuser -u raftkv -- $raftkv node start --config "$settings.new" --check >/dev/null
+  cd / && runuser -u raftkv -- $raftkv "$@"
 )
 
 placed() {
@@ -115,7 +160,8 @@ if [ -e "$settings.new" ]; then
   # The user may not have existed when the directory was made. One that is in use or is shared by a group stays as it is.
   case $backup in /*) find "$backup" -maxdepth 0 -type d -empty -user root ! -perm -g+w -exec chown raftkv: {} + || true ;; esac
   # A node that replaces a member must not have to wait for the location.
-  if [ -n "$backup" ] && ! try_backup && { [ -e "$settings" ] || ! grep -q '^join: *true' "$settings.new"; }; then
+  if [ -n "$backup" ] && ! as_node node start --config "$settings.new" --check >/dev/null &&
+    { [ -e "$settings" ] || ! grep -q '^join: *true' "$settings.new"; }; then
     rm "$settings.new"
     fail "$name cannot use its backup. A directory must be writable for the user raftkv, and a bucket needs backup.env or a role"
   fi
@@ -135,8 +181,14 @@ if [ -n "$backup" ]; then
   systemctl daemon-reload
 fi
 
+if [ -n "$source" ]; then
+  # A node without data may be waiting for this restore. One that has a cluster is never stopped unasked.
+  grep -qs '"clusterId": *"' "$data/node.json" || systemctl stop "raftkv@$name" 2>/dev/null || true
+  eval "as_node backup restore $source$options"' --config "$settings"'
+fi
+
 # An enabled node is left as it is, because somebody may have stopped it on purpose.
-if systemctl is-enabled --quiet "raftkv@$name"; then
+if [ -z "$source" ] && systemctl is-enabled --quiet "raftkv@$name"; then
   echo "$name: installed the certificate; a running node loads it by itself"
 else
   systemctl daemon-reload

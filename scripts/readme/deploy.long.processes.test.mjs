@@ -27,7 +27,7 @@ esac`,
 };
 
 const NETWORK = `ip link set lo up
-for n in 1 2 3; do ip address add 10.0.0.$n/32 dev lo; done
+for n in 1 2 3; do ip address add 10.0.0.$n/32 dev lo; ip address add 10.0.1.$n/32 dev lo; done
 mkdir -p /mnt/backups/shop /home/reader/node_modules; cd /home/reader; ln -s ${CHECKOUT}/packages/client node_modules/raftkv
 `;
 
@@ -57,34 +57,39 @@ stat -c '%U %a %n' /etc/raftkv/n3/backup.env /etc/raftkv/n1/backup.key /etc/raft
 raftkv kv get invoices/1
 `;
 
+const blocks = namedBlocks("docs/deploy.md", readFileSync("docs/deploy.md", "utf8"), BLOCKS);
+// `health` fails while any one node is still starting, which a person at a keyboard does not notice.
+const patience = "timeout 60 sh -c 'until raftkv health; do sleep 0.2; done' >/dev/null\n";
+
+async function runOnMachine(test, script) {
+  if (spawnSync("unshare", ["--net", "--pid", "--fork", "ip", "link"]).status !== 0) {
+    console.warn("      skipped: it needs root on Linux, unshare and ip");
+    test.skip();
+  }
+  const follow = (machine) => {
+    for (const [name, text] of Object.entries(PROGRAMS)) {
+      write(machine.outside("/usr/local/bin"), { [name]: `#!/bin/sh\n${text}\n` });
+      chmodSync(machine.outside(`/usr/local/bin/${name}`), 0o755);
+    }
+    write(machine.outside("/home/reader"), { "app.mjs": blocks.program });
+    // The nodes end with the process namespace.
+    const isolated = ["unshare", "--net", "--pid", "--fork", "--kill-child"];
+    const line = shellLine(script.join(""));
+    return step(machine.line([...isolated, ...line]), { env: machine.env });
+  };
+  return inTemporaryFolder((folder) => withMachine(folder, follow)).catch((error) => {
+    if (!(error instanceof Skipped)) throw error;
+    console.warn(`      skipped: ${error.message}`);
+    test.skip();
+  });
+}
+
 describe("docs/deploy.md", () => {
   it("leads to a cluster with TLS and a root user in six commands", async function () {
-    const blocks = namedBlocks("docs/deploy.md", readFileSync("docs/deploy.md", "utf8"), BLOCKS);
     const commands = blocks.start.trim().split("\n");
     expect(commands).to.have.length(6);
-    if (spawnSync("unshare", ["--net", "--pid", "--fork", "ip", "link"]).status !== 0) {
-      console.warn("      skipped: it needs root on Linux, unshare and ip");
-      this.skip();
-    }
-    // `health` fails while any one node is still starting, which a person at a keyboard does not notice.
-    const patience = "timeout 60 sh -c 'until raftkv health; do sleep 0.2; done' >/dev/null\n";
     const script = [NETWORK, blocks.start, patience, blocks.use, blocks.user, "node app.mjs\n", AFTERWARDS];
-    const follow = (machine) => {
-      for (const [name, text] of Object.entries(PROGRAMS)) {
-        write(machine.outside("/usr/local/bin"), { [name]: `#!/bin/sh\n${text}\n` });
-        chmodSync(machine.outside(`/usr/local/bin/${name}`), 0o755);
-      }
-      write(machine.outside("/home/reader"), { "app.mjs": blocks.program });
-      // The nodes end with the process namespace.
-      const isolated = ["unshare", "--net", "--pid", "--fork", "--kill-child"];
-      const line = shellLine(script.join(""));
-      return step(machine.line([...isolated, ...line]), { env: machine.env });
-    };
-    const output = await inTemporaryFolder((folder) => withMachine(folder, follow)).catch((error) => {
-      if (!(error instanceof Skipped)) throw error;
-      console.warn(`      skipped: ${error.message}`);
-      this.skip();
-    });
+    const output = await runOnMachine(this, script);
     const printed = commands.slice(1).map((line) => `  ${line.replace("$PWD", "/home/reader")}\n`);
     expect(output).to.contain(`Next, run:\n${printed.join("")}`);
     expect(output).to.contain("authentication is on\n");
@@ -95,5 +100,38 @@ describe("docs/deploy.md", () => {
     expect(output).to.match(/BACKUP_DENIED[^]*n3 lacks credentials[^]*ECONNREFUSED[^]*n3 lacks a server/);
     expect(output).to.match(/root 600 \S+backup.env\nraftkv 600 \S+backup.key\n/);
     expect(output).to.match(/raftkv 600 \S+key.pem\nraftkv 7\d\d \S+\nopen\s*$/);
+  });
+});
+
+describe("docs/backup.md", () => {
+  it("brings back three lost machines in five commands, and then makes a staging copy", async function () {
+    this.timeout(300_000);
+    const page = readFileSync("docs/backup.md", "utf8");
+    const blockOf = (heading) => /```sh\n([^]*?)```/.exec(page.slice(page.indexOf(`### ${heading}`)))[1];
+    const [lost, copy] = [blockOf("After the loss of all machines"), blockOf("A staging copy")];
+    expect(lost.trim().split("\n")).to.have.length(5);
+    const verified = `timeout 90 sh -c 'until raftkv status 2>&1 | grep -q "lag 0 s.*; verified"; do sleep 0.5; done'\n`;
+    const lose = `timeout 60 sh -c 'until raftkv export --snapshot /mnt/backups/shop greeting | grep -q greeting; do sleep 1; done' >/dev/null 2>&1
+for pid in $(raftkv status --json | grep -o '"pid": *[0-9]*' | tr -cd '0-9\\n'); do kill -9 $pid; done
+mv raftkv-setup/backup.key .; unset RAFTKV_CLIENT_DIR
+rm -rf raftkv-setup /etc/raftkv /var/lib/raftkv /tmp/n?.log; mkdir /mnt/backups/staging
+`;
+    const look = `${patience}${verified}echo "found $(raftkv kv get greeting), $(raftkv user list | grep -c billing) user, $(raftkv status 2>&1 | grep -c backup) line"\n`;
+    const staging = `${copy.trim()} >printed; sed '1,/^Next/d' printed >next; . ./next\n`;
+    const script = [
+      NETWORK,
+      blocks.start,
+      patience,
+      blocks.user,
+      blocks.use,
+      lose,
+      lost,
+      look,
+      staging,
+      look,
+    ];
+    const output = await runOnMachine(this, script);
+    expect(output.match(/^found .*/gm)).to.deep.equal(Array(2).fill("found hello, 1 user, 1 line"));
+    expect(output).to.contain("restored s3 in /var/lib/raftkv/s3");
   });
 });

@@ -88,7 +88,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   snapshot: group("snapshot", "save, inspect and restore backups", () => import("./commands/snapshot.js")),
   backup: group(
     "backup",
-    "list, search, fetch and verify the continuous backup",
+    "list, search, verify and restore the continuous backup",
     () => import("./commands/backup.js"),
   ),
   wal: group("wal", "inspect a node's write-ahead log", () => import("./commands/wal.js")),

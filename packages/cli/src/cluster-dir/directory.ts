@@ -25,6 +25,8 @@ export interface ClusterState {
   readonly stopRequested: boolean;
   /** The node settings that the last `cluster start` was given as flags. `cluster start-node` uses them too. */
   readonly settings?: ClusterSettings;
+  /** The variables of the cluster's backup, which later starts use too. */
+  readonly backup?: Readonly<Record<string, string>> | undefined;
 }
 
 export interface ClusterSettings {
@@ -98,11 +100,18 @@ export function readCluster(directory: string): ClusterState | null {
   } catch (error) {
     throw damaged(path, (error as Error).message);
   }
-  const { format, nodes, settings, stopRequested } = content;
+  const { backup, format, nodes, settings, stopRequested } = content;
   if (format !== FORMAT)
     throw damaged(path, `its format is ${JSON.stringify(format)}, this raftkv reads ${FORMAT}`);
   if (!Array.isArray(nodes) || nodes.length === 0) throw damaged(path, "it lists no nodes");
-  const state = { nodes: nodes.map((node) => nodeIn(path, node)), stopRequested: stopRequested === true };
+  const variables = Object.entries(backup ?? {}).filter(
+    ([name, text]) => name.startsWith("RAFTKV_BACKUP_") && typeof text === "string",
+  );
+  const state = {
+    nodes: nodes.map((node) => nodeIn(path, node)),
+    stopRequested: stopRequested === true,
+    ...(variables.length > 0 ? { backup: Object.fromEntries(variables) as Record<string, string> } : {}),
+  };
   return settings === undefined ? state : { ...state, settings: settingsIn(settings) };
 }
 
@@ -129,8 +138,8 @@ export function requireNode(state: ClusterState, name: string): ClusterNode {
 
 /** Replaces the cluster file atomically, because another command may read it at any time. */
 export function writeCluster(directory: string, state: ClusterState): void {
-  const { nodes, settings, stopRequested } = state;
-  const content = { format: FORMAT, stopRequested, settings, nodes };
+  const { backup, nodes, settings, stopRequested } = state;
+  const content = { format: FORMAT, stopRequested, settings, backup, nodes };
   const temporary = join(directory, `${FILE}.${process.pid}.tmp`);
   // Without the flush, a power loss after the rename could leave an empty file and a cluster that cannot start.
   writeFileSync(temporary, `${JSON.stringify(content, null, 2)}\n`, { flush: true });

@@ -1,3 +1,4 @@
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import type { NodeOptions } from "@raftkv/node";
 
@@ -18,4 +19,28 @@ export function withLogStyle(
   reader: LogReader,
 ): Environment {
   return logStyle === "auto" && reader === "person" ? { ...env, RAFTKV_LOG_STYLE: "text" } : env;
+}
+
+/** Returns the variables of a backup, with absolute paths. A bucket's credentials are not written down. */
+export function backupVariables(
+  env: Environment,
+  { backupKeyFile, backupTo }: NodeOptions,
+): Record<string, string> | undefined {
+  if (!env["RAFTKV_BACKUP_TO"] || backupTo === undefined || backupKeyFile === undefined) return undefined;
+  const periods = Object.entries(env).filter(([name]) => /^RAFTKV_BACKUP_\w+_MS$/.test(name));
+  return {
+    ...Object.fromEntries(periods),
+    RAFTKV_BACKUP_TO: backupTo,
+    RAFTKV_BACKUP_KEY_FILE: backupKeyFile,
+  };
+}
+
+/**
+ * Continues a remembered backup, unless RAFTKV_BACKUP_TO is set, even to nothing. A key's variable alone may be meant
+ * for another backup. Without its key the cluster still starts, and its status says that the backup has stopped.
+ */
+export function withRememberedBackup(env: Environment, backup: Environment = {}): Environment {
+  const { RAFTKV_BACKUP_KEY_FILE = "" } = backup;
+  if (env["RAFTKV_BACKUP_TO"] !== undefined || !existsSync(RAFTKV_BACKUP_KEY_FILE)) return env;
+  return { ...backup, ...env, RAFTKV_BACKUP_KEY_FILE };
 }

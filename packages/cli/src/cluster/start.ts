@@ -17,7 +17,7 @@ import {
 import { withClusterLock } from "../cluster-dir/lock.js";
 import type { ClusterNode, ClusterState } from "../cluster-dir/directory.js";
 import { makeDirectory, removeEmpty } from "../cluster-dir/make-directory.js";
-import { withLogStyle } from "./node-environment.js";
+import { backupVariables, withLogStyle, withRememberedBackup } from "./node-environment.js";
 import type { Environment, LogReader } from "./node-environment.js";
 import { checkResumed, checkWish, planCluster, wantedPorts } from "./plan.js";
 import type { ClusterWish } from "./plan.js";
@@ -103,7 +103,7 @@ export async function startCluster(
 function startUnderLock(
   directory: string,
   wish: ClusterWish,
-  env: Environment,
+  given: Environment,
   logReader: LogReader,
 ): Promise<StartedCluster> {
   return withClusterLock(directory, async () => {
@@ -115,7 +115,8 @@ function startUnderLock(
       await waitUntilGone(directory, recorded.nodes, ENDING_LIMIT_MS);
     }
     const { nodes } = recorded ?? (await planCluster(wish));
-    const planned = { nodes, stopRequested: false, settings: wish.settings ?? {} };
+    const env = withRememberedBackup(given, recorded?.backup);
+    let planned: ClusterState = { nodes, stopRequested: false, settings: wish.settings ?? {} };
     let tls: Tls | null = null;
     let nodeEnv = env;
     let servesEtcd = true;
@@ -125,6 +126,8 @@ function startUnderLock(
       // These values are the same for every node, since the nodes differ only in name and address.
       tls = tlsOfNodes(options, env);
       nodeEnv = withLogStyle(env, options, logReader);
+      const backup = backupVariables(env, options);
+      if (backup !== undefined) planned = { ...planned, backup };
       servesEtcd = options.etcdApi !== "off";
       servesConsole = options.console !== "off";
     }
@@ -256,7 +259,7 @@ export async function startNode(
   directory: string,
   name: string,
   limitMs: number,
-  env: Environment,
+  given: Environment,
   onRecovering: OnRecovering = () => undefined,
   logReader: LogReader = "program",
 ): Promise<ClusterNode> {
@@ -268,6 +271,7 @@ export async function startNode(
       throw usageError(`${name} is already running (pid ${found.pid})`, "ALREADY_RUNNING");
     }
     await waitUntilGone(directory, [found], ENDING_LIMIT_MS);
+    const env = withRememberedBackup(given, state.backup);
     const options = await readNodeOptions(directory, state, found, env);
     const tls = tlsOfNodes(options, env);
     await requireFreePorts(wantedPorts([found]), FREE_PORTS);

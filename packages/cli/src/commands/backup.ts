@@ -3,11 +3,20 @@ import type { Chosen } from "../base/context.js";
 import { readPointOptions } from "../connect/read-point.js";
 import { backupOptions } from "../input/backup-source.js";
 import { keyRangeOptions } from "../input/key-arguments.js";
-import { encodingOption, flagOption, jsonOption, textOption } from "../input/shared-options.js";
+import {
+  clusterOptions,
+  encodingOption,
+  flagOption,
+  jsonOption,
+  textOption,
+} from "../input/shared-options.js";
+import { accept } from "./backup/accept.js";
 import { changes } from "./backup/changes.js";
 import { fetch } from "./backup/fetch.js";
 import { list } from "./backup/list.js";
 import { verify } from "./backup/verify.js";
+import { restoreBackup } from "./snapshot/restore.js";
+import { restoreOptions } from "./snapshot/restore-options.js";
 
 function located<T>(parser: Argv<T>) {
   return parser
@@ -21,13 +30,16 @@ function located<T>(parser: Argv<T>) {
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
-    .usage("$0 backup <command>\n\nReads the continuous backup of --backup-to. It needs no running cluster.")
+    .usage(
+      "$0 backup <command>\n\nWorks with the continuous backup of --backup-to. Only accept needs a running cluster.",
+    )
     .command(
       "list <location>",
       "show the periods that can be restored",
       (command) =>
         located(command)
           .option("backup-key-file", { ...textOption("is not needed for a listing"), hidden: true })
+          .option("config", { ...textOption("is not needed for a listing"), hidden: true })
           .example("$0 backup list s3://acme-backups/shop", "needs no key"),
       chosen.runs(list),
     )
@@ -76,9 +88,36 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       (command) =>
         backupOptions(located(command))
           .option("all", flagOption("read every object, not only those since the second-newest snapshot"))
-          .epilogue("Exits with 0 if all is intact, and with 1 if anything is damaged or missing.")
+          .option(
+            "max-age",
+            textOption("fail if the last moment is older than this; an idle cluster writes hourly"),
+          )
+          .epilogue("Exits with 0 if all is intact, and with 1 if anything is damaged, missing or too old.")
           .example("$0 backup verify /mnt/backups --all", "prints the last moment that can be restored"),
       chosen.runs(verify),
     )
-    .demandCommand(1, "backup needs a command: list, changes, fetch or verify");
+    .command(
+      "restore <location>",
+      "restore a stopped node; run it for every member",
+      (command) =>
+        restoreOptions(located(command))
+          .demandOption("config")
+          .example(
+            "$0 backup restore /mnt/backups --config /etc/raftkv/n1.yaml",
+            "the last moment; --at takes an earlier one",
+          ),
+      chosen.runs(restoreBackup),
+    )
+    .command(
+      "accept",
+      "confirm that the backup has moved, changed, lost moments or ended",
+      (command) =>
+        clusterOptions(command)
+          .epilogue(
+            "The cluster then expects what the members' settings say, and what the location still holds.",
+          )
+          .example("$0 backup accept", "after all members have got a new key or location"),
+      chosen.runs(accept),
+    )
+    .demandCommand(1, "backup needs a command: list, changes, fetch, verify, restore or accept");
 }

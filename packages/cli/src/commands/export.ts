@@ -36,8 +36,8 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { key, snapshot } = argv;
   if (key === undefined && (argv.prefix || argv.fromKey))
     throw usageError("KEY is missing: --prefix and --from-key require it");
-  if (snapshot === undefined && (argv.backupKeyFile ?? argv.cluster) !== undefined)
-    throw usageError("--backup-key-file and --cluster need --snapshot with the backup's location");
+  if (snapshot === undefined && (argv.backupKeyFile ?? argv.config ?? argv.cluster) !== undefined)
+    throw usageError("--config, --backup-key-file and --cluster need --snapshot with the backup's location");
   const span = spanOf(key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key }));
   const point = readPointOf(argv);
   demandReader(context);

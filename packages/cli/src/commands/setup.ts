@@ -4,22 +4,33 @@ import { locationOf } from "@raftkv/node/internal/light";
 import { CLIENT_DIR } from "../connect/client-folder.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
-import { clusterOptions, jsonOption, textOption } from "../input/shared-options.js";
+import { findEndpoints } from "../connect/endpoints.js";
+import { readNodeRows } from "../connect/node-table.js";
+import { findTls } from "../connect/tls.js";
+import { clusterOptions, flagOption, jsonOption, textOption } from "../input/shared-options.js";
 import type { Chosen, Context, Heading } from "../base/context.js";
 import { usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
-import { withNodeErrors } from "../base/node-errors.js";
 import { unescapeText } from "../input/arguments.js";
+import { findKeyFile } from "../input/backup-key.js";
+import { holdsBackup } from "../input/backup-source.js";
 import { fileArgument } from "../input/directory-argument.js";
-import { parseLongDuration } from "../input/duration.js";
+import { parseDuration, parseLongDuration } from "../input/duration.js";
 import { say, sayJson, sayTable } from "../output/output.js";
 import { shellWord } from "../output/shell-word.js";
-import { BACKUP_VARIABLES, needsVariables, setBackup } from "../setup/backup.js";
+import {
+  BACKUP_VARIABLES,
+  backupDifferences,
+  needsVariables,
+  newBackup,
+  setBackup,
+} from "../setup/backup.js";
 import { BACKUP_KEY, INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
 import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "../setup/machines.js";
 import type { Machine } from "../setup/machines.js";
 import { refreshSetup } from "../setup/refresh.js";
+import { restoreArguments } from "../setup/restore-from.js";
 import { addClient, addMember, createSetup, readMembers, renew } from "../setup/setup-directory.js";
 import type { Issued, Target } from "../setup/setup-directory.js";
 
@@ -29,6 +40,9 @@ interface Arguments {
   readonly validFor: string;
   readonly extraHosts?: string | undefined;
   readonly backupTo?: string | undefined;
+  readonly backupKeyFile?: string | undefined;
+  readonly restoreFrom?: string | undefined;
+  readonly newCa?: boolean;
   readonly json: boolean;
 }
 
@@ -37,6 +51,10 @@ interface Job extends Target {
   readonly text: string;
   readonly extraHosts: readonly string[];
   readonly backupTo: string | null;
+  readonly keyFile: string | null;
+  /** The location and options that the members are restored with, as words for a shell. */
+  readonly restore: string | null;
+  readonly isNewCa: boolean;
   /** The name of the command, and the setup directory, as they appear in the suggested commands. */
   readonly raftkv: string;
   readonly shown: string;
@@ -50,10 +68,14 @@ interface Outcome {
   readonly notes?: readonly string[];
 }
 
-function startCommand({ raftkv, shown }: Job, machine: Machine): string {
+function startCommand({ raftkv, restore, shown }: Job, machine: Machine): string {
   const file = (name: string): string => shellWord(join(shown, "nodes", machine.name, name));
-  if (isLocal(machine)) return `${raftkv} node start --config ${file(SETTINGS_FILE)} &`;
-  return `${file(INSTALLER)} root@${machine.host}`;
+  if (!isLocal(machine))
+    return `${file(INSTALLER)} ${restore === null ? "" : `--restore ${restore} `}root@${machine.host}`;
+  const start = `${raftkv} node start --config ${file(SETTINGS_FILE)} &`;
+  return restore === null
+    ? start
+    : `${raftkv} backup restore ${restore} --config ${file(SETTINGS_FILE)} && { ${start} }`;
 }
 
 function backupNotes({ backupTo, raftkv, shown }: Job): string[] {
@@ -79,16 +101,26 @@ async function forCluster(job: Job): Promise<Outcome> {
   const next = [
     ...members.map((member) => startCommand(job, member)),
     `export RAFTKV_CLIENT_DIR=${shellWord(join(job.directory, "clients", "root"))}`,
-    `${job.raftkv} auth enable --create-root --timeout 1m`,
+    ...(job.restore === null ? [`${job.raftkv} auth enable --create-root --timeout 1m`] : []),
   ];
-  const issued = await createSetup(job, members, job.extraHosts, job.backupTo);
-  return { issued, members, next, notes: backupNotes(job) };
+  const issued = await createSetup(
+    job,
+    members,
+    job.extraHosts,
+    job.backupTo === null ? null : newBackup(job.backupTo, job.keyFile),
+  );
+  const notes = backupNotes(job);
+  if (job.backupTo !== null && job.keyFile === null && holdsBackup(job.backupTo))
+    notes.push(
+      `${job.backupTo} holds a backup, which this new key does not open. To restore it, run setup with --restore-from and --backup-key-file. To change its cluster's CA, run \`${job.raftkv} setup renew --new-ca\` in the old directory`,
+    );
+  return { issued, members, next, notes };
 }
 
 async function forBackup(job: Job): Promise<Outcome> {
   if (job.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
   const members = await readMembers(job.directory);
-  setBackup(job.directory, members, job.backupTo);
+  setBackup(job.directory, members, job.backupTo, job.keyFile);
   const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(job, member));
   const notes = [...backupNotes(job), "nodes that are running need a restart afterwards, one at a time"];
   return { issued: [], members, next, notes };
@@ -116,12 +148,22 @@ async function forClient(job: Job): Promise<Outcome> {
 
 async function forRenewal(job: Job): Promise<Outcome> {
   const members = await readMembers(job.directory);
-  const issued = await renew(job, wordsOf(job.text));
+  const issued = await renew(job, wordsOf(job.text), job.isNewCa);
   const isRenewed = (member: Machine): boolean =>
     issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
   // A node on this machine reads its certificate from the setup directory, so it needs no copy.
   const remote = members.filter((member) => isRenewed(member) && !isLocal(member));
-  return { issued, members, next: remote.map((member) => startCommand(job, member)) };
+  const next = remote.map((member) => startCommand(job, member));
+  if (!job.isNewCa) return { issued, members, next };
+  const ca = shellWord(join(job.shown, "ca", "ca.pem"));
+  const trust = remote.map(
+    ({ host, name }) => `ssh root@${host} 'cat >> /etc/raftkv/${name}/ca.pem' < ${ca}`,
+  );
+  const notes = [
+    `first append ${ca} to the ca.pem of every client, and give the clients their new folders at the end`,
+    `the old CA is locked out once ${ca} has replaced the ca.pem of every installed node`,
+  ];
+  return { issued, members, next: remote.length === 0 ? [] : [...trust, "sleep 30", ...next], notes };
 }
 
 async function report(context: Context, job: Job, json: boolean, outcome: Outcome): Promise<void> {
@@ -155,7 +197,11 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
     throw usageError(`${directory} has a folder for none of the cluster's members (${names})`, "BAD_INPUT");
   }
   const { changed, notes } = refreshed;
-  for (const note of notes) context.err.write(`warning: ${note}\n`);
+  const access = { timeoutMs: parseDuration("--timeout", argv.timeout), tls: findTls(argv, asRoot) };
+  const rows = await readNodeRows(findEndpoints(argv.endpoints, asRoot.env, context.cwd), access);
+  const [promise] = rows.flatMap(({ status }) => status?.backupPromise ?? []);
+  const differences = promise ? backupDifferences(directory, await readMembers(directory), promise) : [];
+  for (const note of [...notes, ...differences]) context.err.write(`warning: ${note}\n`);
   if (argv.json) sayJson(context, { changed });
   else say(context, changed.map((path) => `updated ${path}`).join("\n") || `${directory} is up to date`);
   return EXIT.done;
@@ -163,11 +209,16 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
 
 const dirOption = { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" };
 
-function jobOf(context: Context, argv: Arguments, commandWords: number): Job {
-  const given =
-    argv.backupTo === undefined
-      ? null
-      : { setting: "the backup's location", text: unescapeText(argv.backupTo) };
+async function jobOf(context: Context, argv: Arguments, commandWords: number): Promise<Job> {
+  const { backupKeyFile, restoreFrom: location } = argv;
+  const urlOf = (text: string): string =>
+    locationOf({ setting: "the backup's location", text: unescapeText(text) }, context);
+  const backupTo = argv.backupTo === undefined ? null : urlOf(argv.backupTo);
+  const needsKey = (backupKeyFile ?? location) !== undefined;
+  if (needsKey && backupTo === null)
+    throw usageError(
+      "give --backup-to as well: the old location for a cluster that is lost, and a new one for a copy",
+    );
   const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
   const below = relative(context.cwd, directory);
   return {
@@ -175,7 +226,18 @@ function jobOf(context: Context, argv: Arguments, commandWords: number): Job {
     lifetimeMs: parseLongDuration("--valid-for", argv.validFor),
     text: unescapeText(argv._.slice(commandWords).join(" ")),
     extraHosts: wordsOf(unescapeText(argv.extraHosts ?? "")).map(parseHost),
-    backupTo: given && locationOf(given, context),
+    backupTo,
+    keyFile: needsKey ? findKeyFile(context, argv) : null,
+    restore:
+      location === undefined
+        ? null
+        : await restoreArguments(
+            context,
+            { backupKeyFile, location, cluster: undefined },
+            urlOf(location),
+            urlOf(location) !== backupTo,
+          ),
+    isNewCa: argv.newCa === true,
     raftkv: context.commandName ?? "raftkv",
     // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
     shown: /^\w[^=]*$/.test(below) ? below : directory,
@@ -198,10 +260,15 @@ const extraHostsOption = {
   global: false,
 } as const;
 
+const keyOption = {
+  ...textOption("the backup's key that you have kept", "a new key"),
+  global: false,
+} as const;
+
 export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
   const choose = (work: (job: Job) => Promise<Outcome>, argv: Arguments): void =>
     chosen.runs(async (context) => {
-      const job = await withNodeErrors(async () => jobOf(context, argv, work === forCluster ? 1 : 2));
+      const job = await jobOf(context, argv, work === forCluster ? 1 : 2);
       await report(context, job, argv.json, await work(job));
       return EXIT.done;
     })(argv);
@@ -228,6 +295,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         (command) =>
           setupOptions(command, "backup LOCATION")
             .hide("valid-for")
+            .option("backup-key-file", keyOption)
             .example(
               "$0 setup backup s3://acme-backups/shop",
               "prints the commands that bring it to the machines",
@@ -240,6 +308,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         "renew certificates in place",
         (command) =>
           setupOptions(command, "renew [NAME…]")
+            .option(
+              "new-ca",
+              flagOption("replace the CA and all private keys; settings and the backup's key stay"),
+            )
             .example("$0 setup renew", "renew the certificates of all nodes and clients")
             .example("$0 setup renew n1 billing", "renew only these two"),
         (argv) => choose(forRenewal, argv),
@@ -271,6 +343,11 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           ...textOption(
             "back up continuously to s3://BUCKET/PREFIX, or to a directory that all members share",
           ),
+          global: false,
+        })
+        .option("backup-key-file", keyOption)
+        .option("restore-from", {
+          ...textOption("print the commands that start the cluster from this backup"),
           global: false,
         })
         .epilogue(

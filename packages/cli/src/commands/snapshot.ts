@@ -1,7 +1,5 @@
 import type { Argv } from "yargs";
 import type { Chosen } from "../base/context.js";
-import { readPointOptions } from "../connect/read-point.js";
-import { backupOptions } from "../input/backup-source.js";
 import {
   endpointOptions,
   flagOption,
@@ -11,6 +9,7 @@ import {
 } from "../input/shared-options.js";
 import { inspect } from "./snapshot/inspect.js";
 import { restore } from "./snapshot/restore.js";
+import { restoreOptions } from "./snapshot/restore-options.js";
 import { save } from "./snapshot/save.js";
 
 const fileOption = {
@@ -71,40 +70,15 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "restore <file>",
       "create a new cluster from a snapshot file or a continuous backup",
       (command) =>
-        readPointOptions(backupOptions(command), "restore a continuous backup to")
+        restoreOptions(command)
           .positional("file", {
             ...fileOption,
             describe: `${fileOption.describe}; or the location of --backup-to`,
           })
-          .option(
-            "config",
-            textOption("restore the stopped node that has this settings file, in its data directory"),
-          )
           .option("dir", textOption("restore a local cluster into this directory", ".raftkv"))
           .option("nodes", textOption("the number of nodes in the local cluster", "3"))
           .option("client-port", textOption("the first client port; 0 picks free ports", "7401"))
           .option("peer-port", textOption("the first peer port; 0 picks free ports", "7501"))
-          .option("name", textOption("restore only this member, for a cluster on several machines"))
-          .option("data-dir", textOption("the member's data directory"))
-          .option("initial-cluster", textOption("all members, NAME=HOST:PORT,…, as for node start"))
-          .option(
-            "bump-revision",
-            textOption(
-              "advance the revision by this amount, so that fencing tokens keep rising",
-              "0; 100000000000 with --config; from a location, beyond all its revisions",
-            ),
-          )
-          .option("mark-compacted", flagOption("make reads and watches of older revisions fail"))
-          .option("hold-expiry", flagOption("pause expiry and stream trimming until admin resume-expiry"))
-          .option(
-            "control",
-            flagOption("read the restored data back and check its hash against the snapshot"),
-          )
-          .option("json", jsonOption)
-          .epilogue(
-            "The restored cluster gets a new id, so members and clients of the old cluster cannot mistake it for " +
-              "theirs. Leases are kept and renewed in full. Client sessions are dropped.",
-          )
           .example(
             "$0 snapshot restore backup.snap --config /etc/raftkv/n1.yaml",
             "run on n1's machine, and likewise on the others",

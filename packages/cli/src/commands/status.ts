@@ -69,6 +69,7 @@ function json({ name, endpoint, reachable, reason, status }: NodeRow) {
     expiryHeld: status?.expiryHeld ?? null,
     history: status?.history ?? null,
     backup: status?.backup ?? null,
+    backupPromise: status?.backupPromise ?? null,
     logFormat: status?.logFormat ?? null,
     leaderLeases: status?.leaderLeases ?? null,
     leaseRemainingMs: status?.leaseRemainingMs ?? null,

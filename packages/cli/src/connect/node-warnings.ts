@@ -1,5 +1,6 @@
 import { backupOf, findingLine, findingsOf } from "@raftkv/node/internal/light";
 import { visible } from "@raftkv/node/visible-text";
+import { shownMoment } from "../input/moment.js";
 import type { NodeRow } from "./node-table.js";
 
 /** Returns a line for each thing that the nodes' statuses say is wrong. */
@@ -12,10 +13,18 @@ export function warningsOf(rows: readonly NodeRow[]): string[] {
 export function backupLines(rows: readonly NodeRow[]): string[] {
   const backup = backupOf(rows.flatMap(({ status }) => status ?? []));
   if (backup === null) return [];
-  const { lagMs, location, revision } = backup;
+  const { lagMs, location, promise, revision } = backup;
   const reach =
     revision === null ? "nothing is known to be restorable yet" : `restorable up to revision ${revision}`;
-  return [visible(`backup: lag ${Math.round(lagMs / 1000)} s, ${reach}, in ${location}`)];
+  const from = promise?.fromMs ? `, back to ${shownMoment(new Date(promise.fromMs))}` : "";
+  const verified = promise?.verifiedMs
+    ? `verified ${shownMoment(new Date(promise.verifiedMs))}`
+    : "never verified";
+  return [
+    visible(
+      `backup: lag ${Math.round(lagMs / 1000)} s, ${reach}, in ${location}${promise?.findings.length ? "" : from}; ${verified}`,
+    ),
+  ];
 }
 
 /** Returns the address through which a member was asked, or null if it answered at the row's endpoint. */

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import type * as NodePackage from "@raftkv/node/internal";
 import type { ClusterBackup, Fetched, Point, Work } from "@raftkv/node/internal";
-import { keyFileOf, locationOf } from "@raftkv/node/internal/light";
+import { locationOf } from "@raftkv/node/internal/light";
 import { visible } from "@raftkv/node/visible-text";
 import type { Argv } from "yargs";
 import type { Context } from "../base/context.js";
@@ -15,13 +15,16 @@ import { EXIT } from "../base/exit-codes.js";
 import type { ExitCode } from "../base/exit-codes.js";
 import { bytesProgress } from "../output/progress-lines.js";
 import { unescapeText } from "./arguments.js";
+import { KEY_VARIABLE, findKeyFile } from "./backup-key.js";
+import type { KeyFileArguments } from "./backup-key.js";
 import { shownMoment } from "./moment.js";
 import { textOption } from "./shared-options.js";
 import { withSnapshotFile } from "./snapshot-file.js";
 
-export interface BackupArguments {
-  readonly backupKeyFile: string | undefined;
+export interface BackupArguments extends KeyFileArguments {
   readonly cluster: string | undefined;
+  /** The node that is being restored, with the cluster to which it last belonged. */
+  readonly own?: { readonly clusterId: string | null; readonly peer: string };
 }
 
 export interface OpenBackup {
@@ -32,13 +35,14 @@ export interface OpenBackup {
   readonly folder: ReturnType<NodePackage.Destination["folder"]>;
   readonly point: Point;
   readonly work: Work;
+  /** Whether the command chose among several clusters by itself. */
+  readonly isGuess: boolean;
   /** Says that the last cluster was passed over for an earlier one, or is null. */
   readonly unfinished: string | null;
 }
 
 const CLUSTER_FOLDER = /^[\da-f]{32}$/;
 const READ_BYTES = 1024 * 1024;
-const KEY_VARIABLE = "RAFTKV_BACKUP_KEY_FILE";
 /** Any other code of a backup says that an argument, or what it names, is wrong. */
 const EXIT_BY_CODE: Readonly<Record<string, ExitCode>> = {
   BACKUP_UNAVAILABLE: EXIT.unavailable,
@@ -50,6 +54,7 @@ const EXIT_BY_CODE: Readonly<Record<string, ExitCode>> = {
 export function backupOptions<T>(parser: Argv<T>) {
   return parser
     .option("backup-key-file", textOption("the keys that encrypt the backup", `$${KEY_VARIABLE}`))
+    .option("config", textOption("a node's settings file, which names the keys"))
     .option("cluster", textOption("the beginning of a cluster's id, if the location holds several"));
 }
 
@@ -60,11 +65,12 @@ export async function withCatalog<T>(
   body: (
     found: Pick<OpenBackup, "node" | "url" | "clusters"> & { readonly cluster: string | null },
   ) => Promise<T>,
+  depth: "names" | "sizes" = "names",
 ): Promise<T> {
   const node = await import("@raftkv/node/internal");
   const list = (url: string): Promise<ClusterBackup[]> => {
-    const location = node.openLocation(url, context.env);
-    return node.catalogOf(location).finally(() => location.close());
+    const location = new node.RetryingLocation(node.openLocation(url, context.env));
+    return node.catalogOf(location, depth).finally(() => location.close());
   };
   try {
     const url = locationOf({ setting: "LOCATION", text: unescapeText(escaped) }, context);
@@ -89,7 +95,7 @@ export function withBackup<T>(
   return withCatalog(context, argv.location, async ({ cluster, clusters, node, url }) => {
     const asked = argv.cluster === undefined ? cluster : unescapeText(argv.cluster).trim().toLowerCase();
     const backup = node.choose(url, clusters, { cluster: asked, point });
-    const destination = new node.Destination(url, keyFileIn(context, argv), context.env);
+    const destination = new node.Destination(url, findKeyFile(context, argv), context.env);
     const onWarning = (text: string): void => void context.err.write(`warning: ${visible(text)}\n`);
     const newest = clusters.at(-1);
     const unfinished =
@@ -113,6 +119,7 @@ export function withBackup<T>(
           point,
           work,
           unfinished,
+          isGuess: asked === null && clusters.length > 1,
         });
       });
     } finally {
@@ -139,21 +146,21 @@ export function withScratch<T>(body: (path: string) => Promise<T>): Promise<T> {
   });
 }
 
-function keyFileIn(context: Context, { backupKeyFile }: BackupArguments): string {
-  if (backupKeyFile !== undefined)
-    return keyFileOf({ setting: "--backup-key-file", text: unescapeText(backupKeyFile) }, context);
-  const text = context.env[KEY_VARIABLE] ?? "";
-  if (text.trim() !== "") return keyFileOf({ setting: KEY_VARIABLE, text }, context);
-  throw usageError("the backup is encrypted: give --backup-key-file with the file that its nodes use");
-}
-
 /** Whether an argument that may also be a snapshot file names a backup's location. */
 export function isLocation({ cwd }: Context, escaped: string): boolean {
   const text = unescapeText(escaped).trim();
   if (/^["']?(?:s3|https?):\/\//i.test(text)) return true;
+  // An empty directory is probably a location whose disk is not mounted.
+  return holdsBackup(resolve(cwd, text.replace(/^file:\/\//i, "")), { orNothing: text !== "" });
+}
+
+export function holdsBackup(path: string, { orNothing = false } = {}): boolean {
   try {
-    const path = resolve(cwd, text.replace(/^file:\/\//i, ""));
-    return [...readdirSync(path), path.slice(-32)].some((name) => CLUSTER_FOLDER.test(name));
+    const names = readdirSync(path).filter((name) => name !== "lost+found");
+    return (
+      (orNothing && names.length === 0) ||
+      [...names, path.slice(-32)].some((name) => CLUSTER_FOLDER.test(name))
+    );
   } catch {
     return false;
   }
@@ -164,6 +171,18 @@ export function demandLatest({ backup, unfinished }: OpenBackup): void {
   if (unfinished === null) return;
   const advice = `--cluster ${backup.clusterId} takes the one before it`;
   throw new CliError("BACKUP_GAP", EXIT.negative, `${unfinished}. ${advice}`);
+}
+
+/** A later cluster in the location may be a copy, such as a staging cluster (B15). */
+function notOwn({ backup, url }: OpenBackup, ownId: string | null): CliError {
+  const own =
+    ownId === null
+      ? "it is a copy of this node's cluster that ran on other machines"
+      : `this node belonged to ${ownId}`;
+  return usageError(
+    `cluster ${backup.clusterId} wrote to ${url} last, but ${own}. See \`raftkv backup list\`, and choose one with --cluster`,
+    "BACKUP_AMBIGUOUS",
+  );
 }
 
 /** Says which moment of the backup was taken, since it may be earlier than the one that was asked for. */
@@ -195,9 +214,14 @@ export function withSnapshotOf<T>(
   return withScratch(async (path) => {
     const fetched = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
       demandLatest(opened);
+      const { backup, clusters, isGuess, node } = opened;
+      const former = clusters.find(({ clusterId }) => clusterId === argv.own?.clusterId);
+      if (isGuess && former !== undefined && backup.fromMs > former.fromMs)
+        throw notOwn(opened, former.clusterId);
       const file = await open(path, "wx", 0o600);
       try {
         const done = await opened.node.fetchSnapshot(opened, opened.work, (piece) => file.writeFile(piece));
+        if (isGuess && node.isCopyFor(done.record, argv.own?.peer ?? "")) throw notOwn(opened, null);
         return { ...done, nextRevision: opened.node.revisionAfter(opened.clusters) };
       } finally {
         await file.close();

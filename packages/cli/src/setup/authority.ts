@@ -118,7 +118,22 @@ export class Authority {
     return this.#sign({ subject: subjectName, publicKey, extensions }, lifetimeMs);
   }
 
-  async #issue(subject: X509.JsonName, lifetimeMs: number, own: X509.Extension[]): Promise<Credentials> {
+  /** Issues another CA's certificate anew. It gets a new key, because the old one may have leaked. */
+  reissue(pem: string, lifetimeMs: number): Promise<Credentials> {
+    const x509 = this.#x509;
+    const { extensions, subjectName } = new x509.X509Certificate(new X509Certificate(pem).raw);
+    const own = extensions.filter(
+      (one) =>
+        one instanceof x509.ExtendedKeyUsageExtension || one instanceof x509.SubjectAlternativeNameExtension,
+    );
+    return this.#issue(subjectName, lifetimeMs, own);
+  }
+
+  async #issue(
+    subject: X509.JsonName | X509.Name,
+    lifetimeMs: number,
+    own: X509.Extension[],
+  ): Promise<Credentials> {
     const x509 = this.#x509;
     const { key, publicKey } = newKey(x509);
     const extensions = [

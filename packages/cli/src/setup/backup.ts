@@ -2,10 +2,11 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { changedSettings } from "@raftkv/node/internal/light";
+import type { BackupPromise } from "@raftkv/node";
+import { changedSettings, keyIdOf, openConfigFile, readBackupKeys } from "@raftkv/node/internal/light";
 import { usageError } from "../base/errors.js";
 import { readTextFile } from "../input/text-file.js";
-import { BACKUP_KEY, SETTINGS_FILE, installerFiles } from "./folders.js";
+import { BACKUP_KEY, SETTINGS_FILE, VERIFY_EVERY, installerFiles } from "./folders.js";
 import type { Backup } from "./folders.js";
 import type { Machine } from "./machines.js";
 import { writeAll } from "./write-all.js";
@@ -22,10 +23,34 @@ AWS_SECRET_ACCESS_KEY=
 export const needsVariables = (location: string): boolean =>
   location.startsWith("s3://") && !location.endsWith("credentials=role");
 
-export const newBackup = (location: string): Backup => ({
-  location,
-  key: `${randomBytes(32).toString("hex")}\n`,
-});
+export function newBackup(location: string, keyFile: string | null): Backup {
+  const keys = keyFile === null ? [randomBytes(32)] : readBackupKeys(keyFile);
+  return { location, key: keys.map((key) => `${key.toString("hex")}\n`).join("") };
+}
+
+function keyFilesIn(directory: string, members: readonly Machine[]): string[] {
+  const folders = [directory, ...members.map(({ name }) => join(directory, "nodes", name))];
+  return folders.map((folder) => join(folder, BACKUP_KEY)).filter((path) => existsSync(path));
+}
+
+/** Says where the directory differs from the backup that its cluster has. */
+export function backupDifferences(
+  directory: string,
+  members: readonly Machine[],
+  { keyId, location }: Pick<BackupPromise, "keyId" | "location">,
+): string[] {
+  const own = existsSync(join(directory, LOCATION)) ? readTextFile(join(directory, LOCATION)).trim() : "none";
+  const odd = keyFilesIn(directory, members).filter((path) => keyIdOf(readBackupKeys(path)[0]) !== keyId);
+  return [
+    ...(own === location
+      ? []
+      : [`the cluster backs up to ${location}, but the location in ${directory} is ${own}`]),
+    ...odd.map(
+      (path) =>
+        `${path} does not begin with the key of the cluster's backup (${keyId}): replace it with a node's key file, and keep a copy of that`,
+    ),
+  ];
+}
 
 /** Returns the files for the top of the directory. */
 export function backupFiles({ key, location }: Backup): Record<string, string> {
@@ -35,8 +60,7 @@ export function backupFiles({ key, location }: Backup): Record<string, string> {
 
 /** The user may have moved the top copy to a safe place. A new key would make the backup unreadable. */
 function keyIn(directory: string, members: readonly Machine[]): string | null {
-  const folders = [directory, ...members.map(({ name }) => join(directory, "nodes", name))];
-  const path = folders.map((folder) => join(folder, BACKUP_KEY)).find((one) => existsSync(one));
+  const [path] = keyFilesIn(directory, members);
   if (path !== undefined) return readTextFile(path);
   if (!existsSync(join(directory, LOCATION))) return null;
   throw usageError(`the backup's key is missing: put it back as ${join(directory, BACKUP_KEY)}`, "BAD_INPUT");
@@ -49,8 +73,16 @@ export function readBackup(directory: string, members: readonly Machine[]): Back
 }
 
 /** Gives an existing directory a backup, or another location. It replaces neither a key nor credentials. */
-export function setBackup(directory: string, members: readonly Machine[], location: string): void {
-  const key = keyIn(directory, members) ?? newBackup(location).key;
+export function setBackup(
+  directory: string,
+  members: readonly Machine[],
+  location: string,
+  keyFile: string | null,
+): void {
+  const fresh = newBackup(location, keyFile).key;
+  const key = keyFile === null ? (keyIn(directory, members) ?? fresh) : fresh;
+  const odd = keyFile && keyFilesIn(directory, members).find((path) => newBackup(location, path).key !== key);
+  if (odd) throw usageError(`${odd} holds other keys, and setup does not overwrite it`, "FILE_EXISTS");
   const files = new Map<string, string>();
   const add = (folder: string, contents: Readonly<Record<string, string>>): void => {
     for (const [name, text] of Object.entries(contents)) {
@@ -62,7 +94,9 @@ export function setBackup(directory: string, members: readonly Machine[], locati
   const changes = { "backup-to": location, "backup-key-file": `\${configDir}/${BACKUP_KEY}` };
   for (const folder of members.map(({ name }) => join(directory, "nodes", name))) {
     if (!existsSync(join(folder, SETTINGS_FILE))) continue;
-    const settings = changedSettings(join(folder, SETTINGS_FILE), changes);
+    const verify =
+      openConfigFile(join(folder, SETTINGS_FILE), undefined)?.given("backupVerifyMs")?.text ?? VERIFY_EVERY;
+    const settings = changedSettings(join(folder, SETTINGS_FILE), { ...changes, "backup-verify-ms": verify });
     // The installer of an earlier version would leave the key behind.
     add(folder, { ...installerFiles(), [BACKUP_KEY]: key, [SETTINGS_FILE]: settings });
   }

@@ -10,6 +10,7 @@ import type { Folder } from "./write-all.js";
 export const SETTINGS_FILE = "raftkv.yaml";
 export const INSTALLER = "install.sh";
 export const BACKUP_KEY = "backup.key";
+export const VERIFY_EVERY = "1d";
 const UNIT = "raftkv@.service";
 
 export interface Backup {
@@ -81,6 +82,7 @@ function backupSettings({ location }: Backup): string {
 # The leader copies its log here. With \`auto-restore: true\`, a cluster that loses all disks comes back by itself.
 backup-to: ${JSON.stringify(location)}
 backup-key-file: \${configDir}/${BACKUP_KEY}
+backup-verify-ms: ${VERIFY_EVERY}
 `;
 }
 

@@ -7,8 +7,9 @@ import { CLIENT_FILES } from "../connect/client-folder.js";
 import { usageError } from "../base/errors.js";
 import { readTextFile } from "../input/text-file.js";
 import { Authority } from "./authority.js";
-import { backupFiles, newBackup, readBackup } from "./backup.js";
+import { backupFiles, readBackup } from "./backup.js";
 import { REMOVED, clientFolder, membersFile, nodeFolder } from "./folders.js";
+import type { Backup } from "./folders.js";
 import { checkName, parseMachine, parseMachines } from "./machines.js";
 import type { Machine } from "./machines.js";
 import { writeAll } from "./write-all.js";
@@ -84,9 +85,8 @@ export async function createSetup(
   { directory, lifetimeMs }: Target,
   members: readonly Machine[],
   extraHosts: readonly string[],
-  backupTo: string | null,
+  backup: Backup | null,
 ): Promise<readonly Issued[]> {
-  const backup = backupTo === null ? null : newBackup(backupTo);
   const authority = await Authority.create();
   const issuing = { authority, lifetimeMs, members };
   const nodes: Record<string, Folder> = {};
@@ -146,8 +146,15 @@ export async function addClient({ directory, lifetimeMs }: Target, user: string)
 }
 
 /** Renews the certificates of the named nodes and clients, or all certificates if `names` is empty. */
-export async function renew({ directory, lifetimeMs }: Target, names: readonly string[]): Promise<Issued[]> {
-  const authority = await openAuthority(directory);
+export async function renew(
+  { directory, lifetimeMs }: Target,
+  names: readonly string[],
+  isNewCa = false,
+): Promise<Issued[]> {
+  if (isNewCa && names.length > 0)
+    throw usageError("--new-ca replaces all certificates, so it takes no names");
+  const authority = await (isNewCa ? Authority.create() : openAuthority(directory));
+  const ca = authority.credentials;
   const all = KINDS.filter((kind) => existsSync(join(directory, kind)))
     .flatMap((kind) => readdirSync(join(directory, kind)).map((name) => ({ kind, name })))
     .map((folder) => ({ ...folder, path: join(directory, folder.kind, folder.name, CLIENT_FILES.cert) }))
@@ -163,10 +170,18 @@ export async function renew({ directory, lifetimeMs }: Target, names: readonly s
   const renewed: Issued[] = [];
   for (const { kind, name, path } of all) {
     if (names.length > 0 && !names.includes(name)) continue;
-    const cert = await reading(path, () => authority.renew(readCertificate(path), lifetimeMs));
+    const { cert, key } = await reading(path, async () =>
+      isNewCa
+        ? authority.reissue(readCertificate(path), lifetimeMs)
+        : { cert: await authority.renew(readCertificate(path), lifetimeMs), key: null },
+    );
+    if (key !== null)
+      files.set(join(path, "..", CLIENT_FILES.key), key).set(join(path, "..", CLIENT_FILES.ca), ca.cert);
     files.set(path, cert);
     renewed.push(issued(kind, name, { [CLIENT_FILES.cert]: cert }));
   }
+  if (isNewCa)
+    files.set(join(directory, CA.folder, CA.cert), ca.cert).set(join(directory, CA.folder, CA.key), ca.key);
   writeAll(files);
   return renewed;
 }

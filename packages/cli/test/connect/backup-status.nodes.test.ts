@@ -21,8 +21,11 @@ describe("raftkv status with a backup", () => {
       raftkv(["status", "--endpoints", cluster.endpoint("n1"), ...flags]);
     const client = await cluster.connect();
     const { revision } = await client.put("a", "1");
-    const line = `backup: lag 0 s, restorable up to revision ${revision}, in ${backupTo}\n`;
-    await until("the write is backed up", async () => (await status()).err === line);
+    const line = `backup: lag 0 s, restorable up to revision ${revision}, in ${backupTo}, back to TIME; never verified\n`;
+    await until(
+      "the write is backed up",
+      async () => (await status()).err.replace(/(?<=back to )[^;]+/, "TIME") === line,
+    );
     const [row] = JSON.parse((await status("--json")).out.toString()) as [{ backup: object }];
     expect(row.backup).to.include({ location: backupTo, revision, failure: null });
 

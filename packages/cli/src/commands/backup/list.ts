@@ -4,6 +4,7 @@ import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { withCatalog } from "../../input/backup-source.js";
 import { shownMoment } from "../../input/moment.js";
+import { counted } from "../../input/numbers.js";
 import { sayJson, sayTable } from "../../output/output.js";
 
 interface Mark {
@@ -17,36 +18,48 @@ export function list(
   context: Context,
   argv: { readonly location: string; readonly json: boolean },
 ): Promise<ExitCode> {
-  return withCatalog(context, argv.location, async ({ clusters, url }) => {
-    if (clusters.length === 0) throw new CliError("BACKUP_MISSING", EXIT.negative, `${url} holds no backup`);
-    const found = clusters.map(({ clusterId, highestIndex, logs, periods, snapshots }) => ({
-      clusterId,
-      periods: periods.map(({ from, to }) => ({ from: markJson(from), to: markJson(to) })),
-      awaitsSnapshot: (periods.at(-1)?.to.index ?? -1) < highestIndex,
-      snapshots: snapshots.length,
-      bytes: [...snapshots, ...logs].reduce((sum, { bytes }) => sum + bytes, 0),
-    }));
-    const exitCode = found.some(({ periods }) => periods.length > 0) ? EXIT.done : EXIT.negative;
-    if (argv.json) {
-      sayJson(context, { location: url, clusters: found });
-      return exitCode;
-    }
-    const rows = found.flatMap(({ bytes, clusterId, periods }) =>
-      periods.map(({ from, to }, at) => [
+  return withCatalog(
+    context,
+    argv.location,
+    async ({ clusters, url }) => {
+      if (clusters.length === 0)
+        throw new CliError("BACKUP_MISSING", EXIT.negative, `${url} holds no backup`);
+      const found = clusters.map(({ clusterId, highestIndex, incomplete, logs, periods, snapshots }) => ({
         clusterId,
-        shownMoment(from.time),
-        shownMoment(to.time),
-        `${from.revision} to ${to.revision}`,
-        at === 0 ? `${(bytes / 2 ** 20).toFixed(1)} MiB` : null,
-      ]),
-    );
-    await sayTable(context, ["cluster", "from", "to", "revisions", "size"], rows);
-    for (const { awaitsSnapshot, clusterId, periods } of found) {
-      const warn = (text: string): void => void context.err.write(`warning: cluster ${clusterId} ${text}\n`);
-      if (periods.length > 1) warn("has gaps between its periods, which cannot be restored");
-      if (awaitsSnapshot)
-        warn("has later changes, which can be restored only once a new snapshot is complete");
-    }
-    return exitCode;
-  });
+        periods: periods.map(({ from, to }) => ({ from: markJson(from), to: markJson(to) })),
+        awaitsSnapshot: (periods.at(-1)?.to.index ?? -1) < highestIndex,
+        incomplete,
+        snapshots: snapshots.length,
+        bytes: [...snapshots, ...logs].reduce((sum, { bytes }) => sum + bytes, 0),
+      }));
+      const exitCode = found.some(({ periods }) => periods.length > 0) ? EXIT.done : EXIT.negative;
+      if (argv.json) {
+        sayJson(context, { location: url, clusters: found });
+        return exitCode;
+      }
+      const rows = found.flatMap(({ bytes, clusterId, periods }) =>
+        periods.map(({ from, to }, at) => [
+          clusterId,
+          shownMoment(from.time),
+          shownMoment(to.time),
+          `${from.revision} to ${to.revision}`,
+          at === 0 ? `${(bytes / 2 ** 20).toFixed(1)} MiB` : null,
+        ]),
+      );
+      await sayTable(context, ["cluster", "from", "to", "revisions", "size"], rows);
+      for (const { awaitsSnapshot, clusterId, incomplete, periods } of found) {
+        const warn = (text: string): void =>
+          void context.err.write(`warning: cluster ${clusterId} ${text}\n`);
+        if (incomplete.length > 0)
+          warn(
+            `has ${counted(incomplete.length, "object")} with a wrong size or without all parts, such as ${incomplete[0]}`,
+          );
+        if (periods.length > 1) warn("has gaps between its periods, which cannot be restored");
+        if (awaitsSnapshot)
+          warn("has later changes, which can be restored only once a new snapshot is complete");
+      }
+      return exitCode;
+    },
+    "sizes",
+  );
 }

@@ -4,6 +4,7 @@ import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { withBackup, withCatalog } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
+import { parseLongDuration } from "../../input/duration.js";
 import { shownMoment } from "../../input/moment.js";
 import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
@@ -12,22 +13,29 @@ import { markJson } from "./list.js";
 interface VerifyArguments extends BackupArguments {
   readonly location: string;
   readonly all: boolean;
+  readonly maxAge: string | undefined;
   readonly json: boolean;
 }
 
 /** With `--all`, the clusters from before a restore are verified too, since their moments can still be restored. */
 export async function verify(context: Context, argv: VerifyArguments): Promise<ExitCode> {
+  const oldestMs = argv.maxAge === undefined ? 0 : Date.now() - parseLongDuration("--max-age", argv.maxAge);
   const every = (): Promise<(string | undefined)[]> =>
     withCatalog(context, argv.location, async ({ cluster, clusters }) =>
       cluster !== null || clusters.length < 2 ? [undefined] : clusters.map(({ clusterId }) => clusterId),
     );
   let exitCode: ExitCode = EXIT.done;
-  for (const cluster of argv.all && argv.cluster === undefined ? await every() : [argv.cluster])
-    if ((await verifyOne(context, { ...argv, cluster })) !== EXIT.done) exitCode = EXIT.negative;
+  const clusters = argv.all && argv.cluster === undefined ? await every() : [argv.cluster];
+  for (const cluster of clusters)
+    if (
+      (await verifyOne(context, { ...argv, cluster }, cluster === clusters.at(-1) ? oldestMs : 0)) !==
+      EXIT.done
+    )
+      exitCode = EXIT.negative;
   return exitCode;
 }
 
-async function verifyOne(context: Context, argv: VerifyArguments): Promise<ExitCode> {
+async function verifyOne(context: Context, argv: VerifyArguments, oldestMs: number): Promise<ExitCode> {
   const { clusterId, compared, entries, last, problems, snapshots } = await withBackup(
     context,
     argv,
@@ -35,7 +43,13 @@ async function verifyOne(context: Context, argv: VerifyArguments): Promise<ExitC
     async ({ backup, folder, node, unfinished, work }) => {
       const verdict = await node.verifyBackup(folder, backup, argv.all, work);
       const passedOver = unfinished === null ? [] : [{ code: "BACKUP_GAP", message: unfinished }];
-      return { ...verdict, problems: [...verdict.problems, ...passedOver], clusterId: backup.clusterId };
+      const message = `nothing was backed up in the last ${argv.maxAge}: see \`raftkv status\``;
+      const stale = (verdict.last?.timeMs ?? Infinity) < oldestMs ? [{ code: "BACKUP_STALE", message }] : [];
+      return {
+        ...verdict,
+        problems: [...verdict.problems, ...passedOver, ...stale],
+        clusterId: backup.clusterId,
+      };
     },
   );
   const exitCode = problems.length === 0 ? EXIT.done : EXIT.negative;
@@ -54,7 +68,7 @@ async function verifyOne(context: Context, argv: VerifyArguments): Promise<ExitC
   for (const { code, message } of problems) context.err.write(`error: ${visible(message)} (${code})\n`);
   if (problems.some(({ code }) => code === "BACKUP_DAMAGED"))
     context.err.write(
-      "note: a running cluster can mend damage in or after the newest snapshot: delete each damaged object, or for a part its snapshot's object in snapshots/. Then run `raftkv leader transfer`, or restart a single node\n",
+      "note: a running cluster with --backup-verify-ms mends damage in or after the newest snapshot by itself. To mend it sooner, delete each damaged object, and run `raftkv leader transfer` or restart a single node\n",
     );
   const outcome = problems.length === 0 ? "is intact" : `has ${counted(problems.length, "problem")}`;
   say(

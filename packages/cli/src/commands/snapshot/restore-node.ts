@@ -1,11 +1,13 @@
-import { writeFileSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
 import { parseMembers, parseNodeOptions } from "@raftkv/node/configuration";
-import { changedSettings, openConfigFile } from "@raftkv/node/internal/light";
+import { changedSettings, openConfigFile, readBackupKeys } from "@raftkv/node/internal/light";
 import { addressOf } from "../../setup/machines.js";
 import type { Context } from "../../base/context.js";
 import { usageError } from "../../base/errors.js";
 import { unescapeText } from "../../input/arguments.js";
+import { KEY_VARIABLE, findKeyFile, keyFileInSettings } from "../../input/backup-key.js";
+import type { BackupArguments } from "../../input/backup-source.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { withNodeErrors } from "../../base/node-errors.js";
 
@@ -26,18 +28,45 @@ export interface NodeRestore {
 async function readSettings(context: Context, config: string, overrides: Overrides) {
   const path = fileArgument(context, "--config", unescapeText(config));
   const given = Object.entries(overrides).map(([key, text]) => [key, text && unescapeText(text)] as const);
-  const options = await withNodeErrors(async () =>
-    parseNodeOptions({ config: path, ...Object.fromEntries(given) }, context.env),
-  );
+  const options = await withNodeErrors(async () => {
+    // The variable names the key that reads the backup, which need not be the one that the node writes with.
+    const hasOwnKey = existsSync(keyFileInSettings(context, config) ?? "");
+    const env = hasOwnKey ? { ...context.env, [KEY_VARIABLE]: undefined } : context.env;
+    return parseNodeOptions({ config: path, ...Object.fromEntries(given) }, env);
+  });
   return { path, options };
 }
 
-export async function keyFileInSettings(
+function whileStopped<T>(name: string, work: Promise<T>): Promise<T> {
+  return work.catch((error: Error & { code?: string }) => {
+    if (error.code !== "WAL_LOCKED") throw error;
+    error.message = `${name} is running: stop all nodes of the cluster before a restore (${error.message})`;
+    return withNodeErrors(() => Promise.reject(error));
+  });
+}
+
+/** Finds all that is wrong with the node before a replay, which may take an hour. */
+export async function beforeReplay(
   context: Context,
   config: string,
   overrides: Overrides,
-): Promise<string | undefined> {
-  return (await readSettings(context, config, overrides)).options.backupKeyFile;
+  argv: BackupArguments,
+): Promise<Pick<BackupArguments, "own"> & { readonly notes: readonly string[] }> {
+  const { formerClusterOf, membersToRestore, requireStopped } = await import("@raftkv/node/internal");
+  const { options } = await readSettings(context, config, overrides);
+  const { advertisePeer, backupKeyFile, name } = options;
+  await whileStopped(name, requireStopped(options));
+  if (overrides.initialCluster === undefined) membersToRestore(options);
+  const keyFile = findKeyFile(context, argv);
+  const isKept = readBackupKeys(keyFile).some((key) =>
+    key.equals(readBackupKeys(backupKeyFile ?? keyFile)[0]),
+  );
+  const note = `${name} will encrypt with the key in ${backupKeyFile}, which ${keyFile} lacks: keep that key too, or replace it before the start`;
+  const own = {
+    clusterId: formerClusterOf(options),
+    peer: addressOf(advertisePeer.host, advertisePeer.port),
+  };
+  return { own, notes: isKept ? [] : [note] };
 }
 
 /** Implements `snapshot restore --config`. */
@@ -51,15 +80,15 @@ export async function restoreWithSettings(
   const { options, path } = await readSettings(context, config, overrides);
   const { dataDir, initialCluster, name } = options;
   const members = overrides.initialCluster === undefined ? membersToRestore(options) : initialCluster;
-  const restored = await restoreNode(options, { ...restore, members }).catch(
-    (error: Error & { code?: string }) => {
-      if (error.code !== "WAL_LOCKED") throw error;
-      error.message = `${name} is running: stop all nodes of the cluster before a restore (${error.message})`;
-      return withNodeErrors(() => Promise.reject(error));
-    },
-  );
+  const restored = await whileStopped(name, restoreNode(options, { ...restore, members }));
   const { about, aside, formerCluster, formerRevision, revision } = restored;
   const notes = fitSettings(path, members);
+  const voters = members.map((member) => member.name).filter((one) => !restored.standbys.includes(one));
+  // Only a cluster with a backup records its standbys, and one that has grown may have had some.
+  if (voters.length < members.length || members.length > initialCluster.length || members.length % 2 === 0)
+    notes.push(
+      `the voters are ${voters.join(", ")}${restored.standbys.map((one) => `; ${one} stays a learner`).join("")}`,
+    );
   if (aside !== null) notes.push(`the earlier data of ${name} is kept in ${aside}`);
   if (formerCluster !== null && formerCluster !== about.clusterId)
     notes.push(`the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}`);

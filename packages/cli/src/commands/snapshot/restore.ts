@@ -1,4 +1,5 @@
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, statSync } from "node:fs";
+import { resolve } from "node:path";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
 import { visible } from "@raftkv/node/visible-text";
 import { unescapeText } from "../../input/arguments.js";
@@ -20,19 +21,19 @@ import { say, sayJson } from "../../output/output.js";
 import { shellWord } from "../../output/shell-word.js";
 import { readPointOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
-import { isLocation, withSnapshotOf } from "../../input/backup-source.js";
+import { isLocation, withCatalog, withSnapshotOf } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { bytesProgress } from "../../output/progress-lines.js";
 import { asDamageError } from "./inspect.js";
-import { BUMP_REVISION, keyFileInSettings, restoreWithSettings } from "./restore-node.js";
+import { BUMP_REVISION, beforeReplay, restoreWithSettings } from "./restore-node.js";
 
 export interface RestoreArguments extends BackupArguments, ReadPointArguments {
   readonly file: string;
   readonly config: string | undefined;
-  readonly dir: string | undefined;
-  readonly nodes: string | undefined;
-  readonly clientPort: string | undefined;
-  readonly peerPort: string | undefined;
+  readonly dir?: string | undefined;
+  readonly nodes?: string | undefined;
+  readonly clientPort?: string | undefined;
+  readonly peerPort?: string | undefined;
   readonly name: string | undefined;
   readonly dataDir: string | undefined;
   readonly initialCluster: string | undefined;
@@ -59,6 +60,21 @@ export function restore(context: Context, given: RestoreArguments): Promise<Exit
   return restoreMember(context, argv);
 }
 
+export async function restoreBackup(
+  context: Context,
+  argv: Omit<RestoreArguments, "file"> & { readonly location: string },
+): Promise<ExitCode> {
+  const isFile =
+    statSync(resolve(context.cwd, unescapeText(argv.location)), { throwIfNoEntry: false })?.isDirectory() ===
+    false;
+  // The errors of a location say more than those of a file that is not there.
+  if (!isFile && argv.location !== "-" && !isLocation(context, argv.location))
+    await withCatalog(context, argv.location, async ({ clusters, node, url }) =>
+      node.choose(url, clusters, { cluster: null, point: null }),
+    );
+  return restore(context, { ...argv, file: argv.location });
+}
+
 function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArguments, flag: string): void {
   const local = { "--dir": dir, "--nodes": nodes, "--client-port": clientPort, "--peer-port": peerPort };
   const odd = Object.entries(local).find(([, value]) => value !== undefined);
@@ -69,11 +85,12 @@ function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArgumen
 async function restoreNode(context: Context, argv: RestoreArguments, config: string): Promise<ExitCode> {
   refuseLocalOptions(argv, "--config");
   const overrides = { name: argv.name, dataDir: argv.dataDir, initialCluster: argv.initialCluster };
-  const needsKey = argv.backupKeyFile === undefined && isLocation(context, argv.file);
-  const backupKeyFile = needsKey ? await keyFileInSettings(context, config, overrides) : argv.backupKeyFile;
+  const { notes: early, ...node } = isLocation(context, argv.file)
+    ? await beforeReplay(context, config, overrides, argv)
+    : { notes: [] };
   const { dataDir, members, name, notes, restored } = await withOptions(
     context,
-    { ...argv, backupKeyFile },
+    { ...argv, ...node },
     (options) => restoreWithSettings(context, config, overrides, options),
   );
   const others = members.map((member) => member.name).filter((other) => other !== name);
@@ -83,7 +100,7 @@ async function restoreNode(context: Context, argv: RestoreArguments, config: str
       ? `${name} is its only member. Start it.`
       : `Do the same for ${others.join(", ")}, with ${sameOptions(argv)}. Then start them all.`,
   ]);
-  for (const note of notes) context.err.write(`note: ${visible(note)}\n`);
+  for (const note of [...notes, ...early]) context.err.write(`note: ${visible(note)}\n`);
   return EXIT.done;
 }
 
@@ -100,6 +117,7 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
     throw usageError(`--initial-cluster is "${initialCluster}", but must be ${MEMBERS_ALLOWED}`);
   const path = directoryArgument(context, "--data-dir", dataDir);
   const own = unescapeText(name);
+  if (isLocation(context, argv.file)) await (await import("@raftkv/node/internal")).demandEmpty(path);
   const targets = [{ name: own, dataDir: path }];
   const restored = await withOptions(context, argv, (options) => run({ ...options, members, targets }));
   tell(context, argv, restored, path, [
@@ -120,6 +138,7 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
   };
   checkWish(wish);
   const directory = directoryArgument(context, "--dir", argv.dir ?? DEFAULT_DIRECTORY);
+  if (isLocation(context, argv.file)) requireEmpty(directory, argv.dir);
   const restored = await withOptions(context, argv, async (options) => {
     const made = makeDirectory(directory);
     try {
@@ -227,11 +246,13 @@ function tell(
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   const { holdExpiry, json } = argv;
-  const repeatsTokens =
-    bumpOf(argv) === 0 && (argv.bumpRevision !== undefined || !isLocation(context, argv.file));
-  const tokens =
-    `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
-    `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`;
+  // A location knows nothing of a cluster that never stored an object there (B9).
+  const isAboveLocation = argv.bumpRevision === undefined && isLocation(context, argv.file);
+  const repeatsTokens = isAboveLocation || bumpOf(argv) === 0;
+  const tokens = isAboveLocation
+    ? `Fencing tokens go on above ${revision}. They repeat only if a cluster was restored from here before, and stored nothing here: then restore with --mark-compacted --bump-revision ${revision + BUMP_REVISION}.`
+    : `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
+      `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`;
   if (json) {
     if (repeatsTokens) context.err.write(`note: ${tokens}\n`);
     sayJson(context, {

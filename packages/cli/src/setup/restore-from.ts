@@ -1,0 +1,38 @@
+import { setTimeout as pause } from "node:timers/promises";
+import type { Context } from "../base/context.js";
+import { demandLatest, withBackup } from "../input/backup-source.js";
+import type { BackupArguments } from "../input/backup-source.js";
+import { shellWord } from "../output/shell-word.js";
+
+/** A sound backup has everything that is older than this. */
+const LAG_MS_MAX = 120_000;
+/** Writes that were under way at some moment reach the location within this time, by default. */
+const SETTLE_MS = 6_000;
+/** The operator's machine may lack the mount or the credentials that the nodes have. */
+const OUT_OF_REACH = ["BACKUP_MISSING", "BACKUP_DENIED", "BACKUP_UNAVAILABLE"];
+
+/**
+ * Tries the key, and returns the arguments with which every member is restored. A copy gets a fixed moment, because its
+ * source goes on writing.
+ */
+export async function restoreArguments(
+  context: Context,
+  argv: BackupArguments & { readonly location: string },
+  url: string,
+  isCopy: boolean,
+): Promise<string> {
+  const timeMs = await withBackup(context, argv, { doing: "reading", point: null }, async (opened) => {
+    demandLatest(opened);
+    for (const snapshot of opened.backup.snapshots.slice(-1)) await opened.folder.manifest(snapshot);
+    return opened.backup.toMs;
+  }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code === "BACKUP_KEY" || !error.code?.startsWith("BACKUP_")) throw error;
+    const what = OUT_OF_REACH.includes(error.code)
+      ? "the backup was not tried from this machine"
+      : "the restore may need more options";
+    context.err.write(`warning: ${what}: ${error.message}\n`);
+    return Date.now() - LAG_MS_MAX;
+  });
+  if (isCopy) await pause(Math.max(0, Math.min(SETTLE_MS, timeMs + SETTLE_MS - Date.now())));
+  return `${shellWord(url)}${isCopy ? ` --at ${new Date(timeMs).toISOString()}` : ""}`;
+}

@@ -1,0 +1,116 @@
+import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { closeWithTest, until } from "@raftkv/kit";
+import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
+import { expect } from "chai";
+import { backupPlace } from "../support/backed-up.js";
+import { PATIENTLY, raftkv } from "../support/captured.js";
+
+describe("the backup of a cluster from `raftkv setup`", () => {
+  let place: ReturnType<typeof backupPlace>;
+  const config = (dir: string): string => join(place.cwd, dir, "nodes/n1/raftkv.yaml");
+  /** No variable names a key. */
+  const run = async (...args: string[]) => {
+    const env = { RAFTKV_CLIENT_DIR: join(place.cwd, "shop/clients/root") };
+    const { code, err, out } = await raftkv(args, { cwd: place.cwd, env });
+    return `${code}: ${err}${out.toString()}`;
+  };
+  const restore = (dir: string, ...more: string[]) =>
+    run("backup", "restore", place.location, "--config", config(dir), ...more);
+  const setup = async (dir: string, ...more: string[]) =>
+    run(
+      "setup",
+      `n1=127.0.0.1:${(await freePorts(2)).join(":")}`,
+      "--dir",
+      dir,
+      "--backup-to",
+      place.location,
+      ...more,
+    );
+  async function start(dir: string, more = {}) {
+    const raw = {
+      config: config(dir),
+      backupEveryMs: 50,
+      logLevel: "silent",
+      walSegmentBytes: "1MiB",
+      ...more,
+    };
+    const node = closeWithTest(await startNode(parseNodeOptions(raw, {})));
+    await until(
+      "the backup is verified",
+      async () => (await node.status()).backupPromise?.verifiedMs ?? null,
+    );
+    return node;
+  }
+  let node: Awaited<ReturnType<typeof start>>;
+  beforeEach(async () => {
+    place = backupPlace();
+    await setup("shop", "--backup-key-file", place.keyFile);
+    node = await start("shop");
+  });
+  afterEach(async () => {
+    await node.close();
+    rmSync(place.cwd, { recursive: true, force: true });
+  });
+
+  it("is verified with the key of the variable, the settings or the setup directory, unless it is stale", async () => {
+    expect(await run("status", PATIENTLY)).to.match(/^0: backup: .*, back to .*; verified \d.*\nNAME/);
+    await node.close();
+    expect((await place.run("backup", "verify", place.location)).code).to.equal(0);
+    expect((await raftkv(["backup", "verify", place.location, "--config", config("shop")])).code).to.equal(0);
+    expect(await run("backup", "verify", place.location, "--max-age", "2h")).to.match(/^0: /);
+    expect(await run("backup", "verify", place.location, "--max-age", "1ms")).to.match(/^1: .*BACKUP_STALE/);
+    truncateSync(place.objects("parts")[0] ?? "", 70);
+    expect(await run("backup", "list", place.location)).to.match(/^1: .*without all parts/);
+  });
+
+  it("is not replayed for a running node, and a copy is not taken for it unasked (B15)", async () => {
+    expect(await restore("shop")).to.match(/^\d+: error: n1 is running/);
+    const { clusterId } = await node.status();
+    await node.close();
+    await setup("staging", "--backup-key-file", place.keyFile);
+    expect(await restore("staging")).to.match(/^0: [^]*Fencing tokens go on above/);
+    await (await start("staging")).close();
+    expect(await restore("shop")).to.match(/^2: .*this node belonged to.*BACKUP_AMBIGUOUS/);
+    for (const lost of ["data", "state"]) rmSync(join(config("shop"), "..", lost), { recursive: true });
+    expect(await restore("shop")).to.match(/^2: .*a copy of this node's cluster.*BACKUP_AMBIGUOUS/);
+    expect(await restore("shop", "--cluster", clusterId ?? "")).to.match(/^0: /);
+  });
+
+  it("is not given a new key in silence", async () => {
+    expect(await setup("new")).to.contain("which this new key does not open");
+    const { err } = await place.run("backup", "restore", place.location, "--config", config("new"));
+    expect(err).to.contain("n1 will encrypt with the key in");
+    const wrong = ["--backup-key-file", "new/backup.key"];
+    expect(await setup("third", "--restore-from", place.location, ...wrong)).to.match(/^2: .*BACKUP_KEY/);
+    expect(await run("setup", "backup", place.location, "--dir", "shop", ...wrong)).to.match(
+      /^2: .*FILE_EXISTS/,
+    );
+    expect(await run("setup", "refresh", "--dir", "shop", PATIENTLY)).not.to.contain("warning");
+    cpSync(join(place.cwd, "new/backup.key"), join(place.cwd, "shop/backup.key"));
+    expect(await run("setup", "refresh", "--dir", "shop", PATIENTLY)).to.contain(
+      "does not begin with the key",
+    );
+  });
+
+  it("keeps its key and settings under a new CA, and ends only by `backup accept`", async () => {
+    await node.close();
+    const files = [
+      "backup.key",
+      "nodes/n1/raftkv.yaml",
+      "ca/ca.pem",
+      "nodes/n1/key.pem",
+      "clients/root/key.pem",
+    ];
+    const read = (): string[] => files.map((file) => readFileSync(join(place.cwd, "shop", file), "utf8"));
+    const before = read();
+    expect(await run("setup", "renew", "--new-ca", "--dir", "shop")).to.match(/^0: /);
+    expect(read().map((text, at) => text === before[at])).to.deep.equal([true, true, false, false, false]);
+    writeFileSync(config("shop"), (before[1] ?? "").replaceAll(/^backup-.*/gm, ""));
+    node = await start("shop");
+    expect(await run("auth", "enable", "--create-root", PATIENTLY)).to.match(/^0: /);
+    expect(await run("status", PATIENTLY)).to.contain("n1 has no backup");
+    expect(await run("backup", "accept", PATIENTLY)).to.equal("0: the cluster now expects no backup\n");
+    expect(await run("status", PATIENTLY)).not.to.contain("backup");
+  });
+});
