@@ -13,7 +13,7 @@ import type { EntryFiller } from "../tables/merge-tables.js";
 import { SplitDatabase } from "./split-database.js";
 import type { EntryOffsets, EntrySource } from "../tables/entries.js";
 import { SortedTables } from "../tables/sorted-tables.js";
-import type { TablesOptions } from "../tables/sorted-tables.js";
+import type { TablesOptions } from "../tables/tables-options.js";
 
 const OPEN_FILES_MAX = 1_000;
 

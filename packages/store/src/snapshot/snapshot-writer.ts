@@ -8,7 +8,7 @@ import { makeAllDurable } from "../disk/make-durable.js";
 import { REAL_DISK, storeOptions } from "../options.js";
 import type { StoreDisk, StoreOptions } from "../options.js";
 import { isChange, isLatestKey } from "../record/record-keys.js";
-import type { TablesOptions } from "../tables/sorted-tables.js";
+import type { TablesOptions } from "../tables/tables-options.js";
 import { SnapshotCheck } from "./snapshot-check.js";
 
 /**

@@ -25,6 +25,7 @@ import type { TableSize } from "./table-writer.js";
 import { TableIterator } from "./table-iterator.js";
 import { TableScan } from "./table-scan.js";
 import type { TablesView } from "./table-scan.js";
+import type { TablesOptions } from "./tables-options.js";
 
 /** With more tables than this, writers wait for merges. */
 const TABLES_MAX = 64;
@@ -39,18 +40,6 @@ const TABLES_PER_REST_MS = 12;
  * small because the copies keep using disk space after the merge.
  */
 const FILLING_SHARE = 1 / 8;
-
-export interface TablesOptions {
-  /** The write buffer is flushed to a table when it exceeds this size. */
-  readonly writeBufferBytes: number;
-  readonly scanStepsPerEntry?: number;
-  /** If true, the tables must not exist yet. If false, they must exist. */
-  readonly create: boolean;
-  /** Is awaited between the slices of a flush, in place of a brief pause. */
-  readonly betweenTurns?: () => Promise<void>;
-  /** The number of live keys, which tells whether the tables are worth a search for gaps. */
-  readonly liveKeys?: number;
-}
 
 /**
  * A log-structured merge tree (O'Neil et al., 1996). Writes are buffered in memory and flushed as immutable sorted
