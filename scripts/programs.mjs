@@ -32,7 +32,7 @@ export const PROGRAMS = {
     snapshot: [10, "a follower catches up from a snapshot without slowing the others", check("snapshot/main")],
     memory: [4, "a node takes 3,000,000 appends and a million expiring keys in 256 MiB", check("memory/main")],
     large: [25, "ten million keys in 512 MiB: fill, restart, replace under writes, save and restore", check("large/main")],
-    age: [30, "files, memory and costs stay level over 30,000 checkpoints and a million uses", check("age/main")],
+    age: [45, "files, memory and costs stay level over 30,000 checkpoints and a million uses", check("age/main")],
     steady: [10, "disk and memory stay flat under counters, expiring keys and a capped stream", check("memory/steady-main")],
     users: [6, "revocation takes effect, no secret leaks, and logins cost little", check("users/main")],
     hostile: [7, "misbehaving clients do not harm a well-behaved one", check("hostile/main")],

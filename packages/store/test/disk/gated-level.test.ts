@@ -68,7 +68,8 @@ describe("GatedLevel", () => {
     filled.put(Buffer.from("b"), Buffer.from("v"));
     const keys = async (): Promise<string> => {
       const iterator = level.iterator(ALL);
-      const found = await iterator.nextv(10).finally(() => iterator.close());
+      const found = await iterator.nextv(10);
+      await iterator.close();
       return found.map(([key]) => key.toString()).join("");
     };
     const [close, manifests] = [bare.close.bind(bare), files(/^MANIFEST/)];

@@ -58,7 +58,8 @@ class CountingDisk implements StoreDisk {
       isLong: false,
       liveAt: Infinity,
     });
-    await scan.load().finally(() => scan.close());
+    await scan.load();
+    await scan.close();
     return scan.current === null;
   }
 }
