@@ -66,7 +66,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
 
   it("is not replayed for a running node, and a copy is not taken for it unasked (B15)", async () => {
     expect(await restore("shop")).to.match(/^\d+: error: n1 is running/);
-    const { clusterId } = await node.status();
+    const { clusterId, members } = await node.status();
     await node.close();
     await setup("staging", "--backup-key-file", place.keyFile);
     expect(await restore("staging")).to.match(/^0: [^]*Fencing tokens go on above/);
@@ -74,6 +74,8 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     expect(await restore("shop")).to.match(/^2: .*this node belonged to.*BACKUP_AMBIGUOUS/);
     for (const lost of ["data", "state"]) rmSync(join(config("shop"), "..", lost), { recursive: true });
     expect(await restore("shop")).to.match(/^2: .*a copy of this node's cluster.*BACKUP_AMBIGUOUS/);
+    const byHand = ["--name", "n1", "--data-dir", "by-hand", "--initial-cluster", `n1=${members[0]?.peer}`];
+    expect(await run("snapshot", "restore", place.location, ...byHand)).to.match(/^2: .*BACKUP_AMBIGUOUS/);
     expect(await restore("shop", "--cluster", clusterId ?? "")).to.match(/^0: /);
   });
 

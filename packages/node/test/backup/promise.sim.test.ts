@@ -178,10 +178,13 @@ describe("the retention (B14)", () => {
       const first = await begin(cluster);
       await restart(cluster, ["n1", "n2"], { backupKeepMs: 1_000 });
       await lead(cluster, "n1");
+      // The retention of a member that is down counts too.
+      await cluster.stop("n3");
       await writeFor(cluster, await cluster.connect(), 5_000);
       await finds(cluster, "n1", "retention");
       expect(await restoredValue(cluster, first, "first")).to.equal("value");
-      await restart(cluster, ["n3"], { backupKeepMs: 1_000 });
+      cluster.configure("n3", { backupKeepMs: 1_000 });
+      await cluster.start();
       await writeFor(cluster, await cluster.connect(), 6_000);
       await finds(cluster, "n1");
       expect((await cluster.backup.latest()).snapshots[0]?.revision).to.be.above(first);

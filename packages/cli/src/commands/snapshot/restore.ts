@@ -24,6 +24,7 @@ import type { ReadPointArguments } from "../../connect/read-point.js";
 import { isLocation, withCatalog, withSnapshotOf } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { bytesProgress } from "../../output/progress-lines.js";
+import { addressOf } from "../../setup/machines.js";
 import { asDamageError } from "./inspect.js";
 import { BUMP_REVISION, beforeReplay, restoreWithSettings } from "./restore-node.js";
 
@@ -119,7 +120,12 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
   const own = unescapeText(name);
   if (isLocation(context, argv.file)) await (await import("@raftkv/node/internal")).demandEmpty(path);
   const targets = [{ name: own, dataDir: path }];
-  const restored = await withOptions(context, argv, (options) => run({ ...options, members, targets }));
+  const [peer = ""] = members
+    .filter((member) => member.name === own)
+    .map(({ host, port }) => addressOf(host, port));
+  const restored = await withOptions(context, { ...argv, own: { clusterId: null, peer } }, (options) =>
+    run({ ...options, members, targets }),
+  );
   tell(context, argv, restored, path, [
     `restored ${own} in ${path}`,
     `Do the same for each member (${members.map((member) => member.name).join(", ")}), with ${sameOptions(argv)}. ` +
