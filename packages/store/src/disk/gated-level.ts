@@ -4,6 +4,7 @@ import { isError } from "../bytes/errors.js";
 import { briefPause } from "../bytes/turns.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import type { DatabaseBatch, IteratorOptions, LevelDatabase } from "./database.js";
+import { emptiedAtClose } from "./emptied-iterator.js";
 import { nodeFileSystem } from "./file-system.js";
 import type { SeekingIterator, SeekingLevel } from "./level-scan.js";
 
@@ -61,7 +62,7 @@ export class GatedLevel implements SeekingLevel {
   }
 
   iterator(options: IteratorOptions): SeekingIterator {
-    const opened = this.#enter(async () => this.#level.iterator(options));
+    const opened = this.#enter(async () => emptiedAtClose(this.#level.iterator(options), options));
     // The caller learns of a failure from `nextv`.
     opened.catch(() => undefined);
     let target: Buffer | null = null;

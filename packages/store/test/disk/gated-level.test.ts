@@ -85,6 +85,20 @@ describe("GatedLevel", () => {
     expect(files(/^MANIFEST/)).not.to.deep.equal(manifests);
   });
 
+  it("S15: frees the records that closed iterators have read, without a collection of those iterators", async () => {
+    const { level } = await open();
+    const batch = level.batch();
+    batch.put(Buffer.from("a"), Buffer.alloc(1_000_000, 1));
+    await batch.write({ sync: false });
+    const iterators = Array.from({ length: 400 }, () => level.iterator(ALL));
+    const before = process.memoryUsage.rss();
+    for (const iterator of iterators) {
+      expect(await iterator.nextv(10)).to.have.length(1);
+      await iterator.close();
+    }
+    expect((process.memoryUsage.rss() - before) / iterators.length).to.be.below(600_000);
+  });
+
   it("S20: stays open while one of two iterators does", async () => {
     const { files, level } = await open();
     await put(level, "a");

@@ -5,6 +5,10 @@ const inGate = mutantsIn("disk/gated-level.ts", "disk/gated-level");
 const inFinder = mutantsIn("tables/gaps/gap-finder.ts", "tables/gaps");
 
 export const MUTANTS_OF_AGEING: readonly Mutant[] = [
+  mutantsIn("disk/emptied-iterator.ts", "disk/gated-level")("S15", "a closed iterator keeps its records", [
+    "await iterator.nextv(1);",
+    "",
+  ]),
   inGate("S19", "a flush is believed", ["of logs)", "of logs.slice(9))"]),
   inGate("S19", "a flush is repeated beside writes", [
     "this.#withoutWrites(() => this.#flushAlone())",

@@ -75,6 +75,8 @@ export class Level {
       return taken;
     };
     return {
+      seek: (target: Buffer) =>
+        void (at = records.filter(([key]) => (reverse ? key > textOf(target) : key < textOf(target))).length),
       nextv: (count: number) => promised(() => take(count)),
       close: () => Promise.resolve(),
     };
