@@ -115,7 +115,7 @@ export function assemble(
     vitalsOf: (id) => frontend.vitals.of(id),
     onLess: () => frontend.admission.spaceLost(),
   });
-  const recovery = new SpaceRecovery(space, transport.rooms, onFailed);
+  const recovery = new SpaceRecovery(space, transport.rooms, () => frontend.vitals.intactStores(), onFailed);
   const metrics = createMetrics({
     node: options.name,
     fsmSyncMode: options.fsmSyncMode,

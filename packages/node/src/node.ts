@@ -3,7 +3,6 @@ import { levelFailure } from "@raftkv/store";
 import type { LogWriter } from "raft-ts";
 import { assemble } from "./assembly.js";
 import type { Assembly } from "./assembly.js";
-import { ROOM } from "./base/room.js";
 import { ReplicaDiffersError } from "./base/errors.js";
 import type { Timings } from "./base/timings.js";
 import { withResolvers } from "./base/with-resolvers.js";
@@ -185,7 +184,7 @@ export class Node implements RunningNode {
       logger: this.#logger,
       timings: this.#timings,
       space: this.#parts.space,
-      takesDeletes: () => this.#parts.clusterSpace.room >= ROOM.deletes,
+      room: () => this.#parts.clusterSpace.room,
       isStranded: (member) => this.#parts.recovery.isStranded(member),
       send: (peer, lane, bytes) => this.#transport.send(peer, lane, bytes),
       logFormat: this.#formation.identity().logFormat,

@@ -103,7 +103,8 @@ export class Logins {
 
   async #mayBeAnother(connection: Connection): Promise<boolean> {
     const reply = await this.#ask(connection, { kind: "connection" }).catch(() => null);
-    return reply === null || (reply.user !== null && reply.user !== this.#credentials.user);
+    // A certificate that names nobody now may name a user once the node has applied more of its log.
+    return reply?.user === null ? connection.hasCertificate : reply?.user !== this.#credentials.user;
   }
 
   /** Tries the cheapest proof first: the connection's existing login, then the ticket, then the password. */

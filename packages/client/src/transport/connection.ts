@@ -1,4 +1,5 @@
 import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
 import {
   ByNumber,
   PROTOCOL_VERSION_MAX,
@@ -149,6 +150,12 @@ export class Connection {
   /** Whether requests that need a leader may be sent here. */
   get mayAsk(): boolean {
     return this.askAgainAt === 0;
+  }
+
+  /** Whether this side has a certificate. It is taken to have one if the runtime cannot tell. */
+  get hasCertificate(): boolean {
+    const own = (this.#stream as Partial<TLSSocket> | null)?.getCertificate?.();
+    return !own || "raw" in own;
   }
 
   /** Whether the socket's buffer is over its limit. Senders must then wait for `roomAgain` (J). */

@@ -38,6 +38,7 @@ describe("a client's ticket", () => {
     [4, "root", false],
     [4, "ann", true],
     [4, null, true],
+    [4, "a later user", false],
     [5, "root", true],
   ] as const)
     it(`A5: a failed login ${isKept ? "keeps" : "ends"} a connection of version ${version} with the certificate of ${certified ?? "nobody"}`, async () => {
@@ -45,9 +46,20 @@ describe("a client's ticket", () => {
         const logIn = async (_id: number, request: WireRequest): Promise<object> =>
           (request[3] as unknown[])[1] === "ann"
             ? { op: REPLY_ERROR, code, message: "not now", retryable: code === "UNAVAILABLE", leader: null }
-            : { op: Op.login, enabled: true, user: certified, ticket: null, ttlMs: 0 };
+            : {
+                op: Op.login,
+                enabled: true,
+                user: certified === "a later user" ? null : certified,
+                ticket: null,
+                ttlMs: 0,
+              };
         const ends: Error[] = [];
-        const connection = { logIn, welcome: { version }, fail: (error: Error) => ends.push(error) };
+        const connection = {
+          logIn,
+          hasCertificate: certified !== null,
+          welcome: { version },
+          fail: (error: Error) => ends.push(error),
+        };
         const credentials = { user: "ann", password: async () => Buffer.from("secret") };
         const owner = { hasTls: true, nextRequestId: () => 2, anyConnection: () => null };
         const logins = new Logins(credentials, 60_000, owner);

@@ -29,10 +29,10 @@ export function overloaded(message: string): RequestRefusal {
 }
 
 /** The write had no effect because the disk is full. A retry may succeed under a new leader or once space is freed. */
-export function noSpace(cause: string): RequestRefusal {
+export function noSpace(cause: string, remedy: string): RequestRefusal {
   return {
     code: "NO_SPACE",
-    message: `${cause}; free or add space, or run \`raftkv admin compact\`, which also frees that of deleted keys`,
+    message: `${cause}; ${remedy}`,
     leader: null,
     retryAfterMs: NO_SPACE_RETRY_MS,
   };

@@ -32,6 +32,9 @@ export const COPIES = 3;
 /** To prevent flapping, recovery requires free space to exceed the threshold by this fraction. */
 const HYSTERESIS = 1 / 16;
 
+/** People need more time than the node does, so they are warned at this part of the disk, unless that is still much. */
+const WARNING = { part: 1 / 10, bytesMax: 4 * 1024 ** 3 };
+
 /** Inodes have the thresholds of bytes, with a reserve for the files that a few checkpoints and merges create. */
 const INODES = { reserveBytes: 256, segmentBytes: 2 };
 
@@ -71,6 +74,7 @@ export class DiskSpace {
   readonly #options: DiskSpaceOptions;
   readonly #statfs: (path: string) => Promise<FileSystemSpace>;
   #freeBytes = 0;
+  #warningBytes = 0;
   /** The estimated space used since the last check. */
   #spentBytes = 0;
   #thresholds: SpaceThresholds = { spare: 0, writes: 0, deletes: 0, upkeep: 0, snapshot: 0 };
@@ -102,9 +106,14 @@ export class DiskSpace {
     return this.#freeBytes;
   }
 
+  get thresholds(): SpaceThresholds {
+    return this.#thresholds;
+  }
+
   /** What is running out, or null while there is space to spare. */
   get low(): "bytes" | "inodes" | null {
-    return this.hasSpare ? null : this.#inodes?.areLow === true ? "inodes" : "bytes";
+    if (this.hasSpare && this.#freeBytes >= this.#warningBytes) return null;
+    return this.#inodes?.areLow === true ? "inodes" : "bytes";
   }
 
   get room(): Room {
@@ -202,6 +211,7 @@ export class DiskSpace {
     if (isGuessed === true) this.#warnOfGuess(bsize);
     this.#thresholds = watermarks(bsize * blocks, this.#options);
     this.#freeBytes = bsize * bavail;
+    this.#warningBytes = Math.min(WARNING.part * bsize * blocks, WARNING.bytesMax);
     const { inflightBytes, unappliedBytes } = this.#options;
     const left = this.#freeBytes - Math.max(COPIES * inflightBytes(), unappliedBytes());
     const { directory, hasNextSegment, logger, onFull, segmentBytes } = this.#options;

@@ -2,6 +2,7 @@ import type { Lane, PackedFrame } from "@raftkv/protocol";
 import type { GroupId, LogWriter, ServerId } from "raft-ts";
 import type { NodeRecord } from "../data-dir/identity.js";
 import type { ReplicaDiffersError } from "../base/errors.js";
+import type { Room } from "../base/room.js";
 import type { Timings } from "../base/timings.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { LeadershipOptions } from "./leadership.js";
@@ -17,8 +18,8 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly log: LogWriter;
   readonly timings: Timings;
   readonly space: SpaceForEntries;
-  /** Returns whether the leader and a majority have room for deletions (W14). */
-  readonly takesDeletes: () => boolean;
+  /** Returns what the leader and a majority have room for (W14). */
+  readonly room: () => Room;
   /** Returns whether only a snapshot can give a member room again (W15). */
   readonly isStranded: (member: ServerId) => boolean;
   readonly send: (peer: ServerId, lane: Lane, frame: PackedFrame) => void;

@@ -183,7 +183,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
     hashCheckDue: (nowMs) => data?.hashChecks.due(nowMs) ?? null,
     time,
     historyKeepMs: () => history.keepMs,
-    takesDeletes: host.takesDeletes,
+    room: host.room,
     floor: () => replica?.store?.compactionFloor ?? Infinity,
     nowMs: () => performance.now(),
   });

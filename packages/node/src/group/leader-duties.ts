@@ -11,6 +11,8 @@ import {
 import type { Command, CommandResult, Envelope, Settings, StateMachine } from "@raftkv/fsm";
 import { logIndex, term } from "raft-ts";
 import type { LogIndex, Term } from "raft-ts";
+import { ROOM } from "../base/room.js";
+import type { Room } from "../base/room.js";
 import type { LeaderCalendar } from "./time/leader-calendar.js";
 import { Upkeep } from "./upkeep/upkeep.js";
 import { entryBytes } from "./writes/entry-bodies.js";
@@ -58,8 +60,8 @@ export interface LeaderDutiesOptions {
   readonly time: LeaderCalendar;
   /** Returns how long old revisions are kept. With 0 they are kept until a client compacts them. */
   readonly historyKeepMs: () => number;
-  /** Expiry and trimming wait while this returns false, because they would use up the last reserve (W12). */
-  readonly takesDeletes: () => boolean;
+  /** Expiry and trimming wait for room, because they would use up the last reserve (W12). */
+  readonly room: () => Room;
   readonly floor: () => number;
   /** A monotonic clock. */
   readonly nowMs: () => number;
@@ -78,6 +80,8 @@ export class LeaderDuties {
   /** The no-op that started this term, or null once it is applied. Until then the leader proposes nothing itself. */
   #opening: { readonly index: LogIndex; readonly term: Term } | null = null;
   #elected = false;
+  /** Log time stands still at this value while there is no room for renewals, as it does without a leader (F5). */
+  #pausedMs: number | null = null;
   /**
    * The replicated settings object that was last found to match this node's settings. The comparison is skipped until
    * that object changes, because comparing on every call would take 1/6 of an idle leader's CPU.
@@ -96,7 +100,7 @@ export class LeaderDuties {
   }
 
   stampMs(): number {
-    return this.#clock.stampMs(this.#options.nowMs());
+    return this.#pausedMs ?? this.#clock.stampMs(this.#options.nowMs());
   }
 
   /** Returns the current log time on a leader, otherwise the log time of the last applied entry. */
@@ -140,6 +144,7 @@ export class LeaderDuties {
     this.#options.time.ended();
     this.#opening = null;
     this.#elected = false;
+    this.#pausedMs = null;
     this.#upkeep = null;
     this.#compactedAtMs = -Infinity;
     this.#proposed = null;
@@ -158,6 +163,7 @@ export class LeaderDuties {
 
   /** Returns the next command to propose, or null if none is due. */
   next(): LogProposal | null {
+    if (this.#elected) this.#pauseWithoutRoom();
     if (!this.#elected || this.#proposed !== null) return null;
     const machine = this.#options.machine();
     const command = machine === null ? null : (this.#dueCommand(machine) ?? this.#dueUpkeep(machine));
@@ -185,8 +191,18 @@ export class LeaderDuties {
     return this.#upkeep?.isScanning === true;
   }
 
+  #pauseWithoutRoom(): void {
+    if (this.#options.room() === ROOM.none) this.#pausedMs = this.stampMs();
+    else if (this.#pausedMs !== null) {
+      this.#clock.deposed();
+      this.#clock.elected(this.#options.nowMs(), this.#pausedMs);
+      this.#pausedMs = null;
+      this.#compactedAtMs = -Infinity;
+    }
+  }
+
   #dueUpkeep(machine: StateMachine): Command | null {
-    if (machine.settings.logFormat < STREAMS_FORMAT || !this.#options.takesDeletes()) return null;
+    if (machine.settings.logFormat < STREAMS_FORMAT || this.#options.room() < ROOM.deletes) return null;
     if (this.#upkeep?.machine !== machine)
       this.#upkeep = new Upkeep(machine, () => this.#options.time.agreedMs());
     return this.#upkeep.next(this.stampMs());
@@ -203,9 +219,9 @@ export class LeaderDuties {
     const formatMax = logFormat < LOG_FORMAT ? formatOfAll() : null;
     if (formatMax !== null && formatMax > logFormat)
       return { kind: "settingsChange", settings: { logFormat: Math.min(formatMax, LOG_FORMAT) } };
-    const ofCalendar = time.due();
+    const ofCalendar = this.#pausedMs === null ? time.due() : null;
     if (ofCalendar !== null) return ofCalendar;
-    const { nextDueMs } = machine;
+    const nextDueMs = this.#pausedMs === null ? machine.nextDueMs : null;
     if (nextDueMs !== null && this.#clock.untilMs(nextDueMs, nowMs()) === 0) return { kind: "clock" };
     const revision = this.#compactionDue(machine);
     if (revision !== null) return { kind: "compact", revision };
@@ -220,7 +236,8 @@ export class LeaderDuties {
   #compactionDue(machine: StateMachine): number | null {
     const historyKeepMs = this.#options.historyKeepMs();
     const { isHeld, skippedMs } = machine.calendar;
-    const nowMs = this.stampMs();
+    // History ages during a pause too, since its compaction may end that.
+    const nowMs = this.#clock.stampMs(this.#options.nowMs());
     const isTooSoon = nowMs < this.#compactedAtMs + historyKeepMs / COMPACTIONS_PER_KEEP;
     if (historyKeepMs === 0 || isHeld || isTooSoon) return null;
     const revision = machine.revisionAt(nowMs + skippedMs - historyKeepMs);

@@ -9,6 +9,9 @@ const ROUND_MS = 1_000;
 /** A snapshot that did not fit is tried again once the leader's store has shrunk to this part. */
 const SHRUNK_PART = 3 / 4;
 
+/** Asks the members how far they have applied the log. Only those answer that have an intact store. */
+type AskStores = () => Promise<number[]>;
+
 /**
  * Wins back the space of a full disk (W15). Checkpoints cut the log and start the collection of compacted history. A
  * member that is too full to follow the log never reaches the compaction, so it takes the leader's smaller store instead.
@@ -18,14 +21,21 @@ export class SpaceRecovery {
   storeBytes = NaN;
   readonly #disk: DiskSpace;
   readonly #rooms: ReadonlyMap<string, RoomReport>;
+  readonly #askStores: AskStores;
   readonly #onFailed: (error: unknown) => void;
   #nextMs = 0;
   /** The largest size of the leader's store since this member last tried to fetch it, and its own index then. */
   #tried = { bytes: Infinity, index: -1 };
 
-  constructor(disk: DiskSpace, rooms: ReadonlyMap<string, RoomReport>, onFailed: (error: unknown) => void) {
+  constructor(
+    disk: DiskSpace,
+    rooms: ReadonlyMap<string, RoomReport>,
+    askStores: AskStores,
+    onFailed: (error: unknown) => void,
+  ) {
     this.#disk = disk;
     this.#rooms = rooms;
+    this.#askStores = askStores;
     this.#onFailed = onFailed;
   }
 
@@ -57,7 +67,7 @@ export class SpaceRecovery {
     const unknown = mayLackRoom && !group.leads ? 0 : NaN;
     this.storeBytes = sizes === undefined ? unknown : sizes.historyBytes + sizes.latestBytes;
     if (!mayLackRoom) return;
-    if (group.data?.snapshots.lacksRoom === true) this.#fitSnapshot(group);
+    if (group.data?.snapshots.lacksRoom === true) await this.#fitSnapshot(group);
     const stranded = progress.filter(({ id, state }) => state !== "snapshot" && this.isStranded(id));
     // A snapshot holds compacted history until that is collected, which begins at a checkpoint (S4).
     const isCompacted = (store?.compactionFloor ?? 0) > (store?.checkpointed?.floor ?? 0);
@@ -66,16 +76,26 @@ export class SpaceRecovery {
     for (const { id: peer } of stranded) group.happened({ kind: "unreachable", peer });
   }
 
-  #fitSnapshot({ appliedIndex: index, data, healing, status }: Group): void {
-    const { configuration, incomingSnapshot, lastIndex, leader } = status;
-    const bytes = this.#rooms.get(leader ?? "")?.storeBytes ?? NaN;
+  async #fitSnapshot(group: Group): Promise<void> {
+    const index = group.appliedIndex;
+    const bytes = this.#rooms.get(group.status.leader ?? "")?.storeBytes ?? NaN;
     if (Number.isNaN(bytes)) return;
     const mayFit = index !== this.#tried.index || bytes < SHRUNK_PART * this.#tried.bytes;
     if (mayFit || bytes > this.#tried.bytes) this.#tried = { bytes, index };
-    // A snapshot beyond this member's log was committed by a majority of the others. They hold all that this store does,
-    // unless one of them is a witness.
-    const isOutdated = (incomingSnapshot?.index ?? 0) > lastIndex && configuration.witnesses.length === 0;
-    if (mayFit) data?.snapshots.retry();
-    else if (isOutdated && bytes < this.storeBytes + this.#disk.headroomBytes) healing?.giveUpStore();
+    if (mayFit) group.data?.snapshots.retry();
+    else if (bytes < this.storeBytes + this.#disk.headroomBytes)
+      giveUpIfSpare(group, await this.#askStores());
   }
+}
+
+/**
+ * A majority once held what this store does, but may have lost it since. Only stores that are ahead count, so that two
+ * members never rely on each other.
+ */
+function giveUpIfSpare({ data, healing, status }: Group, appliedIndexes: readonly number[]): void {
+  const { configuration, incomingSnapshot, lastIndex } = status;
+  const copies = appliedIndexes.filter((index) => index > lastIndex).length;
+  const isSpare = 2 * copies > Math.max(2, configuration.voters.length, configuration.outgoing.length);
+  const isOutdated = (incomingSnapshot?.index ?? 0) > lastIndex;
+  if (isOutdated && isSpare && data?.snapshots.lacksRoom === true) healing?.giveUpStore();
 }

@@ -27,7 +27,7 @@ export class Callers {
     return this.#stepsLeft === 0 && this.names.length === 0;
   }
 
-  /** The members that have called, and still count. */
+  /** The members of a calling cluster that still count. */
   get names(): string[] {
     return this.#stepsLeft > 0 || this.#remembers() ? [...this.#names].sort() : [];
   }
@@ -38,8 +38,16 @@ export class Callers {
     this.#timer ??= new Periodic(() => this.#step(), STEP_MS);
   }
 
-  called({ name }: PeerIdentity): void {
+  /** Whether this node must confirm no other founder, which may not have been called. */
+  get forbidFounding(): boolean {
+    return this.#remembers() && this.#names.size > 0;
+  }
+
+  called({ members, name }: PeerIdentity, self: string): void {
     this.#names.add(name);
+    // The cluster lives on in any of its members, also in one that cannot reach this node.
+    for (const member of this.#remembers() ? members : [])
+      if (member.name !== self && member.serverId !== null) this.#names.add(member.name);
     this.listen();
   }
 

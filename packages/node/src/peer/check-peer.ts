@@ -12,13 +12,18 @@ export const NOT_THEIRS: PeerRefusal = {
 
 /** Rejects a peer that does not belong to a cluster which this node, having none yet, may join (R31, R33, B10). */
 export function otherCluster(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
-  const { formed, hold, lostCluster, record, wantedClusterId } = formation;
+  const { callers, formed, hold, lostCluster, record, wantedClusterId } = formation;
   if (formed) return null;
   const refusal = (message: string): PeerRefusal => ({ code: "WRONG_CLUSTER", message });
   if (hold.reason !== null && peer.clusterId === null) return refusal(`${record.name} ${STILL_HELD}`);
   if (lostCluster !== null && peer.clusterId === null)
     return refusal(
       `${record.name} has lost its data, and ${peer.name} has no cluster: ${afterLoss(lostCluster, formation)}`,
+    );
+  if (callers.forbidFounding && peer.clusterId === null)
+    return refusal(
+      `${record.name} was called by the cluster of ${callers.names.join(", ")}, and founds no other: ` +
+        `join that cluster, or restart ${record.name} if it is gone for good`,
     );
   if (record.restored !== null && peer.clusterId !== null && !lists(peer, record)) {
     return refusal(

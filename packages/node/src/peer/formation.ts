@@ -195,7 +195,7 @@ export class Formation extends Roster {
     if (!this.formed && peer.clusterId !== null && !lists(peer, this.record)) {
       // A cluster also greets the nodes that it has removed, and must not keep those from beginning anew.
       if (!peer.members.some(({ name }) => name === this.record.name)) return NOT_THEIRS;
-      this.callers.called(peer);
+      this.callers.called(peer, this.record.name);
     }
     if (!this.formed && peer.clusterId === null) this.callers.emptied(peer);
     this.hold.met(peer);

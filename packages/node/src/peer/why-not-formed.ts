@@ -22,7 +22,7 @@ export function whyNotFormed(formation: Formation): string {
   if (wantedClusterId !== null) return `this node has not joined yet: waiting for cluster ${wantedClusterId}`;
   if (callers.names.length > 0 && !isJoining && record.restored === null)
     return (
-      `members of a cluster have called this node (${callers.names.join(", ")}), so it forms no other. Run ` +
+      `the cluster of ${callers.names.join(", ")} has called this node, so it forms no other. Run ` +
       `\`raftkv member replace ${name}\` and start it with --join, or restart it if that cluster is gone for good`
     );
   if (callers.names.length > 0) {

@@ -88,12 +88,15 @@ function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Gener
       : `${Math.floor(status.diskFreeBytes / 2 ** 20)} MiB are free`;
   const advice =
     diskLow === "inodes" ? `Look for other programs' files on that file system. ${FREE_SPACE}` : FREE_SPACE;
+  const hurry = status.members.some(({ witness }) => witness)
+    ? " Do so soon, because a witness keeps the log for a member that is behind, and fills up too."
+    : "";
   if (diskFull)
     yield {
       ...about("bad", "disk full", "has a full disk"),
       label: `alarm of ${name}`,
       reason: `its disk is full: ${left}`,
-      advice,
+      advice: `${advice} If a compaction fails or leaves it full, add space or replace the member.${hurry}`,
     };
   else if (diskLow)
     yield {
@@ -117,13 +120,17 @@ function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Gener
 }
 
 function* ofCluster(statuses: readonly NodeStatus[]): Generator<Finding> {
-  const differing = statuses.find(({ hashAlarm }) => hashAlarm);
+  const differing = statuses.findLast(({ hashAlarm }) => hashAlarm);
+  const others = statuses.filter((one) => one.hashAlarm && one !== differing);
   if (differing?.hashAlarm)
     yield {
       level: "bad",
       about: null,
       title: "replicas differ",
-      label: `alarm of ${differing.name}`,
+      label: [
+        ...others.map(({ hashAlarm, name }) => `alarm of ${name}: ${hashAlarm}`),
+        `alarm of ${differing.name}`,
+      ].join("; "),
       reason: differing.hashAlarm,
       advice: 'Keep the data directories, and follow "Replicas differ" in docs/troubleshoot.md.',
     };
@@ -142,8 +149,9 @@ function* ofCluster(statuses: readonly NodeStatus[]): Generator<Finding> {
   if (statuses.some(({ expiryHeld }) => expiryHeld))
     yield {
       ...warning("expiry is suspended"),
-      reason: "nothing expires or is trimmed since a restore",
-      advice: "When the data is as you want it, run `raftkv admin resume-expiry`.",
+      reason: "nothing expires or is trimmed until: raftkv admin resume-expiry",
+      advice:
+        "A restore has suspended it. When the data is as you want it, run `raftkv admin resume-expiry`.",
     };
 }
 

@@ -9,8 +9,8 @@ export interface CertificateEnd {
 }
 
 /**
- * Returns the end of the node's own chain, or of the last trusted CA if that comes first. An old CA that stays in a
- * bundle beside its successor does not count.
+ * Returns the end of the node's own chain, or of a trusted CA if that comes first. An old CA in a bundle does not count
+ * beside a successor of the same subject, or if it had ended before the node's certificate began.
  */
 export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): CertificateEnd {
   const [own, ...sent] = parseAll(chainPem) as [X509Certificate, ...X509Certificate[]];
@@ -28,7 +28,11 @@ export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): C
     const rest = pool.filter((other) => !all.includes(other));
     return earlier(end, latest((known.length > 0 ? known : all).map((issuer) => endOf(issuer, rest))));
   };
-  return earlier(endOf(own, [...sent, ...trusted]), latest(trusted.map((one) => endOf(one, trusted))));
+  const ends = trusted.map((one) => endOf(one, trusted));
+  return trusted
+    .map(({ subject }) => latest(ends.filter((_, at) => trusted[at]?.subject === subject)))
+    .filter((end) => end !== null && end.atMs > Date.parse(own.validFrom))
+    .reduce<CertificateEnd>(earlier, earlier(endOf(own, [...sent, ...trusted]), latest([...ends])));
 }
 
 export function earlier<First extends CertificateEnd | null>(

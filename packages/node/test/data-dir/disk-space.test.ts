@@ -100,6 +100,20 @@ describe("the room on the disk (W12)", () => {
     expect(fulls).to.equal(1);
   });
 
+  it("warns at a tenth of the disk, unless that is more than 4 GiB", async () => {
+    const disk = new SmallDisk(1_000 * MIB);
+    const watched = await watch(disk);
+    for (const [total, free, low] of [
+      [10_000, 1_001, null],
+      [10_000, 999, "bytes"],
+      [1e6, 4_097, null],
+    ] as const) {
+      [disk.totalBytes, disk.freeBytes] = [total * MIB, free * MIB];
+      await looked(disk);
+      expect([watched.low, watched.hasSpare]).to.deep.equal([low, true]);
+    }
+  });
+
   it("counts inodes like bytes, and names them", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     const watched = await watch(disk);

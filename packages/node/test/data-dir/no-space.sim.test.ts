@@ -118,6 +118,47 @@ describe("a cluster whose disks are full (W12)", () => {
       await until("the key expires", async () => (await cluster.leader()).keys === 0);
     }));
 
+  it("lets no lease expire while not even a renewal fits, and advises no compaction then", () =>
+    onSmallDisks(async (cluster, { name }, setFree) => {
+      const client = await cluster.connect();
+      const lease = await client.lease({ ttlSeconds: 10 });
+      await client.put("held", "v", { lease: lease.id });
+      await setFree(cluster.others(name), "none");
+      await pause(30_000);
+      expect(await ask(cluster, name, put("a")))
+        .to.have.property("message")
+        .that.includes("not even a compaction");
+      await setFree(cluster.names, "ample");
+      await pause(REPORT_MS);
+      expect(await cluster.leader()).to.include({ keys: 1 });
+      await until("the abandoned lease ends", async () => (await cluster.leader()).keys === 0);
+    }));
+
+  it("refuses range deletes whose history would take the last reserve, and keeps the order of writes", () => {
+    const disk = new SmallDisk(100 * MIB);
+    const settings = { spaceCheckMs: 10, spaceReserveBytes: MIB, walSegmentBytes: "64KiB" };
+    return simulate({ nodes: 1, settings, partsOf: { n1: { statfs: disk.statfs } } }, async (cluster) => {
+      const client = await cluster.connect({ timeoutMs: 200 });
+      const keyOf = (at: number): string => `k${at % 2}/${at}`.padEnd(280);
+      await Promise.all(
+        Array.from({ length: 1_200 }, (_, at) => client.put(keyOf(at), "", { timeoutMs: 9_000 })),
+      );
+      disk.freeBytes = 1.0625 * MIB - 4096;
+      await until("it is full", async () => (await cluster.leader()).diskFull);
+      const remove = (keys: string | { prefix: string }) =>
+        client.delete(keys).then(({ deleted }) => deleted, String);
+      expect(await remove({ prefix: "k" })).to.include("fewer keys");
+      const [first, single, second] = await Promise.all(
+        [{ prefix: "k0" }, keyOf(0), { prefix: "k1" }].map(remove),
+      );
+      expect([first, single]).to.deep.equal([600, 0]);
+      expect(second).to.include("fewer keys");
+      await pause(5_000);
+      expect(await remove({ prefix: "k1" })).to.equal(600);
+      disk.freeBytes = disk.totalBytes;
+    });
+  });
+
   it("with every disk full nothing is written, linearizable reads go on, and writes come back with the room", () =>
     onSmallDisks(async (cluster, { name: leader, revision }, setFree) => {
       expect(await ask(cluster, leader, put("a"))).to.include({ op: 1 });
@@ -177,18 +218,61 @@ describe("a member whose disk is too small for the history (W15)", () => {
         await expectEqual(cluster, revision);
       }));
 
-  it("comes back if it loses power after it has given up its store", () =>
-    simulate({ settings: { ...settings, snapshotBytesPerSecond: "256KiB" } }, async (cluster, { name }) => {
+  const hasGivenUp = (cluster: SimulatedCluster, name: string): boolean =>
+    cluster
+      .machine(name)
+      .disk.paths()
+      .some((path) => path.endsWith("damaged.json"));
+
+  for (const step of [1, 20])
+    it(`comes back if it loses power at step ${step} of giving up its store`, () =>
+      simulate({ settings }, async (cluster, { name }) => {
+        const { client, revision, small } = await outgrow(cluster, name, 50);
+        const machine = cluster.machine(small);
+        const later = machine.disk.later.bind(machine.disk);
+        let steps = 0;
+        machine.disk.later = (...operation) => {
+          if ((steps > 0 || hasGivenUp(cluster, small)) && ++steps === step)
+            cluster.world.at(cluster.world.nowMs, () => machine.losePower());
+          later(...operation);
+        };
+        await client.compact(revision);
+        await until("it loses power", () => !machine.isOn, SLOWLY);
+        await cluster.start(small);
+        await until("it is back", async () => (await cluster.status(small)).revision === revision, SLOWLY);
+        await expectEqual(cluster, revision);
+      }));
+
+  it("keeps the only spare store while another member is lost", () =>
+    simulate({ settings }, async (cluster, { name }) => {
       const { client, revision, small } = await outgrow(cluster, name, 50);
+      const [, other = ""] = cluster.others(name);
       await client.compact(revision);
-      await until("it gives up", async () => (await cluster.status(small)).healing, {
-        ...SLOWLY,
-        everyMs: 50,
-      });
-      cluster.machine(small).losePower();
-      await cluster.start(small);
-      await expectEqual(cluster, revision);
+      cluster.kill(other);
+      await pause(30_000);
+      expect(await cluster.status(small)).to.include({ diskFull: true, healing: null, keys: 50 });
+      await cluster.start(other);
+      await until("it is back", async () => (await cluster.status(small)).revision === revision, SLOWLY);
     }));
+
+  it("loses nothing if two of five give up their stores, and the leader is lost meanwhile", () =>
+    simulate(
+      { nodes: 5, settings: { ...settings, snapshotBytesPerSecond: "128KiB" } },
+      async (cluster, { name }) => {
+        const [, second = ""] = cluster.others(name);
+        cluster.machine(second).disk.capacityBytes = 3 * MIB;
+        const { client, revision, small } = await outgrow(cluster, name, 50);
+        await client.compact(revision);
+        await until("both give up", () => hasGivenUp(cluster, small) && hasGivenUp(cluster, second), SLOWLY);
+        cluster.wipe(name);
+        await until(
+          "both are back",
+          async () => (await cluster.statuses()).every((one) => one.revision === revision),
+          SLOWLY,
+        );
+        expect(await cluster.settled()).to.include({ keys: 50, revision });
+      },
+    ));
 
   it("keeps its store beside a witness, where only one other member has the data", () =>
     simulate({ settings, witnesses: 1 }, async (cluster, { name }) => {

@@ -11,6 +11,7 @@ import { decodePeerFrame, prefixRange } from "@raftkv/protocol";
 import type { PeerMessage } from "@raftkv/protocol";
 import { LogWriter, encodeFrame, logIndex, serverId, term } from "raft-ts";
 import type { LogBase } from "raft-ts";
+import { ROOM } from "../../dist/base/room.js";
 import type { GroupHost } from "../../dist/group/group-host.js";
 import { FIRST_GROUP, openGroup } from "../../dist/group/open-group.js";
 import type { OpenedGroup } from "../../dist/group/open-group.js";
@@ -63,7 +64,7 @@ class Member {
       log: this.#log,
       logger: pino({ level: "silent" }),
       timings: new Timings(),
-      takesDeletes: () => true,
+      room: () => ROOM.writes,
       isStranded: () => false,
       space: { admits: true, entryBytesMax: Infinity, takesSnapshot: true, hasSpare: true, spend: ignore },
       logFormat: LOG_FORMAT,

@@ -1,5 +1,6 @@
 import { parseNodeOptions } from "@raftkv/node";
 import { groupId, logIndex } from "raft-ts";
+import { ROOM } from "../../dist/base/room.js";
 import { Group } from "../../dist/group/group.js";
 import type { GroupHost } from "../../dist/group/group-host.js";
 import type { RecoveredGroup } from "../../dist/group/group-parts.js";
@@ -17,7 +18,7 @@ export function groupOver(raft: object): Group {
     id: groupId(1),
     options: parseNodeOptions(NEVER_STARTED, {}),
     record: { serverId: "1111111111111111" },
-    takesDeletes: () => true,
+    room: () => ROOM.writes,
     isStranded: () => false,
     space: { admits: true, entryBytesMax: Infinity, takesSnapshot: true, hasSpare: true },
     places: {

@@ -2,6 +2,7 @@ import { DEFAULT_SETTINGS, STREAMS_FORMAT } from "@raftkv/fsm";
 import type { Settings } from "@raftkv/fsm";
 import { expect } from "chai";
 import { logIndex, term } from "raft-ts";
+import { ROOM } from "../../dist/base/room.js";
 import { carryOut } from "../../dist/group/carry-out.js";
 import { LeaderDuties } from "../../dist/group/leader-duties.js";
 
@@ -53,7 +54,7 @@ function elected(inForce: Partial<Settings>, own: Partial<Settings>): LeaderDuti
     machine: () => machine,
     settings: own,
     time,
-    takesDeletes: () => true,
+    room: () => ROOM.writes,
     formatOfAll: nothing,
     hashCheckDue: nothing,
     historyKeepMs: () => 0,

@@ -84,6 +84,7 @@ describe("the checks of a peer's identity (R25)", () => {
       formed: own.clusterId !== null,
       logFormat: 3,
       lostCluster: null,
+      callers: { forbidFounding: false },
       hold: { reason: null },
       wantedClusterId: null,
       wasRemoved: (id: string) => id === "removed",

@@ -54,6 +54,22 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       await until("the founders have a leader", () => cluster.leader(), SLOWLY);
     }));
 
+  it("confirms no founder that was not called, while a member that its caller has listed may have data", () =>
+    simulate({ nodes: 5, hasGrown: true }, async (cluster) => {
+      const founders = ["n1", "n2", "n3"];
+      const initialCluster = listOf(cluster, ...founders);
+      for (const name of founders) cluster.configure(name, { init: true, join: false, initialCluster });
+      cluster.kill("n5");
+      for (const name of founders) cluster.wipe(name);
+      cluster.launch("n1");
+      await pause(AMPLE_MS);
+      restartEmpty(cluster, "n4");
+      for (const name of ["n2", "n3"]) cluster.launch(name);
+      await pause(AMPLE_MS);
+      expect(await clusterIds(cluster)).to.deep.equal([null, null, null, null]);
+      expect(await probe(cluster, "n2", "/ready")).to.match(/^503 .*n5.*restart n1/);
+    }));
+
   it("forms a cluster with --init once its callers have come back empty", () =>
     simulate({}, async (cluster, { clusterId }) => {
       restartEmpty(cluster, "n1");

@@ -31,7 +31,7 @@ async function verdictOn(
   };
   const group = { leads: true, status } as unknown as Group;
   const space = new ClusterSpace({
-    disk: { room: given.own ?? writes, neededBytes: 80 },
+    disk: { room: given.own ?? writes, neededBytes: 80, thresholds: { writes: 80, deletes: 64 } },
     peers: {
       rooms: new Map(rooms.map(([id, room]) => [id, { room, headroomBytes: room === writes ? 300 : -1 }])),
       reaches: (id: string) => id !== "a",
@@ -71,10 +71,15 @@ describe("ClusterSpace (W14)", () => {
 
   it("asks members of earlier releases, and stops a segment before their disks are full", async () => {
     const at = (diskFreeBytes: number) =>
-      verdictOn({ b: null, c: null }, { vitals: { isDiskLow: true, status: { diskFreeBytes } } });
-    expect([await at(96), await at(95)]).to.deep.equal([
+      verdictOn(
+        { b: null, c: null },
+        { vitals: { isDiskLow: true, status: { diskFreeBytes, diskFull: diskFreeBytes < 80 } } },
+      );
+    expect([await at(96), await at(95), await at(71), await at(63)]).to.deep.equal([
       [writes, null],
       [deletes, null],
+      [upkeep, null],
+      [ROOM.none, null],
     ]);
   });
 

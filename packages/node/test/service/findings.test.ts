@@ -28,11 +28,20 @@ describe("findingsOf", () => {
     );
   });
 
+  it("names every member that has a hash alarm", () => {
+    const statuses = ["n1", "n2"].map((name) => ({ ...LEADER, name, hashAlarm: "x" }));
+    expect(findingsOf(statuses, { nowMs: 0 }).map(findingLine).join()).to.include(
+      "alarm of n1: x; alarm of n2: x",
+    );
+  });
+
   for (const [changes, line] of [
     [{ diskLow: "bytes" }, /^n2 is short of disk space: .*64 MiB.*raftkv admin compact/],
     [{ diskLow: "inodes", diskFull: true }, /^alarm of n2: its disk is full: few inodes.*other programs/],
     [{ certificateEnd: { atMs: DAY_MS, issuer: null } }, /within a week.*1970-01-02.*raftkv setup renew/],
     [{ certificateEnd: { atMs: 0, issuer: "CN=root" } }, /expired.*CN=root.*Change the CA/],
+    [{ diskFull: true }, /leaves it full, add space or replace the member\.$/],
+    [{ expiryHeld: true }, /nothing expires or is trimmed until: raftkv admin resume-expiry/],
     [{ lastIndex: 10 }, /^n2 is lagging: it lacks 49,990.*raftkv top/],
   ] as const)
     it(`names the cause and the remedy of ${JSON.stringify(changes)}`, () => {

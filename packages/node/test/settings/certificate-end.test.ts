@@ -60,5 +60,7 @@ describe("certificateEndOf", () => {
   it("counts the clients' CA, although another has signed the node's certificate", async () => {
     const node = await issue("node", 2035, await issue("public", 2040));
     expect(endOf([node], [await issue("clients", 2030)])).to.equal("CN=clients 2030");
+    const bundle = [await issue("nodes", 2040), await issue("clients", 2030), await issue("long gone", 1970)];
+    expect(endOf([node], bundle)).to.equal("CN=clients 2030");
   });
 });

@@ -11,47 +11,40 @@ import type { TableSize } from "./table-writer.js";
 const ENTRIES_PER_TURN = 2_048;
 /** A pass reads all tables, so it waits until it adds this part to the free space. */
 const WORTHWHILE_PART = 1 / 8;
-/** A copy's Bloom filter is sized for all of the table's entries, and takes less than this for each. */
+/** A copy's Bloom filter takes less than this for each entry. */
 const FILTER_BYTES = 2;
 
 interface Pruning {
   readonly table: Table;
   /** The tables whose entries take precedence, newest first. */
   readonly newer: readonly Table[];
-  readonly path: string;
   /** True if no older table has any of this one's keys, so that its removals can be dropped. */
   readonly hidesNothing: boolean;
   readonly bytesMax: number;
   readonly isStopped: () => boolean;
 }
 
-/**
- * Copies a table without the entries that newer ones hide. Unlike a merge, this needs room for only a part of one table
- * (W15). Returns null if the copy would exceed `bytesMax`. The caller must sync the directory.
- */
-async function pruneTable(fileSystem: FileSystem, pruning: Pruning): Promise<TableSize | null> {
-  const { bytesMax, hidesNothing, isStopped, newer, path, table } = pruning;
+/** Counts the entries that no newer table hides, and gives them to `writer`. Returns null if they exceed `bytesMax`. */
+async function survivorsOf(pruning: Pruning, writer: TableWriter | null): Promise<number | null> {
+  const { bytesMax, hidesNothing, isStopped, newer, table } = pruning;
   const own = new TableCursor(table, ALL, { rank: newer.length, isLong: true });
   const span = { ...ALL, from: await firstKeyOf(table) };
   const cursors = newer.map((other, rank) => new TableCursor(other, span, { rank, isLong: true }));
   const merged = new MergedCursor([...cursors, own], false);
-  const writer = await TableWriter.create(fileSystem, path, table.size.entries);
-  try {
-    for (let [entries, bytes] = [1, 0]; bytes <= bytesMax && !isStopped(); entries++) {
-      if (!merged.isLoaded) await merged.load();
-      if (!own.isAtEntry) return await writer.finish();
-      if (merged.current === own && !(hidesNothing && own.offsets.isRemoval)) {
-        writer.add(own.bytes, own.from, own.offsets);
-        bytes += own.offsets.to - own.from;
-      }
-      merged.advance();
-      if (writer.isFull) await writer.writeOut();
-      if (entries % ENTRIES_PER_TURN === 0) await nextTurn();
+  let [survivors, bytes] = [0, 0];
+  for (let entries = 1; bytes <= bytesMax && !isStopped(); entries++) {
+    if (!merged.isLoaded) await merged.load();
+    if (!own.isAtEntry) return survivors;
+    if (merged.current === own && !(hidesNothing && own.offsets.isRemoval)) {
+      writer?.add(own.bytes, own.from, own.offsets);
+      survivors += 1;
+      bytes += own.offsets.to - own.from + FILTER_BYTES;
     }
-    return null;
-  } finally {
-    await writer.close();
+    merged.advance();
+    if (writer?.isFull === true) await writer.writeOut();
+    if (entries % ENTRIES_PER_TURN === 0) await nextTurn();
   }
+  return null;
 }
 
 async function firstKeyOf(table: Table): Promise<Buffer> {
@@ -72,9 +65,11 @@ interface Pruned {
 
 /** Frees the space of deleted keys where the disk has no room for a merge of all tables, which would do so otherwise. */
 export class Pruner {
-  /** Estimates the entries that deletions and removals have hidden since the last pass. */
+  /** Estimates the entries that deletions and removals have hidden since the last complete pass. */
   hidden = 0;
   readonly #of: Pruned;
+  /** What the last pass has left for lack of room counts again once more space is free. */
+  #left = { hidden: 0, freeBytes: 0 };
 
   constructor(of: Pruned) {
     this.#of = of;
@@ -82,32 +77,46 @@ export class Pruner {
 
   /** Prunes the tables, oldest first, and returns true, if that is due. No merge may run meanwhile. */
   async pass(tables: readonly Table[]): Promise<boolean> {
-    const { fileSystem, isStopped, location, replace, takeNumber } = this.#of;
+    const { fileSystem, isStopped, location } = this.#of;
     if (this.hidden === 0 || isStopped()) return false;
     const sum = (field: "bytes" | "entries"): number =>
       tables.reduce((all, { size }) => all + size[field], 0);
     const freeBytes = await fileSystem.freeBytes(location);
-    const hiddenBytes = (this.hidden * sum("bytes")) / sum("entries");
-    if (2 * sum("bytes") <= freeBytes || hiddenBytes < WORTHWHILE_PART * freeBytes) return false;
-    this.hidden = 0;
+    const { hidden } = this;
+    const hasGrown = freeBytes > (1 + WORTHWHILE_PART) * this.#left.freeBytes;
+    const hiddenBytes = ((hidden - (hasGrown ? 0 : this.#left.hidden)) * sum("bytes")) / sum("entries");
+    if (2 * sum("bytes") <= freeBytes || !(hiddenBytes > WORTHWHILE_PART * freeBytes)) return false;
     let hidesNothing = true;
     for (const [at, table] of [...tables.entries()].reverse()) {
-      const bytesMax = (await fileSystem.freeBytes(location)) / 2 - FILTER_BYTES * table.size.entries;
-      if (bytesMax <= 0 || isStopped()) break;
-      const number = takeNumber();
-      const path = tablePath(location, number);
-      const size = await pruneTable(fileSystem, {
-        table,
-        newer: tables.slice(0, at),
-        path,
-        hidesNothing,
-        bytesMax,
-        isStopped,
-      });
-      if (size === null) hidesNothing = false;
-      if (size === null || size.entries === table.size.entries) await fileSystem.remove(path);
-      else await replace(table, { number, ...size });
+      const bytesMax = (await fileSystem.freeBytes(location)) / 2;
+      if (isStopped()) break;
+      const pruning: Pruning = { table, newer: tables.slice(0, at), hidesNothing, bytesMax, isStopped };
+      if (!(await this.#prune(pruning))) hidesNothing = false;
     }
+    if (hidesNothing) this.hidden -= hidden;
+    this.#left = { hidden: hidesNothing ? 0 : hidden, freeBytes };
     return true;
+  }
+
+  /** Replaces a table by a copy of its survivors (W15). Returns false if there is no room for those. */
+  async #prune(pruning: Pruning): Promise<boolean> {
+    const { fileSystem, location, replace, takeNumber } = this.#of;
+    const survivors = await survivorsOf(pruning, null);
+    if (survivors === null || survivors === pruning.table.size.entries) return survivors !== null;
+    const number = takeNumber();
+    const path = tablePath(location, number);
+    let writer: TableWriter | null = null;
+    let size: TableSize | null = null;
+    try {
+      writer = await TableWriter.create(fileSystem, path, Math.max(1, survivors));
+      if ((await survivorsOf(pruning, writer)) !== null) size = await writer.finish();
+    } catch (error) {
+      // The collector and checkpoints use the same free space, and nothing refers to the copy yet.
+      if (!["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;
+    } finally {
+      await writer?.close();
+    }
+    await (size === null ? fileSystem.remove(path) : replace(pruning.table, { number, ...size }));
+    return size !== null;
   }
 }

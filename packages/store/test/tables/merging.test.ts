@@ -236,6 +236,36 @@ describe("Merging tables", () => {
       await reopened.close();
     });
 
+  it("W15: pruning survives a full disk, and is tried again once more is free", async () => {
+    const location = await makeDirectory();
+    let [free, tablesLeft] = [50_000, Infinity];
+    const fileSystem: FileSystem = {
+      ...nodeFileSystem,
+      freeBytes: () => Promise.resolve(free),
+      createFile: (path) =>
+        !/manifest/i.test(path) && --tablesLeft === -1
+          ? Promise.reject(Object.assign(new Error("full"), { code: "ENOSPC" }))
+          : nodeFileSystem.createFile(path),
+    };
+    const model: TablesModel = new Map();
+    const tables = await open(location, true, fileSystem);
+    await flushTable(tables, model, { keys: 1_000, valueBytes: 100, fill: 9 });
+    const [large = ""] = await tableNames(location);
+    const batch = tables.batch();
+    for (const key of [...model.keys()].slice(100)) {
+      batch.del(Buffer.from(key, "hex"));
+      model.delete(key);
+    }
+    tablesLeft = 1;
+    await batch.write({ sync: true });
+    await until("the copy has failed", () => tablesLeft < 0);
+    free = 60_000;
+    await flushTable(tables, model, { keys: 1, valueBytes: 1, fill: 1 });
+    await until("the table is pruned", async () => !(await tableNames(location)).includes(large));
+    await expectSame(tables, model, new Random(1));
+    await tables.close();
+  });
+
   it("S2: a table and its name are synced before the manifest is written, and the manifest and its name before it counts", async () => {
     const location = await makeDirectory();
     const log = new FileLog();

@@ -76,6 +76,15 @@ export class VitalsExchange {
     return answer?.state === "answered" ? answer.vitals : null;
   }
 
+  /** Returns the applied index of each member that answers, and has an intact store. */
+  async intactStores(): Promise<number[]> {
+    return (await this.gather(0)).flatMap((answer) => {
+      if (answer.state !== "answered") return [];
+      const { appliedIndex, failure, healing, witness } = answer.vitals.status;
+      return witness || healing || failure ? [] : [appliedIndex];
+    });
+  }
+
   async clients(): Promise<ClientLoads> {
     const { formation, ledger, peers } = this.#options;
     const missing: string[] = [];

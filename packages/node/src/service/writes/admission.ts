@@ -9,6 +9,7 @@ import { ClientProposal } from "../../group/writes/client-proposal.js";
 import type { WriteOrigin } from "../../group/writes/client-proposal.js";
 import type { LogProposal } from "../../group/writes/log-proposal.js";
 import { CalendarGate } from "./calendar-gate.js";
+import { DeleteGate } from "./delete-gate.js";
 import { FormatGate } from "./format-gate.js";
 import { roomNeededBy } from "./room-needed.js";
 import type { WriteBudget } from "./write-budget.js";
@@ -25,6 +26,8 @@ export interface WriteSpace {
   readonly room: Room;
   /** Names the disks that are full. */
   readonly shortage: string;
+  /** The space that deletions may take without touching the last reserve. */
+  readonly bytesForDeletes: number;
   spend(bytes: number): void;
 }
 
@@ -46,7 +49,14 @@ export class WriteAdmission {
     this.#group = group;
     this.#space = space;
     this.#formatGate = new FormatGate(serving, (proposal) => this.#calendarGate.pass(proposal));
-    this.#calendarGate = new CalendarGate(serving, (proposal) => this.#accept(proposal));
+    const deleteGate = new DeleteGate(
+      // A delete that will be refused anyway is not measured.
+      () =>
+        group()?.leads === true && space.room >= ROOM.deletes ? (group()?.data?.replica.store ?? null) : null,
+      () => space.bytesForDeletes,
+      (proposal) => this.#accept(proposal),
+    );
+    this.#calendarGate = new CalendarGate(serving, (proposal) => deleteGate.pass(proposal));
     this.budget = budget;
   }
 
@@ -59,7 +69,9 @@ export class WriteAdmission {
   }
 
   admit(proposal: LogProposal): void {
-    this.#formatGate.pass(proposal);
+    // Without any room the calendar is not kept, so a write would wait for it instead of being refused.
+    if (this.#space.room === ROOM.none) this.#accept(proposal);
+    else this.#formatGate.pass(proposal);
   }
 
   tick(nowMs: number): void {
@@ -75,8 +87,7 @@ export class WriteAdmission {
 
   /** Refuses the waiting writes for which the disk has no room any more (W12). */
   spaceLost(): void {
-    const refusal = noSpace(this.#space.shortage);
-    this.#refuseWaiting((write) => !this.#hasRoomFor(write), refusal);
+    this.#refuseWaiting((write) => !this.#hasRoomFor(write), this.#noSpace());
   }
 
   /** Drops a closed connection's waiting writes. Writes already in the log keep their permits until they finish. */
@@ -104,13 +115,22 @@ export class WriteAdmission {
     const space = this.#space;
     if (this.#closed || group === null) proposal.refused(STOPPING);
     else if (!group.leads) proposal.refused(notLeader(group.leader));
-    else if (!this.#hasRoomFor(proposal)) proposal.refused(noSpace(space.shortage));
+    else if (!this.#hasRoomFor(proposal)) proposal.refused(this.#noSpace());
     else {
       space.spend(proposal.bytes);
       // A forwarded write already holds a permit on the node that forwarded it (C2).
       if (proposal instanceof ClientProposal) this.budget.reserve(proposal);
       else this.propose(proposal);
     }
+  }
+
+  #noSpace(): RequestRefusal {
+    const { room, shortage } = this.#space;
+    const orCompact = "or run `raftkv admin compact`, which also frees that of deleted keys";
+    return noSpace(
+      shortage,
+      `free or add space, ${room === ROOM.none ? "since not even a compaction fits" : orCompact}`,
+    );
   }
 
   #hasRoomFor({ command }: LogProposal): boolean {

@@ -8,7 +8,7 @@ import { overloaded } from "../../base/refusals.js";
 import type { ServingGroup } from "../../group/serving.js";
 
 /** The limit on the queued writes' total size. They do not count against the node's write budget yet (C2). */
-const WAITING_BYTES_MAX = 32 * 1024 * 1024;
+export const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
 /**
  * Stamps writes with the cluster's time (F11). A new leader needs a round trip to learn the time, and writes that
@@ -75,7 +75,7 @@ export class CalendarGate {
 }
 
 /** Keep-alives skip the queue, because waiting for the cluster's time must not cause a lease to expire (F5). */
-function isRenewal({ kind }: Command): boolean {
+export function isRenewal({ kind }: Command): boolean {
   return kind === "leaseKeepAlive" || kind === "sessionKeepAlive";
 }
 

@@ -66,6 +66,12 @@ export class ClusterSpace implements WriteSpace {
     return `no majority has room, because the disk is full on ${names.sort().join(" and ")}`;
   }
 
+  get bytesForDeletes(): number {
+    const { headroomBytes, thresholds } = this.#options.disk;
+    const freeBytes = thresholds.writes + Math.min(headroomBytes, this.#majority.headroomBytes);
+    return Math.max(freeBytes, thresholds.deletes) - thresholds.upkeep;
+  }
+
   spend(bytes: number): void {
     this.#spentBytes += COPIES * bytes;
     this.#options.disk.spend(bytes);
@@ -157,11 +163,11 @@ export class ClusterSpace implements WriteSpace {
   #reportFrom({ isDiskLow, status }: Vitals): RoomReport {
     const { disk, segmentBytes } = this.#options;
     const headroomBytes = status.diskFreeBytes - (isDiskLow ? disk.neededBytes + segmentBytes : 0);
-    return {
-      ...UNKNOWN,
-      headroomBytes,
-      room: status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes,
-    };
+    const { deletes: dropsAt, writes } = disk.thresholds;
+    let room: Room = status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes;
+    if (status.diskFull && status.diskFreeBytes < (writes + dropsAt) / 2)
+      room = status.diskFreeBytes < dropsAt ? ROOM.none : ROOM.upkeep;
+    return { ...UNKNOWN, headroomBytes, room };
   }
 }
 

@@ -1,0 +1,88 @@
+import { isOneKey } from "@raftkv/fsm";
+import type { Command, Op } from "@raftkv/fsm";
+import { performance } from "@raftkv/protocol/timers";
+import type { KeyRange, Store } from "@raftkv/store";
+import { noSpace, overloaded } from "../../base/refusals.js";
+import { detachFromFrame } from "../../group/writes/log-proposal.js";
+import type { LogProposal } from "../../group/writes/log-proposal.js";
+import { WAITING_BYTES_MAX, isRenewal } from "./calendar-gate.js";
+
+/** No range is measured while there is this much room, in all or for each key of the store. */
+const AMPLE_BYTES = { inAll: 256 * 1024 * 1024, perKey: 8 * 1024 };
+/** A deletion stores a change and a tombstone, each with the key and about this much more. */
+const RECORD_BYTES = 16;
+const PAGE_KEYS = 1_000;
+/** Deletions show in the free space only after a checkpoint and a report, so they are charged for a while. */
+const HALF_LIFE_MS = 2_000;
+const TOO_MANY = noSpace(
+  "the disk has no room for the history of so many deletions",
+  "delete fewer keys at a time, and run `raftkv admin compact` in between",
+);
+
+/**
+ * Measures range deletes on a nearly full disk, because one short command could take the last reserve (W12). Later
+ * writes queue behind them to preserve the order.
+ */
+export class DeleteGate {
+  readonly #store: () => Store | null;
+  readonly #roomBytes: () => number;
+  readonly #admit: (proposal: LogProposal) => void;
+  #last = Promise.resolve();
+  #waitingBytes = 0;
+  #charged = { bytes: 0, atMs: 0 };
+
+  constructor(store: () => Store | null, roomBytes: () => number, admit: (proposal: LogProposal) => void) {
+    this.#store = store;
+    this.#roomBytes = roomBytes;
+    this.#admit = admit;
+  }
+
+  pass(proposal: LogProposal): void {
+    const { bytes, command } = proposal;
+    if (this.#waitingBytes === 0 ? !this.#mayNotFit(command) : isRenewal(command))
+      return this.#admit(proposal);
+    if (this.#waitingBytes > WAITING_BYTES_MAX)
+      return proposal.refused(overloaded("too many writes wait behind a range delete"));
+    detachFromFrame(proposal);
+    this.#waitingBytes += bytes;
+    this.#last = this.#last.then(async () => {
+      // A store that cannot be read reports that itself.
+      const fits = await this.#charge(rangesOf(proposal.command)).catch(() => true);
+      this.#waitingBytes -= bytes;
+      return fits ? this.#admit(proposal) : proposal.refused(TOO_MANY);
+    });
+  }
+
+  #mayNotFit(command: Command): boolean {
+    if (command.kind !== "delete" && command.kind !== "txn") return false;
+    const ampleBytes = Math.min(AMPLE_BYTES.inAll, AMPLE_BYTES.perKey * (this.#store()?.keys ?? 0));
+    return this.#roomBytes() < ampleBytes && rangesOf(command).length > 0;
+  }
+
+  async #charge(ranges: KeyRange[]): Promise<boolean> {
+    const [store, atMs] = [this.#store(), performance.now()];
+    if (store === null) return true;
+    let bytes = this.#charged.bytes / 2 ** ((atMs - this.#charged.atMs) / HALF_LIFE_MS);
+    for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
+      const { entries, more } = await store.range({
+        range,
+        limit: PAGE_KEYS,
+        keysOnly: true,
+        isForEntry: true,
+      });
+      for (const { key } of entries) bytes += 2 * (key.length + RECORD_BYTES);
+      if (bytes > this.#roomBytes()) return false;
+      const last = entries.at(-1);
+      if (more && last !== undefined)
+        ranges.push({ start: Buffer.concat([last.key, Buffer.of(0)]), end: range.end });
+    }
+    this.#charged = { bytes, atMs };
+    return true;
+  }
+}
+
+function rangesOf(op: Command | Op): KeyRange[] {
+  if (op.kind === "txn") return [...op.then, ...op.else].flatMap(rangesOf);
+  // A large delete repeats one that has just been charged, and was over the usual limit of keys.
+  return op.kind === "delete" && !("isLarge" in op) && !isOneKey(op.range) ? [op.range] : [];
+}
