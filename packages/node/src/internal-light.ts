@@ -7,7 +7,7 @@ export { findingLine, findingsOf } from "./service/findings.js";
 export type { Finding } from "./service/findings.js";
 export { backupConcerns, backupOf } from "./service/backup-concerns.js";
 export { keyFileOf, keyIdOf, readBackupKeys } from "./settings/backup-keys.js";
-export { locationOf } from "./settings/backup-location.js";
+export { locationOf, s3AddressOf } from "./settings/backup-location.js";
 // The simulator bundles these from their sources, and needs only their types.
 export type { Destination } from "./backup/destination.js";
 export type { unseal } from "./backup/format/seal.js";

@@ -42,6 +42,7 @@ interface Arguments {
   readonly backupTo?: string | undefined;
   readonly backupKeyFile?: string | undefined;
   readonly restoreFrom?: string | undefined;
+  readonly cluster?: string | undefined;
   readonly newCa?: boolean;
   readonly json: boolean;
 }
@@ -233,7 +234,7 @@ async function jobOf(context: Context, argv: Arguments, commandWords: number): P
         ? null
         : await restoreArguments(
             context,
-            { backupKeyFile, location, cluster: undefined },
+            { backupKeyFile, location, cluster: argv.cluster },
             urlOf(location),
             urlOf(location) !== backupTo,
           ),
@@ -348,6 +349,11 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .option("backup-key-file", keyOption)
         .option("restore-from", {
           ...textOption("print the commands that start the cluster from this backup"),
+          global: false,
+        })
+        .option("cluster", {
+          ...textOption("with --restore-from: the beginning of a cluster's id, if there are several"),
+          implies: "restore-from",
           global: false,
         })
         .epilogue(

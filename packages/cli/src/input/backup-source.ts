@@ -23,8 +23,12 @@ import { withSnapshotFile } from "./snapshot-file.js";
 
 export interface BackupArguments extends KeyFileArguments {
   readonly cluster: string | undefined;
-  /** The node that is being restored, with the cluster to which it last belonged. */
-  readonly own?: { readonly clusterId: string | null; readonly peer: string };
+  /** The node that is being restored, with the cluster to which it last belonged. Only settings tell `backupTo`. */
+  readonly own?: {
+    readonly clusterId: string | null;
+    readonly peer: string;
+    readonly backupTo?: string | null;
+  };
 }
 
 export interface OpenBackup {
@@ -35,7 +39,7 @@ export interface OpenBackup {
   readonly folder: ReturnType<NodePackage.Destination["folder"]>;
   readonly point: Point;
   readonly work: Work;
-  /** Whether the command chose among several clusters by itself. */
+  /** Whether the command chose the cluster by itself. */
   readonly isGuess: boolean;
   /** Says that the last cluster was passed over for an earlier one, or is null. */
   readonly unfinished: string | null;
@@ -119,7 +123,7 @@ export function withBackup<T>(
           point,
           work,
           unfinished,
-          isGuess: asked === null && clusters.length > 1,
+          isGuess: asked === null,
         });
       });
     } finally {
@@ -173,16 +177,20 @@ export function demandLatest({ backup, unfinished }: OpenBackup): void {
   throw new CliError("BACKUP_GAP", EXIT.negative, `${unfinished}. ${advice}`);
 }
 
-/** A later cluster in the location may be a copy, such as a staging cluster (B15). */
-function notOwn({ backup, url }: OpenBackup, ownId: string | null): CliError {
+/** Refuses what may be a copy in the node's own location (B15). Whoever names another location wants its data. */
+function doubt(
+  { backup, clusters, url, work }: OpenBackup,
+  argv: BackupArguments,
+  ownId: string | null,
+): void {
   const own =
     ownId === null
       ? "it is a copy of this node's cluster that ran on other machines"
       : `this node belonged to ${ownId}`;
-  return usageError(
-    `cluster ${backup.clusterId} wrote to ${url} last, but ${own}. See \`raftkv backup list\`, and choose one with --cluster`,
-    "BACKUP_AMBIGUOUS",
-  );
+  const text = `cluster ${backup.clusterId} wrote to ${url} last, but ${own}`;
+  const isOwnLocation = argv.own?.backupTo === undefined ? clusters.length > 1 : argv.own.backupTo === url;
+  if (!isOwnLocation) return work.onWarning(text);
+  throw usageError(`${text}. See \`raftkv backup list\`, and choose one with --cluster`, "BACKUP_AMBIGUOUS");
 }
 
 /** Says which moment of the backup was taken, since it may be earlier than the one that was asked for. */
@@ -217,11 +225,11 @@ export function withSnapshotOf<T>(
       const { backup, clusters, isGuess, node } = opened;
       const former = clusters.find(({ clusterId }) => clusterId === argv.own?.clusterId);
       if (isGuess && former !== undefined && backup.fromMs > former.fromMs)
-        throw notOwn(opened, former.clusterId);
+        doubt(opened, argv, former.clusterId);
       const file = await open(path, "wx", 0o600);
       try {
         const done = await opened.node.fetchSnapshot(opened, opened.work, (piece) => file.writeFile(piece));
-        if (isGuess && node.isCopyFor(done.record, argv.own?.peer ?? "")) throw notOwn(opened, null);
+        if (isGuess && node.isCopyFor(done.record, argv.own?.peer ?? "")) doubt(opened, argv, null);
         return { ...done, nextRevision: opened.node.revisionAfter(opened.clusters) };
       } finally {
         await file.close();

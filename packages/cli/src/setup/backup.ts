@@ -3,7 +3,13 @@ import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { BackupPromise } from "@raftkv/node";
-import { changedSettings, keyIdOf, openConfigFile, readBackupKeys } from "@raftkv/node/internal/light";
+import {
+  changedSettings,
+  keyIdOf,
+  openConfigFile,
+  readBackupKeys,
+  s3AddressOf,
+} from "@raftkv/node/internal/light";
 import { usageError } from "../base/errors.js";
 import { readTextFile } from "../input/text-file.js";
 import { BACKUP_KEY, SETTINGS_FILE, VERIFY_EVERY, installerFiles } from "./folders.js";
@@ -21,7 +27,7 @@ AWS_SECRET_ACCESS_KEY=
 `;
 
 export const needsVariables = (location: string): boolean =>
-  location.startsWith("s3://") && !location.endsWith("credentials=role");
+  location.startsWith("s3://") && !s3AddressOf(location).usesRole;
 
 export function newBackup(location: string, keyFile: string | null): Backup {
   const keys = keyFile === null ? [randomBytes(32)] : readBackupKeys(keyFile);

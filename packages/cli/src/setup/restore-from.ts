@@ -1,7 +1,9 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Context } from "../base/context.js";
+import { usageError } from "../base/errors.js";
 import { demandLatest, withBackup } from "../input/backup-source.js";
 import type { BackupArguments } from "../input/backup-source.js";
+import { shownMoment } from "../input/moment.js";
 import { shellWord } from "../output/shell-word.js";
 
 /** A sound backup has everything that is older than this. */
@@ -21,12 +23,23 @@ export async function restoreArguments(
   url: string,
   isCopy: boolean,
 ): Promise<string> {
+  let { cluster } = argv;
   const timeMs = await withBackup(context, argv, { doing: "reading", point: null }, async (opened) => {
     demandLatest(opened);
+    const { backup, clusters, isGuess, work } = opened;
+    if (isGuess && clusters.length > 1) {
+      // New machines cannot tell their cluster from a copy of it (B15).
+      const all = clusters.map(({ clusterId, toMs }) => `${clusterId} until ${shownMoment(new Date(toMs))}`);
+      const text = `${url} holds the clusters ${all.join(", and ")}`;
+      if (!isCopy) throw usageError(`${text}. Choose one with --cluster`, "BACKUP_AMBIGUOUS");
+      work.onWarning(`${text}. The last is copied, unless you give --cluster`);
+      cluster = backup.clusterId;
+    }
     for (const snapshot of opened.backup.snapshots.slice(-1)) await opened.folder.manifest(snapshot);
     return opened.backup.toMs;
   }).catch((error: NodeJS.ErrnoException) => {
-    if (error.code === "BACKUP_KEY" || !error.code?.startsWith("BACKUP_")) throw error;
+    if (!error.code?.startsWith("BACKUP_") || ["BACKUP_KEY", "BACKUP_AMBIGUOUS"].includes(error.code))
+      throw error;
     const what = OUT_OF_REACH.includes(error.code)
       ? "the backup was not tried from this machine"
       : "the restore may need more options";
@@ -34,5 +47,6 @@ export async function restoreArguments(
     return Date.now() - LAG_MS_MAX;
   });
   if (isCopy) await pause(Math.max(0, Math.min(SETTLE_MS, timeMs + SETTLE_MS - Date.now())));
-  return `${shellWord(url)}${isCopy ? ` --at ${new Date(timeMs).toISOString()}` : ""}`;
+  const chosen = cluster === undefined ? "" : ` --cluster ${shellWord(cluster)}`;
+  return `${shellWord(url)}${isCopy ? ` --at ${new Date(timeMs).toISOString()}` : ""}${chosen}`;
 }

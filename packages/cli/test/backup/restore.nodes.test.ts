@@ -77,6 +77,23 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     const byHand = ["--name", "n1", "--data-dir", "by-hand", "--initial-cluster", `n1=${members[0]?.peer}`];
     expect(await run("snapshot", "restore", place.location, ...byHand)).to.match(/^2: .*BACKUP_AMBIGUOUS/);
     expect(await restore("shop", "--cluster", clusterId ?? "")).to.match(/^0: /);
+
+    const from = ["--restore-from", place.location, "--backup-key-file", place.keyFile];
+    expect(await setup("new", ...from)).to.match(/^2: .*holds the clusters.*BACKUP_AMBIGUOUS/);
+    expect(await setup("new", ...from, "--cluster", clusterId ?? "")).to.contain(`--cluster ${clusterId} `);
+    // A node with a location of its own is filled as with 0.4.0, even at an address that the source once had.
+    writeFileSync(
+      config("shop"),
+      readFileSync(config("shop"), "utf8").replace(/^backup-to:.*/m, "backup-to: /other"),
+    );
+    expect(await restore("shop")).to.match(/^0: warning: cluster/);
+  });
+
+  it("needs no variables with a role, whatever else the location says", async () => {
+    const url = "s3://bucket/shop?endpoint=http://localhost:1&credentials=role&addressing=host";
+    expect(await run("setup", "backup", url, "--dir", "shop"))
+      .to.match(/^0: /)
+      .and.not.contain("backup.env");
   });
 
   it("is not given a new key in silence", async () => {

@@ -76,6 +76,7 @@ export class NodeBackup {
   /** Makes this member's settings the promise, or ends it if there are none. Returns whether that is committed. */
   async accept({ appliedIndex, time }: Group): Promise<boolean> {
     const [own = null, nowMs] = [this.member?.recorder.own, Math.round(time.nowMs())];
+    if (own !== null && !this.#record?.value) return false;
     const isDone = await this.#record?.replace(
       (record) => record && own && accepted(record, own, nowMs, appliedIndex),
     );

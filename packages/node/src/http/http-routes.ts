@@ -240,7 +240,7 @@ async function acceptBackup({ backup, serving }: HttpRoutesOptions, response: Se
   if (group?.isCaughtUpLeader !== true || !group.leads)
     json(response, 503, { error: "this node is not the leader" });
   else if (await backup.accept(group)) json(response, 200, { backupPromise: backup.promise });
-  else json(response, 503, { error: "the change was not committed in time" });
+  else json(response, 503, { error: "no backup is recorded yet, or the change was not committed in time" });
 }
 
 /** Resumes the expiry of keys, which is suspended after a restore. Repeat the request until `expiryHeld` is false. */

@@ -40,6 +40,7 @@ const OPTION_NAMES = [
   ...SETTING_NAMES.filter((name) => !PARSED_AWAY.test(name)),
   "start",
   "isHeartbeatGiven",
+  "isBackupKeepGiven",
   "hasDefaultBandwidth",
   "clientCertificates",
   "peerCertificates",
@@ -57,7 +58,12 @@ export function withDefaults(given: StartOptions): NodeOptions {
       numberOf(name, given[name]) ?? defaults[name] ?? defaultOf(name, memoryBytes),
     ]),
   );
-  return { isHeartbeatGiven: given.heartbeatMs !== undefined, ...given, ...(knobs as KnobValues) };
+  return {
+    isHeartbeatGiven: given.heartbeatMs !== undefined,
+    isBackupKeepGiven: given.backupKeepMs !== undefined,
+    ...given,
+    ...(knobs as KnobValues),
+  };
 }
 
 export function memoryBytesOf(given: StartOptions): number {

@@ -69,6 +69,8 @@ export interface NodeOptions extends KnobValues, TlsOptions, BackupOptions {
   readonly authWithoutPeerTls?: boolean;
   /** @internal Whether the operator chose `heartbeatMs`. An idle leader then keeps to it, even if it is the default. */
   readonly isHeartbeatGiven?: boolean;
+  /** @internal Whether the operator chose `backupKeepMs`, which may then shorten the retention to the default. */
+  readonly isBackupKeepGiven?: boolean;
   /** An extra address that serves the metrics and health probes without TLS. */
   readonly listenMetrics?: HostPort;
   /** Whether `snapshotBytesPerSecond` was not given. A save may then ask for `auto`. */
@@ -350,6 +352,7 @@ export function readNodeOptions(settings: Settings): NodeOptions {
     statusAccess: settings.parsed("statusAccess", STATUS_ACCESSES.join(", "), parseStatusAccess) ?? "anybody",
     authWithoutPeerTls: settings.isOn("authWithoutPeerTls"),
     isHeartbeatGiven: settings.given("heartbeatMs") !== null,
+    isBackupKeepGiven: settings.given("backupKeepMs") !== null,
     ...knobs,
     hasDefaultBandwidth: settings.given("snapshotBytesPerSecond") === null,
   };

@@ -15,6 +15,7 @@ import {
 } from "../support/simulated-backup.js";
 
 const ALONE = { nodes: 1, settings: SHORT_PERIODS };
+const BRIEF = { nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } };
 
 /** Returns the first revision of a backup that has some log objects. */
 async function begin(cluster: SimulatedCluster, ms = 1_000): Promise<number> {
@@ -25,6 +26,18 @@ async function begin(cluster: SimulatedCluster, ms = 1_000): Promise<number> {
   await client.close();
   await backedUp(cluster);
   return revision;
+}
+
+function flip({ backup }: SimulatedCluster, name = ""): void {
+  const object = backup.bucket.objects.get(name) as Buffer;
+  object.writeUInt8(object.readUInt8(50) ^ 1, 50);
+}
+
+/** Writes until a cluster with a short retention has so many snapshots. */
+async function writeSnapshots(cluster: SimulatedCluster, count: number): Promise<void> {
+  const client = await cluster.connect();
+  while (cluster.backup.bucket.names("/snapshots/").length < count) await writeFor(cluster, client, 500);
+  await client.close();
 }
 
 async function loseDisks(cluster: SimulatedCluster): Promise<void> {
@@ -95,6 +108,25 @@ describe("the cluster's record of its backup (B12)", () => {
       expect(await restoredValue(cluster, first, "first")).to.equal("value");
     }));
 
+  for (const isHeld of [true, false])
+    it(`inherits the moments of an earlier key only with that key, which is ${isHeld ? "held" : "gone"}`, () =>
+      simulate({ ...BRIEF, partsOf: { n1: { logFormat: 8 } } }, async (cluster) => {
+        await writeSnapshots(cluster, 1);
+        expect((await cluster.post("n1", "/v1/admin/accept-backup")).status).not.to.equal(200);
+        await restart(cluster, ["n1"], { backupKeyFile: "/both.key" });
+        await writeSnapshots(cluster, 2);
+        cluster.partsOf.clear();
+        await restart(cluster, ["n1"], {
+          backupKeepMs: "1d",
+          backupKeyFile: isHeld ? "/both.key" : "/other.key",
+        });
+        await finds(cluster, "n1");
+        const { snapshots } = await cluster.backup.latest();
+        expect((await cluster.leader()).backupPromise?.fromMs).to.equal(snapshots[isHeld ? 0 : 1]?.timeMs);
+        await restart(cluster, ["n1"], { backupKeyFile: "/other.key" });
+        await finds(cluster, "n1", ...(isHeld ? ["key"] : []));
+      }));
+
   it("is not proposed while a member is older (F10)", () =>
     simulate({ settings: VERIFYING, partsOf: { n3: { logFormat: 8 } } }, async (cluster) => {
       await writeFor(cluster, await cluster.connect(), 3_000);
@@ -132,8 +164,7 @@ describe("the checks of a backup (B13)", () => {
       simulate({ settings: VERIFYING }, async (cluster, { name }) => {
         const { bucket } = cluster.backup;
         await begin(cluster);
-        const object = bucket.objects.get(bucket.names(`/${kind}/`)[at] ?? "") as Buffer;
-        object.writeUInt8(object.readUInt8(50) ^ 1, 50);
+        flip(cluster, bucket.names(`/${kind}/`)[at]);
         const { timeMs } = await until(
           "there is a new snapshot",
           async () => (await cluster.backup.latest()).snapshots[1] ?? null,
@@ -151,6 +182,59 @@ describe("the checks of a backup (B13)", () => {
         );
         expect(reads.map(({ machine }) => machine.name)).not.to.include(name);
       }));
+
+  it("read the log before the newest snapshot, and remember its damage while the location looks empty", () =>
+    simulate(BRIEF, async (cluster) => {
+      const { bucket } = cluster.backup;
+      await writeSnapshots(cluster, 2);
+      for (const name of bucket.names("/log/").slice(4, 7)) flip(cluster, name);
+      await restart(cluster, ["n1"], { ...VERIFYING, backupKeepMs: "1d" });
+      await finds(cluster, "n1", "loss");
+      const end = bucket.impair({ kind: "fails", hits: ({ kind }) => kind === "put" });
+      const unmounted = new Map(bucket.objects);
+      bucket.objects.clear();
+      await until("a verification fails", () => linesLike(cluster, /shows no snapshot/) > 0, SLOWLY);
+      for (const [name, bytes] of unmounted) bucket.objects.set(name, bytes);
+      end();
+      await pause(15_000);
+      await finds(cluster, "n1", "loss");
+    }));
+
+  it("remember more damage than the record can name, until it is mended", () =>
+    simulate(ALONE, async (cluster) => {
+      await begin(cluster, 10_000);
+      const names = cluster.backup.bucket.names("/log/").slice(4, 44);
+      expect(names).to.have.length(40);
+      for (const name of names) flip(cluster, name);
+      await restart(cluster, ["n1"], VERIFYING);
+      await pause(20_000);
+      await finds(cluster, "n1", "loss");
+      for (const name of names) flip(cluster, name);
+      await finds(cluster, "n1");
+    }));
+
+  it("cause ever fewer snapshots in a location that cuts each", () =>
+    simulate(ALONE, async (cluster) => {
+      const { backup } = cluster;
+      await begin(cluster);
+      backup.onStored = () => {
+        for (const name of backup.bucket.names("/parts/")) backup.bucket.objects.set(name, Buffer.alloc(3));
+      };
+      await writeFor(cluster, await cluster.connect(), 50_000);
+      expect(backup.bucket.names("/snapshots/").length).to.be.within(3, 8);
+    }));
+
+  it("let pruning pass a damaged snapshot whose loss was accepted", () =>
+    simulate(BRIEF, async (cluster) => {
+      const { bucket } = cluster.backup;
+      await writeSnapshots(cluster, 2);
+      const parts = bucket.names("/parts/");
+      for (const name of parts) bucket.objects.set(name, Buffer.alloc(3));
+      await accept(cluster);
+      await writeFor(cluster, await cluster.connect(), 30_000);
+      expect(linesLike(cluster, /pruning the backup's snapshots/)).to.equal(0);
+      expect(parts.filter((name) => bucket.objects.has(name))).to.deep.equal([]);
+    }));
 
   it("keep reporting a verification that fails, and then that it is overdue", () =>
     simulate({ nodes: 1, settings: VERIFYING }, async (cluster) => {
@@ -190,12 +274,16 @@ describe("the retention (B14)", () => {
       expect((await cluster.backup.latest()).snapshots[0]?.revision).to.be.above(first);
     }));
 
-  it("does not fall to the default because the setting was forgotten", () =>
+  it("falls to the default if that is given, and not if the setting is forgotten at a restart or restore", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: "30d" } }, async (cluster) => {
       await begin(cluster);
       await restart(cluster, ["n1"], { backupKeepMs: undefined });
       await pause(2_000);
       await finds(cluster, "n1", "retention");
+      await loseDisks(cluster);
+      await finds(cluster, "n1", "retention");
+      await restart(cluster, ["n1"], { backupKeepMs: "7d" });
+      await finds(cluster, "n1");
     }));
 
   it("costs no listing of old objects while there is nothing to prune (B16)", () =>
@@ -226,17 +314,31 @@ describe("a restore (B15)", () => {
       await finds(cluster, "copy", "shared");
     }));
 
-  it("does not take a copy for the node's own cluster, although that wrote last", () =>
-    simulate(ALONE, async (cluster) => {
+  it("seldom lists the cluster before it, once that has stayed quiet (B16)", () =>
+    simulate(ALONE, async (cluster, { clusterId }) => {
+      const { requests } = cluster.backup.bucket;
       await begin(cluster);
-      cluster.kill("n1");
-      const endCopy = await startCopy(cluster, "copy");
-      await pause(3_000);
-      endCopy();
       await loseDisks(cluster);
-      await until("n1 refuses", () => linesLike(cluster, /is a copy of this node's cluster/) > 0, SLOWLY);
-      expect((await cluster.status("n1")).clusterId).to.equal(null);
+      await pause(90_000);
+      requests.length = 0;
+      await pause(80_000);
+      expect(requests.filter(({ names }) => names[0] === `${clusterId}/log`).length).to.be.within(1, 2);
     }));
+
+  for (const isAlone of [false, true])
+    it(`does not take a copy for the node's own cluster, although it ${isAlone ? "alone is left" : "wrote last"}`, () =>
+      simulate(ALONE, async (cluster, { clusterId }) => {
+        const { bucket } = cluster.backup;
+        await begin(cluster);
+        cluster.kill("n1");
+        const endCopy = await startCopy(cluster, "copy");
+        await pause(3_000);
+        endCopy();
+        if (isAlone) for (const name of bucket.names(`${clusterId}/`)) bucket.objects.delete(name);
+        await loseDisks(cluster);
+        await until("n1 refuses", () => linesLike(cluster, /is a copy of this node's cluster/) > 0, SLOWLY);
+        expect((await cluster.status("n1")).clusterId).to.equal(null);
+      }));
 
   it("leaves a standby without a vote, and outlasts failing reads (B17)", () =>
     simulate(ALONE, async (cluster) => {

@@ -11,7 +11,11 @@ describe("a setting of time", () => {
     for (const name of Object.keys(KNOBS) as KnobName[]) {
       if (!/(?<!Per)(Ms|Seconds?)$/.test(name)) continue;
       const text = `${plain[name]}${name.endsWith("Ms") ? "ms" : "s"}`;
-      const given = { ...plain, isHeartbeatGiven: name === "heartbeatMs" };
+      const given = {
+        ...plain,
+        isHeartbeatGiven: name === "heartbeatMs",
+        isBackupKeepGiven: name === "backupKeepMs",
+      };
       expect(parseNodeOptions({ ...BASE, [name]: text }, {}), name).to.deep.equal(given);
       expect(parseNodeOptions(BASE, { [environmentNameOf(name)]: text }), name).to.deep.equal(given);
       expect(withDefaults({ ...plain, [name]: text }), name).to.deep.equal(plain);

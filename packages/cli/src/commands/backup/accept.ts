@@ -21,6 +21,11 @@ function requireAgreement(rows: readonly NodeRow[]): void {
       EXIT.refused,
       "a cluster remembers its backup only once every member runs 0.5.0",
     );
+  if (statuses.some(({ backup }) => backup) && !statuses.some(({ backupPromise }) => backupPromise))
+    throw usageError(
+      "the cluster has recorded no backup yet: it must reach the location, and have log format 9. See `raftkv status`",
+      "BACKUP_MISSING",
+    );
   const changes = statuses.flatMap(({ backupPromise }) =>
     backupPromise
       ? JSON.stringify(backupPromise.findings.filter(({ kind }) => OF_SETTINGS.includes(kind)))

@@ -64,6 +64,7 @@ export async function beforeReplay(
   const note = `${name} will encrypt with the key in ${backupKeyFile}, which ${keyFile} lacks: keep that key too, or replace it before the start`;
   const own = {
     clusterId: formerClusterOf(options),
+    backupTo: options.backupTo ?? null,
     peer: addressOf(advertisePeer.host, advertisePeer.port),
   };
   return { own, notes: isKept ? [] : [note] };

@@ -73,6 +73,19 @@ export class Folder {
     }
   }
 
+  /** Returns the id of the key that opens an object, or null if none does. */
+  async keyOf(name: string): Promise<string | null> {
+    const sealed = (await this.location.get(this.#path(name))) ?? Buffer.alloc(0);
+    for (const key of this.#keys)
+      try {
+        unseal([key], this.#path(name), sealed);
+        return keyIdOf(key);
+      } catch (error) {
+        if (!(error instanceof BackupError)) throw error;
+      }
+    return null;
+  }
+
   async manifest(snapshot: Stored): Promise<Manifest> {
     return JSON.parse((await this.read(snapshot.name)).toString()) as Manifest;
   }

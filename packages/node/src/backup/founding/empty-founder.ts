@@ -196,7 +196,7 @@ export class EmptyFounder {
           parseRecord(replay.machine.backupNote),
           formatHostPort(options.advertisePeer),
         );
-        if (isCopy && clusters.length > 1)
+        if (isCopy)
           throw new BackupError(
             "BACKUP_AMBIGUOUS",
             `cluster ${clusterId} is a copy of this node's cluster that ran on other machines: restore by hand, with --cluster`,

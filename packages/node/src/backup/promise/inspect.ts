@@ -1,14 +1,16 @@
 // Compares the location with the cluster's record.
-import { isDamage } from "../errors.js";
+import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
-import { indexOf, sortable } from "../format/names.js";
+import { indexOf, parseName, sortable } from "../format/names.js";
 import type { Stored } from "../format/names.js";
 import { Coverage } from "./coverage.js";
 import type { BackupRecord } from "./record.js";
 
 /** The record names only this many damaged objects of each kind. The newest decide where the sound period begins. */
 const DAMAGED_MAX = 32;
+/** A directory is read whole for any listing, so a cluster that stays quiet is listed once in this many turns. */
+const QUIET_TURNS = 60;
 
 const newest = (names: readonly string[]): string[] =>
   [...new Set(names)].sort((a, b) => indexOf(a) - indexOf(b) || (a < b ? -1 : 1)).slice(-DAMAGED_MAX);
@@ -18,6 +20,23 @@ export interface Audit {
   readonly from: Stored | null;
   readonly incomplete: readonly string[];
   readonly objects: number;
+  readonly keys: BackupRecord["keys"];
+}
+
+/** Finds the keys of snapshots that may be older than the record, and the last one that no key opens (B12). */
+async function inherited(
+  folder: Folder,
+  snapshots: readonly Stored[],
+  endIndex: number,
+): Promise<Pick<Audit, "keys"> & { readonly lockedIndex: number }> {
+  const ends = new Map<string, number>();
+  let lockedIndex = 0;
+  for (const [at, { index, name }] of snapshots.entries()) {
+    const id = await folder.keyOf(name);
+    if (id === null) lockedIndex = index;
+    else ends.set(id, (snapshots[at + 1]?.index ?? endIndex + 1) - 1);
+  }
+  return { keys: [...ends].map(([id, untilIndex]) => ({ id, untilIndex, isKept: true })), lockedIndex };
 }
 
 /** Lists the whole promised period with its sizes (B13). The backup must have reached `reachedIndex` before the call. */
@@ -33,39 +52,51 @@ export async function audit(folder: Folder, record: BackupRecord, reachedIndex: 
     else if (!unreadable.has(log.name)) coverage.add(log.first, log.index);
     if (cut.length > 8 * DAMAGED_MAX) cut = newest(cut);
   });
-  const start = coverage.startFor(Math.max(record.index, reachedIndex, snapshots.at(-1)?.index ?? 0));
+  const endIndex = Math.max(record.index, reachedIndex, snapshots.at(-1)?.index ?? 0);
+  const { keys, lockedIndex } = await inherited(folder, record.fromMs === 0 ? snapshots : [], endIndex);
+  const start = Math.max(coverage.startFor(endIndex), lockedIndex + 1, record.unnamedIndex + 1);
   const from = snapshots.find(
     ({ index, name }) => index >= start && !lacking.includes(name) && !unreadable.has(name),
   );
-  return { from: from ?? null, incomplete: newest([...lacking, ...cut]), objects };
+  return { from: from ?? null, incomplete: newest([...lacking, ...cut]), objects, keys };
 }
 
 /**
- * Reads all that the last moment needs, every manifest, and what was unreadable before (B13).
+ * Reads all that the last moment needs, all that is new, every manifest, and what was unreadable before (B13).
  * @param pace is awaited after each object, and may throw to end the work.
  */
 export async function readBack(
   folder: Folder,
   record: BackupRecord,
   pace: (bytes: number) => Promise<void>,
-): Promise<{ readonly unreadable: string[]; readonly isSound: boolean }> {
+): Promise<Pick<BackupRecord, "unreadable" | "unnamedIndex" | "verifiedIndex">> {
+  const { clusterId, location } = folder;
   const snapshots = await folder.list("snapshots", record.fromIndex);
   const last = snapshots.at(-1);
-  if (last === undefined) return { unreadable: [], isSound: false };
-  const objects = [...snapshots, ...(await folder.list("log", last.index))];
+  // This member may only lack the mount, so it must not replace what others have found.
+  if (last === undefined)
+    throw new BackupError("BACKUP_MISSING", `${location.url} shows no snapshot of this cluster`);
+  const doneIndex = record.unnamedIndex >= record.fromIndex ? 0 : record.verifiedIndex;
   const suspects = [last.name, ...record.unreadable];
-  const unreadable: string[] = [];
-  for (const name of new Set([...objects.map((object) => object.name), ...suspects])) {
-    const snapshot = suspects.includes(name) ? snapshots.find((one) => one.name === name) : undefined;
+  let [unreadable, unnamedIndex] = [[] as string[], 0];
+  const read = async (name: string): Promise<void> => {
+    const isWhole = suspects.includes(name) || indexOf(name) > doneIndex;
+    const snapshot = isWhole ? snapshots.find((one) => one.name === name) : undefined;
     try {
       for await (const { length } of snapshot ? folder.snapshotFile(snapshot) : [await folder.read(name)])
         await pace(length);
     } catch (error) {
       if (!isDamage(error)) throw error;
-      unreadable.push(name);
+      const all = [...unreadable, name];
+      unreadable = newest(all);
+      unnamedIndex = Math.max(unnamedIndex, ...all.filter((one) => !unreadable.includes(one)).map(indexOf));
     }
-  }
-  return { unreadable: newest(unreadable), isSound: unreadable.every((name) => indexOf(name) < last.index) };
+  };
+  for (const name of new Set([...snapshots.map((one) => one.name), ...suspects])) await read(name);
+  const after = sortable(Math.max(record.fromIndex, Math.min(doneIndex, last.index)));
+  for await (const page of location.pages(`${clusterId}/log`, { after }))
+    for (const { name } of page) if (parseName("log", name) !== null) await read(`log/${name}`);
+  return { unreadable, unnamedIndex, verifiedIndex: last.index };
 }
 
 /**
@@ -80,9 +111,10 @@ export async function findRivals(
   const others = (await clustersIn(location)).filter((id) => id !== ownId);
   const neighbours: Record<string, number> = {};
   const rivals = others.filter((id) => record.rivals.includes(id));
+  const round = Math.max(others.length, turn < QUIET_TURNS ? 0 : QUIET_TURNS);
   for (const [at, clusterId] of others.entries()) {
     const known = (neighbours[clusterId] = record.neighbours?.[clusterId] ?? 0);
-    if (rivals.includes(clusterId) || (known > 0 && at !== turn % others.length)) continue;
+    if (rivals.includes(clusterId) || (known > 0 && at !== turn % round)) continue;
     const place = { location, clusterId };
     let last = known || ((await listStored(place, "snapshots")).at(-1)?.index ?? 0);
     await visitStored(

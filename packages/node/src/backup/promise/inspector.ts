@@ -1,6 +1,7 @@
 import { delay, performance } from "@raftkv/protocol/timers";
 import { Bandwidth } from "../../group/snapshot/bandwidth.js";
 import { BackupError } from "../errors.js";
+import { indexOf } from "../format/names.js";
 import { markText } from "../format/periods.js";
 import { Lane } from "../ship/lane.js";
 import type { BackupFailure } from "../ship/lane.js";
@@ -21,7 +22,7 @@ class Interrupted extends Error {}
 
 /** The text changes whenever the record's damage does. */
 export const stateOf = (record: BackupRecord | null): string =>
-  `${record?.loss ?? ""}${damageIn(record).join()}`;
+  `${record?.loss ?? ""}${damageIn(record).join()}${record?.unnamedIndex || ""}`;
 
 /** Decides when this member audits the backup, reads it back or looks for rivals, and records the results (B13, B15). */
 export class Inspector {
@@ -113,7 +114,7 @@ export class Inspector {
     this.#next.audit = Infinity;
     let periods = 1;
     try {
-      const { from, incomplete, objects } = await audit(retrying, seen, reachedIndex);
+      const { from, incomplete, keys, objects } = await audit(retrying, seen, reachedIndex);
       const lost = from === null ? "the last moment" : `moments before ${markText(from)}`;
       const isKept = seen.fromMs === 0 || from?.index === seen.fromIndex;
       const loss = isKept
@@ -124,7 +125,9 @@ export class Inspector {
         isCurrent = record.fromIndex === seen.fromIndex && stateOf(record) === stateOf(seen);
         if (!isCurrent) return record;
         if (from === null) return { ...record, incomplete, loss };
-        const begun = record.fromMs === 0 ? beginningAt(record, from) : record;
+        const older = keys.filter(({ id }) => !record.keys.some((key) => key.id === id));
+        const begun =
+          record.fromMs === 0 ? beginningAt({ ...record, keys: [...older, ...record.keys] }, from) : record;
         return { ...begun, incomplete, loss, verifiedMs: verifiedMs ?? record.verifiedMs };
       });
       if (!isStored || !isCurrent) return "dropped";
@@ -149,8 +152,10 @@ export class Inspector {
       if (!(error instanceof Interrupted)) throw error;
     });
     if (read === undefined) return;
-    const { isSound, unreadable } = read;
-    if (!(await replicated.update(seen, (record) => ({ ...record, unreadable })))) return;
+    // The leader may have pruned meanwhile.
+    const unreadable = read.unreadable.filter((name) => indexOf(name) >= (replicated.value?.fromIndex ?? 0));
+    const isSound = unreadable.every((name) => indexOf(name) < read.verifiedIndex);
+    if (!(await replicated.update(seen, (record) => ({ ...record, ...read, unreadable })))) return;
     const outcome = await this.#audit(0, isSound ? beganMs : null);
     if (outcome === "sound" && isSound) return logger.info("the backup has been read back, and is sound");
     // The leader mends new damage soon, and lasting damage is not read again and again.

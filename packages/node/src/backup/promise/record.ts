@@ -21,6 +21,8 @@ export interface BackupRecord {
   readonly revision: number;
   /** When a member last read back all that the last moment needs, or 0. */
   readonly verifiedMs: number;
+  /** Every object up to this snapshot has been read back once. */
+  readonly verifiedIndex: number;
   /** The keys that objects of the period may have. `untilIndex` is null for the one in use. */
   readonly keys: readonly {
     readonly id: string;
@@ -32,6 +34,8 @@ export interface BackupRecord {
   /** The objects that a listing, or a reading, has found damaged. */
   readonly incomplete: readonly string[];
   readonly unreadable: readonly string[];
+  /** The index of the last unreadable object for which that list had no room, or 0. */
+  readonly unnamedIndex: number;
   /** Says which promised moments cannot be restored. */
   readonly loss: string | null;
   /** The last index of each other cluster in the location when it was first listed, and those that have written since. */
@@ -49,6 +53,7 @@ export interface OwnSettings {
   readonly location: string;
   readonly keyIds: readonly [string, ...string[]];
   readonly keepMs: number;
+  readonly isKeepGiven: boolean;
 }
 
 export function parseRecord({ text }: { readonly text: string }): BackupRecord | null {
@@ -70,21 +75,23 @@ export function newRecord(
   sinceMs: number,
   source: BackupRecord | null,
 ): BackupRecord {
-  const { keepMs, keyIds, location } = own;
-  // The operator still relies on the key with which this cluster was restored.
+  const { keyIds, location } = own;
+  // The operator still relies on the retention and the key of the cluster that this one replaces.
+  const keepMs = Math.max(own.keepMs, source?.location === location ? source.keepMs : 0);
   const keyId = source?.location === location && !keyIds.includes(source.keyId) ? source.keyId : keyIds[0];
-  const period = { sinceMs, fromIndex: 0, fromMs: 0, index: 0, revision: 0, verifiedMs: 0 };
-  const found = { incomplete: [], unreadable: [], loss: null, neighbours: null, rivals: [] };
+  const period = { sinceMs, fromIndex: 0, fromMs: 0, index: 0, revision: 0, verifiedMs: 0, verifiedIndex: 0 };
+  const found = { incomplete: [], unreadable: [], unnamedIndex: 0, loss: null, neighbours: null, rivals: [] };
   const members = { shorter: [], standbys: [], peers: [], sourcePeers: source?.peers ?? [] };
   return { clusterId, location, keyId, keepMs, keys: [], ...period, ...found, ...members };
 }
 
 /** Makes the promise anew from a member's settings. The period begins after the objects whose keys it lacks. */
 export function accepted(record: BackupRecord, own: OwnSettings, nowMs: number, index: number): BackupRecord {
-  const { clusterId, keys, peers, sourcePeers, standbys, unreadable } = record;
+  const { clusterId, keys, peers, sourcePeers, standbys, unnamedIndex, unreadable } = record;
   const isHeld = ({ id }: { readonly id: string }): boolean => own.keyIds.includes(id);
   const lost = keys.filter((key) => !isHeld(key)).map(({ untilIndex }) => (untilIndex ?? index) + 1);
-  const kept = { peers, sourcePeers, standbys, unreadable, fromIndex: Math.max(record.fromIndex, ...lost) };
+  const fromIndex = Math.max(record.fromIndex, unnamedIndex + 1, ...lost);
+  const kept = { peers, sourcePeers, standbys, unreadable, fromIndex };
   const held = keys.filter(isHeld).map((key) => ({ ...key, isKept: true }));
   return { ...record, ...newRecord(clusterId, own, nowMs, null), ...kept, keys: held };
 }
@@ -101,10 +108,10 @@ export function withKey(record: BackupRecord, id: string, index: number): Backup
 /** One member lengthens the retention, and only all together shorten it. A forgotten setting asks for nothing (B14). */
 export function withRetention(
   record: BackupRecord,
-  { keepMs, name }: OwnSettings,
+  { isKeepGiven, keepMs, name }: OwnSettings,
   members: readonly string[],
 ): BackupRecord {
-  const isShorter = keepMs < record.keepMs && keepMs !== KNOBS.backupKeepMs.default;
+  const isShorter = keepMs < record.keepMs && (isKeepGiven || keepMs !== KNOBS.backupKeepMs.default);
   const others = record.shorter.filter((one) => one.name !== name && members.includes(one.name));
   const shorter = [...others, ...(isShorter ? [{ name, keepMs }] : [])].sort((a, b) =>
     a.name < b.name ? -1 : 1,

@@ -21,6 +21,7 @@ export class Recorder {
       location: folder.location.url,
       keyIds: folder.keyIds,
       keepMs: options.backupKeepMs,
+      isKeepGiven: options.isBackupKeepGiven === true,
     };
   }
 

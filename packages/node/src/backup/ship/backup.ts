@@ -1,6 +1,6 @@
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { LogCorruptError } from "raft-ts";
-import { BackupError } from "../errors.js";
+import { BackupError, isDamage } from "../errors.js";
 import { indexOf } from "../format/names.js";
 import { Inspector, stateOf } from "../promise/inspector.js";
 import { damageIn } from "../promise/record.js";
@@ -18,6 +18,8 @@ import type { View } from "./view.js";
 
 /** A stopping leader waits this long for its last object. */
 const STOP_MS = 3_000;
+/** A location may damage every snapshot, so the pauses between them double up to this many rare periods. */
+const MEND_PERIODS_MAX = 24;
 /** The leader soon takes another snapshot, so this is reported for a rare period, even where there is no record yet. */
 const LOSS = {
   code: "BACKUP_MISSING",
@@ -63,6 +65,8 @@ export class Backup {
   #listedDamage = "";
   /** The snapshot up to which this member has pruned. */
   #prunedIndex = 0;
+  /** The last snapshot that damage has caused, with the verification or acceptance before it. */
+  #mended = { atMs: -Infinity, pauseMs: 0, soundMs: 0 };
   #isHoldingLog = false;
   #isStopping = false;
 
@@ -270,10 +274,15 @@ export class Backup {
   };
 
   #tendSnapshots(shipper: Shipper, view: View, nowMs: number): void {
-    const { serving } = this.#host;
+    const { rareMs, serving, slowMs } = this.#host;
     const { keepMs, record } = this.recorder;
     const soundIndex = Math.max(record?.fromIndex ?? 0, ...damageIn(record).map((name) => indexOf(name) + 1));
-    const why = this.#logLane.failure === null ? shipper.whySnapshot(view, keepMs, soundIndex) : null;
+    const isDamaged = damageIn(record).some((name) => indexOf(name) >= (view.snapshot?.index ?? 0));
+    const [last, soundMs] = [this.#mended, record?.verifiedMs || (record?.sinceMs ?? 0)];
+    const isAgain = isDamaged && soundMs === last.soundMs && nowMs - last.atMs < last.pauseMs + 2 * rareMs;
+    const isPaused = isAgain && nowMs - last.atMs < last.pauseMs;
+    const why =
+      this.#logLane.failure === null && !isPaused ? shipper.whySnapshot(view, keepMs, soundIndex) : null;
     // Pruning gets its turn after a failed snapshot, because it may make room for the next one.
     const { failingSinceMs } = this.#snapshotLane;
     const mayPrune = (why === null || failingSinceMs !== null) && this.recorder.mayPrune(nowMs);
@@ -284,16 +293,26 @@ export class Backup {
     if (agreedMs !== null) {
       this.#last.prune = nowMs;
       void this.#snapshotLane.run(() => this.#prune(agreedMs, keepMs));
-    } else if (why !== null) void this.#snapshotLane.run(() => this.#snapshot(shipper, why));
+    } else if (why !== null)
+      void this.#snapshotLane.run(async () => {
+        await this.#snapshot(shipper, why);
+        const pauseMs = isAgain ? Math.min(2 * last.pauseMs, MEND_PERIODS_MAX * rareMs) : slowMs;
+        if (isDamaged) this.#mended = { atMs: performance.now(), pauseMs, soundMs };
+      });
   }
 
   async #prune(agreedMs: number, keepMs: number): Promise<void> {
     const { folder, logger, retrying } = this.#host;
-    const snapshots = await folder.list("snapshots");
+    const { record } = this.recorder;
+    const snapshots = (await folder.list("snapshots")).filter(({ name }) => !damageIn(record).includes(name));
     const kept = oldestNeeded(snapshots, agreedMs, keepMs);
     if (kept === null || (kept === snapshots[0] && kept.index === this.#prunedIndex)) return;
     const release = (): Promise<boolean> => this.recorder.release(kept, keepMs);
-    const objects = await prune(retrying, kept, release);
+    const objects = await prune(retrying, kept, release).catch((error: unknown) => {
+      // Damage before the promised period has been accepted, and only makes the pruning wait for the next snapshot.
+      if (isDamage(error) && kept.index < (record?.fromIndex ?? 0)) return null;
+      throw error;
+    });
     // A loss leaves nothing to delete, and it too ends with the retention period.
     if (objects === null || !(await release())) return;
     this.#prunedIndex = kept.index;

@@ -64,10 +64,11 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     ]),
     inInspect("B13", "a log object's size is ignored", ["if (isCut) cut", "if (false) cut"]),
     inInspect("B13", "the parts are not listed", ["await lackingParts(folder, snapshots)", "[] as string[]"]),
-    inInspect("B13", "only the manifest is read back", [
-      "[last.name, ...record.unreadable]",
-      "record.unreadable",
-    ]),
+    inInspect("B13", "only the manifest is read back", ["isWhole ? snapshots", "false ? snapshots"]),
+    inInspect("B12", "an inherited period needs no keys", ["record.fromMs === 0 ? snapshots : []", "[]"]),
+    inInspect("B13", "damage without a name is forgotten", ["record.unnamedIndex + 1", "0"]),
+    inInspect("B13", "only the newest log is read back", ["Math.min(doneIndex, last.index)", "last.index"]),
+    inBackup("B13", "damage causes snapshots without a pause", ["&& !isPaused", ""]),
     inShipper("B13", "damage causes no snapshot", [
       "Math.max(this.#damagedIndex, soundIndex)",
       "this.#damagedIndex",
@@ -86,7 +87,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "if (last > known)",
       "if (known === 0 && last > 0)",
     ]),
-    inFounder("B15", "a copy is restored as the node's own", ["isCopy && clusters.length > 1", "false"]),
+    inFounder("B15", "a copy is restored as the node's own", ["if (isCopy)", "if (false)"]),
     inRecord("B15", "a standby gets a vote", ["record.standbys.length > 0", "false"]),
     inBackup("B16", "every pruning lists the old objects", ["this.#prunedIndex = kept.index;", ""]),
     mutantsIn("node/src/backup/location/retrying.ts")("B17", "a failed read ends a restore", [
