@@ -189,7 +189,8 @@ function doubt(
       : `this node belonged to ${ownId}`;
   const text = `cluster ${backup.clusterId} wrote to ${url} last, but ${own}`;
   const isOwnLocation = argv.own?.backupTo === undefined ? clusters.length > 1 : argv.own.backupTo === url;
-  if (!isOwnLocation) return work.onWarning(text);
+  // A location that holds the node's former cluster is its own, by whatever path it is reached.
+  if (!isOwnLocation && ownId === null) return work.onWarning(text);
   throw usageError(`${text}. See \`raftkv backup list\`, and choose one with --cluster`, "BACKUP_AMBIGUOUS");
 }
 

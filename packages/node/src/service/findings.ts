@@ -115,7 +115,7 @@ function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Gener
     advice:
       issuer === null
         ? "Renew it, for example with `raftkv setup renew`, and install the new files. No restart is needed."
-        : 'Install a renewed certificate of that CA, or follow "Change the CA" in docs/maintain.md.',
+        : 'Install a renewed certificate of that CA, or follow "Change the CA" in docs/maintain.md. If nothing uses that CA, remove it from the trusted file.',
   };
 }
 

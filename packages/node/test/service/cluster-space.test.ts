@@ -79,7 +79,7 @@ describe("ClusterSpace (W14)", () => {
       [writes, null],
       [deletes, null],
       [upkeep, null],
-      [ROOM.none, null],
+      [upkeep, null],
     ]);
   });
 

@@ -124,11 +124,13 @@ export class Inspector {
       const isStored = await replicated.update(seen, (record) => {
         isCurrent = record.fromIndex === seen.fromIndex && stateOf(record) === stateOf(seen);
         if (!isCurrent) return record;
-        if (from === null) return { ...record, incomplete, loss };
+        // Objects that come back after a loss may have been altered, so all are read again.
+        const verifiedIndex = loss === null ? record.verifiedIndex : 0;
+        if (from === null) return { ...record, incomplete, loss, verifiedIndex };
         const older = keys.filter(({ id }) => !record.keys.some((key) => key.id === id));
         const begun =
           record.fromMs === 0 ? beginningAt({ ...record, keys: [...older, ...record.keys] }, from) : record;
-        return { ...begun, incomplete, loss, verifiedMs: verifiedMs ?? record.verifiedMs };
+        return { ...begun, incomplete, loss, verifiedIndex, verifiedMs: verifiedMs ?? record.verifiedMs };
       });
       if (!isStored || !isCurrent) return "dropped";
       periods = Math.max(AUDIT_PERIODS, objects / AUDIT_OBJECTS);

@@ -165,8 +165,8 @@ export class ClusterSpace implements WriteSpace {
     const headroomBytes = status.diskFreeBytes - (isDiskLow ? disk.neededBytes + segmentBytes : 0);
     const { deletes: dropsAt, writes } = disk.thresholds;
     let room: Room = status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes;
-    if (status.diskFull && status.diskFreeBytes < (writes + dropsAt) / 2)
-      room = status.diskFreeBytes < dropsAt ? ROOM.none : ROOM.upkeep;
+    // The member's reserve may be smaller than this node's, so a compaction is always tried.
+    if (status.diskFull && status.diskFreeBytes < (writes + dropsAt) / 2) room = ROOM.upkeep;
     return { ...UNKNOWN, headroomBytes, room };
   }
 }

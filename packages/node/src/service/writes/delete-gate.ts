@@ -14,6 +14,8 @@ const RECORD_BYTES = 16;
 const PAGE_KEYS = 1_000;
 /** Deletions show in the free space only after a checkpoint and a report, so they are charged for a while. */
 const HALF_LIFE_MS = 2_000;
+/** A client repeats a refused delete, and other writes wait while it is measured. A refusal stands for this many scans. */
+const REFUSAL_SCANS = 10;
 const TOO_MANY = noSpace(
   "the disk has no room for the history of so many deletions",
   "delete fewer keys at a time, and run `raftkv admin compact` in between",
@@ -30,6 +32,7 @@ export class DeleteGate {
   #last = Promise.resolve();
   #waitingBytes = 0;
   #charged = { bytes: 0, atMs: 0 };
+  #refused = { ranges: "", untilMs: 0 };
 
   constructor(store: () => Store | null, roomBytes: () => number, admit: (proposal: LogProposal) => void) {
     this.#store = store;
@@ -62,6 +65,8 @@ export class DeleteGate {
   async #charge(ranges: KeyRange[]): Promise<boolean> {
     const [store, atMs] = [this.#store(), performance.now()];
     if (store === null) return true;
+    const asked = ranges.map(({ end, start }) => `${start.join()}-${end?.join()}`).join(" ");
+    if (asked === this.#refused.ranges && atMs < this.#refused.untilMs) return false;
     let bytes = this.#charged.bytes / 2 ** ((atMs - this.#charged.atMs) / HALF_LIFE_MS);
     for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
       const { entries, more } = await store.range({
@@ -71,7 +76,10 @@ export class DeleteGate {
         isForEntry: true,
       });
       for (const { key } of entries) bytes += 2 * (key.length + RECORD_BYTES);
-      if (bytes > this.#roomBytes()) return false;
+      if (bytes > this.#roomBytes()) {
+        this.#refused = { ranges: asked, untilMs: atMs + REFUSAL_SCANS * (performance.now() - atMs) };
+        return false;
+      }
       const last = entries.at(-1);
       if (more && last !== undefined)
         ranges.push({ start: Buffer.concat([last.key, Buffer.of(0)]), end: range.end });
