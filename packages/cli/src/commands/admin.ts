@@ -170,10 +170,15 @@ async function compact(
   context: Context,
   argv: ClusterOptions & { readonly revision: string },
 ): Promise<ExitCode> {
-  const revision = wholeNumber("REVISION", argv.revision, 1);
-  const { floor } = await withClient(context, argv, (client, timeoutMs) =>
-    client.compact(revision, { timeoutMs }),
-  );
+  const asked = argv.revision === "now" ? null : wholeNumber("REVISION", argv.revision, 1);
+  const { floor } = await withClient(context, argv, async (client, timeoutMs) => {
+    const revision = asked ?? (await client.txn().commit({ timeoutMs })).revision;
+    return client.compact(revision, { timeoutMs }).catch((error: NodeJS.ErrnoException) => {
+      // Nothing has been written since the last compaction, so the history is gone as wanted.
+      if (asked === null && error.code === "COMPACTED") return { floor: revision };
+      throw error;
+    });
+  });
   if (argv.json) sayJson(context, { floor });
   else say(context, `compacted: ${floor} is the oldest revision that can be read`);
   return EXIT.done;
@@ -201,9 +206,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .positional("revision", {
             type: "string",
             demandOption: true,
-            describe: "the oldest revision to keep",
+            describe: "the oldest revision to keep, or now for the current one",
           })
-          .example("$0 admin compact 1000", "reads and watches of revisions below 1000 will fail"),
+          .example("$0 admin compact 1000", "reads and watches of revisions below 1000 will fail")
+          .example("$0 admin compact now", "free the space of all old versions and deleted keys"),
       chosen.runs(compact),
     )
     .command(

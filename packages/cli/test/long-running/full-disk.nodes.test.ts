@@ -37,6 +37,8 @@ describe("a full disk (W12)", () => {
       "kv del a",
       `lease revoke ${ours.id}`,
       "admin compact 3",
+      "admin compact now",
+      "admin compact now",
       "admin checkpoint",
     ]) {
       const command = new Command(`${line} --timeout 20s`, env);

@@ -1,5 +1,6 @@
 import { Op, ProtocolError, RaftKvError } from "@raftkv/protocol";
 import type { ByNumber, ErrorReply, Reply } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import type { Logins } from "./logins.js";
 import type { Call } from "../calls/call.js";
 import { brokenError } from "./chain.js";
@@ -259,6 +260,8 @@ export class Dispatcher implements SessionTransport {
         request.hasLostReply ||= call.isWrite && reply.code === "OUTCOME_UNKNOWN";
         if (isWrite && chain === null && !request.hasLostReply && leaveSession(request))
           this.#queue.schedule();
+        // A retry that is under way at the deadline would turn a plain refusal into an unknown outcome (C1).
+        if (reply.code === "NO_SPACE" && request.isNearDeadline(performance.now() + decision.delayMs)) break;
         this.#delays.add(new Delay(request), decision.delayMs);
         break;
     }

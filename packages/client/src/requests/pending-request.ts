@@ -12,6 +12,7 @@ import { Timed } from "./timeouts.js";
  * than the caller's. The difference is 10% of the remaining time, up to this maximum.
  */
 const REPLY_MARGIN_MS = 100;
+const LAST_TRY_MS = 1_000;
 
 /**
  * An unsettled request. It extends `Timed` so that `Timeouts` can track its deadline. Only the dispatcher settles it.
@@ -67,6 +68,11 @@ export class PendingRequest extends Timed {
   /** Whether it is safe to resend after a lost reply: it is a read, is idempotent, or is in a session (C1, F3). */
   get isRepeatable(): boolean {
     return !this.call.isWrite || this.call.isIdempotent || this.session !== null;
+  }
+
+  /** Returns whether a reply to a copy that is sent at this time may well come too late. */
+  isNearDeadline(at: number): boolean {
+    return this.dueAt - at < Math.min(LAST_TRY_MS, this.timeoutMs / 4);
   }
 
   /** Returns whether the request must not be sent, because it has settled or its deadline has passed (C1). */

@@ -8,8 +8,8 @@ const CERTIFICATE_MS = 7 * 86_400_000;
 /** The statuses are not read at one moment, and a busy cluster commits thousands of entries between two of them. */
 const LAG_ENTRIES = 20_000;
 const FREE_SPACE =
-  "Free or add disk space, or delete keys and compact the history with `raftkv admin compact` or " +
-  "`raftkv admin history 1h`. Never delete files from the data directory.";
+  "Free or add disk space, or delete keys and discard the history with `raftkv admin compact now`. " +
+  "`raftkv admin history 1h` keeps it short. Never delete files from the data directory.";
 
 /** Something that needs an operator. Text in backticks is a command. */
 export interface Finding {

@@ -1,4 +1,4 @@
-import { until } from "@raftkv/kit";
+import { codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { NodeStatus } from "@raftkv/node";
@@ -68,6 +68,18 @@ describe("a cluster whose disks are full (W12)", () => {
       release();
       expect(await handedOver).to.include({ op: Op.leaderTransfer });
       expect((await cluster.leader()).name).to.equal(to);
+    }));
+
+  it("C1: a client gets NO_SPACE and no unknown outcome, wherever its deadline falls between two retries", () =>
+    onSmallDisks(async (cluster, _leader, setFree) => {
+      const client = await cluster.connect();
+      await client.put("a", "1");
+      await setFree(cluster.names, "forFollower");
+      await pause(REPORT_MS);
+      const codes = Array.from({ length: 120 }, (_, at) =>
+        codeOf(client.put("b", "1", { timeoutMs: 1_000 + at })),
+      );
+      expect([...new Set(await Promise.all(codes))]).to.deep.equal(["NO_SPACE"]);
     }));
 
   it("W14: a leader with room refuses what its followers could not store, and reads go on", () =>

@@ -126,7 +126,7 @@ export class WriteAdmission {
 
   #noSpace(): RequestRefusal {
     const { room, shortage } = this.#space;
-    const orCompact = "or run `raftkv admin compact`, which also frees that of deleted keys";
+    const orCompact = "or run `raftkv admin compact now`, which also frees that of deleted keys";
     return noSpace(
       shortage,
       `free or add space, ${room === ROOM.none ? "since not even a compaction fits" : orCompact}`,

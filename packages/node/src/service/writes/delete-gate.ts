@@ -18,7 +18,7 @@ const HALF_LIFE_MS = 2_000;
 const REFUSAL_SCANS = 10;
 const TOO_MANY = noSpace(
   "the disk has no room for the history of so many deletions",
-  "delete fewer keys at a time, and run `raftkv admin compact` in between",
+  "delete fewer keys at a time, and run `raftkv admin compact now` in between",
 );
 
 /**
