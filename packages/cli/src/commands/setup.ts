@@ -31,7 +31,14 @@ import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "../setup/
 import type { Machine } from "../setup/machines.js";
 import { refreshSetup } from "../setup/refresh.js";
 import { restoreArguments } from "../setup/restore-from.js";
-import { addClient, addMember, createSetup, readMembers, renew } from "../setup/setup-directory.js";
+import {
+  addClient,
+  addMember,
+  createSetup,
+  readMembers,
+  renew,
+  runningIn,
+} from "../setup/setup-directory.js";
 import type { Issued, Target } from "../setup/setup-directory.js";
 
 interface Arguments {
@@ -149,22 +156,27 @@ async function forClient(job: Job): Promise<Outcome> {
 
 async function forRenewal(job: Job): Promise<Outcome> {
   const members = await readMembers(job.directory);
-  const issued = await renew(job, wordsOf(job.text), job.isNewCa);
+  const running = job.isNewCa ? await runningIn(job.directory, members) : [];
+  const issued = await renew(job, wordsOf(job.text), job.isNewCa, running);
   const isRenewed = (member: Machine): boolean =>
     issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
   // A node on this machine reads its certificate from the setup directory, so it needs no copy.
   const remote = members.filter((member) => isRenewed(member) && !isLocal(member));
   const next = remote.map((member) => startCommand(job, member));
   if (!job.isNewCa) return { issued, members, next };
+  for (const name of running) {
+    const path = (file: string): string => shellWord(join(job.shown, "nodes", name, file));
+    next.push(["key.pem", "cert.pem"].map((file) => `mv ${path(`new-${file}`)} ${path(file)}`).join(" && "));
+  }
   const ca = shellWord(join(job.shown, "ca", "ca.pem"));
   const trust = remote.map(
     ({ host, name }) => `ssh root@${host} 'cat >> /etc/raftkv/${name}/ca.pem' < ${ca}`,
   );
   const notes = [
     `first append ${ca} to the ca.pem of every client, and give the clients their new folders at the end`,
-    `the old CA is locked out once ${ca} has replaced the ca.pem of every installed node`,
+    `the old CA is locked out once ${ca} has replaced the ca.pem of every node`,
   ];
-  return { issued, members, next: remote.length === 0 ? [] : [...trust, "sleep 30", ...next], notes };
+  return { issued, members, next: next.length === 0 ? [] : [...trust, "sleep 30", ...next], notes };
 }
 
 async function report(context: Context, job: Job, json: boolean, outcome: Outcome): Promise<void> {

@@ -17,9 +17,10 @@ export function backupLines(rows: readonly NodeRow[]): string[] {
   const reach =
     revision === null ? "nothing is known to be restorable yet" : `restorable up to revision ${revision}`;
   const from = promise?.fromMs ? `, back to ${shownMoment(new Date(promise.fromMs))}` : "";
-  const verified = promise?.verifiedMs
-    ? `verified ${shownMoment(new Date(promise.verifiedMs))}`
-    : "never verified";
+  const verified =
+    promise?.verifiedMs && !promise.findings.some(({ kind }) => kind === "location")
+      ? `verified ${shownMoment(new Date(promise.verifiedMs))}`
+      : "never verified";
   return [
     visible(
       `backup: lag ${Math.round(lagMs / 1000)} s, ${reach}, in ${location}${promise?.findings.length ? "" : from}; ${verified}`,

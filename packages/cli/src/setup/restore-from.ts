@@ -36,7 +36,8 @@ export async function restoreArguments(
       cluster = backup.clusterId;
     }
     for (const snapshot of opened.backup.snapshots.slice(-1)) await opened.folder.manifest(snapshot);
-    return opened.backup.toMs;
+    // A snapshot may be dated after the last log object, and the one before it may have another key.
+    return Math.max(backup.toMs, backup.snapshots.at(-1)?.timeMs ?? 0);
   }).catch((error: NodeJS.ErrnoException) => {
     if (!error.code?.startsWith("BACKUP_") || ["BACKUP_KEY", "BACKUP_AMBIGUOUS"].includes(error.code))
       throw error;

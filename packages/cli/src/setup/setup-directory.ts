@@ -145,11 +145,26 @@ export async function addClient({ directory, lifetimeMs }: Target, user: string)
   return issued("clients", user, folder);
 }
 
-/** Renews the certificates of the named nodes and clients, or all certificates if `names` is empty. */
+/** Returns the members that are running from their folders in the directory. */
+export async function runningIn(directory: string, members: readonly Machine[]): Promise<string[]> {
+  const { requireStopped } = await import("@raftkv/node/internal");
+  const running: string[] = [];
+  for (const { name } of members) {
+    const dataDir = join(directory, "nodes", name, "data");
+    if (existsSync(dataDir)) await requireStopped({ dataDir }).catch(() => running.push(name));
+  }
+  return running;
+}
+
+/**
+ * Renews the certificates of the named nodes and clients, or all certificates if `names` is empty.
+ * @param running names the nodes that would load a new CA's certificate before their clients trust it.
+ */
 export async function renew(
   { directory, lifetimeMs }: Target,
   names: readonly string[],
   isNewCa = false,
+  running: readonly string[] = [],
 ): Promise<Issued[]> {
   if (isNewCa && names.length > 0)
     throw usageError("--new-ca replaces all certificates, so it takes no names");
@@ -175,9 +190,13 @@ export async function renew(
         ? authority.reissue(readCertificate(path), lifetimeMs)
         : { cert: await authority.renew(readCertificate(path), lifetimeMs), key: null },
     );
-    if (key !== null)
-      files.set(join(path, "..", CLIENT_FILES.key), key).set(join(path, "..", CLIENT_FILES.ca), ca.cert);
-    files.set(path, cert);
+    const prefix = kind === "nodes" && running.includes(name) ? "new-" : "";
+    if (key !== null) {
+      const trusted = join(path, "..", CLIENT_FILES.ca);
+      files.set(join(path, "..", prefix + CLIENT_FILES.key), key);
+      files.set(trusted, prefix === "" ? ca.cert : `${readTextFile(trusted).trimEnd()}\n${ca.cert}`);
+    }
+    files.set(join(path, "..", prefix + CLIENT_FILES.cert), cert);
     renewed.push(issued(kind, name, { [CLIENT_FILES.cert]: cert }));
   }
   if (isNewCa)

@@ -1,4 +1,13 @@
-import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { closeWithTest, until } from "@raftkv/kit";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
@@ -81,12 +90,72 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     const from = ["--restore-from", place.location, "--backup-key-file", place.keyFile];
     expect(await setup("new", ...from)).to.match(/^2: .*holds the clusters.*BACKUP_AMBIGUOUS/);
     expect(await setup("new", ...from, "--cluster", clusterId ?? "")).to.contain(`--cluster ${clusterId} `);
+    const wrong = ["--restore-from", place.location, "--backup-key-file", "wrong.key"];
+    writeFileSync(join(place.cwd, "wrong.key"), "5a".repeat(32));
+    expect(await setup("odd", ...wrong, "--cluster", clusterId ?? "")).to.match(/^2: .*BACKUP_KEY/);
     // A node with a location of its own is filled as with 0.4.0, even at an address that the source once had.
     writeFileSync(
       config("shop"),
       readFileSync(config("shop"), "utf8").replace(/^backup-to:.*/m, "backup-to: /other"),
     );
     expect(await restore("shop")).to.match(/^0: warning: cluster/);
+  });
+
+  it("is replaced unasked only by an ancestor, from any location or file (B15)", async () => {
+    await node.close();
+    const backupTo = join(place.cwd, "elsewhere");
+    mkdirSync(backupTo);
+    await setup("staging", "--backup-key-file", place.keyFile);
+    await restore("staging");
+    node = await start("staging", { backupTo });
+    const { clusterId } = await node.status();
+    await node.close();
+    expect(await restore("staging"))
+      .to.match(/^0: /)
+      .and.not.contain("warning");
+    await run("backup", "fetch", backupTo, "copy.snap");
+    cpSync(join(place.cwd, "shop"), join(place.cwd, "twin"), { recursive: true });
+    const take = (...args: string[]) => run("backup", "restore", ...args, "--config", config("shop"));
+    for (const from of [backupTo, "copy.snap"]) expect(await take(from)).to.match(/^2: [^]*BACKUP_AMBIGUOUS/);
+    expect(await take("copy.snap", "--cluster", "other")).to.match(/^2: .*BACKUP_MISSING/);
+    expect(await take("copy.snap", "--cluster", clusterId ?? "")).to.match(/^0: /);
+    expect(await run("snapshot", "restore", "copy.snap", "--config", config("twin"))).to.match(
+      /^0: warning: .*not known to descend/,
+    );
+  });
+
+  it("is not accepted in a missing location, and needs only a new key once that is accepted", async () => {
+    await node.close();
+    node = await start("shop", { backupTo: join(place.cwd, "typo") });
+    await until("the location fails", async () => (await node.status()).backup?.failure ?? null);
+    expect(await run("backup", "accept", PATIENTLY)).to.match(/^2: .*cannot use the new location/);
+    await node.close();
+    const backupKeyFile = join(place.cwd, "new.key");
+    writeFileSync(backupKeyFile, "5a".repeat(32));
+    node = await start("shop", { backupKeyFile });
+    expect(await run("backup", "accept", PATIENTLY)).to.match(
+      /^0: note: keep a copy.*\n.*given up.*\n.*shop.backup.key lacks/,
+    );
+    await until("it is verified again", async () => (await node.status()).backupPromise?.verifiedMs ?? null);
+    await node.close();
+    expect(await run("backup", "verify", place.location, "--backup-key-file", backupKeyFile)).to.match(
+      /^0: /,
+    );
+    expect(await run("backup", "verify", place.location)).to.match(/^2: .*BACKUP_KEY/);
+  });
+
+  it("keeps the certificate of a node that runs from its folder, until the clients trust a new CA", async () => {
+    const read = (file: string): string => readFileSync(join(place.cwd, "shop", file), "utf8").trim();
+    const [cert, ca] = [read("nodes/n1/cert.pem"), read("ca/ca.pem")];
+    const printed = await run("setup", "renew", "--new-ca", "--dir", "shop");
+    expect(read("nodes/n1/cert.pem")).to.equal(cert);
+    expect(read("nodes/n1/ca.pem")).to.contain(ca).and.contain(read("ca/ca.pem"));
+    for (const [, from = "", to = ""] of printed.matchAll(/ mv (\S+) (\S+)/g))
+      renameSync(join(place.cwd, from), join(place.cwd, to));
+    expect(statSync(join(place.cwd, "shop/nodes/n1/key.pem")).mode & 0o077).to.equal(0);
+    await node.close();
+    node = await start("shop");
+    expect(await run("status", PATIENTLY)).to.match(/^0: /);
   });
 
   it("needs no variables with a role, whatever else the location says", async () => {

@@ -5,12 +5,14 @@ import { KEY_FILE_ALLOWED } from "../settings/backup-keys.js";
 import type { NodeOptions } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { Destination } from "./destination.js";
+import { indexOf } from "./format/names.js";
 import { EmptyFounder } from "./founding/empty-founder.js";
 import type { Forming } from "./founding/empty-founder.js";
 import { discardUnfinished } from "./founding/restore-in-place.js";
 import { promiseOf } from "./promise/findings.js";
 import type { BackupPromise } from "./promise/findings.js";
-import { accepted } from "./promise/record.js";
+import { accepted, damageIn } from "./promise/record.js";
+import type { BackupRecord } from "./promise/record.js";
 import { ReplicatedRecord } from "./promise/replicated-record.js";
 import type { Propose } from "./promise/replicated-record.js";
 import { Backup } from "./ship/backup.js";
@@ -77,8 +79,12 @@ export class NodeBackup {
   async accept({ appliedIndex, time }: Group): Promise<boolean> {
     const [own = null, nowMs] = [this.member?.recorder.own, Math.round(time.nowMs())];
     if (own !== null && !this.#record?.value) return false;
+    // A promise that is being kept stays as it is, with its verification.
+    const isKept = (record: BackupRecord): boolean =>
+      this.promise?.findings.length === 0 &&
+      damageIn(record).every((name) => indexOf(name) < record.verifiedIndex);
     const isDone = await this.#record?.replace(
-      (record) => record && own && accepted(record, own, nowMs, appliedIndex),
+      (record) => record && own && (isKept(record) ? record : accepted(record, own, nowMs, appliedIndex)),
     );
     if (isDone) this.#host.logger.warn({ audit: "backupAccept" }, "the backup has been accepted as it is");
     return isDone === true;

@@ -3,6 +3,7 @@ import { existsSync, lchownSync, readdirSync, renameSync, rmSync, statSync } fro
 import { dirname, join } from "node:path";
 import { peekCheckpoint } from "@raftkv/store";
 import { nodeFileSystem } from "raft-ts";
+import { lineageIn } from "../backup/promise/record.js";
 import { entryOf, readClusterFile } from "../data-dir/cluster-file.js";
 import { syncDirectory } from "../data-dir/durable-file.js";
 import { createDirectory, openRecordOf, recordPath, standbysOf } from "../data-dir/identity.js";
@@ -16,7 +17,7 @@ import { formatHostPort } from "../settings/host-port.js";
 import { MEMBERS_ALLOWED, parseMembers } from "../settings/options.js";
 import type { InitialMember, NodeOptions } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
-import { restoreSnapshot } from "./restore.js";
+import { clusterOfFile, restoreSnapshot } from "./restore.js";
 import type { RestoreOptions, Restored } from "./restore.js";
 
 const GROUP = String(FIRST_GROUP);
@@ -39,7 +40,7 @@ export function formerClusterOf(options: NodeOptions): string | null {
 }
 
 /** Spares the operator a replay that would be refused at its end. @throws {WalLockedError} if the node is running. */
-export async function requireStopped({ dataDir }: NodeOptions): Promise<void> {
+export async function requireStopped({ dataDir }: Pick<NodeOptions, "dataDir">): Promise<void> {
   demandMounted(dataDir);
   demandWritable(dataDir);
   const log = join(dataDir, "wal");
@@ -81,11 +82,13 @@ export function membersToRestore(options: NodeOptions): readonly InitialMember[]
 
 /**
  * Restores a stopped node in place. Its earlier data is set aside, and only after the snapshot has proved sound.
+ * @param approve may throw. It gets the snapshot's cluster, and the node's own with its known ancestors (B15).
  * @throws {WalLockedError} if the node is running, and the errors of `restoreSnapshot`.
  */
 export async function restoreNode(
   options: NodeOptions,
   restore: Omit<RestoreOptions, "targets">,
+  approve?: (source: string, lineage: readonly string[]) => void,
 ): Promise<RestoredNode> {
   const { dataDir, name } = options;
   demandMounted(dataDir);
@@ -106,10 +109,14 @@ export async function restoreNode(
     const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
     try {
       rmSync(staging, { recursive: true, force: true });
-      const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: staging }] });
       const known = readClusterFile(options);
       const hasServed = (old?.clusterId ?? null) !== null;
       const checkpoint = hasServed ? await peekCheckpoint(join(groups, GROUP)).catch(() => null) : null;
+      const formerCluster = old?.clusterId ?? known?.clusterId ?? null;
+      const source = await clusterOfFile(restore.file);
+      const ancestors = checkpoint ? lineageIn(checkpoint) : [];
+      if (source !== null) approve?.(source, formerCluster === null ? [] : [formerCluster, ...ancestors]);
+      const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: staging }] });
       const formerRevision = Math.max(known?.revision ?? 0, checkpoint?.revision ?? 0);
       const aside = setAside(dataDir, old);
       // A witness has no store.
@@ -123,7 +130,7 @@ export async function restoreNode(
       return {
         ...restored,
         aside,
-        formerCluster: old?.clusterId ?? known?.clusterId ?? null,
+        formerCluster,
         formerRevision,
         standbys: standbysOf(openRecordOf(dataDir)).map((member) => member.name),
       };

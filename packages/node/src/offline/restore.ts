@@ -213,6 +213,16 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
   return { about, index, term, revision, floor, keys, source, hash: contents, stateHash };
 }
 
+/** Reads only the file's beginning. Returns null if that is cut short, which the restore then reports. */
+export async function clusterOfFile(file: string): Promise<string | null> {
+  const parser = new SnapshotFileParser(file, { chunk: () => undefined });
+  for await (const piece of createReadStream(file)) {
+    parser.push(piece as Buffer);
+    if (parser.about !== null) return parser.about.clusterId;
+  }
+  return null;
+}
+
 async function readInto(
   file: string,
   pending: readonly Target[],

@@ -14,7 +14,7 @@ const OR_ACCEPT = `${SAME} If the change is meant, make it on all members, and r
 const FINDINGS: Readonly<Record<BackupFinding["kind"], readonly [isOfMember: boolean, is: string, advice: string]>> = {
   stopped: [true, "has no backup", `Restart it with backup-to and backup-key-file. To end the backup, remove those from all members, and run ${ACCEPT}.`],
   location: [true, "backs up elsewhere", OR_ACCEPT],
-  key: [true, "has other backup keys", OR_ACCEPT],
+  key: [true, "has other backup keys", `${OR_ACCEPT} Leave the old key as a second line of the key files, or that gives up all earlier moments.`],
   retention: [true, "asks for a shorter backup", OR_ACCEPT],
   strayKey: [false, "needs a second key", `Add it to every key file, also to the one that you keep, and run ${ACCEPT}. Without that key, the command gives up the earlier moments.`],
   loss: [false, "has lost a part of its period", `Put the objects back, or give up those moments with ${ACCEPT}.`],

@@ -79,6 +79,19 @@ describe("the cluster's record of its backup (B12)", () => {
       await finds(cluster, "n1", "key");
     }));
 
+  it("keeps its verification if there is nothing to accept, and otherwise soon gets another", () =>
+    simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupVerifyMs: "1d" } }, async (cluster) => {
+      const verified = async () => (await cluster.leader()).backupPromise?.verifiedMs ?? null;
+      const first = await until("it is verified", verified, SLOWLY);
+      await accept(cluster);
+      expect(await verified()).to.equal(first);
+      cluster.backup.bucket.objects.clear();
+      await finds(cluster, "n1", "loss");
+      await accept(cluster);
+      await pause(5_000);
+      expect(await verified()).to.be.above(first);
+    }));
+
   it("remembers a key that one leader has used, and goes on without it", () =>
     simulate(ALONE, async (cluster) => {
       await begin(cluster);
@@ -230,6 +243,7 @@ describe("the checks of a backup (B13)", () => {
       await writeSnapshots(cluster, 2);
       const parts = bucket.names("/parts/");
       for (const name of parts) bucket.objects.set(name, Buffer.alloc(3));
+      await finds(cluster, "n1", "loss");
       await accept(cluster);
       await writeFor(cluster, await cluster.connect(), 30_000);
       expect(linesLike(cluster, /pruning the backup's snapshots/)).to.equal(0);

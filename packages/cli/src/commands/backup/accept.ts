@@ -1,5 +1,6 @@
-import type { NodeStatus } from "@raftkv/node";
+import type { BackupPromise, NodeStatus } from "@raftkv/node";
 import { formatLongDuration } from "@raftkv/node/duration";
+import { keyIdOf, readBackupKeys } from "@raftkv/node/internal/light";
 import { visible } from "@raftkv/node/visible-text";
 import type { Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
@@ -8,6 +9,7 @@ import type { ExitCode } from "../../base/exit-codes.js";
 import type { ClusterOptions } from "../../connect/cluster-request.js";
 import type { NodeRow } from "../../connect/node-table.js";
 import { postToLeader } from "../../connect/post-to-leader.js";
+import { findKeyFile } from "../../input/backup-key.js";
 import { say, sayJson } from "../../output/output.js";
 
 const OF_SETTINGS = ["stopped", "location", "key", "retention"];
@@ -36,13 +38,46 @@ function requireAgreement(rows: readonly NodeRow[]): void {
       "the members' backup settings differ: see `raftkv status`, and make them equal first",
       "BACKUP_AMBIGUOUS",
     );
+  for (const { backup, backupPromise, name } of statuses) {
+    const isMoved = backupPromise?.findings.some(({ kind }) => kind === "location");
+    // Only the acceptance lets a leader go on with a new key.
+    if (isMoved && backup?.failure && backup.failure.code !== "BACKUP_KEY")
+      throw usageError(`${name} cannot use the new location: ${backup.failure.message}`, "BACKUP_MISSING");
+  }
+}
+
+/** Returns the key file that the other commands would take, if it lacks this key. */
+function staleKeyFile(context: Context, keyId: string): string | null {
+  try {
+    const path = findKeyFile(context, {});
+    return readBackupKeys(path).some((key) => keyIdOf(key) === keyId) ? null : path;
+  } catch {
+    // This command needs no key.
+    return null;
+  }
+}
+
+function* consequences(context: Context, before: BackupPromise, { keyId }: BackupPromise): Generator<string> {
+  if (before.keyId !== keyId) {
+    yield `keep a copy of the nodes' new key file away from the cluster: key ${before.keyId} restores nothing from now on`;
+    yield `all earlier moments are given up, unless that file still has key ${before.keyId} as a further line`;
+  }
+  for (const { kind, message } of before.findings)
+    if (kind === "loss") yield `it is accepted that ${message}`;
+  const stale = staleKeyFile(context, keyId);
+  if (stale !== null)
+    yield `${stale} lacks key ${keyId}: replace it, and every other copy, with a node's key file`;
 }
 
 export async function accept(context: Context, argv: ClusterOptions): Promise<ExitCode> {
+  let before = null as BackupPromise | null;
   const answer = await postToLeader<Pick<NodeStatus, "backupPromise">>(context, argv, {
     path: "/v1/admin/accept-backup",
     otherwise: "the backup may not have been accepted",
-    onRows: requireAgreement,
+    onRows: (rows) => {
+      requireAgreement(rows);
+      before ??= rows.flatMap(({ status }) => status?.backupPromise ?? [])[0] ?? null;
+    },
   });
   const promise = answer.backupPromise;
   if (argv.json) sayJson(context, answer);
@@ -54,5 +89,7 @@ export async function accept(context: Context, argv: ClusterOptions): Promise<Ex
         `the cluster now expects its backup in ${promise.location}, with key ${promise.keyId}, for ${formatLongDuration(promise.keepMs)}`,
       ),
     );
+  if (before && promise)
+    for (const note of consequences(context, before, promise)) context.err.write(`note: ${visible(note)}\n`);
   return EXIT.done;
 }

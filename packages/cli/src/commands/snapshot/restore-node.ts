@@ -76,12 +76,13 @@ export async function restoreWithSettings(
   config: string,
   overrides: Overrides,
   restore: Omit<RestoreOptions, "members" | "targets">,
+  approve: (source: string, lineage: readonly string[]) => void,
 ): Promise<NodeRestore> {
   const { membersToRestore, restoreNode } = await import("@raftkv/node/internal");
   const { options, path } = await readSettings(context, config, overrides);
   const { dataDir, initialCluster, name } = options;
   const members = overrides.initialCluster === undefined ? membersToRestore(options) : initialCluster;
-  const restored = await whileStopped(name, restoreNode(options, { ...restore, members }));
+  const restored = await whileStopped(name, restoreNode(options, { ...restore, members }, approve));
   const { about, aside, formerCluster, formerRevision, revision } = restored;
   const notes = fitSettings(path, members);
   const voters = members.map((member) => member.name).filter((one) => !restored.standbys.includes(one));

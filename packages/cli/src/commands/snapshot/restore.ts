@@ -43,6 +43,8 @@ export interface RestoreArguments extends BackupArguments, ReadPointArguments {
   readonly holdExpiry: boolean;
   readonly control: boolean;
   readonly json: boolean;
+  /** `backup restore` refuses another cluster's data, which `snapshot restore` has always taken. */
+  readonly isStrict?: boolean;
 }
 
 interface Where {
@@ -73,7 +75,7 @@ export async function restoreBackup(
     await withCatalog(context, argv.location, async ({ clusters, node, url }) =>
       node.choose(url, clusters, { cluster: null, point: null }),
     );
-  return restore(context, { ...argv, file: argv.location });
+  return restore(context, { ...argv, file: argv.location, isStrict: true });
 }
 
 function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArguments, flag: string): void {
@@ -83,16 +85,31 @@ function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArgumen
     throw usageError(`${odd[0]} applies to a local cluster, and cannot be used with ${flag}`);
 }
 
+/** Keeps a node's cluster from being replaced unasked with one that is not its ancestor (B15). */
+function approve(context: Context, argv: RestoreArguments, source: string, lineage: readonly string[]): void {
+  const asked = unescapeText(argv.cluster ?? "")
+    .trim()
+    .toLowerCase();
+  const found = `the backup is of cluster ${source}`;
+  if (!source.startsWith(asked)) throw usageError(`${found}, and not of ${asked}`, "BACKUP_MISSING");
+  if (asked !== "" || lineage.length === 0 || lineage.includes(source)) return;
+  const text = `${found}, but this node belongs to ${lineage[0]}, which is not known to descend from it`;
+  if (argv.isStrict)
+    throw usageError(`${text}. To take its data, give --cluster ${source}`, "BACKUP_AMBIGUOUS");
+  context.err.write(`warning: ${visible(text)}\n`);
+}
+
 async function restoreNode(context: Context, argv: RestoreArguments, config: string): Promise<ExitCode> {
   refuseLocalOptions(argv, "--config");
   const overrides = { name: argv.name, dataDir: argv.dataDir, initialCluster: argv.initialCluster };
   const { notes: early, ...node } = isLocation(context, argv.file)
     ? await beforeReplay(context, config, overrides, argv)
-    : { notes: [] };
+    : { notes: [], cluster: argv.isStrict ? undefined : argv.cluster };
   const { dataDir, members, name, notes, restored } = await withOptions(
     context,
     { ...argv, ...node },
-    (options) => restoreWithSettings(context, config, overrides, options),
+    (options) =>
+      restoreWithSettings(context, config, overrides, options, (...ids) => approve(context, argv, ...ids)),
   );
   const others = members.map((member) => member.name).filter((other) => other !== name);
   tell(context, argv, restored, dataDir, [
@@ -200,7 +217,7 @@ async function run(options: RestoreOptions): Promise<Restored> {
 }
 
 function sameOptions({ at }: RestoreArguments): string {
-  return at === undefined ? "the same file and options" : `--at ${at} and the same other options`;
+  return at === undefined ? "the same backup and options" : `--at ${at} and the same other options`;
 }
 
 function bumpOf({ bumpRevision, config }: RestoreArguments): number {
@@ -280,7 +297,7 @@ function tell(
   say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
   say(
     context,
-    `The backup was saved at ${about.savedAt}. With these options, the nodes know it as ${source}.`,
+    `The backup was saved at ${about.savedAt}. With these options, its fingerprint on every member is ${source}.`,
   );
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
   if (repeatsTokens) say(context, tokens);

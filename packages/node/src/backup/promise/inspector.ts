@@ -34,6 +34,7 @@ export class Inspector {
   /** What the last audit began with. */
   #audited = "";
   #turn = 0;
+  #sinceMs = 0;
   /** The outcome of this member's last verification, and the record that it began with. */
   #tried: { readonly failure: BackupFailure | null; readonly seen: BackupRecord } | null = null;
 
@@ -59,6 +60,8 @@ export class Inspector {
     if (!this.lane.isFree(nowMs)) return;
     const { options, rareMs, slowMs } = this.#host;
     const next = this.#next;
+    // A new promise does not wait for the pause after the last verification.
+    if (record.sinceMs !== this.#sinceMs) [this.#sinceMs, next.verify] = [record.sinceMs, 0];
     const isOpen = record.fromMs === 0 || record.loss !== null;
     const state = `${stateOf(record)}${isOpen ? [record.sinceMs, record.fromIndex, view?.snapshot?.name].join() : ""}`;
     const isStale = state !== this.#audited && (record.fromMs === 0 || nowMs >= next.reaudit);
@@ -115,7 +118,7 @@ export class Inspector {
     let periods = 1;
     try {
       const { from, incomplete, keys, objects } = await audit(retrying, seen, reachedIndex);
-      const lost = from === null ? "the last moment" : `moments before ${markText(from)}`;
+      const lost = from === null ? "the last moment" : `some or all moments before ${markText(from)}`;
       const isKept = seen.fromMs === 0 || from?.index === seen.fromIndex;
       const loss = isKept
         ? null

@@ -4,6 +4,8 @@ import type { Checkpoint } from "@raftkv/store";
 import { KNOBS } from "../../settings/knobs/knobs.js";
 import { indexOf } from "../format/names.js";
 
+const ANCESTORS_MAX = 16;
+
 /** The promise is that the key `keyId` restores from `location` every moment from `fromIndex` to `index` (B12). */
 export interface BackupRecord {
   /** A restored cluster inherits the record of its source, and does not take it for its own. */
@@ -45,6 +47,8 @@ export interface BackupRecord {
   readonly standbys: readonly string[];
   readonly peers: readonly string[];
   readonly sourcePeers: readonly string[];
+  /** The clusters from which this one descends by restores, nearest first. */
+  readonly ancestors?: readonly string[];
 }
 
 /** One member's settings. */
@@ -69,6 +73,15 @@ export function standbysIn(
   return record?.clusterId === clusterId && record.standbys.length > 0 ? { standbys: record.standbys } : {};
 }
 
+function lineageOf(record: BackupRecord | null): string[] {
+  return record === null ? [] : [record.clusterId, ...(record.ancestors ?? [])].slice(0, ANCESTORS_MAX);
+}
+
+/** Returns the clusters that a store's data is known to have passed through (B15). */
+export function lineageIn({ state }: Checkpoint): string[] {
+  return lineageOf(parseRecord(backupNoteIn((name) => state.get(name) ?? null)));
+}
+
 export function newRecord(
   clusterId: string,
   own: OwnSettings,
@@ -82,7 +95,8 @@ export function newRecord(
   const period = { sinceMs, fromIndex: 0, fromMs: 0, index: 0, revision: 0, verifiedMs: 0, verifiedIndex: 0 };
   const found = { incomplete: [], unreadable: [], unnamedIndex: 0, loss: null, neighbours: null, rivals: [] };
   const members = { shorter: [], standbys: [], peers: [], sourcePeers: source?.peers ?? [] };
-  return { clusterId, location, keyId, keepMs, keys: [], ...period, ...found, ...members };
+  const descent = source && { ancestors: lineageOf(source) };
+  return { clusterId, location, keyId, keepMs, keys: [], ...period, ...found, ...members, ...descent };
 }
 
 /** Makes the promise anew from a member's settings. The period begins after the objects whose keys it lacks. */

@@ -3,6 +3,7 @@ import type { Folder } from "../format/folder.js";
 import { indexOfPart } from "../format/names.js";
 import type { Mark, Stored } from "../format/names.js";
 import { markText } from "../format/periods.js";
+import { parseRecord } from "../promise/record.js";
 import type { ClusterBackup } from "./catalog.js";
 import { entriesAfter } from "./entries.js";
 import { Replay } from "./replay.js";
@@ -40,7 +41,10 @@ export async function verify(
   const onBytes = (bytes: number): void => work.onProgress(Math.min((done += bytes), total), total);
   const note = (error: unknown): undefined => {
     const isFinding =
-      isDamage(error) || ["BACKUP_GAP", "BACKUP_DIVERGED"].includes((error as BackupError).code);
+      isDamage(error) ||
+      ["BACKUP_GAP", "BACKUP_DIVERGED", ...(isAll ? [] : ["BACKUP_KEY"])].includes(
+        (error as BackupError).code,
+      );
     if (!isFinding) throw error;
     metFrom.set((error as Error).message, fromIndex);
     problems.set((error as Error).message, error as BackupError);
@@ -86,9 +90,16 @@ export async function verify(
   try {
     for (const [at, snapshot] of snapshots.entries()) await arriveAt(snapshot, at);
     if (replay !== null) await follow(replay, backup.highestIndex).catch(note);
+    const record = replay && parseRecord(replay.machine.backupNote);
+    // The cluster has given up what lies before its promised period (B12).
+    if (!isAll && record?.clusterId === folder.clusterId)
+      for (const [message, index] of metFrom)
+        if (index < Math.min(record.fromIndex, fromIndex) && problems.delete(message))
+          work.onWarning(`${message}, but that is before the period that the cluster promises`);
   } finally {
     await replay?.close();
   }
+  for (const problem of problems.values()) if (problem.code === "BACKUP_KEY") throw problem;
   // Pruning removes a snapshot before the objects that follow it (B7), so nobody misses what was met from there.
   const [oldest] = problems.size === 0 ? [] : await folder.list("snapshots");
   for (const [message, index] of metFrom) if (index < (oldest?.index ?? 0)) problems.delete(message);
