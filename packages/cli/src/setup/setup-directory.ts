@@ -194,7 +194,7 @@ export async function renew(
     if (key !== null) {
       const trusted = join(path, "..", CLIENT_FILES.ca);
       files.set(join(path, "..", prefix + CLIENT_FILES.key), key);
-      files.set(trusted, prefix === "" ? ca.cert : `${readTextFile(trusted).trimEnd()}\n${ca.cert}`);
+      files.set(trusted, running.length === 0 ? ca.cert : `${readTextFile(trusted).trimEnd()}\n${ca.cert}`);
     }
     files.set(join(path, "..", prefix + CLIENT_FILES.cert), cert);
     renewed.push(issued(kind, name, { [CLIENT_FILES.cert]: cert }));

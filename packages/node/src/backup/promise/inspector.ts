@@ -128,7 +128,7 @@ export class Inspector {
         isCurrent = record.fromIndex === seen.fromIndex && stateOf(record) === stateOf(seen);
         if (!isCurrent) return record;
         // Objects that come back after a loss may have been altered, so all are read again.
-        const verifiedIndex = loss === null ? record.verifiedIndex : 0;
+        const verifiedIndex = loss === record.loss ? record.verifiedIndex : 0;
         if (from === null) return { ...record, incomplete, loss, verifiedIndex };
         const older = keys.filter(({ id }) => !record.keys.some((key) => key.id === id));
         const begun =
