@@ -4,7 +4,7 @@ import { decodePiece } from "./small-state.js";
 
 export const BACKUP_STATE = "backup";
 
-/** What the cluster remembers of its backup. The state machine only stores the text, and the members interpret it. */
+/** This note holds the cluster's record of its backup. The state machine only stores the text, and the members interpret it. */
 export interface BackupNote {
   /** Each note replaces only the one before it, so that two members cannot undo each other's changes. */
   readonly version: number;

@@ -1,4 +1,4 @@
-/** What a disk still has room for (W12). Each level includes the lower ones. The numbers are sent to other members. */
+/** A level names the writes for which a disk still has room (W12). Each level includes the lower ones. The numbers are sent to other members. */
 export const ROOM = {
   none: 0,
   /** The last reserve, which is for compactions, sessions and renewals. */
@@ -9,7 +9,7 @@ export const ROOM = {
 } as const;
 export type Room = (typeof ROOM)[keyof typeof ROOM];
 
-/** What a member tells the others about its disk. */
+/** A member sends this report on its disk to the others. */
 export interface RoomReport {
   readonly room: Room;
   /** The free bytes beyond those that writes need. It is negative on a full disk. */

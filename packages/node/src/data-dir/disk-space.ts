@@ -110,7 +110,7 @@ export class DiskSpace {
     return this.#thresholds;
   }
 
-  /** What is running out, or null while there is space to spare. */
+  /** Names the resource that is running out, or is null while there is space to spare. */
   get low(): "bytes" | "inodes" | null {
     if (this.hasSpare && this.#freeBytes >= this.#warningBytes) return null;
     return this.#inodes?.areLow === true ? "inodes" : "bytes";

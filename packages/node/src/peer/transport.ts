@@ -52,7 +52,7 @@ interface Link {
  * (heartbeats and votes), bulk (entries) and snapshot. Each member dials this node in the same way.
  */
 export class PeerTransport {
-  /** What each connected server last reported of its disk, by server id (W14). */
+  /** Holds each connected server's last report on its disk, by server id (W14). */
   readonly rooms = new Map<string, RoomReport>();
   readonly #options: TransportOptions;
   readonly certificates: LiveCertificates | null;

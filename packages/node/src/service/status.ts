@@ -76,7 +76,7 @@ export interface NodeStatus {
   readonly diskFreeBytes: number;
   /** True while writes are refused because the disk is full (W12). */
   readonly diskFull: boolean;
-  /** What the disk is running out of, or null while it has space to spare. */
+  /** Names the resource that the disk is running out of, or is null while it has space to spare. */
   readonly diskLow?: "bytes" | "inodes" | null;
   /** The earliest expiry among the certificates of both addresses and their CAs, or null without TLS. */
   readonly certificateEnd?: CertificateEnd | null;

@@ -12,7 +12,7 @@ interface Given {
   readonly configuration?: object;
   readonly lagging?: string;
   readonly inflightBytes?: number;
-  /** What a member answers that reports nothing by itself. */
+  /** A member that reports nothing by itself gives this answer. */
   readonly vitals?: object;
 }
 

@@ -68,7 +68,7 @@ export class Pruner {
   /** Estimates the entries that deletions and removals have hidden since the last complete pass. */
   hidden = 0;
   readonly #of: Pruned;
-  /** What the last pass has left for lack of room counts again once more space is free. */
+  /** Entries that the last pass has left for lack of room count again once more space is free. */
   #left = { hidden: 0, freeBytes: 0 };
 
   constructor(of: Pruned) {

@@ -47,6 +47,25 @@ describe("LevelUpkeep", () => {
     await store.close();
   });
 
+  it("S20: merges tables of one key each, of which none overlaps another", async () => {
+    const location = join(await makeDirectory(), "db");
+    const database = await openDatabase(location, { ...storeOptions({}), create: true });
+    const keys = Array.from({ length: 20 }, (_, at) => changeKey(at + 1, Buffer.from("k")));
+    for (const key of keys) {
+      const batch = database.batch();
+      batch.put(key, Buffer.from("v"));
+      await batch.write({ sync: false });
+      await database.flushChanges();
+    }
+    while (database.upkeep?.isDue === true) await database.upkeep.step(async () => Infinity);
+    // LevelDB deletes the merged tables at its next flush.
+    await database.flushChanges();
+    const found = (await database.getMany(keys)).join("");
+    await database.close();
+    expect(found).to.equal("v".repeat(keys.length));
+    expect(filesIn(location, /\.ldb$/).length).to.be.at.most(2);
+  });
+
   it("S20: writes no longer keys when it rewrites its own tables again and again", async () => {
     const location = join(await makeDirectory(), "db");
     const database = await openDatabase(location, { ...storeOptions({}), create: true });

@@ -7,7 +7,7 @@ export interface BackupFinding {
   readonly message: string;
 }
 
-/** What the cluster remembers of its backup, and how this member finds it kept. */
+/** This status shows the cluster's record of its backup, and how this member finds it kept. */
 export interface BackupPromise {
   readonly location: string;
   /** The fingerprint of the key that restores it. */

@@ -31,7 +31,7 @@ export class Inspector {
   readonly #host: BackupHost;
   /** The monotonic times before which each task is not repeated. */
   readonly #next = { audit: 0, reaudit: 0, rivals: 0, verify: 0 };
-  /** What the last audit began with. */
+  /** The record had this state when the last audit began. */
   #audited = "";
   #turn = 0;
   #sinceMs = 0;
