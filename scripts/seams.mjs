@@ -19,6 +19,7 @@ export const NOT_SIMULATED = [
   // The real process around a node
   "node/src/run-node.ts",
   "node/src/compiler-flags.ts",
+  "node/src/garbage-collector.ts",
   "node/src/log-lines/standard-streams.ts",
   "node/src/auth/passwords/scrypt-worker.ts",
   // The real locations of a backup

@@ -1,4 +1,3 @@
-import { setFlagsFromString } from "node:v8";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
 import { tuneCompiler } from "./compiler-flags.js";
 import { EXIT, exitCodeOf } from "./base/errors.js";
@@ -10,14 +9,7 @@ import { memoryBytesOf } from "./settings/given-options.js";
 import type { StartOptions } from "./settings/given-options.js";
 import { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 import { visibleLines } from "./base/visible-text.js";
-import { isMemoryTight } from "./settings/memory-limit.js";
-
-/**
- * Makes V8 run a full garbage collection only once the heap has grown by 300%. V8 counts new buffers as heap growth,
- * and a node's heap is small. With the default setting, a follower under load would collect every second and spend a
- * sixth of its CPU time on it. The flag is not set in a small container, which has no room for the extra garbage.
- */
-const COLLECTOR_FLAGS = ["--heap-growing-percent=300"];
+import { tuneCollector } from "./garbage-collector.js";
 
 /** A shutdown that takes longer than this is considered hung. Exiting then is safe, because the log is durable. */
 const STOP_MS = 20_000;
@@ -34,7 +26,7 @@ interface Parent {
  * @throws the errors of `startNode`.
  */
 export async function runNode(options: StartOptions, parts: NodeParts = {}, parent?: Parent): Promise<never> {
-  tuneEngine(memoryBytesOf(options));
+  tuneCollector(memoryBytesOf(options));
   neverWaitForStandardError();
   // An uncaught error leaves the state unknown, so the process must exit, even during startup or shutdown (C6).
   const crash = new Promise<never>((_resolve, reject) => {
@@ -100,10 +92,4 @@ async function stopped(node: RunningNode): Promise<void> {
   } finally {
     clearTimeout(timer);
   }
-}
-
-/** Tunes V8's garbage collector for a process that is only a node. */
-function tuneEngine(memoryBytes: number): void {
-  if (isMemoryTight(memoryBytes)) return;
-  for (const flag of COLLECTOR_FLAGS) setFlagsFromString(flag);
 }
