@@ -161,6 +161,8 @@ export class Inspector {
     const unreadable = read.unreadable.filter((name) => indexOf(name) >= (replicated.value?.fromIndex ?? 0));
     const isSound = unreadable.every((name) => indexOf(name) < read.verifiedIndex);
     if (!(await replicated.update(seen, (record) => ({ ...record, ...read, unreadable })))) return;
+    // The leader's next look may be a minute away, and the status must not turn green beside a new copy (B15).
+    await this.#findRivals(replicated.value ?? seen);
     const outcome = await this.#audit(0, isSound ? beganMs : null);
     if (outcome === "sound" && isSound) return logger.info("the backup has been read back, and is sound");
     // The leader mends new damage soon, and lasting damage is not read again and again.
