@@ -5,6 +5,7 @@ import { KV, Maintenance } from "./wire/index.js";
 import type { RangeRequest } from "./wire/index.js";
 import { statusOfFailure } from "./api/caller.js";
 import { NOT_FOR_LEARNER, NO_LEADER } from "./wire/errors.js";
+import { requiresLeader } from "./api/local-member.js";
 import type { LocalMember } from "./api/local-member.js";
 
 /**
@@ -116,8 +117,4 @@ export class Gate {
     const { node } = this.#member;
     this.#isLearner = node.members().some((one) => one.serverId === node.serverId && isLearnerToEtcd(one));
   }
-}
-
-function requiresLeader(call: Call<unknown>): boolean {
-  return call.metadata("hasleader") === "true";
 }

@@ -17,3 +17,4 @@ export type { Fetched } from "./backup/replay/fetch.js";
 export type { Work } from "./backup/replay/to-point.js";
 export { verify as verifyBackup } from "./backup/replay/verify.js";
 export { Replay } from "./backup/replay/replay.js";
+export { ElectionWait } from "./service/reads/election-wait.js";

@@ -1,5 +1,6 @@
 import type { StateMachine } from "@raftkv/fsm";
 import type { ServiceConnection, Service, Read, RequestRefusal } from "@raftkv/node";
+import { ElectionWait } from "@raftkv/node/internal";
 import { setTimeout } from "@raftkv/protocol/timers";
 import { Identities } from "./identities.js";
 import type { Identity } from "./identities.js";
@@ -12,11 +13,14 @@ import { statusOf } from "../wire/errors.js";
 
 const READ_RETRY_MS = 50;
 
-export type ClientCall = Pick<Call<unknown>, "connection" | "context" | "isOver">;
+export type ClientCall = Pick<Call<unknown>, "connection" | "context" | "isOver" | "metadata">;
+
+export const requiresLeader = (call: ClientCall): boolean => call.metadata("hasleader") === "true";
 
 /** This node as etcd's clients see it. It also holds the state that all the etcd services share. */
 export class LocalMember {
   readonly node: Service;
+  readonly #election: ElectionWait;
   #ownLink: ServiceConnection | null = null;
   #machine: StateMachine | null = null;
   #id: Id = 0;
@@ -24,6 +28,7 @@ export class LocalMember {
 
   constructor(node: Service) {
     this.node = node;
+    this.#election = new ElectionWait(node);
   }
 
   get id(): Id {
@@ -66,14 +71,16 @@ export class LocalMember {
   }
 
   /**
-   * Schedules a retry of a read that the node rejected because the client has too much unread data (C7), since etcd's
-   * clients do not retry. Returns false if the read was rejected for any other reason.
+   * Schedules a retry of a read that has met an election (E4) or too much unread data (C7), since etcd's clients do
+   * not retry. Returns false if the read must fail.
    */
   retryReadLater<Result>(call: ClientCall, refusal: RequestRefusal, read: Read<Result>): boolean {
-    if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0) return false;
-    setTimeout(() => {
-      if (!call.isOver) this.linkOf(call).query(read);
-    }, READ_RETRY_MS);
+    // The clean-up after a call must get an answer, which a retry for a finished call would never give.
+    if (call.isOver) return false;
+    const again = (): void => (call.isOver ? read.refused(refusal) : this.linkOf(call).query(read));
+    if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0)
+      return !requiresLeader(call) && this.#election.retries(read, refusal, again);
+    setTimeout(again, READ_RETRY_MS);
     return true;
   }
 

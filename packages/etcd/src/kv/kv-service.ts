@@ -26,7 +26,7 @@ import { KeyRead, PutAnswer } from "./one-key.js";
 import { Ranges } from "./ranges.js";
 import { clamped } from "./selection.js";
 import { revisionBefore, txnResponseOf } from "./txn-response.js";
-import { checkKeys, checkPut, checkRange, checkTxn } from "./validate.js";
+import { checkKeys, checkPut, checkRange, checkRangeStream, checkTxn } from "./validate.js";
 
 export function kvRoutes(member: LocalMember): Route[] {
   const ranges = new Ranges(member.node.options);
@@ -36,6 +36,11 @@ export function kvRoutes(member: LocalMember): Route[] {
       refuseUnderAlarm(member, false);
       if (request.range_end.length === 0) member.linkOf(call).query(new KeyRead(member, request, call));
       else runCall(member, call, (caller) => ranges.answer(caller, request, call));
+    }),
+    route(KV.RangeStream, (request, call) => {
+      checkRangeStream(request);
+      refuseUnderAlarm(member, false);
+      runCall(member, call, (caller) => ranges.stream(caller, request, call));
     }),
     route(KV.Put, (request, call) => {
       checkPut(request, member.node.limits);

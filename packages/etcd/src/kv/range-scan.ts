@@ -11,6 +11,7 @@ const PAGE_KEYS = 4_096;
 export const PAGE_BYTES = 1024 * 1024;
 
 export type ScanQuery = Omit<RangeQuery, "range" | "revision" | "maxBytes" | "isWanted">;
+export type TakePage = (entries: RangeList["entries"], isLast: boolean, page: RangeQuery) => Promise<void>;
 
 /** Reads ranges at one revision, page by page. Other clients' range reads can run between pages (C5). */
 export class RangeScan {
@@ -57,7 +58,7 @@ export class RangeScan {
   async each(
     range: KeyRange,
     query: ScanQuery,
-    take: (entries: RangeList["entries"], isLast: boolean, page: RangeQuery) => Promise<void>,
+    take: TakePage,
   ): Promise<KeyRange | null> {
     let left = query.limit ?? Infinity;
     for (let rest = range; ;) {

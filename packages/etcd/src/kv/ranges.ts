@@ -2,18 +2,19 @@ import type { ResolvedNodeOptions } from "@raftkv/node";
 import { answerMemoryBytes } from "@raftkv/node/internal";
 import type { KeyRange } from "@raftkv/protocol";
 import type { Caller } from "../api/caller.js";
+import { LeaseIds } from "../api/lease-ids.js";
 import type { Call } from "../calls/call.js";
-import { RangeResponse, SORT_ORDER, SORT_TARGET, encode } from "../wire/index.js";
-import type { RangeRequest } from "../wire/index.js";
+import { NO_BYTES, RangeResponse, SORT_ORDER, SORT_TARGET, encode } from "../wire/index.js";
+import type { RangeRequest, RangeStreamResponse } from "../wire/index.js";
 import { ResponseMemory } from "./response-memory.js";
 import { encodeList } from "./encode-list.js";
 import { rangeOf } from "./keys.js";
 import type { ReadRange } from "./large-answers.js";
 import { RangeAnswer } from "./range-answer.js";
 import { RangeScan } from "./range-scan.js";
-import type { ScanQuery } from "./range-scan.js";
+import type { ScanQuery, TakePage } from "./range-scan.js";
 import { clamped, filterOf, hasBounds } from "./selection.js";
-import { sendPieces } from "./send-pieces.js";
+import { drained, isInMemory, sendPieces } from "./send-pieces.js";
 import type { Piece } from "./send-pieces.js";
 import { addSorted } from "./sorted-range.js";
 import type { RangeJob } from "./sorted-range.js";
@@ -43,6 +44,35 @@ export class Ranges {
       encode(RangeResponse, { header: caller.member.header(scan.latestRevision) }),
       ...(range === null ? [] : await this.#piecesOf({ request, range, scan, answer })),
     ]);
+  }
+
+  /** Sends each page as a response of its own, as fast as the client reads. The last has the header and the totals. */
+  async stream(caller: Caller, request: RangeRequest, call: Call<RangeStreamResponse>): Promise<void> {
+    const range = rangeOf(request);
+    const scan = await RangeScan.begin(caller, range, !request.serializable, clamped(request.revision));
+    const send = async (range_response: Uint8Array): Promise<void> => {
+      if (range_response.length > 0 && !call.send({ range_response })) await drained(caller, call);
+    };
+    let totals: Uint8Array = NO_BYTES;
+    let answer: RangeAnswer | undefined;
+    try {
+      if (range !== null && request.sort_target === SORT_TARGET.KEY && !request.count_only) {
+        const ids = new LeaseIds(caller.member);
+        const take: TakePage = (entries) => send(encodeList(entries, ids));
+        totals = encode(RangeResponse, await this.#inKeyOrder({ range, request, scan }, take));
+      } else if (range !== null) {
+        answer = new RangeAnswer(caller, this.#memory);
+        const pieces = await this.#piecesOf({ request, range, scan, answer });
+        answer.finish();
+        totals = pieces.pop() as Uint8Array;
+        for (const piece of pieces) await send(isInMemory(piece) ? piece : await piece.read());
+      }
+    } finally {
+      answer?.release();
+      scan.release();
+    }
+    const header = encode(RangeResponse, { header: caller.member.header(scan.latestRevision) });
+    call.reply({ range_response: Buffer.concat([header, totals]) });
   }
 
   /** Sends a response that `make` assembles from several ranges, each at a revision that this member has applied. */
@@ -81,15 +111,20 @@ export class Ranges {
   }
 
   async #read(job: RangeJob): Promise<Totals> {
-    const { range, request, scan } = job;
+    const { answer, range, request, scan } = job;
     if (request.count_only) return { more: false, count: await this.#count(scan, range) };
-    if (request.sort_target === SORT_TARGET.KEY) return this.#inKeyOrder(job);
+    if (request.sort_target === SORT_TARGET.KEY) return this.#inKeyOrder(job, (entries, isLast, page) => {
+      answer.add(encodeList(entries, answer.ids), async () =>
+        encodeList((await scan.page(page)).entries, answer.ids),
+      );
+      return answer.grow(isLast);
+    });
     const { sawAll, seen } = await addSorted(job, this.#memory.keptBytesMax);
     const more = seen > (clamped(request.limit) || Infinity);
     return { more, count: sawAll && !hasBounds(request) ? seen : await this.#count(scan, range) };
   }
 
-  async #inKeyOrder({ answer, range, request, scan }: RangeJob): Promise<Totals> {
+  async #inKeyOrder({ range, request, scan }: Omit<RangeJob, "answer">, take: TakePage): Promise<Totals> {
     const query: ScanQuery = {
       ...filterOf(request),
       order: request.sort_order === SORT_ORDER.DESCEND ? "descending" : "ascending",
@@ -97,12 +132,9 @@ export class Ranges {
       limit: clamped(request.limit) || Infinity,
     };
     let given = 0;
-    const rest = await scan.each(range, query, async (entries, isLast, page) => {
-      answer.add(encodeList(entries, answer.ids), async () =>
-        encodeList((await scan.page(page)).entries, answer.ids),
-      );
+    const rest = await scan.each(range, query, (entries, isLast, page) => {
       given += entries.length;
-      await answer.grow(isLast);
+      return take(entries, isLast, page);
     });
     const more = rest !== null;
     if (hasBounds(request)) return { more, count: await this.#count(scan, range) };

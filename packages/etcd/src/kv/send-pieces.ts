@@ -43,7 +43,7 @@ export async function sendPieces(caller: Caller, call: Call<unknown>, pieces: Pi
  * Waits for a drain, and fails if the client stops reading. The timeout counts checks rather than elapsed time, so that
  * a stall of this node is not blamed on the client.
  */
-async function drained(caller: Caller, call: Call<unknown>): Promise<void> {
+export async function drained(caller: Caller, call: Call<unknown>): Promise<void> {
   const { clientSilenceMs } = caller.member.node.options;
   let timer: ReturnType<typeof setInterval> | undefined;
   try {

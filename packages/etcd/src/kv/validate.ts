@@ -12,7 +12,9 @@ import {
 } from "../wire/errors.js";
 import { SORT_ORDER, SORT_TARGET } from "../wire/index.js";
 import type { PutRequest, RangeRequest, RequestOp, TxnRequest } from "../wire/index.js";
+import { STATUS } from "../wire/status.js";
 import type { Keys } from "./keys.js";
+import { hasBounds } from "./selection.js";
 
 /** Transactions are processed recursively, so nesting is capped at the depth that etcd allows by default. */
 const DEPTH_MAX = 128;
@@ -21,6 +23,15 @@ export function checkRange({ key, sort_order: order, sort_target: target }: Rang
   if (key.length === 0) refuse(EMPTY_KEY);
   if (order < 0 || order > SORT_ORDER.DESCEND || target < 0 || target > SORT_TARGET.VALUE)
     refuse(INVALID_SORT);
+}
+
+export function checkRangeStream(request: RangeRequest): void {
+  checkRange(request);
+  const { sort_order: order, sort_target: target } = request;
+  const isPlain = order === SORT_ORDER.NONE || (order === SORT_ORDER.ASCEND && target === SORT_TARGET.KEY);
+  if (isPlain && !hasBounds(request)) return;
+  const message = `RangeStream does not support ${isPlain ? "revision filters" : "custom sort orders"}`;
+  refuse({ code: STATUS.unimplemented, message });
 }
 
 export function checkPut(

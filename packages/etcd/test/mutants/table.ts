@@ -13,6 +13,10 @@ const guarded = (file: string) => mutantsIn(file, "services/auth");
 const lagging = (file: string) => mutantsIn(file, "services/lagging-member");
 
 export const MUTANTS: readonly Mutant[] = [
+  mutantsIn("api/local-member.ts", "services/reads")("E4", "a read does not wait for an election", [
+    "!requiresLeader(call) &&",
+    "requiresLeader(call) &&",
+  ]),
   lagging("auth/login-gate.ts")("A2", "a member that did not catch up denies a call", [
     "catchUpError === null ? refusal",
     "catchUpError === null || auth.enabled ? refusal",

@@ -57,7 +57,7 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
     const methods = SERVICES.flatMap((service) => Object.values<Method>(service));
     const outcomes = new Set<string>();
     let fields = 0;
-    for (const method of methods.filter(({ path }) => !path.endsWith("/RangeStream"))) {
+    for (const method of methods) {
       for (const request of overlong(method.request)) {
         const { code, message } = await call(session, method, request);
         outcomes.add(`${code}: ${message}` === TOO_LARGE ? TOO_LARGE : `${method.path} ${code}: ${message}`);

@@ -32,8 +32,8 @@ describe("every method of etcd's API while authentication is on (A1)", () => {
     if (method.kind !== "duplex") stream.end();
     return failureOf(stream.next());
   };
-  /** A watch is refused within its stream, which the tests of the service Auth show. RangeStream is not served. */
-  const apart: readonly unknown[] = [Watch.Watch, KV.RangeStream];
+  /** A watch is refused within its stream, which the tests of the service Auth show. */
+  const apart: readonly unknown[] = [Watch.Watch];
   const guarded = METHODS.filter(
     (method) => NEEDS.etcd[method.path] !== "anybody" && !apart.includes(method),
   );

@@ -88,7 +88,7 @@ describe("gRPC, called by node:http2", () => {
       prefixed(Buffer.of(8)),
     ])
       expect((await call(session, KV.Put, body)).code, body.toString("hex")).to.equal(13);
-    expect((await call(session, KV.RangeStream, {})).code).to.equal(12);
+    expect((await call(session, { ...KV.Range, path: "/etcdserverpb.KV/Unknown" }, {})).code).to.equal(12);
     expect((await call(session, KV.Put, {}, { "grpc-timeout": "5x" })).code).to.equal(13);
   });
 

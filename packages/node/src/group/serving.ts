@@ -59,9 +59,11 @@ export function watchRefusal(serving: ServingGroup | null, whyNot: () => string)
   return serving.group.hasData ? null : unavailable("this node is a witness: it has no data");
 }
 
+export const NOT_CONFIRMED = "no leader confirmed the read: none is known, or it has just changed";
+
 function whyNoRead(hasData: boolean, noStore: boolean): string {
   if (!hasData) return "this node is a witness: it has no data";
   return noStore
     ? "this node is installing a snapshot"
-    : "no leader confirmed the read: none is known, or it has just changed";
+    : NOT_CONFIRMED;
 }

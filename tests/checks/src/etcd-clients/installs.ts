@@ -80,6 +80,13 @@ export const ALL_PROGRAMS: readonly Program[] = [
 /** This program runs against raftkv only; see `restarts.ts`. */
 export const RESTARTS: Program = { name: "restarts", language: GO, file: "restarts.go" };
 
+/** So does this one; see `range-stream.ts`. */
+export const RANGE_STREAM: Program = {
+  name: "range-stream",
+  language: { ...GO, needs: "Go 1.26 or later", install: [["go", "mod", "init", "program"], ["go", "get", "go.etcd.io/etcd/client/v3@v3.7.4"]] },
+  file: "range_stream.go",
+};
+
 /** Returns the reason why the program cannot run on this machine, or null. */
 export function languageMissing({ language }: Program): string | null {
   const [program, ...args] = language.probe;

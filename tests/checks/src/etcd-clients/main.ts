@@ -8,11 +8,12 @@ import type { Values } from "@raftkv/kit";
 import { etcdMissing, versionOf } from "../etcd/etcd-processes.js";
 import { leaderAmong, startEtcd, startRaftkv } from "./clusters.js";
 import type { Cluster } from "./clusters.js";
-import { ALL_PROGRAMS, RESTARTS, languageMissing, prepare } from "./installs.js";
+import { ALL_PROGRAMS, RANGE_STREAM, RESTARTS, languageMissing, prepare } from "./installs.js";
 import type { Program } from "./installs.js";
+import { checkRangeStream } from "./range-stream.js";
 import { checkRestarts } from "./restarts.js";
 
-const PROGRAMS = [...ALL_PROGRAMS, RESTARTS];
+const PROGRAMS = [...ALL_PROGRAMS, RESTARTS, RANGE_STREAM];
 const NAMES = PROGRAMS.map(({ name }) => name);
 const KILL = "kill the leader";
 const RUN_MS_MAX = 180_000;
@@ -69,6 +70,7 @@ async function runAgainst(
 async function check(program: Program, { etcd, verbose }: Settings): Promise<boolean> {
   const command = await prepare(program, log);
   if (program === RESTARTS) return checkRestarts(command[0], log);
+  if (program === RANGE_STREAM) return checkRangeStream(command[0], log);
   const [theirs, ours] = await Promise.all([
     runAgainst(startEtcd(etcd), command),
     runAgainst(startRaftkv(), command),
@@ -95,7 +97,7 @@ async function checkAll(settings: Settings): Promise<boolean | number> {
   if (noEtcd === null) log(`beside etcd ${versionOf(settings.etcd)}`);
   const results: boolean[] = [];
   for (const program of PROGRAMS.filter(({ name }) => settings.only.includes(name))) {
-    const missing = (program === RESTARTS ? null : noEtcd) ?? languageMissing(program);
+    const missing = (ALL_PROGRAMS.includes(program) ? noEtcd : null) ?? languageMissing(program);
     if (missing === null) results.push(await check(program, settings));
     else log(`${program.name}: skipped, ${missing}`);
   }
@@ -105,7 +107,7 @@ async function checkAll(settings: Settings): Promise<boolean | number> {
 process.exitCode = await runProgram({
   name: "check etcd-clients",
   about: `Runs programs that use third-party etcd clients against three etcd members and against three raftkv nodes,
-and kills the leader halfway. Fails if a program prints different lines. "restarts" needs Go but not etcd.`,
+and kills the leader halfway. Fails if a program prints different lines. "restarts" and "range-stream" need Go but not etcd.`,
   options: OPTIONS,
   run: checkAll,
 });

@@ -1,0 +1,34 @@
+import { performance, setTimeout } from "@raftkv/protocol/timers";
+import type { RequestRefusal } from "../../base/refusals.js";
+import { NOT_CONFIRMED } from "../../group/serving.js";
+import type { Service } from "../service.js";
+
+const RETRY_MS = 25;
+
+/** Lets reads wait for an election as long as writes do. It serves the protocols whose clients do not retry (E4). */
+export class ElectionWait {
+  readonly #service: Service;
+  readonly #endsMs = new WeakMap<object, number>();
+
+  constructor(service: Service) {
+    this.#service = service;
+  }
+
+  /** Calls `again` soon and returns true, if the read lacked only a leader and still has time. */
+  retries(read: object, { message }: RequestRefusal, again: () => void): boolean {
+    if (message !== NOT_CONFIRMED) return false;
+    const nowMs = performance.now();
+    const endMs = this.#endsMs.get(read) ?? nowMs + this.#service.options.requestTimeoutMs;
+    if (nowMs >= endMs) return false;
+    this.#endsMs.set(read, endMs);
+    this.#whenLed(endMs, again);
+    return true;
+  }
+
+  #whenLed(endMs: number, again: () => void): void {
+    setTimeout(() => {
+      if (this.#service.leader === null && performance.now() < endMs) this.#whenLed(endMs, again);
+      else again();
+    }, RETRY_MS).unref();
+  }
+}
