@@ -13,7 +13,7 @@ import { callIn, callInit, fetchIn, newKey } from "./support/calls.js";
 import { startWebServer } from "./support/web-server.js";
 
 const PAGES = ["/health", "/ready", "/voting", "/livez", "/version", "/metrics", "/v1/status"];
-const ROOT_ROUTES = ["/v1/snapshot", "/v1/status?hash=true", "/v1/admin/history"];
+const GUARDED_ROUTES = ["/v1/snapshot", "/v1/status?hash=true", "/v1/admin/history", "/kv/secret", "/kv/?prefix"];
 const ROOT_POSTS = [
   "/v1/admin/accept-backup",
   "/v1/admin/checkpoint",
@@ -115,7 +115,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
       for (const path of PAGES) expect((await fetchIn(page, path)).status, path).to.equal(200);
       // Without Sec-Fetch-Site, the node cannot tell its own page's request from another site's image.
       const status = host === "127.0.0.1" ? 200 : 403;
-      for (const path of ROOT_ROUTES) expect((await fetchIn(page, path)).status, path).to.equal(status);
+      for (const path of GUARDED_ROUTES) expect((await fetchIn(page, path)).status, path).to.equal(status);
       expect(await embed(page, "img", "console/icon.svg")).to.equal("load");
     });
   }
@@ -136,7 +136,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
         expect(await embed(page, "script", node + path), path).to.equal("error");
       }
       expect(await embed(page, "img", `${node}/console/icon.svg`)).to.equal("error");
-      for (const path of ROOT_ROUTES) {
+      for (const path of GUARDED_ROUTES) {
         const ways = [
           () => fetchIn(page, node + path),
           () => fetchIn(page, node + path, { mode: "no-cors", headers: { "user-agent": "curl/8" } }),
@@ -145,6 +145,8 @@ describeInBrowser("a web page that is not the console (C16)", () => {
         ];
         for (const way of ways) expect(await statusOf(`GET ${path}`, way), String(way)).to.equal(403);
       }
+      for (const method of ["PUT", "DELETE"])
+        expect(await fetchIn(page, `${node}/kv/secret`, { method })).to.deep.equal(hidden);
       const put = JSON.stringify(newKey("planted"));
       for (const path of ["/console/api/put", ...ROOT_POSTS]) {
         expect(await fetchIn(page, node + path, callInit(put)), path).to.deep.equal(hidden);
@@ -167,6 +169,16 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     const response = await fetch(urlOf(cluster, "v3/kv/put"), { method: "POST", body: GATEWAY_PUT });
     expect(response.status, await response.text()).to.equal(200);
     expect((await client.get("planted"))?.text()).to.equal("value");
+  });
+
+  it("cannot be stored as a value, because a typed address only downloads it, and no page can load it as a script", async () => {
+    await client.put("page.html", "<!doctype html><script>document.title = 'ran'</script>");
+    await client.put("script.js", "document.title = 'ran'");
+    const page = await pageAt(urlOf(cluster, "health"));
+    expect(await embed(page, "script", "/kv/script.js")).to.equal("error");
+    const shown = await page.goto(urlOf(cluster, "kv/page.html")).then(() => "shown", String);
+    expect(shown).to.match(/Download is starting|ERR_ABORTED/);
+    expect(await page.title()).not.to.equal("ran");
   });
 
   it("cannot show the console or a route in a frame, but can link to them", async () => {
@@ -200,7 +212,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
       { range: "bytes=0-" },
     ];
     for (const headers of disguises) {
-      for (const path of ["/", "/console/page.js", ...PAGES, ...ROOT_ROUTES]) {
+      for (const path of ["/", "/console/page.js", ...PAGES, ...GUARDED_ROUTES]) {
         const { status, text } = await fetchIn(page, path, { headers });
         expect(status, `${path} ${JSON.stringify(headers)}`).to.equal(403);
         expect(text).to.contain("UNKNOWN_HOST").and.to.contain("--console-hosts");
@@ -210,6 +222,8 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     expect(await callIn(page, "put", newKey("planted"))).to.equal("403 UNKNOWN_HOST");
     for (const path of ["/v3/kv/put", ...ROOT_POSTS])
       expect((await fetchIn(page, path, callInit(GATEWAY_PUT))).status, path).to.equal(403);
+    for (const method of ["PUT", "DELETE"])
+      expect((await fetchIn(page, "/kv/secret", { method })).status).to.equal(403);
     expect(await openSocket(page, origin)).to.equal("error");
     await expectNoChange();
   });
@@ -223,7 +237,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     const guess = { headers: { authorization: `Basic ${btoa("root:guess")}` } };
     for (const path of ["/metrics", "/none"])
       expect((await fetchIn(page, path, guess)).text, path).to.contain("UNKNOWN_HOST");
-    for (const path of ["/", ...ROOT_ROUTES]) expect((await fetchIn(page, path)).status, path).to.equal(403);
+    for (const path of ["/", ...GUARDED_ROUTES]) expect((await fetchIn(page, path)).status, path).to.equal(403);
     expect(await callIn(page, "get", SECRET)).to.equal("403 UNKNOWN_HOST");
     expect(await callIn(page, "put", newKey("planted"))).to.equal("403 UNKNOWN_HOST");
     for (const path of ["/v3/kv/put", ...ROOT_POSTS])

@@ -6,6 +6,7 @@ import type { Borrower } from "./deprecated.js";
 import type { Group } from "./group/group.js";
 import { inflightBytesMax } from "./group/inflight-bytes.js";
 import { watchRefusal } from "./group/serving.js";
+import { KvRoutes } from "./http/kv/kv-routes.js";
 import { MetricsListener } from "./http/metrics-listener.js";
 import type { ClientTraffic } from "./metrics/client-traffic.js";
 import { NativeDispatcher } from "./native/dispatcher.js";
@@ -197,6 +198,7 @@ export class Frontend {
     const bound = await address.listen(
       this.native,
       this.#protocols.flatMap(({ handler }) => handler ?? []),
+      new KvRoutes(this.service, this.#frontend.authority, address),
     );
     if (listenMetrics !== null) {
       this.#metrics = new MetricsListener(address.limits, {

@@ -27,11 +27,25 @@ export async function httpRefusal(
   // request. If --status-access requires a login, however, such a node rejects the request.
   if (authority.users() === null) return bySetting === "anybody" ? null : authority.noUsers();
   if (!authority.enabled) return null;
-  const login = await loginOf(request, authority, performance.now() + options.requestTimeoutMs);
+  const login = await httpUser(request, authority, options, need);
+  return login instanceof Login ? null : login;
+}
+
+/** Returns the request's login if that has the access level. This member catches up before it denies that (A2). */
+export async function httpUser(
+  request: IncomingMessage,
+  authority: Authority,
+  options: NodeOptions,
+  need: AccessLevel = "login",
+): Promise<Login | RequestRefusal> {
+  if (authority.users() === null) return authority.noUsers();
+  // Credentials are ignored while authentication is off, but the leader may just have turned it on.
+  if (!authority.enabled && request.headers.authorization !== undefined) await authority.catchUp();
+  const login = await httpLogin(request, authority, options);
   if (!(login instanceof Login)) return login;
   const behind = authority.authorize(login, need) === null ? null : await authority.catchUp();
   if (behind !== null && authority.authorize(login, need) !== null) return behind;
-  return authority.refusalOf(login, need);
+  return authority.refusalOf(login, need) ?? login;
 }
 
 /** Authorizes a snapshot request a second time, after the snapshot has been opened. */

@@ -5,7 +5,7 @@ import { UNKNOWN_HOST, isOwnHost } from "../net/own-host.js";
 import type { NodeOptions } from "../settings/options.js";
 
 /** These headers keep another site from embedding a response as a script, an image or a frame. */
-const NOT_EMBEDDABLE = {
+export const NOT_EMBEDDABLE = {
   "cross-origin-resource-policy": "same-origin",
   "x-content-type-options": "nosniff",
   "x-frame-options": "DENY",
@@ -38,6 +38,14 @@ export function guardAgainstPages(
     for (const [name, value] of Object.entries(NOT_EMBEDDABLE)) response.setHeader(name, value);
   }
   return isAdmin && request.headers.origin !== undefined ? FROM_A_PAGE : null;
+}
+
+/** Returns why a request to `/kv` is refused, or null. A browser is served only what its user has typed. */
+export function guardKeys(request: IncomingMessage, options: NodeOptions): typeof FROM_A_PAGE | null {
+  if (request.headers.origin !== undefined) return FROM_A_PAGE;
+  if (!isFromBrowser(request)) return null;
+  if (!isOwnHost(request, options)) return { code: "UNKNOWN_HOST", error: UNKNOWN_HOST };
+  return mayBeCrossSite(request.headers) ? FROM_A_BROWSER : null;
 }
 
 /**

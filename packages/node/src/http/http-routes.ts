@@ -156,7 +156,7 @@ async function answer(
     default:
       if (protocols.page(request, response)) return;
       json(response, 404, {
-        error: `there is no ${url.pathname}: /health, /ready, /voting, /reached, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
+        error: `there is no ${url.pathname}: /kv/KEY, /health, /ready, /voting, /reached, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
       });
   }
 }

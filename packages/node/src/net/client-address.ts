@@ -71,6 +71,7 @@ export class ClientAddress implements Entrance {
   readonly #sockets = new Set<Socket>();
   readonly #offeredBoth = new WeakSet<Socket>();
   #native: UpgradeHandler | null = null;
+  #keys: ProtocolHandler = {};
   #http: Server | null = null;
   #checkTimer: Periodic | null = null;
   #isStopping = false;
@@ -126,10 +127,12 @@ export class ClientAddress implements Entrance {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
-  async listen(native: UpgradeHandler, handlers: readonly ProtocolHandler[]): Promise<HostPort> {
+  /** @param keys serves `/kv`. Unlike the other handlers, it gets its calls over HTTP/2 too. */
+  async listen(native: UpgradeHandler, handlers: readonly ProtocolHandler[], keys: ProtocolHandler = {}): Promise<HostPort> {
     const { certificates, onLook } = this.#options;
     this.#native = native;
-    this.handler = combineHandlers(handlers);
+    this.#keys = keys;
+    this.handler = combineHandlers([...handlers, keys]);
     const chooseProtocol = this.handler.speaksHttp2 ? this.#chooseProtocol : null;
     this.#http = createHttpServer(this.limits.handshakeMs, certificates, chooseProtocol);
     this.gate.guard(this.#http, this);
@@ -174,7 +177,8 @@ export class ClientAddress implements Entrance {
   }
 
   page(request: IncomingMessage, response: ServerResponse): void {
-    this.gate.page(request, response);
+    if (this.#keys.isCall?.(request) === true) this.#keys.call?.(request, response, this);
+    else this.gate.page(request, response);
   }
 
   enter(connection: ProtocolConnection): void {

@@ -1,4 +1,5 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
+import { ByteQueue } from "@raftkv/protocol/internal";
 import { overloaded } from "../base/refusals.js";
 import type { ClientAddress } from "./client-address.js";
 import type { MonitoredConnection } from "./connection-monitor.js";
@@ -9,11 +10,18 @@ import type { ThrottledSocket } from "./socket-throttle.js";
 /** One sender's bodies may hold this part of `--max-partial-bytes`, so that they displace nobody else's. */
 const SHARE_OF_SENDER = 1 / 4;
 
+const CUT_OFF = { code: "INVALID_ARGUMENT", message: "the body was cut off" };
+
 export interface BodyLimits extends JsonLimits {
   readonly bytes: number;
 }
 
-export type BodyOutcome = { readonly json: object } | { readonly code: string; readonly message: string };
+interface BodyRefusal {
+  readonly code: string;
+  readonly message: string;
+}
+
+export type BodyOutcome = { readonly json: object } | BodyRefusal;
 
 type Host = Pick<ClientAddress, "limits" | "monitored" | "received" | "throttle">;
 
@@ -31,9 +39,21 @@ export class RequestBodies {
    * its end and dropped, because a browser shows no reply while it is still sending.
    */
   async read(response: ServerResponse, sender: string, limits: BodyLimits): Promise<BodyOutcome> {
+    const body = new Body(response.req, limits.bytes, new JsonReader(limits));
+    await this.#receive(response.req, sender, body);
+    return body.json();
+  }
+
+  /** Resolves with the body as it is. One that announces too many bytes is refused at once. */
+  async readBytes({ req }: ServerResponse, sender: string, bytesMax: number): Promise<Buffer | BodyRefusal> {
+    const body = new Body(req, bytesMax, null);
+    body.append(Buffer.alloc(0));
+    if (body.refusal === null) await this.#receive(req, sender, body);
+    return body.refusal ?? (req.readableEnded ? body.raw.view() : CUT_OFF);
+  }
+
+  async #receive(request: IncomingMessage, sender: string, body: Body): Promise<void> {
     const { limits: address, monitored, throttle } = this.#host;
-    const request = response.req;
-    const body = new Body(request, limits);
     const bodies = this.#bySender.get(sender) ?? new Set();
     this.#bySender.set(sender, bodies.add(body));
     monitored.add(body);
@@ -51,7 +71,6 @@ export class RequestBodies {
     monitored.delete(body);
     bodies.delete(body);
     if (bodies.size === 0) this.#bySender.delete(sender);
-    return body.outcome();
   }
 }
 
@@ -59,20 +78,22 @@ class Body implements MonitoredConnection, ThrottledSocket {
   readonly unsentBytes = 0;
   turn = 0;
   turnBytes = 0;
+  refusal: BodyRefusal | null = null;
+  /** The bytes go here if there is no reader of JSON. */
+  readonly raw = new ByteQueue();
   readonly #request: IncomingMessage;
-  readonly #reader: JsonReader;
+  readonly #reader: JsonReader | null;
   readonly #bytesMax: number;
   #bytes = 0;
-  #refusal: BodyOutcome | null = null;
 
-  constructor(request: IncomingMessage, limits: BodyLimits) {
+  constructor(request: IncomingMessage, bytesMax: number, reader: JsonReader | null) {
     this.#request = request;
-    this.#reader = new JsonReader(limits);
-    this.#bytesMax = limits.bytes;
+    this.#reader = reader;
+    this.#bytesMax = bytesMax;
   }
 
   get partialBytes(): number {
-    return this.#reader.keptBytes;
+    return this.#reader?.keptBytes ?? this.raw.capacity;
   }
 
   append(chunk: Buffer): void {
@@ -83,18 +104,20 @@ class Body implements MonitoredConnection, ThrottledSocket {
         code: "TOO_LARGE",
         message: `the body has ${bytes} bytes: allowed are ${this.#bytesMax}`,
       });
-    if (this.#refusal !== null) return;
-    this.#reader.append(chunk, this.#bytesMax);
-    this.#checked(() => this.#reader.hasObject());
+    if (this.refusal !== null) return;
+    if (this.#reader === null) this.raw.append(chunk, 0, chunk.length, this.#bytesMax);
+    else this.#reader.append(chunk, this.#bytesMax);
+    this.#checked(() => this.#reader?.hasObject());
   }
 
-  outcome(): BodyOutcome {
+  json(): BodyOutcome {
+    const reader = this.#reader as JsonReader;
     const json = this.#checked(() => {
-      const object = this.#request.readableEnded && this.#reader.hasObject() ? this.#reader.take() : null;
-      if (object !== null && !this.#reader.hasObject() && this.#reader.length === 0) return object;
+      const object = this.#request.readableEnded && reader.hasObject() ? reader.take() : null;
+      if (object !== null && !reader.hasObject() && reader.length === 0) return object;
       throw new JsonError("the body is not one JSON object");
     });
-    return this.#refusal ?? { json: json as object };
+    return this.refusal ?? { json: json as object };
   }
 
   /** The caller limits the time of the whole request. */
@@ -111,15 +134,15 @@ class Body implements MonitoredConnection, ThrottledSocket {
 
   #checked(read: () => unknown): unknown {
     try {
-      return this.#refusal === null ? read() : null;
+      return this.refusal === null ? read() : null;
     } catch (error) {
       if (!(error instanceof JsonError)) throw error;
       return this.#refuse({ code: "INVALID_ARGUMENT", message: error.message });
     }
   }
 
-  #refuse(refusal: BodyOutcome): void {
-    this.#refusal ??= refusal;
-    this.#reader.clear();
+  #refuse(refusal: BodyRefusal): void {
+    this.refusal ??= refusal;
+    (this.#reader ?? this.raw).clear();
   }
 }

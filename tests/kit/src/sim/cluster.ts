@@ -259,7 +259,12 @@ export class SimulatedCluster {
   }
 
   post(name: string, path: string): Promise<Page> {
-    return getPage(this.machine(name).address, CLIENT_PORT, path, {}, "POST");
+    return this.request(name, `POST ${path}`);
+  }
+
+  request(name: string, line: string, headers: Record<string, string> = {}, body = ""): Promise<Page> {
+    const [method, path = ""] = line.split(" ");
+    return getPage(this.machine(name).address, CLIENT_PORT, path, headers, method, body);
   }
 
   /** Returns the value of a metric that has a single series. */

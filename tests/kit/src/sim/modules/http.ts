@@ -1,6 +1,6 @@
-// Stands in for node:http. A connection carries one request without a body: for a WebSocket or for a page.
+// Stands in for node:http. A connection carries one request in one piece: for a WebSocket, a page or a key.
 import { EventEmitter } from "node:events";
-import { Writable } from "node:stream";
+import { Readable, Writable } from "node:stream";
 import { systemError } from "../system/errors.js";
 import type { Machine } from "../system/machine.js";
 import { Socket } from "../system/socket.js";
@@ -8,23 +8,28 @@ import { currentProcess } from "../system/world.js";
 
 export { STATUS_CODES } from "node:http";
 
-export class IncomingMessage {
+export class IncomingMessage extends Readable {
   readonly socket: Socket;
   readonly method: string;
   readonly url: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly rawHeaders: readonly string[] = [];
 
-  constructor(socket: Socket, head: Buffer) {
-    const [first = "", ...lines] = head.toString("latin1").trim().split("\r\n");
+  readonly #body: string;
+
+  constructor(socket: Socket, request: Buffer) {
+    super();
+    const [head = "", body = ""] = request.toString("latin1").split("\r\n\r\n");
+    const [first = "", ...lines] = head.trim().split("\r\n");
+    this.#body = body;
     this.socket = socket;
     [this.method = "", this.url = ""] = first.split(" ");
     this.headers = Object.fromEntries(lines.map((line) => line.split(": ") as [string, string]));
   }
 
-  /** A simulated request has no body to discard. */
-  resume(): this {
-    return this;
+  override _read(): void {
+    this.push(this.#body, "latin1");
+    this.push(null);
   }
 }
 
@@ -134,20 +139,21 @@ export interface Page {
   readonly text: string;
 }
 
-/** Sends a request without a body from the current process. The names of the headers are in lower case. */
+/** Sends a request from the current process. The names of the headers are in lower case. */
 export function getPage(
   address: string,
   port: number,
   path: string,
   headers: Readonly<Record<string, string>>,
-  method: "GET" | "POST" = "GET",
+  method = "GET",
+  body = "",
 ): Promise<Page> {
   const lines = Object.entries({ ...headers, connection: "close" }).map(
     ([name, value]) => `${name}: ${value}\r\n`,
   );
   const socket = Socket.connect(address, port);
   return new Promise((resolve, reject) => {
-    socket.once("connect", () => socket.write(`${method} ${path} HTTP/1.1\r\n${lines.join("")}\r\n`));
+    socket.once("connect", () => socket.write(`${method} ${path} HTTP/1.1\r\n${lines.join("")}\r\n${body}`));
     socket.once("data", (bytes: Buffer) => {
       const [, status, text = ""] = /^HTTP\/1\.1 (\d+).*?\r\n\r\n(.*)$/s.exec(bytes.toString()) ?? [];
       resolve({ status: Number(status), text });

@@ -1,0 +1,150 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import type { Authority } from "../../auth/authority.js";
+import { httpUser } from "../../auth/http-guard.js";
+import { overloaded } from "../../base/refusals.js";
+import type { ClientAddress } from "../../net/client-address.js";
+import type { ProtocolHandler } from "../../net/protocol-handler.js";
+import type { NodeService } from "../../service/node-service.js";
+import { ElectionWait } from "../../service/reads/election-wait.js";
+import { refusalOf } from "../../service/refusals.js";
+import type { Read, ServiceConnection } from "../../service/service.js";
+import { NOT_EMBEDDABLE, guardKeys } from "../browsers.js";
+import { HttpClient } from "./http-client.js";
+import { answer } from "./methods.js";
+import type { Access } from "./methods.js";
+import { Refusal } from "./replies.js";
+import type { Reply } from "./replies.js";
+import { KV_PATH } from "./target.js";
+
+/** No browser may run a value, and no cache may answer a read (C16). */
+const HEADERS = {
+  ...NOT_EMBEDDABLE,
+  "content-security-policy": "default-src 'none'; sandbox",
+  "cache-control": "no-store",
+};
+
+/** Serves `/kv/KEY` through the service, over either version of HTTP. */
+export class KvRoutes implements ProtocolHandler {
+  readonly #service: NodeService;
+  readonly #authority: Authority;
+  readonly #address: ClientAddress;
+  readonly #election: ElectionWait;
+  readonly #clients = new Map<Socket, HttpClient>();
+
+  constructor(service: NodeService, authority: Authority, address: ClientAddress) {
+    this.#service = service;
+    this.#authority = authority;
+    this.#address = address;
+    this.#election = new ElectionWait(service);
+  }
+
+  isCall({ url = "" }: IncomingMessage): boolean {
+    return KV_PATH.test(url);
+  }
+
+  call(request: IncomingMessage, response: ServerResponse): void {
+    if (request.socket.destroyed) return;
+    const client = this.#clientOf(request.socket);
+    client.requests += 1;
+    const ended = new Promise((over) => response.once("close", over)).then(() => (client.requests -= 1));
+    const turn = client.latest?.ended ?? Promise.resolve();
+    if (request.httpVersionMajor === 1) client.latest = { request, ended };
+    turn
+      .then(() => this.#serve(client, request, response))
+      .catch((error: unknown) => {
+        if (error instanceof Refusal) return this.#send(response, error.reply);
+        this.#service.logger.error({ err: error }, "a request to /kv failed");
+        response.destroy();
+      });
+  }
+
+  get isAnswering(): boolean {
+    return [...this.#clients.values()].some(({ requests }) => requests > 0);
+  }
+
+  goAway(): void {
+    for (const client of this.#clients.values()) client.goAway();
+  }
+
+  #clientOf(socket: Socket): HttpClient {
+    const known = this.#clients.get(socket);
+    if (known !== undefined) return known;
+    const { kept, monitored } = this.#address;
+    const client = new HttpClient(socket, this.#service, kept.account());
+    this.#clients.set(socket, client);
+    monitored.add(client);
+    socket.once("close", () => {
+      this.#clients.delete(socket);
+      monitored.delete(client);
+      client.connection.close();
+    });
+    return client;
+  }
+
+  async #serve(client: HttpClient, request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const { options } = this.#service;
+    // A program's own protocol may have had pages at these paths before raftkv did.
+    const { handler } = this.#address;
+    if (handler.ownPage(request, response)) return;
+    const denial = guardKeys(request, options);
+    if (denial !== null) throw new Refusal({ code: denial.code, message: denial.error });
+    const login = await httpUser(request, this.#authority, options);
+    if ("code" in login) throw new Refusal(login);
+    const mayBePage = request.method === "GET" && this.#authority.authorize(login, "root") === null;
+    if (mayBePage && handler.page(request, response)) return;
+    const access = { ...this.#accessOf(client.connection.as(login)), body: () => this.#body(client, response) };
+    this.#send(response, await answer(request, access));
+  }
+
+  #accessOf(connection: ServiceConnection): Omit<Access, "body"> {
+    return {
+      read: (needs, isLarge, run) =>
+        new Promise((resolve, reject) => {
+          const read: Read<Reply> = {
+            needs,
+            linearizable: true,
+            deadlineMs: 0,
+            isLarge,
+            run,
+            send(reply) {
+              resolve(reply);
+              return reply.body.length;
+            },
+            refused: (refusal) => {
+              if (!this.#election.retries(read, refusal, () => connection.query(read))) reject(new Refusal(refusal));
+            },
+          };
+          connection.query(read);
+        }),
+      write: (command) =>
+        new Promise((resolve, reject) => {
+          connection.write(command, 0, {
+            done: (result) => (result.kind === "refused" ? reject(new Refusal(refusalOf(result))) : resolve(result)),
+            refused: (refusal) => reject(new Refusal(refusal)),
+          });
+        }),
+    };
+  }
+
+  /** The body stays charged to the client until its reply has been sent (C7). */
+  async #body({ kept }: HttpClient, response: ServerResponse): Promise<Buffer> {
+    const { bodies, limits } = this.#service;
+    const { socket } = response.req;
+    const body = await bodies.readBytes(response, `${socket.remoteAddress}:${socket.remotePort}`, limits.valueBytes);
+    if ("code" in body) throw new Refusal(body);
+    const whyNot = response.destroyed ? "the client has gone" : kept.whyNoRoom(body.length);
+    if (whyNot !== null) throw new Refusal(overloaded(whyNot));
+    kept.take(body.length);
+    response.once("close", () => kept.give(body.length));
+    return body;
+  }
+
+  #send(response: ServerResponse, { body, headers, status }: Reply): void {
+    if (response.destroyed) return;
+    if (this.#clients.get(response.req.socket)?.isClosing === true) response.setHeader("connection", "close");
+    if (status === 304) response.writeHead(status, { ...HEADERS, ...headers }).end();
+    else response.writeHead(status, { ...HEADERS, ...headers, "content-length": body.length }).end(body);
+    this.#address.sent(body.length);
+  }
+}
