@@ -86,6 +86,8 @@ async function chunksOf(name, input, roots, plugins) {
     input: { [name]: input },
     platform: "node",
     external: EXTERNAL,
+    // This library's main file hides its imports in a UMD wrapper.
+    resolve: { alias: { "jsonc-parser": "jsonc-parser/lib/esm/main.js" } },
     plugins: [...plugins, keepModuleUrls, deferLayoutLibraries],
     // An unused module of ours is dropped even if a package's index.js exports it. Only the roots are kept regardless.
     treeshake: {

@@ -35,7 +35,7 @@ const LAYERS = {
     ".",
     "commands",
     "server",
-    "embed from-etcd lock setup top txn",
+    "embed formats from-etcd lock setup top txn",
     "cluster export",
     "connect",
     "input",

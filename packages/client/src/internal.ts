@@ -21,3 +21,4 @@ export { connectOnly } from "./connect.js";
 export { readHistory } from "./past/history.js";
 export { runUndo } from "./past/undo.js";
 export type { SkipReason } from "./past/undo.js";
+export { TTL_MS_MAX } from "@raftkv/protocol";

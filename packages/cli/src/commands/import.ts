@@ -1,6 +1,5 @@
 import type { Argv } from "yargs";
 import { withClient } from "../connect/cluster-request.js";
-import type { ClusterOptions } from "../connect/cluster-request.js";
 import { findEndpoints } from "../connect/endpoints.js";
 import { dataInput } from "../connect/login.js";
 import type { Chosen, Context, Heading } from "../base/context.js";
@@ -11,6 +10,8 @@ import { contentsOf } from "../export/export-format.js";
 import { exportOfEtcdJson } from "../export/etcd-json.js";
 import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
 import type { KeyImport, RecordImport } from "../export/key-import.js";
+import type { FormatArguments } from "../formats/command.js";
+import { FORMATS, formatHint } from "../formats/formats.js";
 import { fromEtcdOptions, wantsEtcd } from "../from-etcd/options.js";
 import type { FromEtcdArguments } from "../from-etcd/options.js";
 import { unescapeText } from "../input/arguments.js";
@@ -23,10 +24,9 @@ import { say, sayJson } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { clusterOptions, flagOption, textOption } from "../input/shared-options.js";
 
-interface ImportArguments extends ClusterOptions, FromEtcdArguments {
+interface ImportArguments extends FormatArguments, FromEtcdArguments {
   readonly file: string;
   readonly batch: string | undefined;
-  readonly ifAbsent: boolean;
 }
 
 const PIPELINE_SIZE = 4;
@@ -83,14 +83,27 @@ async function putAll(
 async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   if (argv.ifAbsent && argv.fromEtcd !== undefined)
     throw usageError("--if-absent and --from-etcd cannot be used together");
+  if (argv.format === undefined && (argv.into !== undefined || argv.dryRun))
+    throw usageError(`${argv.dryRun ? "--dry-run" : "--into"} requires --format ${FORMATS.join("|")}`);
+  if (argv.format !== undefined && argv.fromEtcd !== undefined)
+    throw usageError("--format and --from-etcd cannot be used together");
   if (wantsEtcd(argv)) return (await import("../from-etcd/command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   // This call fails early if there is no cluster, before the command waits for its input.
-  if (isStandardInput(unescapeText(argv.file))) findEndpoints(argv.endpoints, context.env, context.cwd);
+  if (isStandardInput(unescapeText(argv.file)) && !argv.dryRun) findEndpoints(argv.endpoints, context.env, context.cwd);
   const input = await openInput(context, argv.file, () => dataInput(argv, context));
   try {
+    if (argv.format !== undefined) {
+      await (await import("../formats/command.js")).importFormat(context, argv, input, keysMax);
+      return EXIT.done;
+    }
     const lines = await exportIn(input, (text) => context.err.write(`warning: ${text}\n`));
     return await importLines(context, argv, lines, keysMax);
+  } catch (error) {
+    const mayBeText = ["text", "binary"].includes(input.kind === null ? "text" : (input.kind.id ?? ""));
+    if (error instanceof CliError && error.code === "BAD_INPUT" && argv.format === undefined && mayBeText)
+      error.message += formatHint(input.head);
+    throw error;
   } finally {
     input.close();
   }
@@ -138,8 +151,11 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .positional("file", {
           type: "string",
           default: "-",
-          describe: "the output of `export` or `etcdctl get -w json`, plain or in gzip; - for standard input",
+          describe: "the output of `export` or `etcdctl get -w json`, or see --format; - for standard input",
         })
+        .option("format", { ...textOption("read FILE as configuration in this format"), choices: FORMATS })
+        .option("into", textOption("with --format, put the keys under this prefix"))
+        .option("dry-run", flagOption("with --format, print the keys and values, and write nothing"))
         .option("batch", textOption("the maximum number of keys per transaction", String(BATCH_KEYS)))
         .option("if-absent", flagOption("leave existing keys as they are"))
         .epilogue(
@@ -147,6 +163,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
             "are skipped, and so are jobs that their queue already has. A failed import may have written some of the keys, and it is safe to run it again.",
         )
         .example("$0 import all.jsonl", "import the output of `raftkv export`")
+        .example("$0 import .env --format env --into shop/", "DB_HOST becomes shop/DB_HOST")
         .example("$0 import users.jsonl.gz --json", '{"keys":1042}')
         .example(
           "$0 import --from-etcd 10.0.0.1:2379 --follow",

@@ -18,6 +18,8 @@ export interface NamedInput {
   readonly plainPath: string | null;
   /** The kind of the contents, after gzip has been removed. */
   readonly kind: FileKind | null;
+  /** The first of the `chunks`. */
+  readonly head: Buffer;
   readonly chunks: AsyncIterable<Buffer>;
   /** Releases the input, since an open pipe would keep the process alive. */
   readonly close: () => void;
@@ -72,7 +74,7 @@ async function openFile(file: string, path: string): Promise<{ path: string | nu
 }
 
 /** Looks at the first bytes, and returns all of the input. */
-async function recognize(input: AsyncGenerator<Buffer>): Promise<Pick<NamedInput, "kind" | "chunks">> {
+async function recognize(input: AsyncGenerator<Buffer>): Promise<Pick<NamedInput, "kind" | "head" | "chunks">> {
   let head: Buffer = Buffer.alloc(0);
   // A line that ends a JSON object is enough, so that a slow writer's first line is not held back.
   while (head.length < HEAD_BYTES && !head.includes("}\n")) {
@@ -84,7 +86,7 @@ async function recognize(input: AsyncGenerator<Buffer>): Promise<Pick<NamedInput
     yield head;
     yield* input;
   }
-  return { kind: kindOf(head) ?? roughKindOf(head), chunks: chunks() };
+  return { kind: kindOf(head) ?? roughKindOf(head), head, chunks: chunks() };
 }
 
 async function* gunzipped(name: string, chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {

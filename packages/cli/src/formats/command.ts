@@ -1,0 +1,82 @@
+import type { Client } from "@raftkv/client";
+import { toOperation, txn } from "@raftkv/client/internal";
+import type { Context } from "../base/context.js";
+import { usageError } from "../base/errors.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
+import type { ExportEntry } from "../export/export-reader.js";
+import { KeyBatches } from "../export/key-batches.js";
+import type { KeyChange } from "../export/key-batches.js";
+import { changeOf, ifAbsent } from "../export/key-changes.js";
+import { entryLine } from "../export/export-format.js";
+import { quoted } from "../export/naming.js";
+import { bytesOf } from "../input/arguments.js";
+import type { NamedInput } from "../input/named-input.js";
+import { counted } from "../input/numbers.js";
+import { say, sayChunk, sayJson } from "../output/output.js";
+import { ProgressBar } from "../output/progress-bar.js";
+import type { Format } from "./formats.js";
+import { readEntries } from "./read-entries.js";
+
+const WARNINGS_MAX = 20;
+const NO_VALUE = Buffer.alloc(0);
+
+export interface FormatArguments extends ClusterOptions {
+  readonly format: Format | undefined;
+  readonly into: string | undefined;
+  readonly dryRun: boolean;
+  readonly ifAbsent: boolean;
+}
+
+/** Runs `import --format`. */
+export async function importFormat(context: Context, argv: FormatArguments, input: NamedInput, keysMax: number): Promise<void> {
+  const into = prefixOf(argv.into);
+  let warnings = 0;
+  const entries = await readEntries(input, argv.format as Format, into, (text) => {
+    if ((warnings += 1) <= WARNINGS_MAX) context.err.write(`warning: ${text}\n`);
+  });
+  if (warnings > WARNINGS_MAX) context.err.write(`warning: ${warnings - WARNINGS_MAX} more like these are not shown\n`);
+  const summary = (keys: number): string => counted(keys, "key") + (into.length === 0 ? "" : ` under ${quoted(into)}`);
+  if (argv.dryRun) {
+    for (const { key, ttlMs, value } of entries)
+      await sayChunk(context, entryLine({ key, value, lease: 0 }, ttlMs));
+    context.err.write(`the file gives ${summary(entries.length)}; nothing was written\n`);
+    return;
+  }
+  let spared = 0;
+  const change = (entry: ExportEntry): KeyChange =>
+    argv.ifAbsent ? { ...ifAbsent([entry.key], [entry]), onSkipped: () => (spared += 1) } : changeOf(entry);
+  // The cluster checks its limits and the user's roles in a branch that does not run, before any key is written.
+  const largest = entries.reduce((one, other) => (other.value.length > one.value.length ? other : one));
+  const trial = (entry: ExportEntry): KeyChange => {
+    const { operation, weight = 1, ...rest } = change(entry === largest ? entry : { ...entry, value: NO_VALUE });
+    return { ...rest, operation: toOperation(txn().else(operation)), weight: weight + 1 };
+  };
+  const send = async (client: Client, doing: string, make: typeof change): Promise<void> => {
+    const format = (total: number): string => `${doing} {bar} {percentage}% of ${total} keys`;
+    const progress = new ProgressBar(context.err, { shownFrom: 10_000, format });
+    const batches = new KeyBatches(client, { pipelineSize: 4, keysMax });
+    try {
+      for (const [at, entry] of entries.entries()) {
+        await batches.add(make(entry));
+        progress.at(at + 1, entries.length);
+      }
+      await batches.flush();
+    } finally {
+      progress.end();
+    }
+  };
+  await withClient(context, argv, async (client) => {
+    await send(client, "checking", trial);
+    await send(client, "importing", change);
+  });
+  if (spared > 0) context.err.write(`left ${counted(spared, "existing key")} alone\n`);
+  if (argv.json) sayJson(context, { keys: entries.length - spared });
+  else say(context, `imported ${summary(entries.length - spared)}`);
+}
+
+function prefixOf(into: string | undefined): Buffer {
+  // An unset variable must not scatter the keys over the top level.
+  if (into === "") throw usageError("--into is empty: leave it out to import the keys as they are");
+  return bytesOf((into ?? "").replace(/[\p{L}\p{N}]$/u, "$&/"));
+}

@@ -1,0 +1,89 @@
+import { streamOfKey } from "@raftkv/client";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import type { ExportEntry } from "../export/export-reader.js";
+import { quoted } from "../export/naming.js";
+import type { NamedInput } from "../input/named-input.js";
+import { readValue } from "../input/standard-input.js";
+import { decodeText, describeLoneSurrogate, encodingOf, hasLoneSurrogate, whyNoText } from "../input/text.js";
+import { assignmentsOf } from "./env.js";
+import { formatHint } from "./formats.js";
+import type { Format } from "./formats.js";
+import { parseJson } from "./json.js";
+import { consulPairs, linePairs } from "./records.js";
+import { BYTES_MAX, Extent, badLine, beyond, pathsOf } from "./tree.js";
+import type { Pair } from "./tree.js";
+import { parseYaml } from "./yaml.js";
+
+const KEYS_MAX = 1_000_000;
+/** YAML's parser needs over a hundred times the file's size in memory. */
+const YAML_BYTES_MAX = 8 * 1024 * 1024;
+
+type Warn = (text: string) => void;
+
+const READERS: Readonly<Record<Format, (text: string, warn: Warn) => Iterable<Pair>>> = {
+  env: assignmentsOf,
+  json: (text) => pathsOf(parseJson(text)),
+  yaml: (text) => pathsOf(parseYaml(text)),
+  consul: consulPairs,
+  lines: linePairs,
+};
+
+/** Reads and checks a whole file. @throws {CliError} BAD_INPUT, TOO_LARGE. */
+export async function readEntries(input: NamedInput, format: Format, into: Buffer, warn: Warn): Promise<ExportEntry[]> {
+  const { chunks, head, kind, name } = input;
+  if (kind?.id === "export" || kind?.id === "etcd-json")
+    throw usageError(`${name} is ${kind.says}, without --format`, "BAD_INPUT");
+  const bytesMax = format === "yaml" ? YAML_BYTES_MAX : BYTES_MAX;
+  const bytes = await readValue(chunks, bytesMax).catch((error: unknown) => {
+    const message = `${name} has more than ${bytesMax >> 20} MiB, the limit of --format ${format}: split it`;
+    throw (error as CliError).code === "TOO_LARGE" ? new CliError("TOO_LARGE", EXIT.refused, message) : error;
+  });
+  try {
+    const entries = entriesOf(READERS[format](textOf(bytes), warn), into, format === "env" || format === "lines" ? warn : null);
+    if (entries.length === 0) throw usageError("it holds no keys", "BAD_INPUT");
+    return entries;
+  } catch (error) {
+    if (!(error instanceof CliError)) throw error;
+    const hint = kind === null || kind.id === "text" ? formatHint(head, format) : `; the file seems to be ${kind.says}`;
+    throw new CliError(error.code, error.exitCode, `nothing was imported from ${name}: ${error.message}${hint}`);
+  }
+}
+
+/** Returns the text with plain line ends, so that a value of several lines is the same from every editor. */
+function textOf(bytes: Buffer): string {
+  const encoding = encodingOf(bytes);
+  const text = decodeText(bytes, encoding)?.replaceAll(/\r{0,2}\n\uFEFF?|\r/g, "\n");
+  // Windows' `copy` ends the files that it joins with Ctrl-Z.
+  if (text?.includes("\0") === false) return text.endsWith("\x1a") ? text.slice(0, -1) : text;
+  const [sound = ""] = encoding === "UTF-32" ? [] : new TextDecoder(encoding).decode(bytes).split(/[\0\uFFFD]/, 1);
+  throw badLine(sound.split("\n").length, whyNoText(encoding));
+}
+
+/** @param onRepeat is null for a format in which a repeated key is a mistake. */
+function entriesOf(pairs: Iterable<Pair>, into: Buffer, onRepeat: Warn | null): ExportEntry[] {
+  const entries = new Map<string, ExportEntry>();
+  const extent = new Extent();
+  for (const { line, ttlMs = 0, ...pair } of pairs) {
+    const [key, value] = [Buffer.concat([into, bytesOf(pair.key, line)]), bytesOf(pair.value, line)];
+    if (pair.key.length === 0) throw badLine(line, "has an empty key");
+    if (streamOfKey(key) !== null) throw badLine(line, "has a key that is reserved for the records of a stream");
+    extent.add(line, key.length + value.length);
+    const name = key.toString("latin1");
+    const earlier = entries.get(name);
+    if (earlier !== undefined) {
+      const what = `repeats the key ${quoted(key)} of line ${earlier.line}`;
+      if (onRepeat === null) throw badLine(line, `${what}: keep one of them`);
+      onRepeat(`line ${line} ${what}: the later value wins`);
+    }
+    entries.set(name, { kind: "entry", key, value, ttlMs, line, isRepeated: false });
+    if (entries.size > KEYS_MAX) throw beyond(line, `${KEYS_MAX} keys`);
+  }
+  return [...entries.values()];
+}
+
+function bytesOf(text: string | Buffer, line: number): Buffer {
+  if (typeof text !== "string") return text;
+  if (hasLoneSurrogate(text)) throw badLine(line, `has ${describeLoneSurrogate(text)}`);
+  return Buffer.from(text);
+}

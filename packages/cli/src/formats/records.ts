@@ -1,0 +1,64 @@
+// These two formats have one JSON object for each key.
+import { TTL_MS_MAX } from "@raftkv/client/internal";
+import { parseJson } from "./json.js";
+import { badLine, valueOf } from "./tree.js";
+import type { Pair, Tree } from "./tree.js";
+
+const LINE_FIELDS = ["key", "keyBase64", "value", "valueBase64", "ttlMs", "lease"];
+
+/** Reads the output of `consul kv export`, or that of Consul's `/v1/kv/?recurse`, which capitalizes the fields. */
+export function* consulPairs(text: string, warn: (text: string) => void): Generator<Pair> {
+  const tree = parseJson(text);
+  if (tree.kind !== "list") throw badLine(tree.line, "does not begin a list, as `consul kv export` does");
+  for (const item of tree.items) {
+    const { line } = item;
+    const fields = new Map([...fieldsOf(item)].map(([name, value]) => [name.toLowerCase(), value]));
+    const key = textOf(fields.get("key"));
+    if (key === null || !fields.has("value")) throw badLine(line, 'begins an entry without "key" or "value"');
+    if ((textOf(fields.get("flags")) ?? "0") !== "0") warn(`line ${line} has flags, which raftkv does not keep`);
+    if ((textOf(fields.get("session")) ?? "") !== "") warn(`line ${line} is left out, because it is a session's lock`);
+    else yield { line, key, value: fromBase64(fields.get("value")) ?? "" };
+  }
+}
+
+export function* linePairs(text: string, warn: (text: string) => void): Generator<Pair> {
+  const known = new Set(LINE_FIELDS);
+  let line = 0;
+  for (const [json] of text.matchAll(/[^\n]*\n?/g)) {
+    line += 1;
+    if (json.trim() === "") continue;
+    const fields = fieldsOf(parseJson(json.trim(), line));
+    for (const name of fields.keys()) {
+      if (!known.has(name)) warn(`line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`);
+      known.add(name);
+    }
+    const bytesOf = (name: string): string | Buffer => {
+      const [plain, bytes] = [fields.get(name), fromBase64(fields.get(`${name}Base64`))];
+      if (bytes !== null && textOf(plain) === null) return bytes;
+      if (bytes === null && plain !== undefined && (name === "value" || textOf(plain) !== null)) return valueOf(plain);
+      throw badLine(line, `needs either "${name}" or "${name}Base64"`);
+    };
+    const ttlMs = Number(textOf(fields.get("ttlMs")));
+    if (!Number.isInteger(ttlMs) || ttlMs < 0 || ttlMs > TTL_MS_MAX)
+      throw badLine(line, `needs a whole number up to ${TTL_MS_MAX} in "ttlMs"`);
+    if ((textOf(fields.get("lease")) ?? "0") !== "0") warn(`line ${line} is left out, because it has a lease`);
+    else yield { line, key: bytesOf("key"), value: bytesOf("value"), ttlMs };
+  }
+}
+
+function fieldsOf(tree: Tree): Map<string, Tree> {
+  if (tree.kind !== "object") throw badLine(tree.line, 'is not an object like {"key":…,"value":…}');
+  return tree.members;
+}
+
+function textOf(tree: Tree | undefined): string | null {
+  return tree === undefined || (tree.kind === "literal" && tree.text === "null") ? null : valueOf(tree);
+}
+
+function fromBase64(tree: Tree | undefined): Buffer | null {
+  const text = textOf(tree);
+  if (tree === undefined || text === null) return null;
+  const bytes = Buffer.from(text, "base64");
+  if (tree.kind === "string" && bytes.toString("base64") === text) return bytes;
+  throw badLine(tree.line, "has a field that must be padded base64, as in AP8=");
+}

@@ -1,0 +1,67 @@
+// JSON and YAML are both read into this tree, which keeps each value's line and its text as typed.
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+
+export const DEPTH_MAX = 64;
+/** A tree takes about 200 bytes of memory for each value. A key in Consul's export has four values. */
+const VALUES_MAX = 5_000_000;
+/** This limits a file, and also the keys and values that it expands to. */
+export const BYTES_MAX = 128 * 1024 * 1024;
+
+export type Tree = { readonly line: number } & (
+  | { readonly kind: "string" | "literal"; readonly text: string }
+  | { readonly kind: "list"; readonly items: Tree[] }
+  | { readonly kind: "object"; readonly members: Map<string, Tree> }
+);
+
+/** No message quotes a value, because configuration holds passwords. */
+export const badLine = (line: number, what: string): CliError => usageError(`line ${line} ${what}`, "BAD_INPUT");
+
+export const beyond = (line: number, limit: string): CliError =>
+  new CliError("TOO_LARGE", EXIT.refused, `line ${line} goes beyond the limit of ${limit}`);
+
+export const tooDeep = (line: number): CliError => beyond(line, `${DEPTH_MAX} levels of nesting`);
+
+/** Counts what is built from a file, so that aliases and long paths cannot fill the memory. */
+export class Extent {
+  values = 0;
+  bytes = 0;
+
+  add(line: number, bytes: number, values = 1): void {
+    if ((this.values += values) > VALUES_MAX) throw beyond(line, `${VALUES_MAX} values`);
+    if ((this.bytes += bytes) > BYTES_MAX) throw beyond(line, `${BYTES_MAX >> 20} MiB of keys and values`);
+  }
+}
+
+export function addMember(members: Map<string, Tree>, name: string, value: Tree): void {
+  const earlier = members.get(name);
+  if (earlier !== undefined)
+    throw badLine(value.line, `repeats the name ${JSON.stringify(name)} of line ${earlier.line}: keep one of them`);
+  members.set(name, value);
+}
+
+/** Returns a scalar as typed, and anything else as JSON whose numbers are as typed. */
+export const valueOf = (tree: Tree): string => (tree.kind === "string" ? tree.text : jsonOf(tree));
+
+function jsonOf(tree: Tree): string {
+  if (tree.kind === "list") return `[${tree.items.map(jsonOf).join()}]`;
+  if (tree.kind !== "object") return tree.kind === "string" ? JSON.stringify(tree.text) : tree.text;
+  return `{${[...tree.members].map(([name, value]) => `${JSON.stringify(name)}:${jsonOf(value)}`).join()}}`;
+}
+
+export interface Pair {
+  readonly line: number;
+  readonly key: string | Buffer;
+  readonly value: string | Buffer;
+  readonly ttlMs?: number;
+}
+
+/** Turns nested objects into paths. A list stays one value, because a shorter one would otherwise leave old items behind. */
+export function* pathsOf(tree: Tree, path = ""): Generator<Pair> {
+  if (tree.kind !== "object")
+    throw badLine(tree.line, `begins a ${tree.kind === "list" ? "list" : "single value"}, not an object of names and values`);
+  for (const [name, value] of tree.members) {
+    if (value.kind === "object" && value.members.size > 0) yield* pathsOf(value, `${path}${name}/`);
+    else yield { line: value.line, key: path + name, value: valueOf(value) };
+  }
+}

@@ -1,0 +1,102 @@
+import { Composer, Lexer, LineCounter, Parser, isAlias, isMap, isScalar } from "yaml";
+import type { CST, ParsedNode, YAMLMap } from "yaml";
+import { DEPTH_MAX, Extent, addMember, badLine, tooDeep } from "./tree.js";
+import type { Tree } from "./tree.js";
+
+const JSON_LITERAL = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
+/** Any other tag, such as `!vault` or `!include`, means that the text is not the value. */
+const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp|map|seq|merge))$/;
+
+/** Parses one document with the failsafe schema, in which `no` and `01234` are text. */
+export function parseYaml(text: string): Tree {
+  const lines = new LineCounter();
+  const lineAt = (at: number): number => lines.linePos(at).line;
+  let root: Tree | null = null;
+  // The library's own search for repeated keys takes quadratic time.
+  const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
+  for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
+    const [error] = errors;
+    if (error !== undefined) throw badLine(lineAt(error.pos[0]), `is not YAML: ${error.message.split(": ")[0]}`);
+    if (contents === null || (isScalar(contents) && contents.source === "")) continue;
+    const line = lineAt(contents.range[0]);
+    if (root !== null) throw badLine(line, "begins a second document: import one at a time");
+    root = new Converter(lineAt).tree(contents, line, 1);
+  }
+  return root ?? { kind: "object", line: 1, members: new Map() };
+}
+
+/** Drives the parser token by token, so that a file of brackets is refused at once. */
+function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
+  const parser = new Parser(lines.addNewLine);
+  lines.addNewLine(0);
+  for (const lexeme of new Lexer().lex(text)) {
+    yield* parser.next(lexeme);
+    // The stack also holds the document and a scalar.
+    if (parser.stack.length > DEPTH_MAX + 2) throw tooDeep(lines.lineStarts.length);
+  }
+  yield* parser.end();
+}
+
+class Converter {
+  readonly #lineAt: (at: number) => number;
+  readonly #extent = new Extent();
+  /** An alias shares its anchor's tree, and counts as much as a copy. */
+  readonly #anchors = new Map<string, { tree: Tree; bytes: number; values: number; height: number }>();
+  #deepest = 0;
+
+  constructor(lineAt: (at: number) => number) {
+    this.#lineAt = lineAt;
+  }
+
+  tree(node: ParsedNode | null, line: number, depth: number): Tree {
+    if (node === null) return { kind: "string", line, text: "" };
+    const extent = this.#extent;
+    if (isAlias(node)) {
+      const anchor = this.#anchors.get(node.source);
+      if (anchor === undefined) throw badLine(line, "has an alias without a whole anchor before it: put text that begins with * in quotes");
+      extent.add(line, anchor.bytes, anchor.values);
+      this.#reach(line, depth + anchor.height);
+      return { ...anchor.tree, line };
+    }
+    if (!PLAIN_TAG.test(node.tag ?? "!"))
+      throw badLine(line, "has a tag that raftkv cannot resolve: write the value itself, in quotes if it begins with !");
+    const [{ bytes, values }, deepest] = [extent, this.#deepest];
+    this.#deepest = depth;
+    extent.add(line, isScalar(node) ? node.source.length : 0);
+    let tree: Tree;
+    if (isScalar(node)) {
+      const isLiteral = node.type === "PLAIN" && node.tag === undefined && JSON_LITERAL.test(node.source);
+      tree = { kind: isLiteral ? "literal" : "string", line, text: node.source };
+    } else if (isMap(node)) tree = { kind: "object", line, members: this.#members(node, depth + 1) };
+    else {
+      const items = node.items.map((item) => this.tree(item, this.#lineAt(item.range[0]), depth + 1));
+      tree = { kind: "list", line, items };
+    }
+    const size = { bytes: extent.bytes - bytes, values: extent.values - values, height: this.#deepest - depth };
+    if (node.anchor !== undefined) this.#anchors.set(node.anchor, { tree, ...size });
+    this.#reach(line, deepest);
+    return tree;
+  }
+
+  #reach(line: number, depth: number): void {
+    this.#deepest = Math.max(this.#deepest, depth);
+    if (this.#deepest > DEPTH_MAX + 1) throw tooDeep(line);
+  }
+
+  #members({ items }: YAMLMap.Parsed, depth: number): Map<string, Tree> {
+    const members = new Map<string, Tree>();
+    const merged: Tree[] = [];
+    for (const { key, value } of items) {
+      const line = this.#lineAt(key.range[0]);
+      const [name, tree] = [this.tree(key, line, depth), this.tree(value, line, depth)];
+      if (!("text" in name)) throw badLine(line, "has a name that is not text: put a template's {{ }} in quotes");
+      if (name.text === "<<" && isScalar(key) && key.type === "PLAIN") merged.push(tree);
+      else addMember(members, name.text, tree);
+    }
+    for (const source of merged.flatMap((tree) => (tree.kind === "list" ? tree.items : [tree]))) {
+      if (source.kind !== "object") throw badLine(source.line, "merges something that is not a mapping");
+      for (const [name, tree] of source.members) if (!members.has(name)) members.set(name, tree);
+    }
+    return members;
+  }
+}

@@ -1,0 +1,108 @@
+import { gzipSync } from "node:zlib";
+import { expect } from "chai";
+import { commandsOnOneNode } from "../support/one-node-commands.js";
+
+const LONG = "12345678901234567890";
+const SAMPLES: Record<string, readonly [text: string, keys: Record<string, string>]> = {
+  env: [
+    `# shop\nZIP=01234\nexport V = 1.10 # why\nNONE= # unset\n\nPEM="a\nü\\nc"\nCOLOR=#fff\nDIR='C:\\new\\'\nURL='a #b' # it's\n__proto__=\${X}\nZIP=04109\n`,
+    { ZIP: "04109", V: "1.10", NONE: "", PEM: "a\nü\nc", COLOR: "#fff", DIR: "C:\\new\\", URL: "a #b", ["__proto__"]: "${X}" },
+  ],
+  json: [
+    `{\n // shop\n "db": {"v": 1.10, "id": ${LONG}, "o": {}},\n "l": [1.0, {"a": "ü"}], "n": null,\n}\n`,
+    { "db/v": "1.10", "db/id": LONG, "db/o": "{}", l: '[1.0,{"a":"ü"}]', n: "null" },
+  ],
+  yaml: [
+    `---\na: &a\n  zip: 01234\n  on: no\nb:\n  zip: !!str ${LONG}\n  <<: *a\nl: [1.10, 007, "1", no, x: y]\ntext: |\n  a\n  ü\nnone:\n---\n`,
+    { "a/zip": "01234", "a/on": "no", "b/zip": LONG, "b/on": "no", l: '[1.10,"007","1","no",{"x":"y"}]', text: "a\nü\n", none: "" },
+  ],
+  consul: [
+    `[\n {"key": "a/ü", "flags": 7, "value": "bm8="},\n {"Key": "b", "Value": null},\n {"Key": "lock", "Value": null, "Session": "s"}\n]\n`,
+    { "a/ü": "no", b: "" },
+  ],
+  lines: [
+    `{"key":"ü","value":${LONG}}\n\n{"keyBase64":"Yg==","value":{"a":1.10}}\n{"key":"lock","value":"","lease":7}\n`,
+    { ü: LONG, b: '{"a":1.10}' },
+  ],
+};
+
+const SAVED: Record<string, (text: string) => Buffer> = {
+  Notepad: (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`),
+  PowerShell: (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`, "utf16le"),
+  "big-endian": (text) => Buffer.from(`\uFEFF${text}`, "utf16le").swap16(),
+  "CR alone, unended": (text) => Buffer.from(text.trimEnd().replaceAll("\n", "\r")),
+  gzip: (text) => gzipSync(text),
+};
+
+const chain = (count: number, make: (before: string) => string): string =>
+  `a0: &a0 x\n${Array.from({ length: count }, (_, at) => `a${at + 1}: &a${at + 1} ${make(`*a${at}`)}\n`).join("")}`;
+const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] = [
+  ["env", 'A="1\n2"\nsecret\n', /line 3 is not NAME=value/],
+  ["env", 'A=1\nB="secret\nC="x"\n', /line 2 opens a "/],
+  ["env", "A=1\nB=secret\xfc\n", /line 2 is not UTF-8/],
+  ["env", "# nothing\n", /holds no keys/],
+  ["env", "a: secret\n", /line 1 .*--format yaml/],
+  ["json", '{"a":1,\n"b":01}', /line 2 .*leading zero/],
+  ["json", '{"a":1,\n"b":"secret"', /line 2 .*ends too early/],
+  ["json", '{"a":{"b":1},\n"a":{"c":2}}', /line 2 repeats the name "a" of line 1/],
+  ["json", '{"a":{"b":1},\n"a/b":2}', /line 2 repeats the key/],
+  ["json", '{"a":"\\ud800"}', /line 1 has half of a surrogate/],
+  ["json", "[".repeat(100_000), /64 levels/],
+  ["yaml", "[".repeat(100_000), /64 levels/],
+  ["yaml", chain(70, (before) => `[${before}]`), /64 levels/],
+  ["yaml", chain(40, (before) => `[${before}, ${before}]`), /limit of 5000000 values/],
+  ["yaml", "a: &a [*a]", /line 1 has an alias/],
+  ["yaml", "a:\n\tb: secret\n", /line 2 is not YAML: Tabs/],
+  ["yaml", "a: 1\n---\nb: 2\n", /line 3 begins a second document/],
+  ["yaml", "a: 1\nb: !secret\n", /line 2 has a tag/],
+  ["yaml", "a: {{ b }}\n", /line 1 has a name that is not text/],
+  ["yaml", " ".repeat(9_000_000), /more than 8 MiB/],
+  ["consul", '[{"key":"a",\n"value":"secret"}]', /line 2 .*base64/],
+  ["lines", '{"key":"a","value":""}\n{"key":"b"}', /line 2 needs either "value"/],
+  ["lines", `{"key":"a","value":""}\n{"key":"b","value":"${"x".repeat(2_000_000)}"}`, /"b" \(line 2\)/],
+];
+
+describe("raftkv import --format", () => {
+  const { must, run } = commandsOnOneNode();
+  const keysIn = (lines: string, prefix = ""): object =>
+    Object.fromEntries(lines.trim().split("\n").map((line) => JSON.parse(line)).filter(({ key }) => key !== undefined)
+      .map(({ key, value }) => [key.slice(prefix.length), value]));
+
+  for (const [format, [text, keys]] of Object.entries(SAMPLES)) {
+    it(`stores the values of ${format} as typed`, async () => {
+      await must(`import --format ${format} --into ${format}`, { input: Buffer.from(text) });
+      expect(keysIn(await must(`export ${format} --prefix`), `${format}/`)).to.deep.equal(keys);
+    });
+
+    it(`reads and recognizes ${format} however it was saved, and a dry run writes nothing`, async () => {
+      const before = await must("export");
+      for (const [how, save] of Object.entries(SAVED)) {
+        const input = save(text);
+        expect(keysIn(await must(`import --format ${format} --dry-run`, { input })), how).to.deep.equal(keys);
+        expect((await run(["import"], { input })).err, how).to.contain(`--format ${format}`);
+      }
+      expect(await must("export")).to.equal(before);
+    });
+  }
+
+  for (const [format, text, cause] of BAD)
+    it(`writes nothing and quotes no value for ${format} with ${cause}`, async () => {
+      const before = await must("export");
+      const { code, err } = await run(["import", "--format", format, "--batch", "1"], { input: Buffer.from(text, "latin1") });
+      expect(err).to.match(cause).and.not.to.contain("secret");
+      expect(code).not.to.equal(0);
+      expect(await must("export")).to.equal(before);
+    });
+
+  it("keeps existing keys with --if-absent, and a line's time to live", async () => {
+    await must("kv put if:a old");
+    const input = Buffer.from('{"key":"a","value":"new"}\n{"key":"b","value":"new","ttlMs":3600000}');
+    expect(await must("import --format lines --into if: --if-absent --json", { input })).to.equal('{"keys":1}\n');
+    expect(await must("export if: --prefix")).to.contain('"if:a","value":"old"}').and.to.contain('"if:b","value":"new","ttlMs"');
+  });
+
+  it("refuses --dry-run and --into without a format, and an empty prefix", async () => {
+    for (const args of [["--dry-run"], ["--into", "a/"], ["--into", "", "--format", "env"]])
+      expect((await run(["import", ...args], { input: Buffer.from("A=1") })).err).to.contain(`${args[0]} `);
+  });
+});
