@@ -25,6 +25,7 @@ export const PROGRAMS = {
     "exactly-once": [2, "a retried request is applied once, despite lost replies and killed leaders", check("exactly-once/main")],
     appender: [1, "pipelined batches are faster on a slow link, and none is lost or reordered", check("appender/main")],
     watches: [1, "10,000 watches deliver every change once and in order across failovers", check("watches/main")],
+    schedules: [2, "10,000 schedules that are due together neither block nor fill their worker", check("schedules/main")],
     members: [1, "no request fails while the cluster grows and shrinks", check("members/members-main")],
     rolling: [1, "no request fails during a rolling restart", check("members/rolling-main")],
     embed: [3, "a service with embedded nodes survives faults, and leaves no process behind", check("embed/main")],

@@ -59,6 +59,18 @@ describe("raftkv queue", () => {
     expect((await run("queue add sms 1".split(" "))).err).to.contain('--namespace "eu/shop:"');
   });
 
+  it("says when a rate holds the jobs", async () => {
+    const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
+    closeWithTest(client);
+    const queue = client.namespace("paid/").queue("calls");
+    for (const data of [1, 2]) await queue.add(data);
+    queue.work(() => {}, { rate: { max: 1, perMs: 3_000 * 86_400_000 } });
+    await until("the rate is used up", async () => "heldByRate" in (await queue.status()));
+    expect(await must("queue status calls --namespace paid/")).to.match(
+      /the rate of 1 in 3000d is used up, .* until 20/,
+    );
+  });
+
   it("lists, shows, promotes and removes the jobs of every state", async () => {
     const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
     closeWithTest(client);

@@ -17,8 +17,10 @@ import type { Entry, Layout, StoredJob } from "./layout.js";
 import { nameAfter, nameInLine } from "./lines.js";
 
 /** The number of operations that it takes to remove one job, with the compare and the nested transaction. */
-const REMOVAL_OPERATIONS = 7;
+const REMOVAL_OPERATIONS = 8;
 const PAGE = 128;
+/** A promotion that is interrupted holds its job back for this long. */
+const HOLD = { ttlSeconds: 30 };
 
 /** A worker of 0.3.0 would ignore the pause in silence, so none may be running (C18). */
 export async function pauseQueue(context: QueueContext, options: RequestOptions): Promise<void> {
@@ -104,28 +106,43 @@ function placement({ due, job }: Layout, stored: StoredJob & { id: string }, pla
   return [put(job + stored.id, name), put(due + name, encodeJob(stored))];
 }
 
+/**
+ * A claim leaves the entry as it is, so no compare can tell that the job has begun. A key under `delay` therefore keeps
+ * the workers from beginning it, and the job moves only if no claim came before that key (C21).
+ */
 export async function promoteJob(
   context: QueueContext,
   id: string,
   options: RequestOptions,
 ): Promise<boolean> {
   const { client, clock, layout } = context;
+  let ownHold: string | null = null;
   for (;;) {
     const name = (await client.get(layout.job + id, options))?.text() ?? id;
     const both = client.txn().then(get(layout.due + name), get(layout.delay + name));
-    const [kv = null, delay] = (await both.commit(options)).results.map(found);
-    if (kv === null) return false;
+    const [kv = null, delay = null] = (await both.commit(options)).results.map(found);
+    if (kv === null) break;
     const job = decodeJob(kv.value);
-    if ((job.id ?? name) !== id) return false;
+    if ((job.id ?? name) !== id) break;
     if (job.isDamaged === true) throw damagedJob(id);
-    if (delay === null && dueMsOf(name) <= (await timeOf(context, options))) return false;
-    const { succeeded } = await client
-      .txn()
-      .if(compare(kv.key).modRevision.equals(kv.modRevision))
-      .then(...promotion(layout, entryOf(name, kv), nameAfter(clock, 0, job.extras)))
+    const [entry, holdKey] = [entryOf(name, kv), layout.delay + name];
+    const ifUnchanged = client.txn().if(compare(kv.key).modRevision.equals(kv.modRevision));
+    // Workers overlook a key that is older than the entry's version.
+    if (delay === null || delay.modRevision < kv.modRevision) {
+      if (dueMsOf(name) <= (await timeOf(context, options))) break;
+      await ifUnchanged.then(put(holdKey, "", HOLD)).commit(options);
+      ownHold = holdKey;
+      continue;
+    }
+    if ((await Claims.read(context, options)).holderOf(entry.version) !== null) break;
+    const { succeeded } = await ifUnchanged
+      .if(compare(holdKey).createRevision.equals(delay.createRevision))
+      .then(...promotion(layout, entry, nameAfter(clock, 0, job.extras)))
       .commit(options);
     if (succeeded) return true;
   }
+  if (ownHold !== null) await deleteKey(context, ownHold, options);
+  return false;
 }
 
 export async function removeJob(
@@ -174,7 +191,8 @@ export async function purgeJobs(
   const revisionNow = async (): Promise<number> =>
     (await client.txn().then(get(layout.job)).commit(options)).revision;
   const startRevision = await revisionNow();
-  let removed = 0;
+  // A done job that a later one hides would go with that one, and not be counted.
+  let removed = which === "all" ? await deleteAll(layout.result) : 0;
   for (const prefix of which === "all" ? [layout.due, layout.dead] : [layout.dead]) {
     for await (const { entries } of pages(client, prefixed(prefix), { ...options, limit })) {
       const removals = entries.map(({ key, value }) => {
@@ -204,9 +222,16 @@ export async function purgeJobs(
   return removed;
 }
 
-/** Deletes every key that a job can have. `name` is that of its entry, and is empty for a dead job. */
-export function removal({ dead, delay, due, job, payload }: Layout, id: string, name: string): Operation[] {
-  return [job + id, payload + id, dead + id, due + name, delay + name].map((key) => del(key));
+/**
+ * Deletes every key that a job can have, and an earlier result under its id, which would show it as done. `name` is that
+ * of its entry, and is empty for a dead job.
+ */
+export function removal(
+  { dead, delay, due, job, payload, result }: Layout,
+  id: string,
+  name: string,
+): Operation[] {
+  return [job + id, payload + id, dead + id, result + id, due + name, delay + name].map((key) => del(key));
 }
 
 /** Commits independent transactions together, and returns the number of those that succeeded. */

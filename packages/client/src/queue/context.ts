@@ -10,6 +10,7 @@ import type { RecipeClient } from "../recipes/recipe-client.js";
 import type { StmContext } from "../recipes/stm.js";
 import type { StreamContext } from "../reading/stream-context.js";
 import type { Stream } from "../stream/stream.js";
+import { Calendar } from "./calendar.js";
 import { ClusterClock } from "./clock.js";
 import { Layout, endOf } from "./layout.js";
 import type { Isolation } from "./worker/isolation.js";
@@ -41,6 +42,7 @@ export interface Bounds {
 export interface QueueContext extends QueueReader {
   readonly name: string;
   readonly client: QueueClient;
+  readonly calendar: Calendar;
   readonly clock: ClusterClock;
   /** The shifts that work on this queue through this client. They share a process, so they crash together. */
   readonly shifts: Set<Isolation>;
@@ -51,6 +53,7 @@ export interface QueueContext extends QueueReader {
 const QUEUES_MAX = 1_000;
 /** A client's handles of one queue share these, so that a program may call `client.queue` for every job. */
 const sharedByClient = new WeakMap<AbortSignal, Map<string, Pick<QueueContext, "clock" | "shifts">>>();
+const calendars = new WeakMap<AbortSignal, Calendar>();
 
 export function queueContext(
   client: QueueClient,
@@ -67,7 +70,9 @@ export function queueContext(
     shifts: new Set(),
   };
   queues.set(key, shared);
-  return { name, client, layout, ...shared, stm, limits: () => limits() ?? DEFAULT_LIMITS };
+  const calendar = calendars.get(stm.closed) ?? new Calendar();
+  calendars.set(stm.closed, calendar);
+  return { name, calendar, client, layout, ...shared, stm, limits: () => limits() ?? DEFAULT_LIMITS };
 }
 
 /** Returns the key that a `get` in a transaction has found. */

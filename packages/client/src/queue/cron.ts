@@ -9,6 +9,9 @@ const TIMES_PER_TURN = 16;
 
 export class CronTimes {
   readonly #cron: Cron;
+  /** The time that follows each second. Schedules with one expression ask for the same ones. */
+  readonly #next = new Map<number, number | null>();
+  #computedInTurn = 0;
 
   /** @throws {RaftKvError} INVALID_ARGUMENT. */
   constructor({ cron, timeZone }: { readonly cron: string; readonly timeZone: string }) {
@@ -27,7 +30,14 @@ export class CronTimes {
 
   /** Returns the first time after `ms`, or null if none is left. */
   after(ms: number): number | null {
-    return this.#cron.nextRun(new Date(ms))?.getTime() ?? null;
+    const second = Math.floor(ms / 1000);
+    const known = this.#next.get(second);
+    if (known !== undefined) return known;
+    const nextMs = this.#cron.nextRun(new Date(ms))?.getTime() ?? null;
+    if (this.#next.size > 4 * MISSED_MAX) this.#next.clear();
+    this.#next.set(second, nextMs);
+    this.#computedInTurn += 1;
+    return nextMs;
   }
 
   /** Adds the number of times in (dueMs, nowMs] to `counted`, and returns the first one after them. */
@@ -40,7 +50,9 @@ export class CronTimes {
     while (nextAtMs !== null && nextAtMs <= nowMs) {
       missed = Math.min(missed + 1, MISSED_MAX);
       nextAtMs = this.after(missed < MISSED_MAX ? nextAtMs : nowMs);
-      if (missed % TIMES_PER_TURN === 0) await new Promise<void>((resolve) => void setImmediate(resolve));
+      if (this.#computedInTurn < TIMES_PER_TURN) continue;
+      this.#computedInTurn = 0;
+      await new Promise<void>((resolve) => void setImmediate(resolve));
     }
     return { missed, nextAtMs };
   }

@@ -6,6 +6,9 @@ export interface Extras {
   readonly priority?: Priority | undefined;
   readonly keepMs?: number | undefined;
   readonly trace?: Readonly<Record<string, string>> | undefined;
+  readonly schedule?: string | undefined;
+  /** Only the job in a schedule's key has this, because a worker of 0.4.0 leaves that part of the key as it is. */
+  readonly overlap?: false | undefined;
   readonly scheduledAtMs?: number | undefined;
   readonly missed?: number | undefined;
   /** The first frames of the last error's stack. */
@@ -19,12 +22,15 @@ export const PRIORITIES: readonly Priority[] = ["high", "normal", "low"];
 
 /** Leaves out every field of the wrong type, since another program may have written the header. */
 export function extrasOf(stored: object): Extras {
-  const { keepMs, missed, priority, result, scheduledAtMs, stack, trace } = stored as Extras;
+  const { keepMs, missed, overlap, priority, result, schedule, scheduledAtMs, stack, trace } =
+    stored as Extras;
   const count = (value: number | undefined) => (Number.isSafeInteger(value) ? value : undefined);
   return {
     priority: PRIORITIES.find((one) => one === priority),
     keepMs: count(keepMs),
     trace: typeof trace === "object" && trace !== null ? trace : undefined,
+    schedule: typeof schedule === "string" ? schedule : undefined,
+    overlap: overlap === false ? overlap : undefined,
     scheduledAtMs: count(scheduledAtMs),
     missed: count(missed),
     stack: typeof stack === "string" ? stack : undefined,

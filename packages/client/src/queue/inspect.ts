@@ -39,6 +39,8 @@ export interface QueueStatus extends QueueCounts {
   readonly workers: number;
   /** The number of those workers that run 0.3.0, and so ignore a pause and a rate. */
   readonly outdatedWorkers: number;
+  /** This is present while jobs wait and every worker's rate is used up. `untilMs` is the Unix time of the next window. */
+  readonly heldByRate?: { readonly max: number; readonly perMs: number; readonly untilMs: number };
 }
 
 const NAMES_PAGE = 256;
@@ -122,7 +124,7 @@ function sumCounts(
   const [due, later, held] = [sum(0), sum(1), sum(2)];
   // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
   const early = active.filter(({ name }) => dueMsOf(name) > nowMs).length;
-  const waiting = due - held - (active.length - early);
+  const waiting = Math.max(0, due - held - (active.length - early));
   return { waiting, delayed: later + held - early, active: active.length, dead };
 }
 
@@ -144,7 +146,30 @@ export async function readStatus(
   ]);
   const { isPaused: paused, outdatedWorkers, workers } = claims;
   const oldestWaitingMs = Math.max(0, nowMs - Math.min(...readyAtMs));
-  return { ...counts, done, paused, oldestWaitingMs, workers, outdatedWorkers };
+  const status = { ...counts, done, paused, oldestWaitingMs, workers, outdatedWorkers };
+  const heldByRate = counts.waiting === 0 ? undefined : await holdingRate(reader, workers, nowMs, then);
+  return heldByRate === undefined ? status : { ...status, heldByRate };
+}
+
+/** Returns the rate whose window ends first, unless some worker may begin a job now. */
+async function holdingRate(
+  { client, layout }: QueueReader,
+  workers: number,
+  nowMs: number,
+  then: GetOptions,
+): Promise<QueueStatus["heldByRate"]> {
+  const { entries } = await client.getRange(prefixed(layout.quota), then);
+  if (entries.length < workers) return undefined;
+  let first: QueueStatus["heldByRate"];
+  for (const rate of new Set(entries.map((kv) => kv.text()))) {
+    const [max = 0, perMs = 0] = rate.split("/").map(Number);
+    const window = Math.floor(nowMs / perMs);
+    const counter = await client.get(layout.counter(perMs, window), then);
+    if (counter === null || Number(counter.text()) < max) return undefined;
+    const untilMs = (window + 1) * perMs;
+    if (untilMs < (first?.untilMs ?? Infinity)) first = { max, perMs, untilMs };
+  }
+  return first;
 }
 
 /** Returns the time since which the first waiting entry between two names is due, or Infinity if there is none. */

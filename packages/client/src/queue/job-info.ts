@@ -37,6 +37,8 @@ export interface JobInfo {
   /** The error of the last attempt that failed, with its causes. */
   readonly error: string | null;
   readonly stack: string | null;
+  /** The name of the schedule that has added the job. */
+  readonly schedule: string | null;
   readonly scheduledAtMs: number | null;
 }
 
@@ -198,7 +200,7 @@ async function describeEnded(
 }
 
 function describe(id: string, { attempts, error, extras = {}, failed }: StoredJob, data: unknown): JobInfo {
-  const { priority = "normal", result, scheduledAtMs = null, stack = null } = extras;
+  const { priority = "normal", result, schedule = null, scheduledAtMs = null, stack = null } = extras;
   return {
     id,
     state: "waiting",
@@ -213,6 +215,7 @@ function describe(id: string, { attempts, error, extras = {}, failed }: StoredJo
     result,
     error,
     stack,
+    schedule,
     scheduledAtMs,
   };
 }

@@ -21,7 +21,7 @@ const HEADER_BYTES_MAX = 600;
 
 /**
  * The key prefixes of one queue. An entry's name follows `due` and `delay`, and its version follows `progress`. A shift's
- * name follows `claim`, `claimed` and `claimer`. A job's id follows `dead`, `job`, `payload` and `result`.
+ * name follows `claim`, `claimed`, `claimer` and `quota`. A job's id follows `dead`, `job`, `payload` and `result`.
  */
 export class Layout {
   readonly claim: string;
@@ -37,6 +37,7 @@ export class Layout {
   readonly job: string;
   readonly payload: string;
   readonly progress: string;
+  readonly quota: string;
   readonly rate: string;
   readonly result: string;
   /** The name of the stream that reveals the cluster's time. */
@@ -58,10 +59,16 @@ export class Layout {
     this.job = `${root}job/`;
     this.payload = `${root}payload/`;
     this.progress = `${root}progress/`;
+    this.quota = `${root}quota/`;
     this.rate = `${root}rate/`;
     this.result = `${root}result/`;
     this.time = `${root}time`;
     this.watched = { start: this.claim, end: endOf(this.due) };
+  }
+
+  /** Returns the key that counts the permits of one window of a rate. */
+  counter(perMs: number, window: number): string {
+    return `${this.rate}${perMs}/${window}`;
   }
 }
 

@@ -39,6 +39,8 @@ export interface ScheduleOptions<Data = unknown> extends Omit<JobOptions, "id" |
   readonly timeZone?: string | undefined;
   /** The data of every job. Defaults to null. */
   readonly data?: Data | undefined;
+  /** If this is false, no job is added until the schedule's previous one is done, dead or removed. Defaults to true. */
+  readonly overlap?: boolean | undefined;
 }
 
 export interface JobListOptions extends RequestOptions {
@@ -52,6 +54,8 @@ export interface Job<Data = unknown> {
   readonly attempt: number;
   /** The number of attempts that the job may have. */
   readonly attempts: number;
+  /** The name of the schedule that has added this job, or null. */
+  readonly schedule: string | null;
   /** The Unix time for which a schedule has added this job, or null. */
   readonly scheduledAtMs: number | null;
   /** The number of the schedule's later times that had passed by then, and have no job of their own. */
@@ -60,6 +64,7 @@ export interface Job<Data = unknown> {
   readonly signal: AbortSignal;
   /**
    * Makes the job wait for `delayMs` once the handler has returned. The attempt is not counted, and its writes are discarded.
+   * The call does not end the handler, so write `return job.postpone(…)`.
    * @throws {RaftKvError} INVALID_ARGUMENT.
    */
   readonly postpone: (delayMs: number) => void;
@@ -118,7 +123,7 @@ export const WORKER_OPTIONS = new OptionNames<WorkerOptions>(
   { recent: ["timeLimitMs", "rate"], hints: TIME_HINTS },
 );
 export const SCHEDULE_OPTIONS = new OptionNames<ScheduleOptions & RequestOptions>(
-  { cron: true, timeZone: true, data: true, ...KEPT_NAMES, ...REQUEST_NAMES },
+  { cron: true, timeZone: true, data: true, overlap: true, ...KEPT_NAMES, ...REQUEST_NAMES },
   STRICT,
 );
 export const LIST_OPTIONS = new OptionNames<JobListOptions>({ state: true, ...REQUEST_NAMES }, STRICT);
@@ -172,11 +177,19 @@ export function toKeepMs(value: number): number | undefined {
   return toDuration("keepMs", value) || undefined;
 }
 
-export function toRate({ max, perMs }: Rate): Rate {
-  return {
-    max: toAmount("rate.max", max, Number.MAX_SAFE_INTEGER),
-    perMs: toDuration("rate.perMs", perMs, { min: WINDOW_MS_MIN, max: DEADLINE_MS_MAX }),
-  };
+/** Returns the same rate as a whole number of attempts in a window that is long enough. */
+export function toRate(given: Rate): Rate {
+  const [max, perMs] = [toPositive("rate.max", given.max), toPositive("rate.perMs", given.perMs)];
+  const windows = Math.ceil(WINDOW_MS_MIN / perMs);
+  const whole = Math.max(1, Math.floor(max * windows));
+  return { max: whole, perMs: Math.min(Math.ceil(perMs * (whole / max)), TTL_MS_MAX) };
+}
+
+/** Takes a number's text too, as it comes from an environment variable. */
+function toPositive(name: string, value: unknown): number {
+  const number = ["number", "string", "bigint"].includes(typeof value) ? Number(value) : NaN;
+  if (number > 0 && number < Infinity) return number;
+  throw invalid(`${name} is ${shown(value)}: allowed is a number above 0`);
 }
 
 /** Checks an option that 0.3.0 ignored. Programs of that release must keep running, so a bad value only warns. */

@@ -59,7 +59,7 @@ import type {
   ScheduleOptions,
   WorkerOptions,
 } from "./queue-options.js";
-import { declareSchedule, listSchedules } from "./schedules.js";
+import { declareSchedule, doubtAbout, listSchedules } from "./schedules.js";
 import type { Schedule } from "./schedules.js";
 import { Worker, warnOfMisuse } from "./worker/worker.js";
 
@@ -239,9 +239,15 @@ export class Queue<Input = unknown, Output = Input> {
     SCHEDULE_OPTIONS.check("schedule", options);
     const cron = toText("cron", options?.cron);
     const { attempts, backoffMs, data = null, keepMs = 0, priority = "normal", timeZone = "UTC" } = options;
-    const extras = { priority: toPriority(priority), keepMs: toKeepMs(keepMs) };
+    const overlap = toChoice("overlap", options.overlap ?? true, [true, false]) && undefined;
+    const extras: Extras = { priority: toPriority(priority), keepMs: toKeepMs(keepMs), overlap };
     const job = encodeJob(this.#check(data, { attempts, backoffMs }, extras));
     const wanted = { cron, timeZone: toText("timeZone", timeZone), job };
+    const [doubt, { doubted }] = [doubtAbout(cron), this.#context.calendar];
+    if (doubt !== null && !doubted.has(cron)) {
+      doubted.add(cron);
+      warnOfMisuse(this.name, `the cron expression ${JSON.stringify(cron)} ${doubt}`);
+    }
     return declareSchedule(this.#context, toName("schedule's name", name), wanted, requestOptionsOf(options));
   }
 

@@ -4,6 +4,7 @@ import { invalid } from "../base/invalid.js";
 import { asBuffer } from "../base/key-value-forms.js";
 import { compare, put } from "../model/operations.js";
 import type { RequestOptions } from "../options/options.js";
+import type { Calendar } from "./calendar.js";
 import { refreshWithin } from "./clock.js";
 import { pages, prefixed } from "./context.js";
 import type { QueueContext, QueueReader } from "./context.js";
@@ -18,6 +19,8 @@ export interface Schedule {
   /** The Unix time of the next job. It is in the past while no worker runs, and null if the expression has ended. */
   readonly nextAtMs: number | null;
   readonly data: unknown;
+  /** This is present if the schedule was declared with it. */
+  readonly overlap?: false;
 }
 
 export interface StoredSchedule extends Pick<Schedule, "cron" | "timeZone" | "nextAtMs"> {
@@ -25,6 +28,8 @@ export interface StoredSchedule extends Pick<Schedule, "cron" | "timeZone" | "ne
   readonly job: Uint8Array;
   /** This is set if the expression has changed while `nextAtMs` was due. */
   readonly earlier?: Earlier | undefined;
+  /** The id of the last job of a schedule that must not overlap itself. */
+  readonly lastId?: string | undefined;
 }
 
 /** The number of times after `nextAtMs` that earlier expressions had, and the time up to which those held. */
@@ -32,8 +37,16 @@ type Earlier = readonly [missed: number, untilMs: number];
 
 const PAGE = 128;
 
-export function encodeSchedule({ cron, earlier, job, nextAtMs, timeZone }: StoredSchedule): Uint8Array {
+export function encodeSchedule({
+  cron,
+  earlier,
+  job,
+  lastId,
+  nextAtMs,
+  timeZone,
+}: StoredSchedule): Uint8Array {
   const fields = [cron, timeZone, nextAtMs, ...(earlier ?? [])];
+  if (lastId !== undefined) fields[5] = lastId;
   return Buffer.concat([Buffer.from(`${JSON.stringify(fields)}\n`), job]);
 }
 
@@ -41,30 +54,40 @@ export function encodeSchedule({ cron, earlier, job, nextAtMs, timeZone }: Store
 export function decodeSchedule(value: Uint8Array): StoredSchedule {
   const end = value.indexOf(0x0a);
   const fields = parsed(value.subarray(0, end));
-  const [cron, timeZone, nextAtMs, missed, untilMs] = Array.isArray(fields) ? (fields as unknown[]) : [];
+  const [cron, timeZone, nextAtMs, missed, untilMs, id] = Array.isArray(fields) ? (fields as unknown[]) : [];
   const job = value.subarray(end + 1);
   const isTime = nextAtMs === null || Number.isSafeInteger(nextAtMs);
   if (typeof cron !== "string" || typeof timeZone !== "string" || !isTime)
     return { cron: "", timeZone: "UTC", nextAtMs: 0, job };
   const earlier = [missed, untilMs].every(Number.isSafeInteger) ? ([missed, untilMs] as Earlier) : undefined;
-  return { cron, timeZone, nextAtMs: nextAtMs as number | null, job, earlier };
+  const lastId = typeof id === "string" ? id : undefined;
+  return { cron, timeZone, nextAtMs: nextAtMs as number | null, job, earlier, lastId };
 }
 
-/** @throws {RaftKvError} INVALID_ARGUMENT. */
-export async function timesOf(schedule: Pick<Schedule, "cron" | "timeZone">): Promise<CronTimes> {
-  const { CronTimes } = await import("./cron.js");
-  return new CronTimes(schedule);
+/** Explains a valid expression that means other times in the dialect which its question mark gives away. */
+export function doubtAbout(cron: string): string | null {
+  const [, , hour, day, month, weekday] = cron.trim().split(/\s+/);
+  if (weekday === undefined) return null;
+  if (hour === "?" || month === "?")
+    return "looks like one of AWS, but six fields begin with the second here: leave out the year, and write weekdays as names";
+  if (day === "?" && /(?:^|[,-])\d/.test(weekday))
+    return "looks like one of Quartz, but the weekday 1 is Monday here, not Sunday: write weekdays as names, such as MON";
+  return null;
 }
 
 /** Counts the times that have passed since a due schedule's `nextAtMs`, and returns the first one after them. */
-export async function missedOf(schedule: StoredSchedule, nowMs: number): ReturnType<CronTimes["since"]> {
+export function missedOf(
+  calendar: Calendar,
+  schedule: StoredSchedule,
+  nowMs: number,
+): ReturnType<CronTimes["since"]> {
   const [missed, sinceMs] = schedule.earlier ?? [0, schedule.nextAtMs ?? 0];
-  return (await timesOf(schedule)).since(sinceMs, nowMs, missed);
+  return calendar.use(schedule, (times) => times.since(sinceMs, nowMs, missed));
 }
 
 /** An expression that this machine cannot read must not keep its schedule from being replaced. */
-async function earlierOf(schedule: StoredSchedule, nowMs: number): Promise<Earlier> {
-  const { missed } = await missedOf(schedule, nowMs).catch(() => ({ missed: 0 }));
+async function earlierOf(calendar: Calendar, schedule: StoredSchedule, nowMs: number): Promise<Earlier> {
+  const { missed } = await missedOf(calendar, schedule, nowMs).catch(() => ({ missed: 0 }));
   return [missed, nowMs];
 }
 
@@ -75,8 +98,10 @@ export async function declareSchedule(
   wanted: Omit<StoredSchedule, "nextAtMs">,
   options: RequestOptions,
 ): Promise<boolean> {
-  const { client, clock, layout } = context;
-  const [key, times] = [layout.cron + name, await timesOf(wanted)];
+  const { calendar, client, clock, layout } = context;
+  const key = layout.cron + name;
+  // A bad expression is refused before anything is sent.
+  await calendar.use(wanted, () => {});
   for (;;) {
     const kv = await client.get(key, options);
     const old = kv === null ? null : decodeSchedule(kv.value);
@@ -86,14 +111,14 @@ export async function declareSchedule(
     const [nowMs, oldAtMs] = [clock.latestMs, old?.nextAtMs ?? Infinity];
     // A time that is due stays, or a deployment would skip the run that no worker has begun yet.
     const isKept = old !== null && (hasSameTimes || (oldAtMs > 0 && oldAtMs <= nowMs));
-    const nextAtMs = isKept ? old.nextAtMs : times.after(nowMs);
+    const nextAtMs = isKept ? old.nextAtMs : await calendar.use(wanted, (times) => times.after(nowMs));
     if (nextAtMs === null && !isKept)
       throw invalid(`the schedule ${JSON.stringify(wanted.cron)} has no time in the future`);
-    const earlier = !isKept ? undefined : hasSameTimes ? old.earlier : await earlierOf(old, nowMs);
+    const earlier = !isKept ? undefined : hasSameTimes ? old.earlier : await earlierOf(calendar, old, nowMs);
     const { succeeded } = await client
       .txn()
       .if(compare(key).modRevision.equals(kv?.modRevision ?? 0))
-      .then(put(key, encodeSchedule({ ...wanted, nextAtMs, earlier })))
+      .then(put(key, encodeSchedule({ ...wanted, nextAtMs, earlier, lastId: old?.lastId })))
       .commit(options);
     if (succeeded) return true;
   }
@@ -106,12 +131,14 @@ export async function* listSchedules(
   for await (const { entries } of pages(client, prefixed(layout.cron), { ...options, limit: PAGE }))
     for (const { key, value } of entries) {
       const { cron, job, nextAtMs, timeZone } = decodeSchedule(value);
+      const { data, extras } = decodeJob(job);
       yield {
         name: key.slice(layout.cron.length),
         cron,
         timeZone,
         nextAtMs,
-        data: parsed(decodeJob(job).data),
+        data: parsed(data),
+        ...(extras?.overlap === false && { overlap: false }),
       };
     }
 }

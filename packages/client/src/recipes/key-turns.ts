@@ -28,6 +28,8 @@ class KeyQueue {
   /** The waiting turns, in arrival order. */
   readonly behind = new Set<Turn>();
   isWriterInFront = false;
+  /** The newest version of the key that a transaction in this queue has read. */
+  modRevision = 0;
 
   /** Moves the turn to the front unless it conflicts with a turn that is already there. */
   admit(turn: Turn, isWriter: boolean): boolean {
@@ -92,6 +94,18 @@ export class KeyTurns {
         if (left === 0) break;
       }
     }
+  }
+
+  /** Notes the versions that a run has read, and returns whether another run has seen a later one of any key. */
+  noteReads(prefix: string, reads: ReadonlyMap<string, { readonly modRevision: number } | null>): boolean {
+    let isOutdated = false;
+    for (const [name, kv] of reads) {
+      const queue = this.#queues.get(prefix + name);
+      if (queue === undefined || kv === null) continue;
+      if (kv.modRevision < queue.modRevision) isOutdated = true;
+      else queue.modRevision = kv.modRevision;
+    }
+    return isOutdated;
   }
 
   isInFront(turn: Turn, name: string): boolean {

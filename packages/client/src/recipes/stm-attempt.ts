@@ -103,8 +103,8 @@ export class Attempt implements Stm {
     return { result };
   }
 
-  get hasRead(): boolean {
-    return this.#reads.size > 0;
+  get reads(): ReadonlyMap<string, KeyValue | null> {
+    return this.#reads;
   }
 
   /** Returns whether `error` came from a read rather than from the body's own code. */

@@ -55,8 +55,18 @@ interface TransactOptions {
   readonly signal: AbortSignal | null;
   /** Starts the timeout again at the first conflict, for a body that has no time limit. */
   readonly isTimedFromConflict?: boolean;
-  /** Commits a run in place of `Attempt.commit`, for a caller that adds conditions and writes of its own. */
-  readonly commit?: (attempt: Attempt) => Promise<boolean>;
+  /**
+   * Commits a run in place of `Attempt.commit`, for a caller that adds conditions and writes of its own. Such a run is
+   * never discarded in favour of other transactions (C21). If they should come first, the caller gets `giveWay`.
+   */
+  readonly commit?: (attempt: Attempt, result: unknown, giveWay: (() => Deferral) | null) => Promise<boolean>;
+}
+
+/** The wait of a finished run for its turn to commit. */
+export interface Deferral {
+  /** Resolves when the wait is over, with true if a key that the run has read is known to have changed. */
+  readonly isOutdated: Promise<boolean>;
+  readonly end: () => void;
 }
 
 /** A TIMEOUT that was caused by conflicts with other writers, not by an outage. */
@@ -93,6 +103,8 @@ class RetryLoop {
   #conflictsInTurn = 0;
   /** The duration of the last run, including its commit. */
   #runMs = 0;
+  /** The time for which the last run has waited to commit, or null if it did not give way. */
+  #deferredMs: number | null = null;
 
   constructor(context: StmContext, options: TransactOptions) {
     const { commit, isTimedFromConflict = false, requestMsMin, signal, timeoutMs } = options;
@@ -112,16 +124,17 @@ class RetryLoop {
       for (;;) {
         this.#signal?.throwIfAborted();
         const startedMs = performance.now();
+        this.#deferredMs = null;
         const attempt = new Attempt(client, prefix, () => this.#requestOptions(readMsMin));
         const done = await this.#limitTurn(attempt.run(body)).catch((error: unknown) => {
           this.#inviteBehind(null);
           throw error;
         });
-        if (done !== null && (await this.#commit(attempt))) {
+        if (done !== null && (await this.#commit(attempt, done.result))) {
           this.#inviteBehind(attempt);
           return done.result;
         }
-        this.#runMs = Math.max(1, performance.now() - startedMs);
+        this.#runMs = Math.max(1, performance.now() - startedMs - (this.#deferredMs ?? 0));
         if (this.#conflicts === 0 && this.#isTimedFromConflict)
           this.#endMs = performance.now() + this.#timeoutMs;
         this.#conflicts += 1;
@@ -162,28 +175,48 @@ class RetryLoop {
   }
 
   /** Resolves with false if nothing was written. Commit errors, especially OUTCOME_UNKNOWN, propagate unchanged. */
-  async #commit(attempt: Attempt): Promise<boolean> {
+  async #commit(attempt: Attempt, result: unknown): Promise<boolean> {
     const { prefix, requestTimeoutMs, turns } = this.#context;
     const turn = this.#turn;
+    if (turn !== null) turns.noteReads(prefix, attempt.reads);
     // A waiting transaction may be invited to run before its turn, in the hope that it writes nothing. If the run does
-    // update a key that the transaction is still waiting for, it is discarded. Committing it would cause a conflict for
+    // update a key that the transaction is still waiting for, it gives way. Committing it would cause a conflict for
     // the transaction whose turn it is.
-    const isEarly = turn !== null && turn.blockedIn > 0;
-    if (isEarly && !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name))) return false;
+    const isEarly =
+      turn !== null &&
+      turn.blockedIn > 0 &&
+      !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name));
     // A first run has no turn. It gives way to an urgent transaction, provided that it has enough time left to wait.
-    const mayYield = this.#conflicts === 0 && attempt.hasRead && this.#leftMs > this.#timeoutMs / 2;
-    if (mayYield && turns.isClaimed(attempt.keys(prefix))) return false;
-    if (this.#ownCommit !== undefined) return this.#ownCommit(attempt);
+    const mayYield = this.#conflicts === 0 && attempt.reads.size > 0 && this.#leftMs > this.#timeoutMs / 2;
+    const givesWay = isEarly || (mayYield && turns.isClaimed(attempt.keys(prefix)));
+    if (this.#ownCommit !== undefined)
+      return this.#ownCommit(attempt, result, givesWay ? () => this.#defer(attempt) : null);
+    if (givesWay) return false;
     const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
     return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
   }
 
+  #defer(attempt: Attempt): Deferral {
+    const { prefix, turns } = this.#context;
+    const [turn, sinceMs] = [(this.#turn ??= turns.join(attempt.keys(prefix))), performance.now()];
+    turn.isInvited = false;
+    const isOutdated = this.#awaitTurn(turn).then(() => {
+      this.#deferredMs = performance.now() - sinceMs;
+      return turns.noteReads(prefix, attempt.reads);
+    });
+    const end = (): void => {
+      turn.isInvited = true;
+      turn.wake?.();
+    };
+    return { isOutdated, end };
+  }
+
   /** Backs off and waits for the turn. @throws {RaftKvError} TIMEOUT if there is no time for another run. */
   async #awaitNextRun(keys: ReadonlyMap<string, boolean>): Promise<void> {
-    // Backoff is meant for conflicts with other clients. A run that was invited to start before its turn has instead
-    // lost to this client's own transactions, so it skips the backoff and goes back to waiting for its turn.
+    // Backoff is meant for conflicts with other clients. A run that was invited to start before its turn, or has
+    // given way, has instead lost to this client's own transactions, so it skips the backoff and waits for its turn.
     if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
-    else await this.#pause();
+    else if (this.#deferredMs === null) await this.#pause();
     this.#turn ??= this.#context.turns.join(keys);
     this.#turn.isUrgent = this.#conflicts >= URGENT_CONFLICTS;
     const mayRun = await this.#awaitTurn(this.#turn);

@@ -4,6 +4,7 @@ import type { Mutant } from "@raftkv/kit";
 const ofOrder = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/order");
 const ofAttempts = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/attempts");
 const ofSchedules = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/schedules");
+const ofRuns = (file: string) => mutantsIn(`queue/${file}.ts`, "queue/runs");
 
 /** Errors in the controls of a queue. The simulator's table has those that need faults to show. */
 export const QUEUE_MUTANTS: readonly Mutant[] = [
@@ -59,5 +60,26 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ofOrder("worker/shift")("C20", "a worker takes permits for jobs that it may not claim", [
     "this.#permits !== null && wanted > 0",
     "this.#permits !== null && wanted < 0",
+  ]),
+  ofRuns("worker/permits")("C20", "unused permits are not given back", [
+    "this.#surplus + this.#left - kept",
+    "this.#surplus",
+  ]),
+  ofRuns("worker/permits")("C20", "refused permits stay on the counter", [
+    "this.#surplus + this.#left - kept",
+    "this.#left - kept",
+  ]),
+  ofRuns("worker/starter")("C21", "a job begins during its promotion", [
+    "if (isHeldBack)",
+    "if (isHeldBack && run.isVoid)",
+  ]),
+  ofRuns("worker/job-run")("C21", "a finished run waits beyond the grace", [
+    "return this.#deferral?.end();",
+    "return;",
+  ]),
+  ofRuns("changes")("C21", "a removed job is shown as done", ["dead + id, result + id", "dead + id, result"]),
+  ofSchedules("schedules")("C19", "a change lets a schedule overlap itself", [
+    "lastId: old?.lastId",
+    "lastId: undefined",
   ]),
 ];

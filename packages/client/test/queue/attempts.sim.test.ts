@@ -90,7 +90,7 @@ describe("the control over an attempt (C18)", () => {
       jobs.work(async ({ attempt, postpone }, tx) => {
         runs.push({ attempt, atMs: cluster.world.nowMs, refusal: await codeOf(() => postpone(-1)) });
         tx.increment("count");
-        if (runs.length < 3) postpone(5_000);
+        if (runs.length < 3) return postpone(5_000);
       });
       await reaches(jobs, { delayed: 1 });
       expect(await jobs.get(id)).to.include({ state: "delayed", failures: 0, error: null });
@@ -232,7 +232,7 @@ describe("the control over an attempt (C18)", () => {
       });
       await reaches(jobs);
       const fields = { id: "a", data: 1, attempt: 1, attempts: 5, scheduledAtMs: null, missed: 0 };
-      expect(copies).to.deep.equal([{ ...fields, isAborted: false, fields: 7 }]);
+      expect(copies).to.deep.equal([{ ...fields, isAborted: false, schedule: null, fields: 8 }]);
       // A test runner passes a callback to a hook that declares a parameter.
       expect(worker.close.bind(worker)).to.have.length(0);
     }),

@@ -71,6 +71,12 @@ describe("the times of a schedule (C19)", () => {
       }
   });
 
+  it("follow the local clock with a step of two hours", () => {
+    const times = new CronTimes({ cron: "0 */2 * * *", timeZone: "Europe/Oslo" });
+    const starts = ["2027-03-27T23:00Z", "2027-10-31T00:00Z"].map((text) => Date.parse(text));
+    expect(starts.map((ms) => ((times.after(ms) ?? 0) - ms) / MINUTE_MS)).to.deep.equal([180, 60]);
+  });
+
   it("do not repeat for a worker that wakes in the repeated hour", async () => {
     const times = new CronTimes({ cron: "30 2 * * *", timeZone: "Europe/Oslo" });
     const found = await times.since(Date.parse("2027-10-31T00:30Z"), Date.parse("2027-10-31T01:10Z"));

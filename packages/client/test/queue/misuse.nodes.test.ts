@@ -1,5 +1,6 @@
 import { connect } from "@raftkv/client";
 import type { Job } from "@raftkv/client";
+import { until } from "@raftkv/kit";
 import { expect } from "chai";
 import { realCluster } from "../support/real-cluster.js";
 import { warningsOf } from "../support/warnings.js";
@@ -19,6 +20,33 @@ describe("a queue that is used in a way that cannot work", () => {
     expect(own.map((text) => /generator|result of job/.exec(text)?.[0])).to.deep.equal([
       "generator",
       "result of job",
+    ]);
+  });
+
+  it("warns once of another dialect's cron expression, and of postpone() without return", async () => {
+    const jobs = real.client.queue("doubts");
+    const foreign = ["0 12 * * ? *", "0 12 ? * 2 *", "0 0 12 ? * 2-6"];
+    const warnings = await warningsOf(async () => {
+      for (const cron of [...foreign, ...foreign, "0 0 12 * * ?", "0 0 12 ? * MON#2", "0 12 * * 1"])
+        await jobs.schedule("a", { cron });
+      await jobs.unschedule("a");
+      await jobs.add(null);
+      for (const isReturned of [true, false]) {
+        let runs = 0;
+        const worker = jobs.work(async (job) => {
+          runs += 1;
+          if (isReturned) return job.postpone(0);
+          job.postpone(0);
+        });
+        await until("the job has run twice", () => runs > 1);
+        await worker.close();
+      }
+    });
+    expect(warnings.map((text) => /AWS|Quartz|postpone/.exec(text)?.[0])).to.deep.equal([
+      "AWS",
+      "AWS",
+      "Quartz",
+      "postpone",
     ]);
   });
 

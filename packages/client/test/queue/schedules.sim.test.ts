@@ -108,6 +108,29 @@ describe("a schedule (C19)", () => {
   );
 
   it(
+    "names itself to its jobs, and waits if asked until the previous one is done or dead",
+    onOneNode(async ({ jobs }) => {
+      const declare = (data: number) =>
+        jobs.schedule("slow", { cron: EVERY_10_S, overlap: false, attempts: 2, data });
+      await declare(0);
+      const [runs, steps]: [Run[], string[]] = [[], []];
+      for (let at = 0; at < 2; at += 1)
+        jobs.work(async ({ attempt, data, id, missed, schedule, scheduledAtMs }) => {
+          if (attempt === 1) runs.push({ atMs: scheduledAtMs ?? NaN, missed, data });
+          steps.push(`${schedule} ${attempt}`);
+          await declare(runs.length);
+          await pause(25_000);
+          steps.push(`${(await jobs.get(id))?.schedule} ends`);
+          if (data === 0) throw new Error("the first job dies");
+        }, QUIET);
+      await until("three have begun", () => runs.length === 3, LONG);
+      expect(steps.join()).to.equal("slow 1,slow ends,slow 2,slow ends,slow 1,slow ends,slow 1");
+      expectGapless(runs);
+      expect((await all(jobs.schedules()))[0]).to.include({ overlap: false });
+    }),
+  );
+
+  it(
     "ends with unschedule, and is not held up by a damaged one",
     onOneNode(async ({ client, jobs }) => {
       await client.put("queues/jobs/v1/cron/damaged", "?");

@@ -29,9 +29,10 @@ describe("the retries of client.stm", () => {
   it("let a first run give way to an urgent transaction only while half of its time is left", async () => {
     const client = await (await fakeCluster()).connect();
     const outcomeAfter = (tookMs: number): Promise<unknown> => {
-      const caller = new AbortController();
-      const turns = { isClaimed: () => (caller.abort("gives way"), true) };
-      const options = { ...OPTIONS, signal: caller.signal, commit: () => Promise.resolve(true) };
+      const turns = { isClaimed: () => true };
+      const commit = (_tx: unknown, _result: unknown, giveWay: unknown) =>
+        giveWay === null ? Promise.resolve(true) : Promise.reject("gives way");
+      const options = { ...OPTIONS, signal: null, commit };
       return transact(
         { ...CONTEXT, client, turns } as never,
         async (tx) => {

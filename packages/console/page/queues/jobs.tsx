@@ -227,7 +227,7 @@ function Progress({ of }: { of: Job["progress"] }) {
 }
 
 function storyOf(job: Job, nowMs: number): string {
-  const { attempts, dueAtMs, failures, scheduledAtMs, sinceMs, state, worker } = job;
+  const { attempts, dueAtMs, failures, schedule, scheduledAtMs, sinceMs, state, worker } = job;
   const age = sinceMs === null ? "" : ` for ${duration(Math.max(0, nowMs - sinceMs))}`;
   const at = sinceMs === null ? "" : `, at ${time(sinceMs)}`;
   const attempt = `attempt ${failures + 1} of ${attempts}`;
@@ -238,5 +238,6 @@ function storyOf(job: Job, nowMs: number): string {
     dead: `Died after ${counted(failures, "attempt")}${at}`,
     done: `Done in ${attempt}${at}`,
   };
-  return stories[state] + (scheduledAtMs === null ? "" : `; scheduled for ${time(scheduledAtMs)}`);
+  const by = schedule === null ? "" : ` by "${schedule}"`;
+  return stories[state] + (scheduledAtMs === null ? "" : `; scheduled${by} for ${time(scheduledAtMs)}`);
 }

@@ -102,13 +102,19 @@ function Overview({
   return (
     <Panel title={title} actions={actions}>
       <Await of={status}>
-        {({ oldestWaitingMs, outdatedWorkers, waiting, workers }) => (
+        {({ heldByRate, oldestWaitingMs, outdatedWorkers, waiting, workers }) => (
           <>
             {isPaused && (
               <p class="notice warn">
                 The queue is paused: running jobs go on, and no other begins.
                 {outdatedWorkers > 0 &&
                   ` But ${counted(outdatedWorkers, "worker")} of 0.3.0 will ignore that.`}
+              </p>
+            )}
+            {heldByRate !== undefined && (
+              <p class="notice warn">
+                The rate of {counted(heldByRate.max, "job")} in {duration(heldByRate.perMs)} is used up, so
+                the jobs wait until {time(heldByRate.untilMs)}.
               </p>
             )}
             {workers === 0 && waiting > 0 && (
@@ -138,7 +144,7 @@ function Schedules({ mayWrite, queue }: { queue: QueueAddress; mayWrite: boolean
   return (
     <Panel title="Schedules">
       <Table headings={["Name", "Times", "Next job", "Data|wide-only", ...(mayWrite ? ["|narrow"] : [])]}>
-        {data.schedules.map(({ cron, data: given, name, nextAtMs, timeZone }) => (
+        {data.schedules.map(({ cron, data: given, name, nextAtMs, overlap, timeZone }) => (
           <tr key={name} class="tall">
             <td class="mono">
               <Escaped text={name} />
@@ -149,6 +155,7 @@ function Schedules({ mayWrite, queue }: { queue: QueueAddress; mayWrite: boolean
               </code>
               <span class="stamp muted">
                 <Escaped text={timeZone} />
+                {overlap === false && ", no overlap"}
               </span>
             </td>
             <td>{nextAtMs === null ? "none" : time(nextAtMs)}</td>

@@ -115,6 +115,7 @@ function QueueRow(queue: QueueAddress) {
           <QueueName {...queue} />
         </a>
         {status.data?.paused === true && <span class="badge warn">paused</span>}
+        {status.data?.heldByRate !== undefined && <span class="badge warn">rate used up</span>}
       </td>
       {STATES.map((state) => (
         <td key={state} class={columnOf(state)}>

@@ -1,5 +1,6 @@
 // The commands that show queues and jobs.
 import type { DeadJob, JobInfo, JobState, QueueCounts, Schedule } from "@raftkv/client";
+import { formatLongDuration } from "@raftkv/node/duration";
 import type { Context } from "../../base/context.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
@@ -73,7 +74,8 @@ export async function show(context: Context, argv: QueueArguments & Texts<"limit
 
 export async function status(context: Context, argv: QueueArguments): Promise<ExitCode> {
   const schedules: Schedule[] = [];
-  const found = await withExistingQueue(context, argv, async (queue) => {
+  const found = await withExistingQueue(context, argv, async (queue, client) => {
+    await hintAtPause(context, argv, client, queue);
     for await (const schedule of queue.schedules()) schedules.push(schedule);
     return { name: queue.name, ...(await queue.status()) };
   });
@@ -85,11 +87,18 @@ export async function status(context: Context, argv: QueueArguments): Promise<Ex
   const oldest = waiting === 0 ? null : formatDuration(Math.round(oldestWaitingMs));
   const row = [name, ...STATES.map((state) => found[state]), done, oldest, workers, paused];
   await sayTable(context, ["name", ...STATES, "done", "oldest", "workers", "paused"], [row]);
+  if (found.heldByRate !== undefined) {
+    const { max, perMs, untilMs } = found.heldByRate;
+    say(
+      context,
+      `the rate of ${max} in ${formatLongDuration(perMs)} is used up, so the jobs wait until ${momentOf(untilMs)}`,
+    );
+  }
   if (outdatedWorkers > 0)
     sayHint(context, `${outdatedWorkers} of the workers run 0.3.0, and ignore a pause and a rate`);
   const rows = schedules.map((one) => [
     cellOf(one.name),
-    one.cron,
+    one.overlap === false ? `${one.cron} (no overlap)` : one.cron,
     one.timeZone,
     momentOf(one.nextAtMs),
     jsonCell(one.data),
@@ -148,6 +157,7 @@ export async function get(context: Context, argv: QueueArguments & { id: string 
     failures: `${failures} of ${attempts} attempts`,
     since: momentOf(job.sinceMs),
     due: momentOf(job.dueAtMs),
+    schedule: job.schedule,
     scheduled: momentOf(job.scheduledAtMs),
     worker,
     data: jsonOf(data),

@@ -13,6 +13,7 @@ export interface WorkerConfig {
   readonly timeLimitMs: number | null;
   readonly rate: Rate | null;
   readonly report: WorkerErrorListener;
+  readonly warnOfPostpone: () => void;
 }
 
 /** The things that the parts of one shift share. */

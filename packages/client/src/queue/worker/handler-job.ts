@@ -12,6 +12,9 @@ export interface Controls {
 /** A private field could not be read through a proxy of the job, or an object that inherits from it. */
 const CONTROLS = Symbol("controls");
 
+/** `postpone` returns this, so a handler that returns anything else may have gone on with its work. */
+export const POSTPONED = Object.freeze({});
+
 /** The first argument of a handler. Its functions are no own fields, because a program may send it to a thread. */
 export class HandlerJob implements Job {
   /** The signal is an own field, which a copy such as `{ ...job }` keeps. It is made when it is first read. */
@@ -27,6 +30,7 @@ export class HandlerJob implements Job {
   readonly data: unknown;
   readonly attempt: number;
   readonly attempts: number;
+  readonly schedule: string | null;
   readonly scheduledAtMs: number | null;
   readonly missed: number;
   declare readonly signal: AbortSignal;
@@ -37,6 +41,7 @@ export class HandlerJob implements Job {
     this.data = data;
     this.attempt = attempt;
     this.attempts = stored.attempts;
+    this.schedule = stored.extras?.schedule ?? null;
     this.scheduledAtMs = stored.extras?.scheduledAtMs ?? null;
     this.missed = stored.extras?.missed ?? 0;
     Object.defineProperty(this, CONTROLS, { value: controls });
@@ -44,7 +49,10 @@ export class HandlerJob implements Job {
   }
 
   get postpone(): Job["postpone"] {
-    return (delayMs) => this[CONTROLS].postpone(toDuration("the delay of postpone()", delayMs));
+    return (delayMs) => {
+      this[CONTROLS].postpone(toDuration("the delay of postpone()", delayMs));
+      return POSTPONED;
+    };
   }
 
   get progress(): Job["progress"] {

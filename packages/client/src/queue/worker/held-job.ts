@@ -145,7 +145,7 @@ export class HeldJob {
     const done = { ...this.stored, id: this.id, diedAtMs: context.clock.shownMs };
     const store = (value: Uint8Array) =>
       put(context.layout.result + this.id, value, { ttlSeconds: keepMs / 1000 });
-    const { priority, scheduledAtMs } = done.extras ?? {};
+    const { priority, schedule, scheduledAtMs } = done.extras ?? {};
     try {
       const result: unknown = returned === undefined ? undefined : JSON.parse(encodeJson(returned, null));
       const value = encodeJob({ ...done, extras: { ...done.extras, result } });
@@ -156,7 +156,7 @@ export class HeldJob {
         new RaftKvError("INVALID_VALUE", `the result of the job ${this.id} is not kept`, { cause }),
         null,
       );
-      return store(encodeJob({ ...done, error: null, extras: { priority, scheduledAtMs } }));
+      return store(encodeJob({ ...done, error: null, extras: { priority, schedule, scheduledAtMs } }));
     }
   }
 

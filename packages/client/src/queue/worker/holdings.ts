@@ -22,11 +22,15 @@ interface OwnClaim {
   open: number;
 }
 
+type OnWon = (entry: Entry, isHeldBack: boolean) => JobRun;
+
 interface Holding {
   readonly entry: Entry;
   readonly claim: OwnClaim;
   /** This is null until the watch shows that the entry was won. */
   run: JobRun | null;
+  /** Whether a promotion may have begun before the claim arrived, so that the job must not begin (C21). */
+  isHeldBack: boolean;
 }
 
 /**
@@ -40,7 +44,7 @@ export class Holdings {
   readonly #context: QueueContext;
   readonly #shift: string;
   readonly #batcher: Batcher;
-  readonly #onWon: (entry: Entry) => JobRun;
+  readonly #onWon: OnWon;
   readonly #byName = new Map<string, Holding>();
   /** The keys of claims that hold nothing any more. They are deleted along with the next claim. */
   readonly #spent = new Set<string>();
@@ -48,7 +52,7 @@ export class Holdings {
   /** A claim's number is its time in microseconds, which tells since when its jobs are active. */
   #sequence = 0;
 
-  constructor(context: QueueContext, shift: string, batcher: Batcher, onWon: (entry: Entry) => JobRun) {
+  constructor(context: QueueContext, shift: string, batcher: Batcher, onWon: OnWon) {
     this.#context = context;
     this.#shift = shift;
     this.#batcher = batcher;
@@ -86,7 +90,7 @@ export class Holdings {
     const claim = { key, size, sentMs: performance.now(), open: size + 1 };
     this.#open.add(key);
     this.undecided += size;
-    for (const entry of entries) this.#byName.set(entry.name, { entry, claim, run: null });
+    for (const entry of entries) this.#byName.set(entry.name, { entry, claim, run: null, isHeldBack: false });
     void this.deleteSpent();
     const operation = put(key, entries.map(({ version }) => version).join("\n"));
     const isNeedless = (mayHaveBeenApplied: boolean): boolean => !mayHaveBeenApplied && isDraining();
@@ -112,7 +116,7 @@ export class Holdings {
       const isLost = key !== claim.key;
       this.contention.record(isLost, claim.size, nowMs - claim.sentMs);
       if (isLost) this.#drop(holding);
-      else [holding.run, this.undecided] = [this.#onWon(entry), this.undecided - 1];
+      else [holding.run, this.undecided] = [this.#onWon(entry, holding.isHeldBack), this.undecided - 1];
     }
   }
 
@@ -121,6 +125,12 @@ export class Holdings {
     const holding = this.#byName.get(name);
     // The entry may come from a page that was ahead of the watch.
     if (holding !== undefined && revision > holding.entry.revision) this.#drop(holding);
+  }
+
+  /** Notes that an entry's key under `delay` was written at `revision`. */
+  delayed(name: string, revision: number): void {
+    const holding = this.#byName.get(name);
+    if (holding !== undefined && revision > holding.entry.revision) holding.isHeldBack = true;
   }
 
   /** Does not wait out an outage. The next call tries again, or the other workers do when this shift has ended. */

@@ -5,13 +5,14 @@ import { invalid } from "../../base/invalid.js";
 import { decodeJson } from "../../model/schema.js";
 import type { Attempt } from "../../recipes/stm-attempt.js";
 import { transact } from "../../recipes/stm.js";
+import type { Deferral } from "../../recipes/stm.js";
 import { JOB_END, JOB_START } from "../diagnostics.js";
 import type { JobAttemptMessage, JobOutcome } from "../diagnostics.js";
 import { isPermanent } from "../failures.js";
 import { damagedJob } from "../layout.js";
 import type { Entry } from "../layout.js";
 import type { RunContext } from "./config.js";
-import { HandlerJob } from "./handler-job.js";
+import { HandlerJob, POSTPONED } from "./handler-job.js";
 import type { Controls } from "./handler-job.js";
 import { HeldJob } from "./held-job.js";
 import type { Ending } from "./held-job.js";
@@ -43,7 +44,7 @@ export class JobRun implements Controls {
   #stopWaiting: ((reason: unknown) => void) | null = null;
   #timer: Timer | null = null;
   #postponedMs: number | null = null;
-  #result: unknown;
+  #deferral: Deferral | null = null;
   #progress: Progress | null = null;
   #message: JobAttemptMessage | null = null;
   #outcome: JobOutcome = "interrupted";
@@ -58,6 +59,10 @@ export class JobRun implements Controls {
   /** Whether the data is stored apart from the entry, so that `loadPayload` must come before `run`. */
   get hasPayload(): boolean {
     return this.#job.stored.data.length === 0 && this.#job.stored.isDamaged !== true;
+  }
+
+  get isVoid(): boolean {
+    return this.#isVoid;
   }
 
   get signal(): AbortSignal {
@@ -85,7 +90,7 @@ export class JobRun implements Controls {
   /** Aborts the handler and lets go of it. A commit that is on its way comes first, because it may end the job (C18). */
   cutShort(reason: unknown, { isFailure }: { readonly isFailure: boolean }): void {
     this.#cut ??= { reason, isFailure };
-    if (this.#isCommitting) return;
+    if (this.#isCommitting) return this.#deferral?.end();
     (this.#stop ??= new AbortController()).abort(this.#cut.reason);
     this.#stopWaiting?.(this.#cut.reason);
   }
@@ -93,6 +98,7 @@ export class JobRun implements Controls {
   /** Reacts to the end of the entry, which during a commit is probably this run's own doing. */
   entryGone(): void {
     this.#isGone = true;
+    this.#deferral?.end();
     if (this.#isCommitting || this.#isVoid) return;
     this.abort(new RaftKvError("KEY_NOT_FOUND", "the job was removed"));
     if (this.#stopWaiting === null || this.#shift.timeLimitMs !== null) return;
@@ -170,27 +176,31 @@ export class JobRun implements Controls {
       renewals.keepUp();
       return this.#message === null ? handler(job, tx) : this.#message.around(() => handler(job, tx));
     };
-    const isKept = this.#job.stored.extras?.keepMs !== undefined;
-    return transact(context.stm, isKept ? async (tx) => (this.#result = await call(tx)) : call, {
+    return transact(context.stm, call, {
       timeoutMs: CONFLICTS_MS,
       requestMsMin: CONFLICTS_MS,
       isTimedFromConflict: true,
       signal,
-      commit: (tx) => this.#finish(tx),
+      commit: (tx, result, giveWay) => this.#finish(tx, result, giveWay),
     });
   }
 
   /** Resolves with false if the handler must run again. */
-  async #finish(tx: Attempt): Promise<boolean> {
+  async #finish(tx: Attempt, result: unknown, giveWay: (() => Deferral) | null): Promise<boolean> {
     this.#shift.renewals.keepUp();
     // A handler that returns after the abort may have left its work undone.
     this.#stop?.signal.throwIfAborted();
     const [changes, delayMs] = [tx.changes(), this.#postponedMs];
+    if (delayMs !== null && result !== POSTPONED) this.#shift.warnOfPostpone();
     if (delayMs !== null || changes.compares.length === 0) this.#markEnding();
     this.#isCommitting = true;
     try {
+      if (delayMs === null && giveWay !== null && (await (this.#deferral = giveWay()).isOutdated)) {
+        this.#resume();
+        return false;
+      }
       const ending = await (delayMs === null
-        ? this.#job.finish(tx, changes, this.#result)
+        ? this.#job.finish(tx, changes, result)
         : this.#job.postpone(delayMs));
       if (ending === "committed") this.#outcome = delayMs === null ? "done" : "postponed";
       if (ending === "conflict") this.#resume();
@@ -229,7 +239,7 @@ export class JobRun implements Controls {
 
   /** The commit has failed, so whatever has happened in the meantime takes effect now. */
   #resume(): void {
-    this.#isCommitting = false;
+    [this.#isCommitting, this.#deferral] = [false, null];
     if (this.#isGone) this.entryGone();
     if (this.#cut !== null) this.cutShort(this.#cut.reason, this.#cut);
   }

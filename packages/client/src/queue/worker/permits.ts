@@ -1,3 +1,5 @@
+import { TTL_MS_MAX } from "@raftkv/protocol";
+import type { RaftKvError } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import { increment } from "../../model/operations.js";
 import type { QueueContext } from "../context.js";
@@ -7,11 +9,15 @@ import type { Rate } from "../queue-options.js";
 const SPARE_MS = 60_000;
 /** A job whose permit has ended during its claim stays with its worker if another can be had within this time. */
 const HOLD_MS_MAX = 5_000;
+/** A shift looks this often for permits that others have given back. Those of a window no longer than this just end. */
+const LOOK_MS = 1_000;
+/** The permits of a request with an unknown outcome are lost, so a request in a long window outlasts an outage. */
+const REQUEST_MS = 120_000;
 
 /**
  * A shift's share of a rate. Each window of the cluster's time has a counter, and the first `max` increments of it are
  * permits. A handler uses one as it starts, and only within that window, so permits that an outage has delayed do not
- * add up with later ones (C20).
+ * add up with later ones. Whatever a shift has counted and has no job for, it takes off the counter again (C20).
  */
 export class Permits {
   readonly #context: QueueContext;
@@ -20,7 +26,12 @@ export class Permits {
   #left = 0;
   /** Whether the counter of the window has reached the limit. */
   #isExhausted = false;
-  #isAsking = false;
+  /** The part of the window's counter that this shift has added and will not use. */
+  #surplus = 0;
+  #asksAhead = false;
+  #request: Promise<void> | null = null;
+  /** The time of `performance.now()` at which an exhausted counter is read again. */
+  #lookAtMs = Infinity;
   /** The cluster's time at the last request. */
   #askedAtMs = 0;
   /** The durations of the last two requests if their permits came too late, and otherwise 0. */
@@ -46,12 +57,15 @@ export class Permits {
    */
   waitMs({ isHolding }: { readonly isHolding: boolean }): number {
     this.#forgetAfterReset();
-    if (isHolding && this.#isSpent && !this.isUsedUp) return 0;
+    this.#asksAhead = isHolding && this.#isSpent && !this.isUsedUp;
+    if (this.#asksAhead) return 0;
     const now = this.#windowAfter(0);
     const next = this.#window === now && this.#isExhausted ? now + 1 : this.#window;
     if (next <= now) return 0;
+    const lookMs =
+      this.#isLong && this.#window === now ? Math.max(0, this.#lookAtMs - performance.now()) : Infinity;
     // The reading may jump, so the shift looks again after one window at the latest.
-    return Math.min(this.#rate.perMs, next * this.#rate.perMs - this.#context.clock.earliestMs + 1);
+    return Math.min(lookMs, this.#rate.perMs, next * this.#rate.perMs - this.#context.clock.earliestMs + 1);
   }
 
   use(): boolean {
@@ -61,27 +75,67 @@ export class Permits {
   }
 
   /** Asks for `count` more permits. Returns null if a request is on its way already. */
-  ask(count: number, signal: AbortSignal): Promise<void> | null {
-    if (this.#isAsking) return null;
-    this.#isAsking = true;
-    return this.#ask(count, signal).finally(() => (this.#isAsking = false));
+  ask(count: number): Promise<void> | null {
+    return this.#request === null ? this.#track(this.#ask(count)) : null;
   }
 
-  async #ask(count: number, signal: AbortSignal): Promise<void> {
+  /** Gives back all permits but `needed`. Returns null if there are none, or if a request is on its way. */
+  giveBack(needed: number): Promise<void> | null {
+    if (!this.#isLong || this.#request !== null || this.#window < this.#windowAfter(0)) return null;
+    const kept = Math.min(this.#left, needed);
+    const count = this.#surplus + this.#left - kept;
+    [this.#left, this.#surplus] = [kept, 0];
+    return count === 0 ? null : this.#track(this.#giveBack(count));
+  }
+
+  /** Gives back all permits, with those that are on their way. It never rejects. */
+  async close(): Promise<void> {
+    if (this.#isLong) await this.#request?.catch(() => {});
+    await this.giveBack(0)?.catch(() => {});
+  }
+
+  #track(request: Promise<void>): Promise<void> {
+    return (this.#request = request.finally(() => {
+      [this.#request, this.#lookAtMs] = [null, performance.now() + LOOK_MS];
+    }));
+  }
+
+  async #giveBack(count: number): Promise<void> {
+    try {
+      this.#isExhausted = (await this.#add(this.#window, -count)) >= this.#rate.max;
+    } catch (error) {
+      // Permits that were given back twice would exceed the rate.
+      if ((error as Partial<RaftKvError>).outcomeKnown === true) this.#surplus += count;
+      throw error;
+    }
+  }
+
+  /** Resolves with the counter's new value. */
+  async #add(window: number, by: number): Promise<number> {
+    const [{ client, layout }, { perMs }] = [this.#context, this.#rate];
+    const ttlSeconds = Math.min(2 * perMs + SPARE_MS, TTL_MS_MAX) / 1000;
+    const counting = client.txn().then(increment(layout.counter(perMs, window), { by, ttlSeconds }));
+    const [result] = (await counting.commit(perMs > REQUEST_MS ? { timeoutMs: REQUEST_MS } : {})).results;
+    return result?.kind === "increment" ? result.value : Infinity;
+  }
+
+  async #ask(count: number): Promise<void> {
     const { client, clock, layout } = this.#context;
     const { max, perMs } = this.#rate;
     await clock.refresh();
     this.#forgetAfterReset();
     this.#askedAtMs = clock.earliestMs;
+    if (this.#isLong && this.#isExhausted && !this.#asksAhead && this.#window === this.#windowAfter(0)) {
+      this.#isExhausted = Number((await client.get(layout.counter(perMs, this.#window)))?.text()) >= max;
+      return;
+    }
     // A worker whose requests take longer than a window would never get a permit in time, so it asks ahead.
     const reached = this.#windowAfter(Math.min(...this.#lateMs));
     const [window, sentMs] = [Math.max(reached, this.#isSpent ? this.#window + 1 : 0), performance.now()];
-    const ttlSeconds = (2 * perMs + SPARE_MS) / 1000;
-    const counting = increment(`${layout.rate}${perMs}/${window}`, { by: count, ttlSeconds });
-    const [result] = (await client.txn().then(counting).commit({ signal })).results;
-    const total = result?.kind === "increment" ? result.value : Infinity;
+    const total = await this.#add(window, count);
     const granted = Math.max(0, Math.min(count, max - (total - count)));
     this.#left = granted + (window === this.#window ? this.#left : 0);
+    this.#surplus = count - granted + (window === this.#window ? this.#surplus : 0);
     [this.#window, this.#isExhausted] = [window, total >= max];
     this.#lateMs = [this.#lateMs[1], window < this.#windowAfter(0) ? performance.now() - sentMs : 0];
   }
@@ -90,6 +144,10 @@ export class Permits {
   #forgetAfterReset(): void {
     if (this.#context.clock.earliestMs >= this.#askedAtMs - HOLD_MS_MAX) return;
     [this.#window, this.#left, this.#isExhausted] = [-1, 0, false];
+  }
+
+  get #isLong(): boolean {
+    return this.#rate.perMs > LOOK_MS;
   }
 
   get #isSpent(): boolean {

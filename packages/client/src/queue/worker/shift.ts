@@ -9,7 +9,6 @@ import type { WatchEvent } from "../../watch/event-batch.js";
 import { pauseIgnored } from "../changes.js";
 import { Claims, readVersions } from "../claims.js";
 import type { Claim } from "../claims.js";
-import { prefixed } from "../context.js";
 import { isOutage } from "../failures.js";
 import type { Entry } from "../layout.js";
 import { Backlog } from "./backlog.js";
@@ -99,7 +98,7 @@ export class Shift {
     this.#running = running;
     this.#permits = config.rate === null ? null : new Permits(context, config.rate);
     this.#starter = new Starter(this.#shared, running, this.#permits);
-    this.#holdings = new Holdings(context, name, batcher, (entry) => this.#starter.add(entry));
+    this.#holdings = new Holdings(context, name, batcher, (...won) => this.#starter.add(...won));
     this.#isolation = new Isolation(config, this.#holdings, running.runs);
     this.ended = new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
     lease.signal.addEventListener("abort", () => this.#abandon(lease.signal.reason));
@@ -144,8 +143,7 @@ export class Shift {
 
   #attend(view: View): void {
     if (this.#mayHaveOrphans && !this.#isDraining) this.#recoverOrphans(view);
-    if (this.#isPaused) return;
-    if (this.#isDraining) return void this.#permitted(0);
+    if (this.#isPaused || this.#isDraining) return void this.#permitted(0);
     const { backlog, timetable } = view;
     const nowMs = this.#shared.context.clock.earliestMs;
     timetable.addDueJobs(nowMs);
@@ -194,13 +192,16 @@ export class Shift {
     this.wake();
   }
 
-  /** Returns how many of `wanted` further jobs the rate allows now, and asks for the permits that are lacking. */
+  /** Returns how many of `wanted` further jobs the rate allows now, and asks for permits or gives them back. */
   #permitted(wanted: number): number {
     if (this.#permits === null) return wanted;
-    const spare = this.#permits.available - this.#holdings.undecided - this.#starter.pending;
-    if (spare >= wanted) return wanted;
+    const held = this.#holdings.undecided + this.#starter.pending;
+    const returning = this.#permits.giveBack(held + wanted);
+    if (returning !== null) this.#await(returning);
+    const spare = this.#permits.available - held;
+    if (spare >= wanted || this.#isPaused) return wanted;
     const waitMs = this.#permits.waitMs({ isHolding: this.#starter.pending > 0 });
-    const asking = waitMs > 0 ? null : this.#permits.ask(wanted - spare, this.#stop.signal);
+    const asking = waitMs > 0 ? null : this.#permits.ask(wanted - spare);
     if (asking !== null) this.#await(asking);
     if (waitMs > 0) this.#wakeIn(waitMs);
     return Math.max(0, spare);
@@ -278,15 +279,16 @@ export class Shift {
     const { context, signal } = this.#shared;
     const claims = await Claims.read(context, { signal, timeoutMs: READ_TIMEOUT_MS });
     const then = { signal, revision: claims.revision };
-    const schedules = await context.client.getRange(prefixed(context.layout.cron), then);
+    const timetable = await Timetable.read(this.#shared, then);
     const own = this.#holdings.entries();
     const versions = own.map(({ version }) => version);
     const left = await readVersions(context, versions, then);
     const names = new Set(left.map(({ name }) => name));
     for (const { name } of own) if (!names.has(name)) this.#holdings.changed(name, claims.revision);
+    // A promotion may have begun while no watch was running.
+    for (const name of names) this.#holdings.delayed(name, claims.revision);
     for (const claim of claims.all()) this.#holdings.claimed(claim);
     this.#notePause(claims);
-    const timetable = new Timetable(this.#shared, schedules.entries);
     return { claims, backlog: new Backlog(context, claims), timetable, recovering: new Set() };
   }
 
@@ -298,12 +300,13 @@ export class Shift {
   }
 
   #apply({ backlog, claims, timetable }: View, events: readonly WatchEvent<string>[]): void {
-    const { claimer, cron, due } = this.#shared.context.layout;
+    const { claimer, cron, delay, due } = this.#shared.context.layout;
     for (const { key, kv, revision } of events) {
       if (key.startsWith(due)) {
         this.#holdings.changed(key.slice(due.length), revision);
         continue;
       }
+      if (kv !== null && key.startsWith(delay)) this.#holdings.delayed(key.slice(delay.length), revision);
       if (key.startsWith(cron)) timetable.apply(key, kv);
       this.#mayHaveOrphans ||= kv === null && key.startsWith(claimer);
       const claim = claims.apply(key, kv);
@@ -343,7 +346,8 @@ export class Shift {
 
   async #finish(): Promise<void> {
     this.isDrained = true;
-    await this.#holdings.deleteSpent();
+    // In an outage, the end of the lease ends this wait.
+    await Promise.all([this.#holdings.deleteSpent(), this.#permits?.close()]);
     this.#end(new RaftKvError("CLOSED", "the worker is closed"));
   }
 
@@ -351,6 +355,7 @@ export class Shift {
   #abandon(reason: unknown): void {
     if (this.#stop.signal.aborted) return;
     this.#shared.lease.stop();
+    void this.#permits?.close();
     this.#end(reason);
     this.#shared.report(reason, null);
   }

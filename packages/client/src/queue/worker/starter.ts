@@ -39,9 +39,10 @@ export class Starter {
     return this.#loading + this.#next.length;
   }
 
-  add(entry: Entry): JobRun {
+  add(entry: Entry, isHeldBack: boolean): JobRun {
     const run = new JobRun(this.#shift, entry);
-    if (run.hasPayload) void this.#load(run);
+    if (isHeldBack) void run.giveBack();
+    else if (run.hasPayload) void this.#load(run);
     else this.#next.push(run);
     return run;
   }
@@ -63,8 +64,10 @@ export class Starter {
     this.#isRenewed = false;
     while (this.#next.length > 0 && this.#running.runs.size < concurrency) {
       if (lease.remainingMs <= leftMsMin) return this.#awaitRenewal();
+      const needsPermit = this.#next[0]?.isVoid === false;
       // The window of a job's permit has ended since the claim. The job must not wait here long for another.
-      if (this.#permits?.use() === false) return this.#permits.isUsedUp ? this.giveBack() : undefined;
+      if (needsPermit && this.#permits?.use() === false)
+        return this.#permits.isUsedUp ? this.giveBack() : undefined;
       void this.#run(this.#next.shift() as JobRun);
       if (performance.now() <= endMs) continue;
       this.#restTurns = STARTING.restTurns;

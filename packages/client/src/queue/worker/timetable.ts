@@ -2,54 +2,96 @@ import { RaftKvError } from "@raftkv/protocol";
 import type { KeyValue } from "../../model/key-value.js";
 import { compare, put } from "../../model/operations.js";
 import { toOperation, txn } from "../../model/txn.js";
+import type { GetOptions } from "../../options/options.js";
 import { jobWrites } from "../adding.js";
-import { errorText } from "../failures.js";
+import { textOf } from "../calendar.js";
+import { pages, prefixed } from "../context.js";
+import { errorText, isOutage } from "../failures.js";
 import { decodeJob } from "../layout.js";
 import { decodeSchedule, encodeSchedule, missedOf } from "../schedules.js";
 import type { RunContext } from "./config.js";
 
 /** A schedule whose job the cluster refuses, or whose time zone this machine lacks, is tried again after this time. */
 const RETRY_MS = 60_000;
+/** A schedule that waits for its previous job looks again after this share of its wait so far, up to `RETRY_MS`. */
+const LOOK = { share: 1 / 4, msMin: 250 };
+/** This many schedules add their jobs at once. */
+const BATCH = 128;
 
 interface Timed {
   readonly kv: KeyValue<string>;
+  readonly expression: string;
   /** The cluster's time at which this shift has to act. It is Infinity from then until the watch shows the outcome. */
   dueMs: number;
 }
 
 /** A shift's view of the schedules. Every shift tries to add a job that is due, and one of them succeeds (C19). */
 export class Timetable {
-  /** No schedule is due before this time. */
-  nextDueMs = Infinity;
   readonly #shift: RunContext;
   readonly #byKey = new Map<string, Timed>();
+  /** The due schedules that wait for their batch. */
+  #due: Timed[] = [];
+  #nextDueMs = Infinity;
+  #isAdding = false;
 
-  constructor(shift: RunContext, schedules: readonly KeyValue<string>[]) {
+  constructor(shift: RunContext) {
     this.#shift = shift;
-    for (const kv of schedules) this.apply(kv.key, kv);
+  }
+
+  static async read(shift: RunContext, options: GetOptions): Promise<Timetable> {
+    const [{ client, layout }, timetable] = [shift.context, new Timetable(shift)];
+    for await (const { entries } of pages(client, prefixed(layout.cron), { ...options, limit: 4 * BATCH }))
+      for (const kv of entries) timetable.apply(kv.key, kv);
+    return timetable;
+  }
+
+  /** The shift need not call `addDueJobs` before this time. The end of a batch wakes it anyway. */
+  get nextDueMs(): number {
+    return this.#isAdding ? Infinity : this.#nextDueMs;
   }
 
   apply(key: string, kv: KeyValue<string> | null): void {
     if (kv === null) return void this.#byKey.delete(key);
-    const dueMs = decodeSchedule(kv.value).nextAtMs ?? Infinity;
-    this.#byKey.set(key, { kv, dueMs });
-    this.nextDueMs = Math.min(this.nextDueMs, dueMs);
+    const schedule = decodeSchedule(kv.value);
+    const timed = { kv, expression: textOf(schedule), dueMs: Infinity };
+    this.#byKey.set(key, timed);
+    this.#actAt(timed, schedule.nextAtMs ?? Infinity);
   }
 
   addDueJobs(nowMs: number): void {
-    if (nowMs < this.nextDueMs) return;
-    this.nextDueMs = Infinity;
+    if (this.#isAdding) return;
+    if (this.#due.length === 0 && nowMs >= this.#nextDueMs) this.#collect(nowMs);
+    if (this.#due.length === 0) return;
+    const batch = this.#due.splice(0, BATCH).filter((timed) => this.#byKey.get(timed.kv.key) === timed);
+    this.#isAdding = true;
+    void Promise.all(batch.map((timed) => this.#fire(timed, nowMs))).then(() => {
+      this.#isAdding = false;
+      this.#shift.wake();
+    });
+  }
+
+  /** The schedules of one expression follow each other, so that the calendar computes their times once. */
+  #collect(nowMs: number): void {
+    const groups = new Map<string, Timed[]>();
+    this.#nextDueMs = Infinity;
     for (const timed of this.#byKey.values()) {
-      if (timed.dueMs <= nowMs) void this.#fire(timed, nowMs);
-      this.nextDueMs = Math.min(this.nextDueMs, timed.dueMs);
+      if (timed.dueMs > nowMs) this.#actAt(timed, timed.dueMs);
+      else if (groups.has(timed.expression)) groups.get(timed.expression)?.push(timed);
+      else groups.set(timed.expression, [timed]);
     }
+    this.#due = [...groups.values()].flat();
+  }
+
+  #actAt(timed: Timed, dueMs: number): void {
+    timed.dueMs = dueMs;
+    this.#nextDueMs = Math.min(this.#nextDueMs, dueMs);
   }
 
   async #fire(timed: Timed, nowMs: number): Promise<void> {
-    const { context, report, signal, wake } = this.#shift;
+    const { context, report, signal } = this.#shift;
     timed.dueMs = Infinity;
     try {
-      await this.#addJob(timed.kv, nowMs);
+      await this.#addJob(timed, nowMs);
     } catch (cause) {
       if (signal.aborted) return;
       const name = JSON.stringify(timed.kv.key.slice(context.layout.cron.length));
@@ -58,25 +100,36 @@ export class Timetable {
         new RaftKvError(code, `the schedule ${name} cannot add its job: ${errorText(cause)}`, { cause }),
         null,
       );
-      timed.dueMs = nowMs + RETRY_MS;
-      this.nextDueMs = Math.min(this.nextDueMs, timed.dueMs);
-      wake();
+      this.#actAt(timed, nowMs + (isOutage(cause) ? LOOK.msMin : RETRY_MS));
     }
   }
 
-  async #addJob({ key, modRevision, value }: KeyValue<string>, nowMs: number): Promise<void> {
+  async #addJob(timed: Timed, nowMs: number): Promise<void> {
+    const { key, modRevision, value } = timed.kv;
     const { batcher, context } = this.#shift;
     const schedule = decodeSchedule(value);
     const [job, scheduledAtMs] = [decodeJob(schedule.job), schedule.nextAtMs ?? 0];
-    const { missed, nextAtMs } = await missedOf(schedule, nowMs);
-    const { writes } = jobWrites(context, {
+    const { overlap = true, ...extras } = job.extras ?? {};
+    if (!overlap && (await this.#isUnfinished(schedule.lastId))) {
+      const waitMs = Math.max(LOOK.msMin, (nowMs - scheduledAtMs) * LOOK.share);
+      return this.#actAt(timed, nowMs + Math.min(waitMs, RETRY_MS));
+    }
+    const { missed, nextAtMs } = await missedOf(context.calendar, schedule, nowMs);
+    const { id, writes } = jobWrites(context, {
       ...job,
       delayMs: 0,
-      extras: { ...job.extras, scheduledAtMs, missed },
+      extras: { ...extras, schedule: key.slice(context.layout.cron.length), scheduledAtMs, missed },
     });
+    const lastId = overlap ? undefined : id;
     const step = txn()
       .if(compare(key).modRevision.equals(modRevision))
-      .then(put(key, encodeSchedule({ ...schedule, nextAtMs, earlier: undefined })), ...writes);
+      .then(put(key, encodeSchedule({ ...schedule, nextAtMs, earlier: undefined, lastId })), ...writes);
     await batcher.commit({ operation: toOperation(step), keys: new Map([[key, true]]) });
+  }
+
+  /** The key under `job` is empty for a dead job, and is gone when the job is done or removed. */
+  async #isUnfinished(id: string | undefined): Promise<boolean> {
+    const { client, layout } = this.#shift.context;
+    return id !== undefined && Boolean((await client.get(layout.job + id))?.text());
   }
 }

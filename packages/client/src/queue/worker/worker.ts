@@ -21,6 +21,8 @@ import { RETRY_MS, Shift } from "./shift.js";
 
 const TTL_SECONDS = 10;
 const CONCURRENCY_MAX = 1_000;
+const UNRETURNED_POSTPONE =
+  'postpone() does not end its handler, so whatever follows it is repeated, however few attempts the job has: write "return job.postpone(…)"';
 
 /** Runs a handler for the jobs of a queue. It outlasts outages, and takes a new lease whenever it loses one. */
 export class Worker {
@@ -62,7 +64,12 @@ export class Worker {
         context.name,
         "the handler is a generator, so jobs end without running its body: remove the *",
       );
-    this.#config = { context, schema, handler, concurrency, timeLimitMs, rate, report };
+    let hasWarned = false;
+    const warnOfPostpone = (): void => {
+      if (!hasWarned) warnOfMisuse(context.name, UNRETURNED_POSTPONE);
+      hasWarned = true;
+    };
+    this.#config = { context, schema, handler, concurrency, timeLimitMs, rate, report, warnOfPostpone };
     this.#closed = this.#work(ttlSeconds);
   }
 
@@ -123,6 +130,9 @@ export class Worker {
     try {
       // The value also tells this worker from one of 0.3.0, which leaves it empty (C18).
       await client.put(layout.claimer + name, `${hostname()}:${process.pid}`, { lease, signal });
+      const { rate } = this.#config;
+      if (rate !== null)
+        await client.put(layout.quota + name, `${rate.max}/${rate.perMs}`, { lease, signal });
     } catch (error) {
       await leaveLine(lease, {}).catch(() => {});
       throw error;

@@ -4,6 +4,7 @@ import {
   Claims,
   JOB_DEFAULTS,
   PRIORITIES,
+  compare,
   del,
   jobWrites,
   pageOf,
@@ -16,9 +17,9 @@ import {
   revival,
 } from "@raftkv/client/internal";
 import type { JobInfo } from "@raftkv/client/internal";
-import { Layout, decodeJob, entryName, entryOf } from "@raftkv/client/queue-layout";
+import { Layout, decodeJob, dueMsOf, entryName, entryOf } from "@raftkv/client/queue-layout";
 import { TTL_MS_MAX, singleKey } from "@raftkv/protocol";
-import type { TxnOp } from "@raftkv/protocol";
+import type { Compare, TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { byteString, defineCall } from "../../call.js";
 import { Refusal } from "../../replies.js";
@@ -29,6 +30,9 @@ import type { StoredQueue } from "./reader.js";
 
 /** A change applies to a job only as its user has seen it, which is in `state` at `revision`. */
 const CHANGE = { ...QUEUE_NAME, action: "text", state: "text", revision: "count" } as const;
+
+/** A job that is due within this time may begin before its promotion is committed. */
+const SOON_MS = 10_000;
 
 let order = 0;
 
@@ -154,10 +158,11 @@ function changeOf(
   const name = state === "dead" ? "" : (queue.get(job + id)?.text() ?? id);
   const kv = queue.get(state === "done" ? result + id : state === "dead" ? dead + id : due + name);
   if (kv === null || kv.modRevision > revision) return null;
-  const unlessChanged = (operations: readonly { readonly op: TxnOp }[]): TxnOp => ({
+  const unlessChanged = (operations: readonly { readonly op: TxnOp }[], ...further: Compare[]): TxnOp => ({
     kind: "txn",
     compares: [
       { range: singleKey(Buffer.from(kv.key)), target: "mod", relation: "=", operand: kv.modRevision },
+      ...further,
     ],
     then: operations.map(({ op }) => op),
     else: [],
@@ -169,10 +174,18 @@ function changeOf(
   if (action === "promote" && state === "delayed")
     return stored.isDamaged === true
       ? "damaged"
-      : unlessChanged(promotion(queue.layout, entryOf(name, kv), nameAt(0)));
+      : unlessChanged(promotion(queue.layout, entryOf(name, kv), nameAt(0)), ...notBegun(queue, name));
   if (action !== "retry" || state !== "dead") return null;
   const data = stored.data.length > 0 ? stored.data : queue.get(payload + id)?.value;
   return parsed(data) === undefined ? "damaged" : unlessChanged(revival(queue.layout, id, stored, nameAt(0)));
+}
+
+/** Returns the conditions under which no worker has begun a job that was delayed when the queue was read (C21). */
+function notBegun(queue: StoredQueue, name: string): Compare[] {
+  const { claim, claimer, delay } = queue.layout;
+  if (queue.get(delay + name) !== null) return [compare(delay + name).version.greaterThan(0)];
+  if (dueMsOf(name) > queue.nowMs + SOON_MS) return [];
+  return [compare({ start: claim, end: claimer }).createRevision.lessThan(queue.revision + 1)];
 }
 
 function hasInexactNumber(json: Buffer): boolean {

@@ -23,7 +23,7 @@ const queueStatus = defineCall({
         cutCounts.has(start) ? [STATE_OF_RANGE[kind] ?? "delayed"] : [],
       );
       if (cutCounts.has(layout.result)) cut.push("done");
-      return { ...status, waiting: Math.max(0, status.waiting), cut, mayWrite, nowMs, revision };
+      return { ...status, cut, mayWrite, nowMs, revision };
     }),
 });
 

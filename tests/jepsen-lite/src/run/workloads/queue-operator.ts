@@ -21,7 +21,12 @@ export async function operate({ load, random: all }: Stage, client: Client): Pro
   // Each change of the schedule races with the workers that move its time on.
   const declare = () =>
     jobs
-      .schedule("tick", { ...SCHEDULE, data: {}, priority: random.pick(["high", "normal"] as const) })
+      .schedule("tick", {
+        ...SCHEDULE,
+        data: {},
+        overlap: random.chance(0.5),
+        priority: random.pick(["high", "normal"] as const),
+      })
       .catch(unlessOfClient);
   while ((await declare()) === null) await pause(200);
   const firstMs = await nextTime(client);

@@ -4,6 +4,7 @@ import { lock } from "@raftkv/jepsen-lite/run/workloads/lock";
 import { queue } from "@raftkv/jepsen-lite/run/workloads/queue";
 import { startDeadJobs } from "./dead-jobs.js";
 import { startElection } from "./election.js";
+import { startHandlerRuns } from "./handler-runs.js";
 import { startPipelines } from "./pipelines.js";
 import { etcdModel } from "./etcd/etcd-model.js";
 import { past, pastUsers } from "./past/past.js";
@@ -25,7 +26,7 @@ const TUNING: Readonly<Record<string, Partial<Workload>>> = {
   counter: { faults: ["lost-replies"] },
   queue: {
     faults: ["lost-replies", "client-link"],
-    start: together((stage) => queue.start(stage), startDeadJobs),
+    start: together((stage) => queue.start(stage), startDeadJobs, startHandlerRuns),
   },
   lock: { start: together((stage) => lock.start(stage), startElection) },
   // Batches can overtake each other only if several are in flight, and are rejected and resent one by one.

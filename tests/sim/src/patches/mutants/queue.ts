@@ -40,6 +40,14 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     ".if(compare(key).modRevision.equals(kv?.modRevision ?? 0))",
     "",
   ]),
+  mutant("C21", "a finished run is discarded for another transaction", "client/src/recipes/stm.ts", [
+    "return turns.noteReads(prefix, attempt.reads);",
+    "return true;",
+  ]),
+  mutant("C21", "a job that has begun is promoted", "client/src/queue/changes.ts", [
+    ".holderOf(entry.version) !== null",
+    ".holderOf(name) !== null",
+  ]),
   // The workload's workers lose their leases and die for many reasons, so it cannot ask that they never do.
   ...noticedBy(
     "packages/client/test/queue/blocking.sim.test.ts",

@@ -1,0 +1,119 @@
+import type { Queue } from "@raftkv/client";
+import { until } from "@raftkv/kit";
+import { pause } from "@raftkv/kit/sim";
+import { expect } from "chai";
+import { LONG, QUIET, onOneNode, reaches, storedKeys } from "./scene.js";
+
+const MONTH_MS = 30 * 86_400_000;
+
+const fill = (jobs: Queue, count: number) =>
+  Promise.all(Array.from({ length: count }, () => jobs.add(null, { attempts: 1 })));
+
+describe("the runs of a handler (C21)", () => {
+  for (const isClosed of [false, true])
+    it(
+      `are not repeated for an urgent stm, which ${isClosed ? "does not prolong the grace" : "commits first"}`,
+      onOneNode(async ({ client, jobs }) => {
+        let [bodies, runs] = [0, 0];
+        const urgent = client.stm(
+          async (tx) => {
+            await tx.get("usage");
+            if ((bodies += 1) < 3) await client.put("usage", "0");
+            await pause(5_000);
+            tx.put("usage", "10");
+          },
+          { timeoutMs: 600_000 },
+        );
+        await until("the stm has lost twice", () => bodies === 3, LONG);
+        await fill(jobs, 1);
+        const worker = jobs.work(async (_, tx) => {
+          await tx.get("setting");
+          runs += 1;
+          tx.increment("usage");
+        });
+        await until("the handler has run", () => runs > 0, LONG);
+        await (isClosed ? worker.close({ graceMs: 0 }) : reaches(jobs));
+        expect([runs, bodies, (await client.get("usage"))?.text()]).to.deep.equal([
+          1,
+          3,
+          isClosed ? "1" : "11",
+        ]);
+        await urgent;
+      }),
+    );
+
+  it(
+    "are not repeated by a promotion around the due time",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      const runs: string[] = [];
+      (await cluster.connect())
+        .queue("jobs")
+        .work(({ id }) => (runs.push(id), pause(2_000)), { concurrency: 100 });
+      await jobs.add(null, { id: "far", delayMs: MONTH_MS });
+      await pause(1_000);
+      cluster.world.network.latencyMs = 30;
+      const ids = Array.from({ length: 80 }, (_, at) => String(at));
+      await Promise.all(ids.map((id, at) => jobs.add(null, { id, attempts: 1, delayMs: 10 * at })));
+      const promoted = await Promise.all(["far", ...ids].map((id) => jobs.promote(id)));
+      await reaches(jobs);
+      expect(runs).to.have.members(["far", ...ids]);
+      expect(promoted.slice(0, 2)).to.deep.equal([true, false]);
+      expect((await storedKeys(client)).filter((key) => key.startsWith("delay/"))).to.deep.equal([]);
+    }),
+  );
+
+  it(
+    "do not begin with a claim that arrives during a promotion",
+    onOneNode(async ({ client, cluster, jobs }) => {
+      const { id } = await jobs.add(null, { delayMs: 2_000 });
+      const versions: unknown[] = [];
+      jobs.work(async () => versions.push((await client.get(`queues/jobs/v1/due/${id}`))?.version));
+      await pause(1_500);
+      const release = cluster.holdLog(...cluster.names);
+      const holding = client.put(`queues/jobs/v1/delay/${id}`, "", { ttlSeconds: 2 });
+      await pause(800);
+      release();
+      await holding;
+      await reaches(jobs);
+      // The promotion could have moved the first version, so the worker must have replaced that.
+      expect(versions).to.deep.equal([2]);
+    }),
+  );
+
+  it(
+    "are not feigned by an earlier result when a job is removed or purged",
+    onOneNode(async ({ jobs }) => {
+      jobs.work(({ data }) => (data === "fails" ? Promise.reject(new Error("no")) : data), QUIET);
+      for (const id of ["a", "b"]) await jobs.add("first", { id, keepMs: MONTH_MS });
+      await reaches(jobs);
+      await jobs.add("second", { id: "a", delayMs: MONTH_MS });
+      await jobs.add("fails", { id: "b", attempts: 1 });
+      await reaches(jobs, { delayed: 1, dead: 1 });
+      expect([await jobs.remove("a"), await jobs.purge("dead")]).to.deep.equal([true, 1]);
+      expect([await jobs.get("a"), await jobs.get("b")]).to.deep.equal([null, null]);
+    }),
+  );
+});
+
+describe("a quota (C20)", () => {
+  it(
+    "is used exactly, by workers that compete, close, crash and get a higher one",
+    onOneNode(async ({ cluster, jobs }) => {
+      let runs = 0;
+      const perMs = 100 * MONTH_MS;
+      for (const [at, max] of [50, 50, 50, 50, 70].entries()) {
+        const clients = await Promise.all([1, 2, 3, 4].map(() => cluster.connect()));
+        const options = { concurrency: 16, ttlSeconds: 2, rate: { max, perMs } };
+        const workers = clients.map((one) => one.queue("jobs").work(() => (runs += 1), options));
+        await pause(1_000);
+        await fill(jobs, 16);
+        await pause(15_000);
+        const { heldByRate, waiting } = await jobs.status();
+        expect(runs).to.equal(Math.min(max, 16 * (at + 1)));
+        const untilMs = Math.ceil(cluster.driver.machine.wallMs(cluster.world.nowMs) / perMs) * perMs;
+        expect(heldByRate).to.deep.equal(waiting === 0 ? undefined : { max, perMs, untilMs });
+        await Promise.all((at % 2 === 0 ? workers : clients).map((one) => one.close()));
+      }
+    }),
+  );
+});

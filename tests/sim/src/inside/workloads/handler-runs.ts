@@ -1,0 +1,92 @@
+// Counts the runs of handlers that share their keys and their client with `stm`, while an operator promotes their jobs.
+// Each further run of a job needs one of the causes that docs/queues.md names (C21).
+import { RaftKvError } from "@raftkv/client";
+import type { Job, Stm } from "@raftkv/client";
+import { pause } from "@raftkv/kit/sim";
+import type { Stage } from "./workload.js";
+
+const NAME = "handler-runs";
+const [SETTING, COUNTER] = [`${NAME}/setting`, `${NAME}/counter`];
+const KINDS = ["increments", "increments", "updates", "reads", "postpones", "throws"] as const;
+const ATTEMPTS = 2;
+
+type Kind = (typeof KINDS)[number];
+
+interface Run {
+  readonly job: Job<Kind>;
+  /** The version of the key that the run has read. */
+  modRevision: number | null;
+  end: "wrote" | "postponed" | "compacted" | "failed" | null;
+}
+
+function unlessOfClient(error: unknown): void {
+  if (!(error instanceof RaftKvError)) throw error;
+}
+
+function hasCause(earlier: Run, later: Run): boolean {
+  const { attempt, signal } = earlier.job;
+  if (later.job.attempt > ATTEMPTS) return false;
+  // A lease that is lost between the two runs counts an attempt too.
+  if (earlier.end === "postponed") return true;
+  // Nobody removes these jobs, so any other abort stands for a lost lease.
+  const isLeaseLost = signal.aborted && (signal.reason as RaftKvError).code !== "KEY_NOT_FOUND";
+  if (later.job.attempt > attempt) return earlier.end === "failed" || isLeaseLost;
+  return (
+    earlier.end === "compacted" || (earlier.end === "wrote" && later.modRevision !== earlier.modRevision)
+  );
+}
+
+export async function startHandlerRuns({ load, pauseMs, random }: Stage): Promise<void> {
+  const [client, operator] = [await load.client(), (await load.client()).queue<Kind>(NAME)];
+  const lastRuns = new Map<string, Run>();
+  const handle = async (job: Job<Kind>, tx: Stm): Promise<void> => {
+    const { data: kind, id } = job;
+    const [earlier, run]: [Run | undefined, Run] = [lastRuns.get(id), { job, modRevision: null, end: null }];
+    lastRuns.set(id, run);
+    const kv = await tx
+      .get(kind === "updates" || kind === "reads" ? COUNTER : SETTING)
+      .catch((error: RaftKvError) => {
+        if (error.code === "COMPACTED") run.end = "compacted";
+        throw error;
+      });
+    run.modRevision = kv?.modRevision ?? 0;
+    if (earlier !== undefined && !hasCause(earlier, run)) {
+      const error = new Error(
+        `job ${id}, which ${kind}, runs again without a cause in attempt ${job.attempt}`,
+      );
+      load.alongside(() => Promise.reject(error));
+    }
+    await pause(random.pick([0, 5, 30, 100]));
+    if (kind === "throws") throw new Error("the attempt fails");
+    if (kind === "reads") return;
+    tx.increment(COUNTER);
+    run.end = kind === "postpones" && earlier === undefined ? "postponed" : "wrote";
+    if (run.end === "postponed") return job.postpone(20);
+  };
+  const worker = client.queue<Kind>(NAME).work(handle, {
+    concurrency: 8,
+    ttlSeconds: 3,
+    onError(_, job) {
+      const run = lastRuns.get(job?.id ?? "");
+      if (run !== undefined) run.end = "failed";
+    },
+  });
+  load.signal.addEventListener("abort", () => void worker.close());
+  const addAndPromote = async (): Promise<void> => {
+    const delayMs = random.magnitude(1, 100);
+    const { id } = await operator.add(random.pick(KINDS), { delayMs, attempts: ATTEMPTS, backoffMs: 20 });
+    await pause(Math.max(0, delayMs - random.magnitude(1, 50)));
+    await operator.promote(id);
+  };
+  const update = (): Promise<void> =>
+    client.stm(async (tx) => {
+      const count = Number((await tx.get(COUNTER))?.text() ?? 0);
+      await pause(random.below(30));
+      // A transaction that writes nothing invites those behind it to run before their turn.
+      if (random.chance(0.8)) tx.put(COUNTER, String(count + 1));
+    });
+  load.loop(random, Math.max(1_000, 4 * pauseMs), async () => {
+    const calls = [1, 2, 3, 4].flatMap(() => [addAndPromote(), update()]);
+    await Promise.all(calls.map((call) => call.catch(unlessOfClient)));
+  });
+}
