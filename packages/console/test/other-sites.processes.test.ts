@@ -13,7 +13,13 @@ import { callIn, callInit, fetchIn, newKey } from "./support/calls.js";
 import { startWebServer } from "./support/web-server.js";
 
 const PAGES = ["/health", "/ready", "/voting", "/livez", "/version", "/metrics", "/v1/status"];
-const GUARDED_ROUTES = ["/v1/snapshot", "/v1/status?hash=true", "/v1/admin/history", "/kv/secret", "/kv/?prefix"];
+const GUARDED_ROUTES = [
+  "/v1/snapshot",
+  "/v1/status?hash=true",
+  "/v1/admin/history",
+  "/kv/secret",
+  "/kv/?prefix",
+];
 const ROOT_POSTS = [
   "/v1/admin/accept-backup",
   "/v1/admin/checkpoint",
@@ -237,7 +243,8 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     const guess = { headers: { authorization: `Basic ${btoa("root:guess")}` } };
     for (const path of ["/metrics", "/none"])
       expect((await fetchIn(page, path, guess)).text, path).to.contain("UNKNOWN_HOST");
-    for (const path of ["/", ...GUARDED_ROUTES]) expect((await fetchIn(page, path)).status, path).to.equal(403);
+    for (const path of ["/", ...GUARDED_ROUTES])
+      expect((await fetchIn(page, path)).status, path).to.equal(403);
     expect(await callIn(page, "get", SECRET)).to.equal("403 UNKNOWN_HOST");
     expect(await callIn(page, "put", newKey("planted"))).to.equal("403 UNKNOWN_HOST");
     for (const path of ["/v3/kv/put", ...ROOT_POSTS])

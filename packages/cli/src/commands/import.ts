@@ -90,7 +90,8 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
   if (wantsEtcd(argv)) return (await import("../from-etcd/command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   // This call fails early if there is no cluster, before the command waits for its input.
-  if (isStandardInput(unescapeText(argv.file)) && !argv.dryRun) findEndpoints(argv.endpoints, context.env, context.cwd);
+  if (isStandardInput(unescapeText(argv.file)) && !argv.dryRun)
+    findEndpoints(argv.endpoints, context.env, context.cwd);
   const input = await openInput(context, argv.file, () => dataInput(argv, context));
   try {
     if (argv.format !== undefined) {

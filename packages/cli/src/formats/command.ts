@@ -29,14 +29,21 @@ export interface FormatArguments extends ClusterOptions {
 }
 
 /** Runs `import --format`. */
-export async function importFormat(context: Context, argv: FormatArguments, input: NamedInput, keysMax: number): Promise<void> {
+export async function importFormat(
+  context: Context,
+  argv: FormatArguments,
+  input: NamedInput,
+  keysMax: number,
+): Promise<void> {
   const into = prefixOf(argv.into);
   let warnings = 0;
   const entries = await readEntries(input, argv.format as Format, into, (text) => {
     if ((warnings += 1) <= WARNINGS_MAX) context.err.write(`warning: ${text}\n`);
   });
-  if (warnings > WARNINGS_MAX) context.err.write(`warning: ${warnings - WARNINGS_MAX} more like these are not shown\n`);
-  const summary = (keys: number): string => counted(keys, "key") + (into.length === 0 ? "" : ` under ${quoted(into)}`);
+  if (warnings > WARNINGS_MAX)
+    context.err.write(`warning: ${warnings - WARNINGS_MAX} more like these are not shown\n`);
+  const summary = (keys: number): string =>
+    counted(keys, "key") + (into.length === 0 ? "" : ` under ${quoted(into)}`);
   if (argv.dryRun) {
     for (const { key, ttlMs, value } of entries)
       await sayChunk(context, entryLine({ key, value, lease: 0 }, ttlMs));
@@ -49,7 +56,11 @@ export async function importFormat(context: Context, argv: FormatArguments, inpu
   // The cluster checks its limits and the user's roles in a branch that does not run, before any key is written.
   const largest = entries.reduce((one, other) => (other.value.length > one.value.length ? other : one));
   const trial = (entry: ExportEntry): KeyChange => {
-    const { operation, weight = 1, ...rest } = change(entry === largest ? entry : { ...entry, value: NO_VALUE });
+    const {
+      operation,
+      weight = 1,
+      ...rest
+    } = change(entry === largest ? entry : { ...entry, value: NO_VALUE });
     return { ...rest, operation: toOperation(txn().else(operation)), weight: weight + 1 };
   };
   const send = async (client: Client, doing: string, make: typeof change): Promise<void> => {

@@ -12,10 +12,12 @@ export function* assignmentsOf(text: string, warn: (text: string) => void): Gene
     const statement = text.slice(at, (end = endOfLine(at)));
     if (COMMENT.test(statement)) continue;
     const [head, key = "", space = ""] = NAME.exec(statement) ?? [];
-    if (head === undefined) throw badLine(line, "is not NAME=value, with a name of letters, digits, _, . and -");
+    if (head === undefined)
+      throw badLine(line, "is not NAME=value, with a name of letters, digits, _, . and -");
     const start = at + head.length;
     const quote = text.charAt(start);
-    if (/[‘’“”„]/.test(quote)) throw badLine(line, "has typographic quotes: use straight ones, or put those around them");
+    if (/[‘’“”„]/.test(quote))
+      throw badLine(line, "has typographic quotes: use straight ones, or put those around them");
     let typed = (space + text.slice(start, end)).replace(/\s#.*/s, "").trim();
     let value = typed;
     if (/["'`]/.test(quote)) {
@@ -27,7 +29,8 @@ export function* assignmentsOf(text: string, warn: (text: string) => void): Gene
     }
     // The dialects disagree on these, and keeping them loses nothing.
     const [doubt] = (quote === '"' ? /\$\{|\\["\\$]/ : /\$\{|#/).exec(value) ?? [];
-    if (doubt !== undefined && quote !== "'") warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);
+    if (doubt !== undefined && quote !== "'")
+      warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);
     yield { line, key, value };
     line += typed.split("\n").length - 1;
   }

@@ -16,7 +16,13 @@ export const FORMATS: readonly Format[] = ["env", "json", "yaml", "consul", "lin
 export function formatHint(head: Buffer, tried?: Format): string {
   const encoding = encodingOf(head);
   if (encoding === "UTF-32") return "";
-  const text = new TextDecoder(encoding).decode(head).replaceAll(/^[ \t]*(?:#|\/\/).*/gm, "").trimStart().slice(0, 4_096);
+  const text = new TextDecoder(encoding)
+    .decode(head)
+    .replaceAll(/^[ \t]*(?:#|\/\/).*/gm, "")
+    .trimStart()
+    .slice(0, 4_096);
   const [format, [, name] = []] = Object.entries(BEGINNINGS).find(([, [start]]) => start.test(text)) ?? [];
-  return format === undefined || format === tried ? "" : `; the file seems to be ${name}: import it with --format ${format}`;
+  return format === undefined || format === tried
+    ? ""
+    : `; the file seems to be ${name}: import it with --format ${format}`;
 }

@@ -18,7 +18,8 @@ export function parseJson(text: string, firstLine = 1): Tree {
   visit(
     text,
     {
-      onObjectBegin: (_at, _length, line) => add({ kind: "object", line: firstLine + line, members: new Map() }),
+      onObjectBegin: (_at, _length, line) =>
+        add({ kind: "object", line: firstLine + line, members: new Map() }),
       onArrayBegin: (_at, _length, line) => add({ kind: "list", line: firstLine + line, items: [] }),
       onObjectEnd: () => void open.pop(),
       onArrayEnd: () => void open.pop(),
@@ -28,7 +29,9 @@ export function parseJson(text: string, firstLine = 1): Tree {
         else add({ kind: "literal", line: firstLine + line, text: text.slice(at, at + length) });
       },
       onError(code, at, _length, line, column) {
-        const words = printParseErrorCode(code).replaceAll(/\B[A-Z]/g, " $&").toLowerCase();
+        const words = printParseErrorCode(code)
+          .replaceAll(/\B[A-Z]/g, " $&")
+          .toLowerCase();
         const cause = commonMistake(text, at) ?? words;
         throw badLine(firstLine + line, `is not JSON at column ${column + 1}: ${cause}`);
       },

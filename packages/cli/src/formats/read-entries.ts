@@ -30,7 +30,12 @@ const READERS: Readonly<Record<Format, (text: string, warn: Warn) => Iterable<Pa
 };
 
 /** Reads and checks a whole file. @throws {CliError} BAD_INPUT, TOO_LARGE. */
-export async function readEntries(input: NamedInput, format: Format, into: Buffer, warn: Warn): Promise<ExportEntry[]> {
+export async function readEntries(
+  input: NamedInput,
+  format: Format,
+  into: Buffer,
+  warn: Warn,
+): Promise<ExportEntry[]> {
   const { chunks, head, kind, name } = input;
   if (kind?.id === "export" || kind?.id === "etcd-json")
     throw usageError(`${name} is ${kind.says}, without --format`, "BAD_INPUT");
@@ -40,13 +45,22 @@ export async function readEntries(input: NamedInput, format: Format, into: Buffe
     throw (error as CliError).code === "TOO_LARGE" ? new CliError("TOO_LARGE", EXIT.refused, message) : error;
   });
   try {
-    const entries = entriesOf(READERS[format](textOf(bytes), warn), into, format === "env" || format === "lines" ? warn : null);
+    const entries = entriesOf(
+      READERS[format](textOf(bytes), warn),
+      into,
+      format === "env" || format === "lines" ? warn : null,
+    );
     if (entries.length === 0) throw usageError("it holds no keys", "BAD_INPUT");
     return entries;
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    const hint = kind === null || kind.id === "text" ? formatHint(head, format) : `; the file seems to be ${kind.says}`;
-    throw new CliError(error.code, error.exitCode, `nothing was imported from ${name}: ${error.message}${hint}`);
+    const hint =
+      kind === null || kind.id === "text" ? formatHint(head, format) : `; the file seems to be ${kind.says}`;
+    throw new CliError(
+      error.code,
+      error.exitCode,
+      `nothing was imported from ${name}: ${error.message}${hint}`,
+    );
   }
 }
 
@@ -56,7 +70,8 @@ function textOf(bytes: Buffer): string {
   const text = decodeText(bytes, encoding)?.replaceAll(/\r{0,2}\n\uFEFF?|\r/g, "\n");
   // Windows' `copy` ends the files that it joins with Ctrl-Z.
   if (text?.includes("\0") === false) return text.endsWith("\x1a") ? text.slice(0, -1) : text;
-  const [sound = ""] = encoding === "UTF-32" ? [] : new TextDecoder(encoding).decode(bytes).split(/[\0\uFFFD]/, 1);
+  const [sound = ""] =
+    encoding === "UTF-32" ? [] : new TextDecoder(encoding).decode(bytes).split(/[\0\uFFFD]/, 1);
   throw badLine(sound.split("\n").length, whyNoText(encoding));
 }
 
@@ -67,7 +82,8 @@ function entriesOf(pairs: Iterable<Pair>, into: Buffer, onRepeat: Warn | null): 
   for (const { line, ttlMs = 0, ...pair } of pairs) {
     const [key, value] = [Buffer.concat([into, bytesOf(pair.key, line)]), bytesOf(pair.value, line)];
     if (pair.key.length === 0) throw badLine(line, "has an empty key");
-    if (streamOfKey(key) !== null) throw badLine(line, "has a key that is reserved for the records of a stream");
+    if (streamOfKey(key) !== null)
+      throw badLine(line, "has a key that is reserved for the records of a stream");
     extent.add(line, key.length + value.length);
     const name = key.toString("latin1");
     const earlier = entries.get(name);

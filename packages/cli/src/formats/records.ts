@@ -15,8 +15,10 @@ export function* consulPairs(text: string, warn: (text: string) => void): Genera
     const fields = new Map([...fieldsOf(item)].map(([name, value]) => [name.toLowerCase(), value]));
     const key = textOf(fields.get("key"));
     if (key === null || !fields.has("value")) throw badLine(line, 'begins an entry without "key" or "value"');
-    if ((textOf(fields.get("flags")) ?? "0") !== "0") warn(`line ${line} has flags, which raftkv does not keep`);
-    if ((textOf(fields.get("session")) ?? "") !== "") warn(`line ${line} is left out, because it is a session's lock`);
+    if ((textOf(fields.get("flags")) ?? "0") !== "0")
+      warn(`line ${line} has flags, which raftkv does not keep`);
+    if ((textOf(fields.get("session")) ?? "") !== "")
+      warn(`line ${line} is left out, because it is a session's lock`);
     else yield { line, key, value: fromBase64(fields.get("value")) ?? "" };
   }
 }
@@ -29,19 +31,22 @@ export function* linePairs(text: string, warn: (text: string) => void): Generato
     if (json.trim() === "") continue;
     const fields = fieldsOf(parseJson(json.trim(), line));
     for (const name of fields.keys()) {
-      if (!known.has(name)) warn(`line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`);
+      if (!known.has(name))
+        warn(`line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`);
       known.add(name);
     }
     const bytesOf = (name: string): string | Buffer => {
       const [plain, bytes] = [fields.get(name), fromBase64(fields.get(`${name}Base64`))];
       if (bytes !== null && textOf(plain) === null) return bytes;
-      if (bytes === null && plain !== undefined && (name === "value" || textOf(plain) !== null)) return valueOf(plain);
+      if (bytes === null && plain !== undefined && (name === "value" || textOf(plain) !== null))
+        return valueOf(plain);
       throw badLine(line, `needs either "${name}" or "${name}Base64"`);
     };
     const ttlMs = Number(textOf(fields.get("ttlMs")));
     if (!Number.isInteger(ttlMs) || ttlMs < 0 || ttlMs > TTL_MS_MAX)
       throw badLine(line, `needs a whole number up to ${TTL_MS_MAX} in "ttlMs"`);
-    if ((textOf(fields.get("lease")) ?? "0") !== "0") warn(`line ${line} is left out, because it has a lease`);
+    if ((textOf(fields.get("lease")) ?? "0") !== "0")
+      warn(`line ${line} is left out, because it has a lease`);
     else yield { line, key: bytesOf("key"), value: bytesOf("value"), ttlMs };
   }
 }

@@ -15,7 +15,8 @@ export type Tree = { readonly line: number } & (
 );
 
 /** No message quotes a value, because configuration holds passwords. */
-export const badLine = (line: number, what: string): CliError => usageError(`line ${line} ${what}`, "BAD_INPUT");
+export const badLine = (line: number, what: string): CliError =>
+  usageError(`line ${line} ${what}`, "BAD_INPUT");
 
 export const beyond = (line: number, limit: string): CliError =>
   new CliError("TOO_LARGE", EXIT.refused, `line ${line} goes beyond the limit of ${limit}`);
@@ -36,7 +37,10 @@ export class Extent {
 export function addMember(members: Map<string, Tree>, name: string, value: Tree): void {
   const earlier = members.get(name);
   if (earlier !== undefined)
-    throw badLine(value.line, `repeats the name ${JSON.stringify(name)} of line ${earlier.line}: keep one of them`);
+    throw badLine(
+      value.line,
+      `repeats the name ${JSON.stringify(name)} of line ${earlier.line}: keep one of them`,
+    );
   members.set(name, value);
 }
 
@@ -59,7 +63,10 @@ export interface Pair {
 /** Turns nested objects into paths. A list stays one value, because a shorter one would otherwise leave old items behind. */
 export function* pathsOf(tree: Tree, path = ""): Generator<Pair> {
   if (tree.kind !== "object")
-    throw badLine(tree.line, `begins a ${tree.kind === "list" ? "list" : "single value"}, not an object of names and values`);
+    throw badLine(
+      tree.line,
+      `begins a ${tree.kind === "list" ? "list" : "single value"}, not an object of names and values`,
+    );
   for (const [name, value] of tree.members) {
     if (value.kind === "object" && value.members.size > 0) yield* pathsOf(value, `${path}${name}/`);
     else yield { line: value.line, key: path + name, value: valueOf(value) };

@@ -16,7 +16,8 @@ export function parseYaml(text: string): Tree {
   const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
   for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
     const [error] = errors;
-    if (error !== undefined) throw badLine(lineAt(error.pos[0]), `is not YAML: ${error.message.split(": ")[0]}`);
+    if (error !== undefined)
+      throw badLine(lineAt(error.pos[0]), `is not YAML: ${error.message.split(": ")[0]}`);
     if (contents === null || (isScalar(contents) && contents.source === "")) continue;
     const line = lineAt(contents.range[0]);
     if (root !== null) throw badLine(line, "begins a second document: import one at a time");
@@ -53,13 +54,20 @@ class Converter {
     const extent = this.#extent;
     if (isAlias(node)) {
       const anchor = this.#anchors.get(node.source);
-      if (anchor === undefined) throw badLine(line, "has an alias without a whole anchor before it: put text that begins with * in quotes");
+      if (anchor === undefined)
+        throw badLine(
+          line,
+          "has an alias without a whole anchor before it: put text that begins with * in quotes",
+        );
       extent.add(line, anchor.bytes, anchor.values);
       this.#reach(line, depth + anchor.height);
       return { ...anchor.tree, line };
     }
     if (!PLAIN_TAG.test(node.tag ?? "!"))
-      throw badLine(line, "has a tag that raftkv cannot resolve: write the value itself, in quotes if it begins with !");
+      throw badLine(
+        line,
+        "has a tag that raftkv cannot resolve: write the value itself, in quotes if it begins with !",
+      );
     const [{ bytes, values }, deepest] = [extent, this.#deepest];
     this.#deepest = depth;
     extent.add(line, isScalar(node) ? node.source.length : 0);
@@ -72,7 +80,11 @@ class Converter {
       const items = node.items.map((item) => this.tree(item, this.#lineAt(item.range[0]), depth + 1));
       tree = { kind: "list", line, items };
     }
-    const size = { bytes: extent.bytes - bytes, values: extent.values - values, height: this.#deepest - depth };
+    const size = {
+      bytes: extent.bytes - bytes,
+      values: extent.values - values,
+      height: this.#deepest - depth,
+    };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, { tree, ...size });
     this.#reach(line, deepest);
     return tree;
@@ -89,7 +101,8 @@ class Converter {
     for (const { key, value } of items) {
       const line = this.#lineAt(key.range[0]);
       const [name, tree] = [this.tree(key, line, depth), this.tree(value, line, depth)];
-      if (!("text" in name)) throw badLine(line, "has a name that is not text: put a template's {{ }} in quotes");
+      if (!("text" in name))
+        throw badLine(line, "has a name that is not text: put a template's {{ }} in quotes");
       if (name.text === "<<" && isScalar(key) && key.type === "PLAIN") merged.push(tree);
       else addMember(members, name.text, tree);
     }

@@ -74,7 +74,9 @@ async function openFile(file: string, path: string): Promise<{ path: string | nu
 }
 
 /** Looks at the first bytes, and returns all of the input. */
-async function recognize(input: AsyncGenerator<Buffer>): Promise<Pick<NamedInput, "kind" | "head" | "chunks">> {
+async function recognize(
+  input: AsyncGenerator<Buffer>,
+): Promise<Pick<NamedInput, "kind" | "head" | "chunks">> {
   let head: Buffer = Buffer.alloc(0);
   // A line that ends a JSON object is enough, so that a slow writer's first line is not held back.
   while (head.length < HEAD_BYTES && !head.includes("}\n")) {

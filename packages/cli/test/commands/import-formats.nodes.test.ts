@@ -6,7 +6,16 @@ const LONG = "12345678901234567890";
 const SAMPLES: Record<string, readonly [text: string, keys: Record<string, string>]> = {
   env: [
     `# shop\nZIP=01234\nexport V = 1.10 # why\nNONE= # unset\n\nPEM="a\nü\\nc"\nCOLOR=#fff\nDIR='C:\\new\\'\nURL='a #b' # it's\n__proto__=\${X}\nZIP=04109\n`,
-    { ZIP: "04109", V: "1.10", NONE: "", PEM: "a\nü\nc", COLOR: "#fff", DIR: "C:\\new\\", URL: "a #b", ["__proto__"]: "${X}" },
+    {
+      ZIP: "04109",
+      V: "1.10",
+      NONE: "",
+      PEM: "a\nü\nc",
+      COLOR: "#fff",
+      DIR: "C:\\new\\",
+      URL: "a #b",
+      ["__proto__"]: "${X}",
+    },
   ],
   json: [
     `{\n // shop\n "db": {"v": 1.10, "id": ${LONG}, "o": {}},\n "l": [1.0, {"a": "ü"}], "n": null,\n}\n`,
@@ -14,7 +23,15 @@ const SAMPLES: Record<string, readonly [text: string, keys: Record<string, strin
   ],
   yaml: [
     `---\na: &a\n  zip: 01234\n  on: no\nb:\n  zip: !!str ${LONG}\n  <<: *a\nl: [1.10, 007, "1", no, x: y]\ntext: |\n  a\n  ü\nnone:\n---\n`,
-    { "a/zip": "01234", "a/on": "no", "b/zip": LONG, "b/on": "no", l: '[1.10,"007","1","no",{"x":"y"}]', text: "a\nü\n", none: "" },
+    {
+      "a/zip": "01234",
+      "a/on": "no",
+      "b/zip": LONG,
+      "b/on": "no",
+      l: '[1.10,"007","1","no",{"x":"y"}]',
+      text: "a\nü\n",
+      none: "",
+    },
   ],
   consul: [
     `[\n {"key": "a/ü", "flags": 7, "value": "bm8="},\n {"Key": "b", "Value": null},\n {"Key": "lock", "Value": null, "Session": "s"}\n]\n`,
@@ -65,8 +82,14 @@ const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] =
 describe("raftkv import --format", () => {
   const { must, run } = commandsOnOneNode();
   const keysIn = (lines: string, prefix = ""): object =>
-    Object.fromEntries(lines.trim().split("\n").map((line) => JSON.parse(line)).filter(({ key }) => key !== undefined)
-      .map(({ key, value }) => [key.slice(prefix.length), value]));
+    Object.fromEntries(
+      lines
+        .trim()
+        .split("\n")
+        .map((line) => JSON.parse(line))
+        .filter(({ key }) => key !== undefined)
+        .map(({ key, value }) => [key.slice(prefix.length), value]),
+    );
 
   for (const [format, [text, keys]] of Object.entries(SAMPLES)) {
     it(`stores the values of ${format} as typed`, async () => {
@@ -88,7 +111,9 @@ describe("raftkv import --format", () => {
   for (const [format, text, cause] of BAD)
     it(`writes nothing and quotes no value for ${format} with ${cause}`, async () => {
       const before = await must("export");
-      const { code, err } = await run(["import", "--format", format, "--batch", "1"], { input: Buffer.from(text, "latin1") });
+      const { code, err } = await run(["import", "--format", format, "--batch", "1"], {
+        input: Buffer.from(text, "latin1"),
+      });
       expect(err).to.match(cause).and.not.to.contain("secret");
       expect(code).not.to.equal(0);
       expect(await must("export")).to.equal(before);
@@ -97,8 +122,12 @@ describe("raftkv import --format", () => {
   it("keeps existing keys with --if-absent, and a line's time to live", async () => {
     await must("kv put if:a old");
     const input = Buffer.from('{"key":"a","value":"new"}\n{"key":"b","value":"new","ttlMs":3600000}');
-    expect(await must("import --format lines --into if: --if-absent --json", { input })).to.equal('{"keys":1}\n');
-    expect(await must("export if: --prefix")).to.contain('"if:a","value":"old"}').and.to.contain('"if:b","value":"new","ttlMs"');
+    expect(await must("import --format lines --into if: --if-absent --json", { input })).to.equal(
+      '{"keys":1}\n',
+    );
+    expect(await must("export if: --prefix"))
+      .to.contain('"if:a","value":"old"}')
+      .and.to.contain('"if:b","value":"new","ttlMs"');
   });
 
   it("refuses --dry-run and --into without a format, and an empty prefix", async () => {

@@ -55,11 +55,7 @@ export class RangeScan {
   }
 
   /** Passes up to `query.limit` entries to `take`. Returns the rest of the range, or null if no more keys match. */
-  async each(
-    range: KeyRange,
-    query: ScanQuery,
-    take: TakePage,
-  ): Promise<KeyRange | null> {
+  async each(range: KeyRange, query: ScanQuery, take: TakePage): Promise<KeyRange | null> {
     let left = query.limit ?? Infinity;
     for (let rest = range; ;) {
       const limit = Math.min(left, PAGE_KEYS);

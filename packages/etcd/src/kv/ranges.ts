@@ -113,12 +113,13 @@ export class Ranges {
   async #read(job: RangeJob): Promise<Totals> {
     const { answer, range, request, scan } = job;
     if (request.count_only) return { more: false, count: await this.#count(scan, range) };
-    if (request.sort_target === SORT_TARGET.KEY) return this.#inKeyOrder(job, (entries, isLast, page) => {
-      answer.add(encodeList(entries, answer.ids), async () =>
-        encodeList((await scan.page(page)).entries, answer.ids),
-      );
-      return answer.grow(isLast);
-    });
+    if (request.sort_target === SORT_TARGET.KEY)
+      return this.#inKeyOrder(job, (entries, isLast, page) => {
+        answer.add(encodeList(entries, answer.ids), async () =>
+          encodeList((await scan.page(page)).entries, answer.ids),
+        );
+        return answer.grow(isLast);
+      });
     const { sawAll, seen } = await addSorted(job, this.#memory.keptBytesMax);
     const more = seen > (clamped(request.limit) || Infinity);
     return { more, count: sawAll && !hasBounds(request) ? seen : await this.#count(scan, range) };

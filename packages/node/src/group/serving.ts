@@ -63,7 +63,5 @@ export const NOT_CONFIRMED = "no leader confirmed the read: none is known, or it
 
 function whyNoRead(hasData: boolean, noStore: boolean): string {
   if (!hasData) return "this node is a witness: it has no data";
-  return noStore
-    ? "this node is installing a snapshot"
-    : NOT_CONFIRMED;
+  return noStore ? "this node is installing a snapshot" : NOT_CONFIRMED;
 }

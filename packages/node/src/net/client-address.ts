@@ -128,7 +128,11 @@ export class ClientAddress implements Entrance {
   }
 
   /** @param keys serves `/kv`. Unlike the other handlers, it gets its calls over HTTP/2 too. */
-  async listen(native: UpgradeHandler, handlers: readonly ProtocolHandler[], keys: ProtocolHandler = {}): Promise<HostPort> {
+  async listen(
+    native: UpgradeHandler,
+    handlers: readonly ProtocolHandler[],
+    keys: ProtocolHandler = {},
+  ): Promise<HostPort> {
     const { certificates, onLook } = this.#options;
     this.#native = native;
     this.#keys = keys;

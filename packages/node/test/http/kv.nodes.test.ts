@@ -19,7 +19,11 @@ describe("/kv", () => {
   let nodes: LocalNodes;
   let client: Client;
   before(async () => {
-    nodes = await startCluster({ nodes: 1, settings: { clientSilenceMs: 2_000 }, parts: { protocols: [ownPages] } });
+    nodes = await startCluster({
+      nodes: 1,
+      settings: { clientSilenceMs: 2_000 },
+      parts: { protocols: [ownPages] },
+    });
     client = await nodes.connect();
   });
 
@@ -29,7 +33,12 @@ describe("/kv", () => {
     const [method, path] = line.split(" ");
     const [response] = await once(request({ ...address(), method, path, headers }).end(body), "response");
     const bytes = Buffer.concat(await response.toArray());
-    return { status: response.statusCode as number, etag: response.headers.etag as string, bytes, text: String(bytes) };
+    return {
+      status: response.statusCode as number,
+      etag: response.headers.etag as string,
+      bytes,
+      text: String(bytes),
+    };
   }
 
   it("stores any bytes under any key, with the revision as ETag and an author", async () => {
@@ -63,10 +72,15 @@ describe("/kv", () => {
     it(`obeys If-Match ${match} with If-None-Match ${noneMatch}`, async () => {
       await client.delete("absent");
       const { revision } = await client.put("present", "old");
-      const given = Object.entries({ "if-match": match, "if-none-match": noneMatch }).filter(([, tags]) => tags !== null);
-      const headers = Object.fromEntries(given.map(([name, tags]) => [name, String(tags).replace("R", String(revision))]));
+      const given = Object.entries({ "if-match": match, "if-none-match": noneMatch }).filter(
+        ([, tags]) => tags !== null,
+      );
+      const headers = Object.fromEntries(
+        given.map(([name, tags]) => [name, String(tags).replace("R", String(revision))]),
+      );
       expect(await ask("GET /kv/present", "", headers)).to.include({ status: get });
-      if (present !== 200) expect(await ask("DELETE /kv/present", "", headers)).to.include({ status: present });
+      if (present !== 200)
+        expect(await ask("DELETE /kv/present", "", headers)).to.include({ status: present });
       for (const [key, status] of Object.entries({ present, absent })) {
         expect(await ask(`PUT /kv/${key}`, "new", headers), key).to.include({ status });
         expect((await client.get(key))?.text() === "new", key).to.equal(status < 300);
@@ -74,13 +88,15 @@ describe("/kv", () => {
     });
 
   it("lets a key with a ttl expire, and takes a bare number for seconds", async () => {
-    for (const path of ["long?ttl=600", "short?ttl=700ms"]) expect(await ask(`PUT /kv/${path}`)).to.include({ status: 200 });
+    for (const path of ["long?ttl=600", "short?ttl=700ms"])
+      expect(await ask(`PUT /kv/${path}`)).to.include({ status: 200 });
     await until("the key has expired", async () => (await client.get("short")) === null);
     expect(await client.get("long")).not.to.equal(null);
   });
 
   it("lists a prefix in pages of one revision", async () => {
-    for (const key of ["list", "list0", "list/a", "list/b &+", "list/b &+\0", "list/ü"]) await client.put(key, "v");
+    for (const key of ["list", "list0", "list/a", "list/b &+", "list/b &+\0", "list/ü"])
+      await client.put(key, "v");
     await client.put(Buffer.from("list/\xff", "latin1"), Buffer.of(255));
     const pages = [];
     for (let next = "/kv/list/?prefix&limit=2"; next !== null; await client.delete("list/ü")) {
@@ -94,8 +110,19 @@ describe("/kv", () => {
 
   it("refuses what it does not understand, and changes nothing", async () => {
     const { revision } = await client.put("kept", "v");
-    const wrong = ["PUT /kv/", "PUT /kv/100%", "PUT /kv/k?tll=1s", "PUT /kv/k?ttl=", "PUT /kv/k?ttl=0", "PUT /kv/k?ttl=1s&ttl=2s",
-      "DELETE /kv/kept?prefix", "GET /kv/kept?raw", "GET /kv?prefix=k", "GET /kv/k?prefix&limit=0", "GET /kv/k?prefix&from=a"];
+    const wrong = [
+      "PUT /kv/",
+      "PUT /kv/100%",
+      "PUT /kv/k?tll=1s",
+      "PUT /kv/k?ttl=",
+      "PUT /kv/k?ttl=0",
+      "PUT /kv/k?ttl=1s&ttl=2s",
+      "DELETE /kv/kept?prefix",
+      "GET /kv/kept?raw",
+      "GET /kv?prefix=k",
+      "GET /kv/k?prefix&limit=0",
+      "GET /kv/k?prefix&from=a",
+    ];
     for (const line of wrong) expect((await ask(line)).text, line).to.contain("INVALID_ARGUMENT");
     expect(await ask("POST /kv/k")).to.include({ status: 405 });
     expect(await ask("PUT /kv/k", "x", { "content-encoding": "gzip" })).to.include({ status: 400 });
@@ -106,7 +133,9 @@ describe("/kv", () => {
 
   it("stores no body that is cut off or stalls, and closes its connection (C7)", async () => {
     for (const how of ["end", "write"] as const) {
-      const socket = connect(address()).on("error", () => undefined).resume();
+      const socket = connect(address())
+        .on("error", () => undefined)
+        .resume();
       socket[how]("PUT /kv/cut HTTP/1.1\r\nhost: a\r\ncontent-length: 9\r\n\r\nhalf");
       await until("the node has closed it", () => socket.destroyed);
     }
@@ -115,11 +144,16 @@ describe("/kv", () => {
 
   it("runs pipelined requests in order", async () => {
     const socket = connect(address());
-    socket.write("PUT /kv/piped HTTP/1.1\r\nhost: a\r\ncontent-length: 3\r\n\r\nnewGET /kv/piped HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n");
+    socket.write(
+      "PUT /kv/piped HTTP/1.1\r\nhost: a\r\ncontent-length: 3\r\n\r\nnewGET /kv/piped HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n",
+    );
     expect((await socket.toArray()).join("")).to.match(/\r\nnew$/);
   });
 
   it("leaves a program's own pages at its paths", async () => {
-    expect([(await ask("GET /kv/own-page")).text, (await ask("GET /kv/page")).text]).to.deep.equal(["own", "page"]);
+    expect([(await ask("GET /kv/own-page")).text, (await ask("GET /kv/page")).text]).to.deep.equal([
+      "own",
+      "page",
+    ]);
   });
 });

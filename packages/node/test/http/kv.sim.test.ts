@@ -9,7 +9,9 @@ describe("/kv under faults", () => {
       const client = await cluster.connect({ timeoutMs: 30_000 });
       await client.put("list", "start");
       const ask = (line: string, headers = {}, body = "") =>
-        cluster.request(random.pick(cluster.names), line, headers, body).catch(() => ({ status: 504, text: "" }));
+        cluster
+          .request(random.pick(cluster.names), line, headers, body)
+          .catch(() => ({ status: 504, text: "" }));
       const [acknowledged, unknown] = [["start"], [] as string[]];
       let [count, isOver] = [0, false];
       const update = async (): Promise<void> => {
@@ -32,7 +34,9 @@ describe("/kv under faults", () => {
           const goal = acknowledged.length + 5;
           await until("updates succeed", () => acknowledged.length >= goal);
           const { name } = await cluster.leader();
-          const mends = cluster.names.filter((other) => other !== name).map((other) => cluster.cut(other, name));
+          const mends = cluster.names
+            .filter((other) => other !== name)
+            .map((other) => cluster.cut(other, name));
           await pause(random.pick([0, 100, 1_500]));
           cluster.kill(name);
           for (const mend of mends) mend();
@@ -53,7 +57,8 @@ describe("/kv under faults", () => {
       for (const other of cluster.names) if (other !== name) cluster.kill(other);
       const unknown = await cluster.request(name, "PUT /kv/other");
       expect([unknown.status, JSON.parse(unknown.text).code]).to.deep.equal([504, "OUTCOME_UNKNOWN"]);
-      for (const line of ["PUT /kv/key", "GET /kv/key"]) expect(await cluster.request(name, line)).to.include({ status: 503 });
+      for (const line of ["PUT /kv/key", "GET /kv/key"])
+        expect(await cluster.request(name, line)).to.include({ status: 503 });
       const read = cluster.request(name, "GET /kv/key");
       await pause(300);
       await cluster.start(...cluster.names.filter((other) => other !== name));

@@ -83,7 +83,14 @@ export const RESTARTS: Program = { name: "restarts", language: GO, file: "restar
 /** So does this one; see `range-stream.ts`. */
 export const RANGE_STREAM: Program = {
   name: "range-stream",
-  language: { ...GO, needs: "Go 1.26 or later", install: [["go", "mod", "init", "program"], ["go", "get", "go.etcd.io/etcd/client/v3@v3.7.4"]] },
+  language: {
+    ...GO,
+    needs: "Go 1.26 or later",
+    install: [
+      ["go", "mod", "init", "program"],
+      ["go", "get", "go.etcd.io/etcd/client/v3@v3.7.4"],
+    ],
+  },
   file: "range_stream.go",
 };
 

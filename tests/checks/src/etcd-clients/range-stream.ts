@@ -7,7 +7,11 @@ const MEMORY_MIB = 256;
 
 /** Runs `range_stream.go`, and returns whether the node has kept to its memory. Mapped files do not count. */
 export async function checkRangeStream(program: string, log: (line: string) => void): Promise<boolean> {
-  const nodes = await startCluster({ ...AS_DEPLOYED, nodes: 1, env: { RAFTKV_MEMORY_BYTES: `${MEMORY_MIB}MiB` } });
+  const nodes = await startCluster({
+    ...AS_DEPLOYED,
+    nodes: 1,
+    env: { RAFTKV_MEMORY_BYTES: `${MEMORY_MIB}MiB` },
+  });
   const { pid } = await nodes.status("n1");
   let peakMib = 0;
   const timer = setInterval(() => {

@@ -93,7 +93,10 @@ export class KvRoutes implements ProtocolHandler {
     if ("code" in login) throw new Refusal(login);
     const mayBePage = request.method === "GET" && this.#authority.authorize(login, "root") === null;
     if (mayBePage && handler.page(request, response)) return;
-    const access = { ...this.#accessOf(client.connection.as(login)), body: () => this.#body(client, response) };
+    const access = {
+      ...this.#accessOf(client.connection.as(login)),
+      body: () => this.#body(client, response),
+    };
     this.#send(response, await answer(request, access));
   }
 
@@ -112,7 +115,8 @@ export class KvRoutes implements ProtocolHandler {
               return reply.body.length;
             },
             refused: (refusal) => {
-              if (!this.#election.retries(read, refusal, () => connection.query(read))) reject(new Refusal(refusal));
+              if (!this.#election.retries(read, refusal, () => connection.query(read)))
+                reject(new Refusal(refusal));
             },
           };
           connection.query(read);
@@ -120,7 +124,8 @@ export class KvRoutes implements ProtocolHandler {
       write: (command) =>
         new Promise((resolve, reject) => {
           connection.write(command, 0, {
-            done: (result) => (result.kind === "refused" ? reject(new Refusal(refusalOf(result))) : resolve(result)),
+            done: (result) =>
+              result.kind === "refused" ? reject(new Refusal(refusalOf(result))) : resolve(result),
             refused: (refusal) => reject(new Refusal(refusal)),
           });
         }),
@@ -131,7 +136,11 @@ export class KvRoutes implements ProtocolHandler {
   async #body({ kept }: HttpClient, response: ServerResponse): Promise<Buffer> {
     const { bodies, limits } = this.#service;
     const { socket } = response.req;
-    const body = await bodies.readBytes(response, `${socket.remoteAddress}:${socket.remotePort}`, limits.valueBytes);
+    const body = await bodies.readBytes(
+      response,
+      `${socket.remoteAddress}:${socket.remotePort}`,
+      limits.valueBytes,
+    );
     if ("code" in body) throw new Refusal(body);
     const whyNot = response.destroyed ? "the client has gone" : kept.whyNoRoom(body.length);
     if (whyNot !== null) throw new Refusal(overloaded(whyNot));

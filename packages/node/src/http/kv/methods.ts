@@ -31,10 +31,14 @@ export interface Access {
 export function answer({ headers, method = "", url = "" }: IncomingMessage, access: Access): Promise<Reply> {
   const reads = method === "GET" || method === "HEAD";
   if (!reads && method !== "PUT" && method !== "DELETE")
-    throw new Refusal({ code: "METHOD_NOT_ALLOWED", message: `${method} is not served: use GET, PUT or DELETE` });
+    throw new Refusal({
+      code: "METHOD_NOT_ALLOWED",
+      message: `${method} is not served: use GET, PUT or DELETE`,
+    });
   const target = new Target(url);
   if (reads && target.parameters.has("prefix")) return list(target, access);
-  if (target.key.length === 0) throw invalid("the key is missing: use /kv/KEY, or /kv/PREFIX?prefix for a list");
+  if (target.key.length === 0)
+    throw invalid("the key is missing: use /kv/KEY, or /kv/PREFIX?prefix for a list");
   const conditions = preconditionsOf(headers);
   if (reads) return get(target, conditions, access);
   if (method === "DELETE") return remove(target, conditions, access);
@@ -61,7 +65,8 @@ function list(target: Target, access: Access): Promise<Reply> {
   const limit = Math.min(target.count("limit") ?? PAGE_KEYS, PAGE_KEYS);
   const asked = target.count("revision");
   const start = target.parameters.get("from") ?? target.key;
-  if (!start.subarray(0, target.key.length).equals(target.key)) throw invalid("from must begin with the prefix");
+  if (!start.subarray(0, target.key.length).equals(target.key))
+    throw invalid("from must begin with the prefix");
   const range = { start, end: prefixRange(target.key).end };
   return access.read(range, true, async ({ store }) => {
     const revision = asked ?? store.revision;
@@ -74,7 +79,9 @@ function list(target: Target, access: Access): Promise<Reply> {
         ...field("value", value),
         modRevision,
       })),
-      next: more ? `/kv/${percentEncoded(target.key)}?prefix&limit=${limit}&revision=${revision}&from=${from}` : null,
+      next: more
+        ? `/kv/${percentEncoded(target.key)}?prefix&limit=${limit}&revision=${revision}&from=${from}`
+        : null,
     });
   });
 }
@@ -87,8 +94,19 @@ function field(name: string, bytes: Uint8Array): Record<string, string> {
 async function put(target: Target, conditions: Preconditions, access: Access): Promise<Reply> {
   target.allow("ttl");
   const extra = { ttlMs: ttlMsOf(target.text("ttl")), keepValue: false, keepLease: false, anyKey: false };
-  const plain = { kind: "put", key: target.key, value: await access.body(), lease: 0, wantPrevious: false } as const;
-  const { results, revision } = await commit(target, conditions, extra.ttlMs === 0 ? plain : { ...plain, extra }, access);
+  const plain = {
+    kind: "put",
+    key: target.key,
+    value: await access.body(),
+    lease: 0,
+    wantPrevious: false,
+  } as const;
+  const { results, revision } = await commit(
+    target,
+    conditions,
+    extra.ttlMs === 0 ? plain : { ...plain, extra },
+    access,
+  );
   if (results.length === 0) return FAILED;
   return jsonReply(conditions.noneMatch === "*" ? 201 : 200, { revision }, { etag: `"${revision}"` });
 }

@@ -45,5 +45,7 @@ function percentDecoded(text: string): Buffer {
 
 export function percentEncoded(bytes: Uint8Array): string {
   const escape = (byte: string): string => `%${Buffer.from(byte, "latin1").toString("hex").toUpperCase()}`;
-  return Buffer.from(bytes).toString("latin1").replaceAll(/[^\w.~-]/g, escape);
+  return Buffer.from(bytes)
+    .toString("latin1")
+    .replaceAll(/[^\w.~-]/g, escape);
 }

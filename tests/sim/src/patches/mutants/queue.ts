@@ -44,10 +44,14 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "return turns.noteReads(prefix, attempt.reads);",
     "return true;",
   ]),
-  mutant("C21", "a job that has begun is promoted", "client/src/queue/changes.ts", [
-    ".holderOf(entry.version) !== null",
-    ".holderOf(name) !== null",
-  ]),
+  // A job seldom becomes due during the one request that holds it back.
+  ...noticedBy(
+    "packages/client/test/queue/runs.sim.test.ts",
+    mutant("C21", "a job that has begun is promoted", "client/src/queue/changes.ts", [
+      ".holderOf(entry.version) !== null",
+      ".holderOf(name) !== null",
+    ]),
+  ),
   // The workload's workers lose their leases and die for many reasons, so it cannot ask that they never do.
   ...noticedBy(
     "packages/client/test/queue/blocking.sim.test.ts",
