@@ -64,7 +64,7 @@ export class Timetable {
     if (this.#due.length === 0) return;
     const batch = this.#due.splice(0, BATCH).filter((timed) => this.#byKey.get(timed.kv.key) === timed);
     this.#isAdding = true;
-    void Promise.all(batch.map((timed) => this.#fire(timed, nowMs))).then(() => {
+    void Promise.all(batch.map((timed) => this.#fire(timed, nowMs))).finally(() => {
       this.#isAdding = false;
       this.#shift.wake();
     });
