@@ -63,6 +63,18 @@ describe("the runs of a handler (C21)", () => {
   );
 
   it(
+    "go on when a promotion that has seen a delayed job arrives after the claim",
+    onOneNode(async ({ client, jobs }) => {
+      const { id } = await jobs.add(null, { delayMs: MONTH_MS });
+      const entry = await client.get(`queues/jobs/v1/due/${id}`);
+      await client.put("queues/jobs/v1/claimer/early", "host:1");
+      await client.put("queues/jobs/v1/claim/early/1", `${id} ${entry?.modRevision}`);
+      expect([await jobs.promote(id), (await jobs.get(id))?.state]).to.deep.equal([false, "active"]);
+      expect(await storedKeys(client)).not.to.include(`delay/${id}`);
+    }),
+  );
+
+  it(
     "do not begin with a claim that arrives during a promotion",
     onOneNode(async ({ client, cluster, jobs }) => {
       const { id } = await jobs.add(null, { delayMs: 2_000 });
