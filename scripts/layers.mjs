@@ -35,7 +35,7 @@ const LAYERS = {
     ".",
     "commands",
     "server",
-    "embed formats from-etcd lock setup top txn",
+    "embed formats lock migration setup top txn",
     "cluster export",
     "connect",
     "input",

@@ -57,7 +57,7 @@ export const PROGRAMS = {
     node: [2, "the node", mutantsOf("node")],
     etcd: [2, "etcd's API and its HTTP/2 server", mutantsOf("etcd")],
     client: [2, "the client library", mutantsOf("client")],
-    cli: [3, "embedNode", mutantsOf("cli")],
+    cli: [3, "embedNode, and the import from etcd", mutantsOf("cli")],
     whole: [20, "the node, the state machine and the client, against random seeds of the whole-node simulator", "tests/sim/dist/mutants-main.js"],
   },
   bench: {

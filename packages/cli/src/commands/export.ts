@@ -17,6 +17,8 @@ import { argumentBytes } from "../input/byte-text.js";
 import { keyRangeOf, keyRangeOptions } from "../input/key-arguments.js";
 import type { KeyArguments } from "../input/key-arguments.js";
 import { counted } from "../input/numbers.js";
+import { toEtcdOptions } from "../migration/options.js";
+import type { ToEtcdArguments } from "../migration/options.js";
 import { demandReader } from "../output/reader-gone.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
@@ -25,7 +27,7 @@ import type { Span } from "../export/chunks.js";
 import { clusterOptions, encodingOption, textOption } from "../input/shared-options.js";
 
 interface ExportArguments
-  extends ClusterOptions, Omit<KeyArguments, "key">, ReadPointArguments, BackupArguments {
+  extends ClusterOptions, Omit<KeyArguments, "key">, ReadPointArguments, BackupArguments, ToEtcdArguments {
   readonly key: string | undefined;
   readonly snapshot: string | undefined;
 }
@@ -40,6 +42,16 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
     throw usageError("--config, --backup-key-file and --cluster need --snapshot with the backup's location");
   const span = spanOf(key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key }));
   const point = readPointOf(argv);
+  if (argv.toEtcd !== undefined) {
+    if (snapshot !== undefined || point !== 0)
+      throw usageError("--to-etcd copies the present, so it takes no --snapshot, --revision or --at");
+    // An unset variable would make --replace delete all other keys.
+    if (key === "") throw usageError("KEY is empty: leave it out to copy all keys");
+    await (await import("../migration/export-command.js")).exportToEtcd(context, argv, span);
+    return EXIT.done;
+  }
+  if (argv.replace || (argv.toCacert ?? argv.toCert ?? argv.toKey ?? argv.toUser) !== undefined)
+    throw usageError("--replace and the options that begin with --to- require --to-etcd");
   demandReader(context);
   const { clusterSource, snapshotSource } = await import("../export/export-source.js");
   if (snapshot !== undefined)
@@ -114,7 +126,9 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
     heading.describe,
     (command) =>
       backupOptions(
-        readPointOptions(keyRangeOptions(clusterOptions(command, "the time limit for each page"))),
+        toEtcdOptions(
+          readPointOptions(keyRangeOptions(clusterOptions(command, "the time limit for each page"))),
+        ),
       )
         .option("snapshot", textOption("read this snapshot file or backup location, not the cluster"))
         .positional("key", {
@@ -129,6 +143,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         )
         .example("$0 export > all.jsonl", "export all keys, without blocking writes")
         .example("$0 export user/ --prefix | gzip > users.jsonl.gz", "export one prefix")
+        .example("$0 export --to-etcd 10.0.0.1:2379 --replace", "make that etcd equal to the cluster")
         .example(
           "$0 export --snapshot shop.snap orders/17 | $0 import --if-absent",
           "bring one key back from a backup",

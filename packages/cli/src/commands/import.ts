@@ -12,8 +12,8 @@ import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
 import type { KeyImport, RecordImport } from "../export/key-import.js";
 import type { FormatArguments } from "../formats/command.js";
 import { FORMATS, formatHint } from "../formats/formats.js";
-import { fromEtcdOptions, wantsEtcd } from "../from-etcd/options.js";
-import type { FromEtcdArguments } from "../from-etcd/options.js";
+import { BUMP_REVISION, bumpOf, floorBeyond, fromEtcdOptions, wantsEtcd } from "../migration/options.js";
+import type { FromEtcdArguments } from "../migration/options.js";
 import { unescapeText } from "../input/arguments.js";
 import { isStandardInput } from "../input/standard-input.js";
 import { ExportReader } from "../export/export-reader.js";
@@ -32,10 +32,16 @@ interface ImportArguments extends FormatArguments, FromEtcdArguments {
 const PIPELINE_SIZE = 4;
 const SHOWN_FROM_KEYS = 10_000;
 
+interface Lines {
+  readonly lines: AsyncIterable<unknown>;
+  /** Only etcd's JSON has a revision that matters. */
+  readonly revision?: number;
+}
+
 /** Returns the lines of an export. Text of no known kind is read as one, so that the error names the bad line. */
-async function exportIn(input: NamedInput, warn: (text: string) => void): Promise<AsyncIterable<unknown>> {
+async function exportIn(input: NamedInput, warn: (text: string) => void): Promise<Lines> {
   const { chunks, kind, name } = input;
-  if (kind === null || kind.id === "export" || kind.id === "text") return chunks;
+  if (kind === null || kind.id === "export" || kind.id === "text") return { lines: chunks };
   if (kind.id === "etcd-json") return exportOfEtcdJson(input, warn);
   throw usageError(`${name} is ${kind.says}`, "BAD_INPUT");
 }
@@ -87,13 +93,15 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
     throw usageError(`${argv.dryRun ? "--dry-run" : "--into"} requires --format ${FORMATS.join("|")}`);
   if (argv.format !== undefined && argv.fromEtcd !== undefined)
     throw usageError("--format and --from-etcd cannot be used together");
-  if (wantsEtcd(argv)) return (await import("../from-etcd/command.js")).importFromEtcd(context, argv);
+  if (wantsEtcd(argv)) return (await import("../migration/import-command.js")).importFromEtcd(context, argv);
   const keysMax = argv.batch === undefined ? BATCH_KEYS : wholeNumber("--batch", argv.batch, 1);
   // This call fails early if there is no cluster, before the command waits for its input.
   if (isStandardInput(unescapeText(argv.file)) && !argv.dryRun)
     findEndpoints(argv.endpoints, context.env, context.cwd);
   const input = await openInput(context, argv.file, () => dataInput(argv, context));
   try {
+    if (bumpOf(argv) !== null && input.kind?.id !== "etcd-json")
+      throw usageError("--bump-revision requires --from-etcd, or the output of `etcdctl get -w json`");
     if (argv.format !== undefined) {
       await (await import("../formats/command.js")).importFormat(context, argv, input, keysMax);
       return EXIT.done;
@@ -113,7 +121,7 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
 async function importLines(
   context: Context,
   argv: ImportArguments,
-  input: AsyncIterable<unknown>,
+  { lines, revision }: Lines,
   keysMax: number,
 ): Promise<ExitCode> {
   const progress = new ProgressBar(context.err, {
@@ -125,10 +133,24 @@ async function importLines(
   const reader = new ExportReader((text) => warnings.push(text));
   const { keys, spared } = await withClient(context, argv, async (client) => {
     const { KeyImport } = await import("../export/key-import.js");
-    const batches = new KeyBatches(client, { pipelineSize: PIPELINE_SIZE, keysMax });
+    const bump = bumpOf(argv);
+    if (revision && bump !== null) await client.raiseRevision(floorBeyond(revision, bump));
+    else if (bump !== null)
+      throw usageError("--bump-revision needs a file with keys and etcd's revision", "BAD_INPUT");
+    else if (revision)
+      warnings.push(
+        `the keys get new revisions, so a watch that resumes from etcd's revision ${revision} may miss changes: restart etcd's clients, ` +
+          `or import with --bump-revision ${BUMP_REVISION}, which makes such a watch fail and compacts the cluster's history`,
+      );
+    // etcd's keys keep their order of creation only if each has a revision of its own.
+    const isOrdered = revision !== undefined && argv.batch === undefined;
+    const batches = new KeyBatches(
+      client,
+      isOrdered ? { pipelineSize: 16, keysMax: 1 } : { pipelineSize: PIPELINE_SIZE, keysMax },
+    );
     const keyImport = new KeyImport(client, batches, (text) => warnings.push(text), argv.ifAbsent);
     try {
-      return { keys: await putAll(reader, input, keyImport, progress), spared: keyImport.sparedKeys };
+      return { keys: await putAll(reader, lines, keyImport, progress), spared: keyImport.sparedKeys };
     } finally {
       progress.end();
       for (const text of warnings) context.err.write(`warning: ${text}\n`);
@@ -167,7 +189,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .example("$0 import .env --format env --into shop/", "DB_HOST becomes shop/DB_HOST")
         .example("$0 import users.jsonl.gz --json", '{"keys":1042}')
         .example(
-          "$0 import --from-etcd 10.0.0.1:2379 --follow",
+          "$0 import --from-etcd 10.0.0.1:2379 --follow --state move.json",
           "copy an etcd cluster and follow its changes until Ctrl-C",
         )
         .example("$0 import --from-etcd 10.0.0.1:2379 --from-prefix /service/", "copy one prefix only"),

@@ -30,7 +30,7 @@ export async function withClient<T>(
   context: Context,
   options: ClusterOptions,
   body: (client: Client, timeoutMs: number) => Promise<T>,
-  session: Pick<ConnectOptions, "sessionTtlMs"> = {},
+  session: Pick<ConnectOptions, "sessionTtlMs" | "clientName"> = {},
 ): Promise<T> {
   const timeoutMs = parseDuration("--timeout", options.timeout);
   const endpoints = findEndpoints(options.endpoints, context.env, context.cwd);

@@ -12,24 +12,30 @@ const INSTEAD = "`raftkv import --from-etcd HOST:PORT` copies the keys from a ru
 
 /**
  * Converts the output of `etcdctl get -w json` to the lines of an export. etcdctl writes keys and values in base64,
- * and omits every field that is empty or 0.
+ * and omits every field that is empty or 0. The lines are in the order of creation. `revision` is etcd's, or 0 if the
+ * file has none or gives no key.
  * @throws {CliError} BAD_INPUT, before any line is returned.
  */
 export async function exportOfEtcdJson(
   { chunks, name }: NamedInput,
   warn: (text: string) => void,
-): Promise<Readable> {
+): Promise<{ readonly lines: Readable; readonly revision: number }> {
   const bad = (what: string): CliError =>
     usageError(`${name} is JSON from etcdctl, but ${what}`, "BAD_INPUT");
-  const { count = 0, header: _header, kvs = [], more, ...others } = parse(await readAll(chunks, bad), bad);
+  const { count = 0, header, kvs = [], more, ...others } = parse(await readAll(chunks, bad), bad);
   const [other] = Object.keys(others);
   if (other !== undefined || !Array.isArray(kvs))
     throw bad(`not from \`etcdctl get -w json\`: it has the field ${JSON.stringify(other ?? "kvs")}`);
   const entries = kvs.map((kv: Fields | null, at) => {
     // The JSON gateway writes numbers as strings.
-    const { key, lease = 0, value = "" } = kv ?? {};
+    const { create_revision: created = 0, key, lease = 0, value = "" } = kv ?? {};
     if (!isBase64(key) || !isBase64(value)) throw bad(`kvs[${at}] lacks a key and a value in base64`);
-    return { keyBase64: key, valueBase64: value, lease: Number(lease) === 0 ? 0 : 1 };
+    return {
+      created: Number(created),
+      keyBase64: key,
+      valueBase64: value,
+      lease: Number(lease) === 0 ? 0 : 1,
+    };
   });
   if (entries.length === 0 && Number(count) > 0)
     throw bad("it only counts the keys: repeat it without --count-only");
@@ -42,10 +48,14 @@ export async function exportOfEtcdJson(
     );
   function* lines(): Generator<string> {
     yield headLine(0, entries.length);
-    for (const entry of entries) yield `${JSON.stringify(entry)}\n`;
+    for (const { created: _created, ...entry } of entries.sort((one, next) => one.created - next.created))
+      yield `${JSON.stringify(entry)}\n`;
     yield endLine(entries.length);
   }
-  return Readable.from(lines());
+  const revision = entries.some(({ lease }) => lease === 0)
+    ? Number((header as Fields | null)?.["revision"])
+    : 0;
+  return { lines: Readable.from(lines()), revision: Number.isSafeInteger(revision) ? revision : 0 };
 }
 
 function readAll(chunks: AsyncIterable<Buffer>, bad: (what: string) => CliError): Promise<Buffer> {

@@ -3,8 +3,19 @@ import type { Mutant } from "@raftkv/kit";
 
 const inService = (file: string) => mutantsIn(file, "embed/service");
 const inProcess = (file: string) => mutantsIn(file, "embed/embed");
+const fence = mutantsIn("migration/fence.ts", "migration/fence");
 
 export const MUTANTS: readonly Mutant[] = [
+  fence("E8", "an import overwrites a key that was put after its check", [
+    "lessThan(checked + 1)",
+    "lessThan(checked + 2)",
+  ]),
+  fence("E8", "an import revives a key that was deleted after its check", [
+    "modRevision.greaterThan(0), ",
+    "",
+  ]),
+  fence("E8", "an import writes without a check", ["      await this.#check();\n", ""]),
+  fence("E8", "a compaction hides a deletion from an import", ["count === keys", "count <= keys"]),
   inService("embed/child.ts")("C14", "a node outlives its service", [
     'channel.once("close", () => resolve())',
     'channel.once("timeout", () => resolve())',

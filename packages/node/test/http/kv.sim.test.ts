@@ -27,7 +27,11 @@ describe("/kv under faults", () => {
         else expect(status).to.be.oneOf([412, 503]);
       };
       const writer = async (): Promise<void> => {
-        while (!isOver) await update().then(() => pause(random.between(1, 80)));
+        for (;;) {
+          await update();
+          if (isOver) return;
+          await pause(random.between(1, 80));
+        }
       };
       const faults = async (): Promise<void> => {
         for (let round = 0; round < 4; round += 1) {

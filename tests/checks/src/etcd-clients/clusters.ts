@@ -1,6 +1,6 @@
 import { until } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
-import { EtcdProcesses } from "../etcd/etcd-processes.js";
+import { EtcdProcesses } from "@raftkv/kit/harness/etcd-processes";
 
 /** A three-member cluster of either etcd or raftkv. */
 export interface Cluster {

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { atExit, log, option, runProgram, skipped } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
-import { etcdMissing, versionOf } from "../etcd/etcd-processes.js";
+import { etcdMissing, versionOf } from "@raftkv/kit/harness/etcd-processes";
 import { leaderAmong, startEtcd, startRaftkv } from "./clusters.js";
 import type { Cluster } from "./clusters.js";
 import { ALL_PROGRAMS, RANGE_STREAM, RESTARTS, languageMissing, prepare } from "./installs.js";

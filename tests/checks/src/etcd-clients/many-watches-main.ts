@@ -1,6 +1,6 @@
 import { log, option, runProgram } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
-import { etcdMissing, versionOf } from "../etcd/etcd-processes.js";
+import { etcdMissing, versionOf } from "@raftkv/kit/harness/etcd-processes";
 import { leaderAmong, startEtcd, startRaftkv } from "./clusters.js";
 import type { Cluster } from "./clusters.js";
 import { ManyWatches } from "./many-watches.js";

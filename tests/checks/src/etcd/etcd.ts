@@ -1,4 +1,4 @@
-import { EtcdProcesses } from "./etcd-processes.js";
+import { EtcdProcesses } from "@raftkv/kit/harness/etcd-processes";
 import type { Request } from "./requests.js";
 
 /**

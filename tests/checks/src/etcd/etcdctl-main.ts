@@ -6,7 +6,7 @@ import type { Values } from "@raftkv/kit";
 import { AS_DEPLOYED, RAFTKV, startCluster } from "@raftkv/kit/cluster";
 import type { NodeProcesses } from "@raftkv/kit/cluster";
 import { freePorts } from "@raftkv/node";
-import { EtcdProcesses, etcdMissing, versionOf } from "./etcd-processes.js";
+import { EtcdProcesses, etcdMissing, versionOf } from "@raftkv/kit/harness/etcd-processes";
 import { SCRIPT } from "./etcdctl-script.js";
 import type { Step } from "./etcdctl-script.js";
 import { EtcdctlSession } from "./etcdctl-session.js";

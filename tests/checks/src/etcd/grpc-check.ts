@@ -3,7 +3,7 @@ import { GrpcClient, Lease, StatusError, Watch } from "@raftkv/etcd";
 import type { Event, Id, Init, WatchCreateRequest } from "@raftkv/etcd";
 import { Random } from "@raftkv/kit";
 import { AS_DEPLOYED, startCluster } from "@raftkv/kit/cluster";
-import { EtcdProcesses, versionOf } from "./etcd-processes.js";
+import { EtcdProcesses, versionOf } from "@raftkv/kit/harness/etcd-processes";
 import { GrpcRequests } from "./grpc-requests.js";
 import type { GrpcRequest } from "./grpc-requests.js";
 

@@ -1,6 +1,6 @@
 import { Random, log, option, runProgram, skipped } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
-import { etcdMissing } from "./etcd-processes.js";
+import { etcdMissing } from "@raftkv/kit/harness/etcd-processes";
 import { Etcd } from "./etcd.js";
 import { sameOverGrpc } from "./grpc-check.js";
 import { Raftkv } from "./raftkv.js";

@@ -5,44 +5,45 @@ import { isTransient } from "./link.js";
 import type { Link } from "./link.js";
 
 const REOPEN_MS = 250;
+/** The watch reads this far ahead, so that a busy etcd is copied in large rounds. */
+const AHEAD_BYTES = 4 * 1024 * 1024;
 
 /** A watch on the imported keys in etcd, which reopens itself after a failure. */
 export class Changes {
   readonly #source: Link;
   #stream: GrpcStream<WatchRequest, WatchResponse> | null = null;
-  /** The result that `next` has not consumed yet. A null response means that the stream has ended. */
-  #pending: { readonly response: WatchResponse | null; readonly error?: unknown } | null = null;
+  #responses: WatchResponse[] = [];
+  #bytes = 0;
+  #end: { readonly error?: unknown } | null = null;
   #wake: (() => void) | null = null;
 
   constructor(source: Link) {
     this.#source = source;
   }
 
-  /** Returns the next response, or null after `waitMs` or a failure. If no watch is open, opens one at `revision`. */
-  async next(revision: number, waitMs: number): Promise<WatchResponse | null> {
+  /** Returns the responses that have come, or none after `waitMs` or a failure. If no watch is open, opens one at `revision`. */
+  async next(revision: number, waitMs: number): Promise<WatchResponse[]> {
     const stream = this.#stream ?? (await this.#open(revision));
-    if (this.#pending === null) {
+    if (this.#responses.length === 0 && this.#end === null) {
       const timer = setTimeout(() => this.#wake?.(), waitMs);
       await new Promise<void>((resolve) => (this.#wake = resolve));
       clearTimeout(timer);
     }
-    if (this.#pending === null) return null;
-    const { error, response } = this.#pending;
-    this.#pending = null;
-    if (response !== null) {
-      this.#read(stream);
-      return response;
-    }
+    if (this.#bytes >= AHEAD_BYTES) this.#read(stream);
+    this.#bytes = 0;
+    if (this.#responses.length > 0 || this.#end === null) return this.#responses.splice(0);
+    const { error } = this.#end;
     this.close();
     if (error !== undefined && !isTransient(error)) throw error;
+    // Behind a proxy, the connection outlives etcd, and only a new one checks whether etcd has gone back.
+    this.#source.moveOn();
     await delay(REOPEN_MS);
-    return null;
+    return [];
   }
 
   close(): void {
     this.#stream?.cancel();
-    this.#stream = null;
-    this.#pending = null;
+    [this.#stream, this.#responses, this.#bytes, this.#end] = [null, [], 0, null];
   }
 
   async #open(start_revision: number): Promise<GrpcStream<WatchRequest, WatchResponse>> {
@@ -58,7 +59,12 @@ export class Changes {
   #read(stream: GrpcStream<WatchRequest, WatchResponse>): void {
     const tell = (response: WatchResponse | null, error?: unknown): void => {
       if (this.#stream !== stream) return;
-      this.#pending = { response, error };
+      if (response === null) this.#end = { error };
+      else {
+        this.#responses.push(response);
+        for (const { kv } of response.events) this.#bytes += (kv?.key.length ?? 0) + (kv?.value.length ?? 0);
+        if (this.#bytes < AHEAD_BYTES) this.#read(stream);
+      }
       this.#wake?.();
     };
     stream.next().then(tell, (error: unknown) => tell(null, error));

@@ -1,48 +1,19 @@
 import { expect } from "chai";
-import { spawn, spawnSync } from "node:child_process";
+import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
-import { rmSync } from "node:fs";
 import { Auth, GrpcClient, KV, Lease, Watch, etcdApi } from "@raftkv/etcd";
-import type { Id } from "@raftkv/etcd";
 import { freePorts } from "@raftkv/node";
-import { temporaryDirectory, until } from "@raftkv/kit";
+import { EtcdProcesses, etcdMissing } from "@raftkv/kit/harness/etcd-processes";
+import { until } from "@raftkv/kit";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { startCluster } from "@raftkv/kit/cluster";
 import { RAFTKV } from "../support/process.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
+import { ALL, Side } from "./side.js";
 
-const ALL = { key: Buffer.of(0), range_end: Buffer.of(0) };
 const LARGE_ID = 7_587_869_000_000_000_001n;
 const TTL = 600;
-
-/** One address that speaks etcd's API. Each call has its own connection, since the tests restart servers. */
-class Side {
-  endpoint = "";
-
-  readonly call: GrpcClient["call"] = async (method, request) => {
-    const client = new GrpcClient(`http://${this.endpoint}`);
-    return client.call(method, request).finally(() => client.close());
-  };
-
-  async put(key: string, value = "", lease: Id = 0): Promise<number> {
-    const { header } = await this.call(KV.Put, { key: Buffer.from(key), value: Buffer.from(value), lease });
-    return header?.revision ?? 0;
-  }
-
-  async contents(): Promise<string[]> {
-    const { kvs } = await this.call(KV.Range, ALL);
-    const { leases } = await this.call(Lease.LeaseLeases, {});
-    const keys = kvs.map(({ key, lease, value }) => `${key.toString("hex")}=${value.toString()} ${lease}`);
-    return [...keys, ...leases.map(({ ID }) => `lease ${ID}`).sort()];
-  }
-
-  async clear(): Promise<void> {
-    await this.call(KV.DeleteRange, ALL);
-    for (const { ID } of (await this.call(Lease.LeaseLeases, {})).leases)
-      await this.call(Lease.LeaseRevoke, { ID });
-  }
-}
 
 describe("import --from-etcd", () => {
   const [source, target] = [new Side(), new Side()];
@@ -109,9 +80,6 @@ describe("import --from-etcd", () => {
     run.child.kill("SIGCONT");
     await isEqual("what was compacted arrives");
     expect(run.said).to.include("etcd has compacted revisions that were not copied yet; copying again");
-
-    await target.call(Lease.LeaseRevoke, { ID: LARGE_ID });
-    await isEqual("a lease that the cluster lost comes back");
 
     run.child.kill("SIGSTOP");
     let last = 0;
@@ -189,21 +157,15 @@ describe("import --from-etcd", () => {
   });
 
   it("copies a real etcd that demands a user", async function () {
-    if (spawnSync("etcd", ["--version"]).error !== undefined) {
-      process.stdout.write("      skipped: etcd is not installed (Debian: apt-get install etcd-server)\n");
+    const missing = etcdMissing("etcd");
+    if (missing !== null) {
+      console.log(`      skipped: ${missing}`);
       this.skip();
     }
-    const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
-    const dir = temporaryDirectory();
-    const flags = [
-      `--listen-client-urls=${client} --advertise-client-urls=${client} --listen-peer-urls=${peer}`,
-      `--initial-advertise-peer-urls=${peer} --initial-cluster=default=${peer} --bcrypt-cost=4`,
-    ];
-    const child = spawn("etcd", [`--data-dir=${dir}`, ...flags.join(" ").split(" ")], { stdio: "ignore" });
-    const ended = once(child, "close");
+    const server = await EtcdProcesses.start("etcd", 1, { "bcrypt-cost": "4" });
     try {
-      const etcd = Object.assign(new Side(), { endpoint: new URL(client ?? "").host });
-      await until("etcd serves", () => etcd.put("plain", "1").catch(() => null));
+      const etcd = new Side(server.endpoints[0]);
+      await etcd.put("plain", "1");
       await etcd.put("leased", "2", (await etcd.call(Lease.LeaseGrant, { TTL })).ID);
       const contents = await etcd.contents();
       await etcd.call(Auth.UserAdd, { name: "root", password: "a:b" });
@@ -212,15 +174,13 @@ describe("import --from-etcd", () => {
       await etcd.call(Auth.AuthEnable, {});
       const refused = await raftkv(argumentsFor(etcd.endpoint));
       expect(refused.err).to.match(/--from-user must name .*\(ETCD_REFUSED\)/);
-      const { code, err } = await raftkv(argumentsFor(`${client}`, "--from-user", "root"), {
+      const { code, err } = await raftkv(argumentsFor(`http://${etcd.endpoint}`, "--from-user", "root"), {
         env: { RAFTKV_FROM_PASSWORD: "a:b" },
       });
       expect(code, err).to.equal(0);
       expect(await target.contents()).to.deep.equal(contents);
     } finally {
-      child.kill("SIGKILL");
-      await ended;
-      rmSync(dir, { recursive: true, force: true });
+      await server.stop();
     }
   });
 });

@@ -7,10 +7,12 @@ import { EXIT } from "../base/exit-codes.js";
 import type { EtcdRange } from "./all-keys.js";
 
 const RETRY_MS = 250;
+/** How long a cluster may be unreachable before the copy fails. */
+export const RETRY_FOR_MS = 60_000;
 /** The default timeout for a call. It is long enough to read one page of a large range. */
 const CALL_MS = 60_000;
 /** The timeout for a small request, after which the link tries another member. */
-const SMALL_CALL_MS = 10_000;
+export const SMALL_CALL_MS = 10_000;
 /** Matches the errors that a retry may fix. A retry logs in again, and uses the next member if there is one. */
 const TRANSIENT_MESSAGE =
   /too many requests|invalid auth token|revision of auth store is old|not supported for learner/;
@@ -43,6 +45,12 @@ interface Connected {
 export class Link {
   /** How long a call is retried, measured from the call's start. A new value also applies to calls in progress. */
   retryForMs: number;
+  /** Checks each new connection before any call uses it. */
+  onConnected: ((client: GrpcClient, options: CallOptions) => Promise<unknown>) | null = null;
+  hasToken = false;
+  hasCertificate = false;
+  /** The last error that was not retried. */
+  refusal: unknown = null;
   readonly name: string;
   /** All requests stay within this range, because the logged-in user may have no permission outside it. */
   readonly range: EtcdRange;
@@ -54,6 +62,7 @@ export class Link {
   #turn = 0;
   #hasWorked = false;
   #isLost = false;
+  #askedMs: number | null = null;
 
   constructor(options: LinkOptions, retryForMs: number) {
     this.#options = options;
@@ -65,6 +74,11 @@ export class Link {
 
   get clusterId(): Id | null {
     return this.#clusterId;
+  }
+
+  /** How long the calls have been waiting for any answer. */
+  get silentMs(): number {
+    return this.#askedMs === null ? 0 : performance.now() - this.#askedMs;
   }
 
   /** Makes a unary call with retries, so the request may arrive more than once. See `attempt` for the errors. */
@@ -90,15 +104,20 @@ export class Link {
     const startMs = performance.now();
     for (let failures = 1; ; failures += 1) {
       const turn = this.#turn;
+      this.#askedMs ??= performance.now();
       try {
         const { client, metadata } = await (this.#connected ??= this.#connect());
         const answer = await act(client, { metadata, signal: AbortSignal.timeout(limitMs) });
         if (this.#isLost) warn(`${name} answers again`);
         this.#isLost = false;
         this.#hasWorked = true;
+        this.#askedMs = null;
         return answer;
       } catch (error) {
-        if (!isTransient(error) || this.#closed.signal.aborted) throw error;
+        if (!isTransient(error) || this.#closed.signal.aborted) {
+          [this.refusal, this.#askedMs] = [error, null];
+          throw error;
+        }
         if (turn === this.#turn) this.moveOn();
         if (failures % addresses.length !== 0) continue;
         const cause = /\(caused by: (.*)\)$/s.exec(error.message)?.[1] ?? error.message;
@@ -140,8 +159,11 @@ export class Link {
     const probe = { key: this.range.key, count_only: true, serializable: true };
     const { header } = await client.call(KV.Range, probe, { metadata, signal });
     this.#clusterId ??= header?.cluster_id ?? 0;
-    if (header?.cluster_id === this.#clusterId) return { client, metadata };
-    throw new StatusError({ code: STATUS.unavailable, message: `${address} belongs to another cluster` });
+    if (header?.cluster_id !== this.#clusterId)
+      throw new StatusError({ code: STATUS.unavailable, message: `${address} belongs to another cluster` });
+    [this.hasToken, this.hasCertificate] = ["token" in metadata, tls?.cert !== undefined];
+    await this.onConnected?.(client, { metadata, signal });
+    return { client, metadata };
   }
 
   async #tokenOf(client: GrpcClient): Promise<{ readonly token?: string }> {
@@ -163,6 +185,9 @@ export class Link {
 export function isEtcdError(error: unknown, text: string): boolean {
   return error instanceof StatusError && error.message.endsWith(text);
 }
+
+export const isCompacted = (error: unknown): boolean =>
+  isEtcdError(error, "required revision has been compacted");
 
 export function isTransient(error: unknown): error is StatusError {
   if (!(error instanceof StatusError)) return false;

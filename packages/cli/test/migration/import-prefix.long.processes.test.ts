@@ -3,7 +3,7 @@ import { etcdApi } from "@raftkv/etcd";
 import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
-import { Command, Program, RAFTKV } from "./running.js";
+import { Command, Program, RAFTKV } from "../long-running/running.js";
 
 describe("import --from-etcd of a prefix", () => {
   let source: Client;

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { atExit, until } from "@raftkv/kit";
+import { atExit, until } from "../index.js";
 import { freePorts } from "@raftkv/node";
 
 /** Returns a message if etcd is not installed, or null. */
@@ -18,18 +18,20 @@ export function versionOf(program: string, argument = "--version"): string {
   return /\d+\.\d+\.\d+/.exec(spawnSync(program, [argument], { encoding: "utf8" }).stdout)?.[0] ?? "unknown";
 }
 
+type Flags = Readonly<Record<string, string>>;
+
 /** A real etcd cluster on loopback, with members n1, n2 and so on. It is killed when this process exits. */
 export class EtcdProcesses {
   readonly endpoints: readonly string[];
   readonly peers: readonly string[];
-  readonly #processes: readonly ChildProcess[];
+  #processes: readonly ChildProcess[];
   readonly #directory = mkdtempSync(join(tmpdir(), "raftkv-etcd-"));
   readonly #leaveAtExit = atExit(() => {
     for (const process of this.#processes) process.kill("SIGKILL");
     rmSync(this.#directory, { recursive: true, force: true });
   });
 
-  private constructor(program: string, ports: readonly number[]) {
+  private constructor(program: string, ports: readonly number[], more: Flags) {
     const addresses = ports.map((port) => `127.0.0.1:${port}`);
     this.endpoints = addresses.slice(0, ports.length / 2);
     this.peers = addresses.slice(ports.length / 2);
@@ -44,6 +46,7 @@ export class EtcdProcesses {
         "initial-cluster": this.peers.map((one, index) => `n${index + 1}=http://${one}`).join(","),
         logger: "zap",
         "log-level": "fatal",
+        ...more,
       };
       const args = Object.entries(settings).map(([name, value]) => `--${name}=${value}`);
       return spawn(program, args, { stdio: ["ignore", "ignore", "inherit"] });
@@ -51,19 +54,31 @@ export class EtcdProcesses {
   }
 
   /** Resolves when every member serves requests. */
-  static async start(program: string, members: number): Promise<EtcdProcesses> {
-    const etcd = new EtcdProcesses(program, await freePorts(2 * members));
-    try {
-      for (const endpoint of etcd.endpoints)
-        await until("etcd serves", async () => {
-          const request = { method: "POST", body: '{"key":"YQ=="}', signal: AbortSignal.timeout(10_000) };
-          return (await fetch(`http://${endpoint}/v3/kv/range`, request)).ok ? true : null;
-        });
-    } catch (error) {
+  static async start(program: string, members: number, flags: Flags = {}): Promise<EtcdProcesses> {
+    const etcd = new EtcdProcesses(program, await freePorts(2 * members), flags);
+    await etcd.#serving().catch(async (error: unknown) => {
       await etcd.stop();
       throw error;
-    }
+    });
     return etcd;
+  }
+
+  /** Kills all members, and starts them again with the same flags. */
+  async restart({ isEmpty = false } = {}): Promise<void> {
+    for (const endpoint of this.endpoints) await this.kill(endpoint);
+    if (isEmpty) rmSync(this.#directory, { recursive: true });
+    this.#processes = this.#processes.map(({ spawnargs, spawnfile }) =>
+      spawn(spawnfile, spawnargs.slice(1), { stdio: "ignore" }),
+    );
+    await this.#serving();
+  }
+
+  async #serving(): Promise<void> {
+    for (const endpoint of this.endpoints)
+      await until("etcd serves", async () => {
+        const request = { method: "POST", body: '{"key":"YQ=="}', signal: AbortSignal.timeout(10_000) };
+        return (await fetch(`http://${endpoint}/v3/kv/range`, request)).ok;
+      });
   }
 
   /** Sends SIGKILL, and resolves when the member has exited. */

@@ -2,11 +2,20 @@ import type { Argv } from "yargs";
 import { flagOption, textOption } from "../input/shared-options.js";
 import { usageError } from "../base/errors.js";
 import { bytesOf } from "../input/arguments.js";
+import { wholeNumber } from "../input/numbers.js";
 
 /** How far above etcd's revision the target starts. The gap is so large that etcd cannot catch up during an import. */
 export const BUMP_REVISION = 1_000_000_000;
 
+/** A client that has seen `latest` resumes its watch at `latest` + 1, which fails only below the compaction floor. */
+export const floorBeyond = (latest: number, bump: number): number => latest + 2 + bump;
+
+export const bumpOf = ({ bumpRevision }: FromEtcdArguments): number | null =>
+  bumpRevision === undefined ? null : wholeNumber("--bump-revision", bumpRevision, 1);
+
 export interface FromEtcdArguments {
+  readonly state: string | undefined;
+  readonly withUsers: boolean;
   readonly fromEtcd: string | undefined;
   readonly fromPrefix: string | undefined;
   readonly follow: boolean;
@@ -26,10 +35,15 @@ export function fromEtcdOptions<T>(parser: Argv<T>) {
       textOption("copy only keys with this prefix, and leave the cluster's other keys alone"),
     )
     .option("follow", flagOption("keep copying etcd's changes until Ctrl-C"))
+    .option(
+      "state",
+      textOption("remember the import in this file, so that the same command safely resumes it"),
+    )
+    .option("with-users", flagOption("copy etcd's roles, grants and users too, without passwords"))
     .option("replace", flagOption("allow a cluster that has keys, and delete the keys that are not in etcd"))
     .option(
       "bump-revision",
-      textOption("how far above etcd's revision the cluster starts", String(BUMP_REVISION)),
+      textOption("how far above etcd's revision the cluster starts", `${BUMP_REVISION}; none for a file`),
     )
     .option("from-cacert", textOption("use TLS for etcd and trust the CA in this PEM file"))
     .option("from-cert", textOption("the client certificate for etcd (PEM)"))
@@ -61,7 +75,8 @@ export function wantsEtcd(
     "--from-prefix": argv.fromPrefix,
     "--follow": argv.follow,
     "--replace": argv.replace,
-    "--bump-revision": argv.bumpRevision,
+    "--state": argv.state,
+    "--with-users": argv.withUsers,
     "--from-cacert": argv.fromCacert,
     "--from-cert": argv.fromCert,
     "--from-key": argv.fromKey,
@@ -69,4 +84,21 @@ export function wantsEtcd(
   }).find(([, value]) => value !== undefined && value !== false);
   if (given !== undefined) throw usageError(`${given[0]} requires --from-etcd`);
   return false;
+}
+
+export interface ToEtcdArguments extends Record<
+  `to${"Etcd" | "Cacert" | "Cert" | "Key" | "User"}`,
+  string | undefined
+> {
+  readonly replace: boolean;
+}
+
+export function toEtcdOptions<T>(parser: Argv<T>) {
+  return parser
+    .option("to-etcd", textOption("copy the keys, leases and times to live to the etcd at HOST:PORT,…"))
+    .option("replace", flagOption("delete etcd's keys in the range that the cluster does not have"))
+    .option("to-cacert", textOption("use TLS for etcd and trust the CA in this PEM file"))
+    .option("to-cert", textOption("the client certificate for etcd (PEM)"))
+    .option("to-key", textOption("the certificate's private key (PEM)"))
+    .option("to-user", textOption("log in to etcd as this user, with the password in $RAFTKV_TO_PASSWORD"));
 }

@@ -1,6 +1,6 @@
 import { KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { KeyValue } from "@raftkv/etcd";
-import { spanOf } from "../export/chunks.js";
+import type { Span } from "../export/chunks.js";
 import { naming, quoted } from "../export/naming.js";
 import type { Link } from "./link.js";
 
@@ -11,25 +11,34 @@ const FIRST_PAGE_KEYS = 32;
 const PAGE_KEYS_MAX = 1_000;
 const PAGE_BYTES = 8 * 1024 * 1024;
 
-/** The keys to import, as a range in etcd's API. */
+/** The keys to copy, as a range in etcd's API. */
 export interface EtcdRange {
   readonly key: Uint8Array;
   readonly range_end: Uint8Array;
 }
 
-/** @param prefix the prefix to import, or null for all keys. */
-export function rangeOf(prefix: Buffer | null): EtcdRange {
-  return { key: prefix ?? ZERO, range_end: (prefix === null ? null : spanOf({ prefix }).end) ?? ZERO };
+export function rangeOf({ end, start }: Span): EtcdRange {
+  return { key: start.length === 0 ? ZERO : start, range_end: end ?? ZERO };
 }
+
+export const isWithin = ({ key: start, range_end: end }: EtcdRange, key: Buffer): boolean =>
+  key.compare(start) >= 0 && (end === ZERO || key.compare(end) < 0);
 
 export async function countKeys(link: Link, revision = 0): Promise<number> {
   return (await link.call(KV.Range, { ...link.range, revision, count_only: true })).count;
 }
 
-/** Checks whether any key that exists at `revision` was modified after revision `since`. */
-export async function hasPutSince(link: Link, since: number, revision: number): Promise<boolean> {
+/** Checks that no key was put after `since`, when there were `keys` keys, and that none was therefore deleted. */
+export async function isUnchanged(
+  link: Link,
+  since: number,
+  revision: number,
+  keys: number,
+): Promise<boolean> {
+  if (revision === since) return true;
   const bounds = { revision, min_mod_revision: since + 1, limit: 1, keys_only: true };
-  return (await link.call(KV.Range, { ...link.range, ...bounds })).kvs.length > 0;
+  const { count, kvs } = await link.call(KV.Range, { ...link.range, ...bounds });
+  return kvs.length === 0 && count === keys;
 }
 
 /** Yields every key in the link's range, in order. With revision 0, each page is read at the latest revision. */

@@ -1,0 +1,145 @@
+// Both directions copy in three steps: they plan by reading both sides, write in the order of creation, and compare.
+import { KV } from "@raftkv/etcd";
+import type { Id, KeyValue } from "@raftkv/etcd";
+import { CliError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import { quoted } from "../export/naming.js";
+import type { Link } from "./link.js";
+
+/** A plan keeps this many bytes of values. It reads the others again when their turn comes. */
+const KEPT_BYTES_MAX = 128 * 1024 * 1024;
+export const ROUND_KEYS = 1_000;
+const ROUND_BYTES = 8 * 1024 * 1024;
+
+export interface Change {
+  readonly key: Buffer;
+  /** Null deletes the key. */
+  readonly value: Buffer | null;
+  readonly lease: Id;
+  /** Whether the target has the key before this change. */
+  readonly exists: boolean;
+  /** Neighbours of one group may share a revision. */
+  readonly group: number;
+}
+
+/** Keys and values are Latin-1 text here, which takes far less memory than a buffer for each. */
+interface Planned {
+  readonly key: string;
+  readonly value: string | null;
+  readonly bytes: number;
+  readonly lease: Id;
+  readonly created: number;
+  /** The target's revision of creation, or 0. */
+  readonly createdThere: number;
+  step: "none" | "update" | "create" | "recreate";
+}
+
+export interface Plan {
+  readonly keys: number;
+  /** The keys that only the target has. */
+  readonly surplus: readonly string[];
+  readonly puts: readonly Planned[];
+  readonly leases: ReadonlySet<Id>;
+}
+
+export type Pair = readonly [source: KeyValue | undefined, target: KeyValue | undefined];
+type Keys = AsyncGenerator<KeyValue, undefined>;
+
+/** Merges both sides by key. */
+export async function* pairsOf(source: Keys, target: Keys): AsyncGenerator<Pair> {
+  let { value: other } = await target.next();
+  for await (const kv of source) {
+    for (; other !== undefined && other.key.compare(kv.key) < 0; other = (await target.next()).value)
+      yield [undefined, other];
+    const isSame = other?.key.equals(kv.key) === true;
+    yield [kv, isSame ? other : undefined];
+    if (isSame) other = (await target.next()).value;
+  }
+  for (; other !== undefined; other = (await target.next()).value) yield [undefined, other];
+}
+
+export const isEqual = ([kv, other]: Pair): boolean =>
+  kv !== undefined && other?.lease === kv.lease && other.value.equals(kv.value);
+
+export async function planCopy(pairs: AsyncIterable<Pair>, isDone = isEqual): Promise<Plan> {
+  const [surplus, all, leases] = [[] as string[], [] as Planned[], new Set<Id>()];
+  let keptBytes = 0;
+  for await (const [kv, other] of pairs) {
+    const key = ((kv ?? other) as KeyValue).key.toString("latin1");
+    if (kv === undefined) surplus.push(key);
+    else {
+      const {
+        create_revision: created,
+        lease,
+        value: { length: bytes },
+      } = kv;
+      const step = other === undefined ? "create" : isDone([kv, other]) ? "none" : "update";
+      const value =
+        step !== "none" && (keptBytes += bytes) <= KEPT_BYTES_MAX ? kv.value.toString("latin1") : null;
+      all.push({ key, value, bytes, lease, created, createdThere: other?.create_revision ?? 0, step });
+      leases.add(lease);
+    }
+  }
+  all.sort((one, other) => one.created - other.created);
+  // Each kind keeps its own order, or one old lock that has expired in the target would cause a rewrite of all keys.
+  for (const isLeased of [true, false]) markMisplaced(all.filter(({ lease }) => (lease !== 0) === isLeased));
+  return { keys: all.length, surplus, puts: all.filter(({ step }) => step !== "none"), leases };
+}
+
+/** Marks the keys that the target has created too early. Locks and queues serve their keys in the order of creation. */
+function markMisplaced(keys: readonly Planned[]): void {
+  let [latest, ofOlder] = [0, 0];
+  for (const [at, key] of keys.entries()) {
+    if (key.created !== keys[at - 1]?.created) ofOlder = latest;
+    if (key.step !== "create" && key.createdThere <= ofOlder) key.step = "recreate";
+    latest = key.createdThere <= ofOlder ? Infinity : Math.max(latest, key.createdThere);
+  }
+}
+
+/** Yields the plan's changes in rounds, each with the number of keys that are done after it. */
+export async function* roundsOf(
+  { puts, surplus }: Plan,
+  source: Link,
+  revision: number,
+): AsyncGenerator<[Change[], number]> {
+  const deletion = (key: string): Change => ({
+    key: Buffer.from(key, "latin1"),
+    value: null,
+    lease: 0,
+    exists: true,
+    group: 0,
+  });
+  const change = async ({ created, key: name, lease, step, value: kept }: Planned): Promise<Change> => {
+    const key = Buffer.from(name, "latin1");
+    const value =
+      kept === null
+        ? ((await source.call(KV.Range, { key, revision })).kvs[0] as KeyValue).value
+        : Buffer.from(kept, "latin1");
+    return { key, value, lease, exists: step === "update", group: step === "update" ? 0 : created };
+  };
+  for (let at = 0; at < surplus.length; at += ROUND_KEYS)
+    yield [surplus.slice(at, at + ROUND_KEYS).map(deletion), at];
+  for (let from = 0, to = 0; from < puts.length; from = to) {
+    for (let bytes = 0; to < puts.length && to - from < ROUND_KEYS && bytes < ROUND_BYTES; to += 1)
+      bytes += puts[to]?.bytes ?? 0;
+    const part = puts.slice(from, to);
+    // The values are read before their keys are deleted, because the source may fail.
+    const changes = await Promise.all(part.map(change));
+    const misplaced = part.filter(({ step }) => step === "recreate").map(({ key }) => deletion(key));
+    if (misplaced.length > 0) yield [misplaced, surplus.length + from];
+    yield [changes, surplus.length + to];
+  }
+}
+
+/** @throws {CliError} SIDES_DIFFER. */
+export async function requireEqual(pairs: AsyncIterable<Pair>, isFine = isEqual): Promise<void> {
+  for await (const pair of pairs) {
+    if (isFine(pair)) continue;
+    const key = quoted(((pair[0] ?? pair[1]) as KeyValue).key);
+    throw new CliError(
+      "SIDES_DIFFER",
+      EXIT.refused,
+      `etcd and the cluster differ in the key ${key} after the copy: stop their other writers, and copy again`,
+    );
+  }
+}

@@ -1,0 +1,110 @@
+import { streamOfKey } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import type { KeyValue } from "@raftkv/etcd";
+import type { Context } from "../base/context.js";
+import { usageError } from "../base/errors.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
+import { chunksOf, isIn, streamsIn } from "../export/chunks.js";
+import type { Span } from "../export/chunks.js";
+import { Lifetimes } from "../export/lifetimes.js";
+import { quoted } from "../export/naming.js";
+import { counted } from "../input/numbers.js";
+import { say, sayJson } from "../output/output.js";
+import { allKeys, countKeys, isUnchanged } from "./all-keys.js";
+import { pairsOf, planCopy, requireEqual } from "./copy.js";
+import type { Plan } from "./copy.js";
+import { EtcdWriter } from "./etcd-writer.js";
+import { Leases } from "./leases.js";
+import { RETRY_FOR_MS } from "./link.js";
+import type { ToEtcdArguments } from "./options.js";
+import { withSides } from "./sides.js";
+import type { Sides } from "./sides.js";
+import { stepsFrom } from "./steps.js";
+import { repeat } from "./tasks.js";
+import { lostProtection } from "./users.js";
+
+type Arguments = ClusterOptions & ToEtcdArguments;
+
+export function exportToEtcd(context: Context, argv: Arguments, span: Span): Promise<void> {
+  const { toCacert: cacert, toCert: cert, toEtcd: endpoints, toKey: tlsKey, toUser: user } = argv;
+  return withSides(context, argv, { way: "to", span, endpoints, cacert, cert, tlsKey, user }, (sides) =>
+    withClient(context, argv, (client) => copyOnce(context, argv, { ...sides, client, span })),
+  );
+}
+
+async function copyOnce(
+  context: Context,
+  argv: Arguments,
+  parts: Sides & { client: Client; span: Span },
+): Promise<void> {
+  const { client, cluster, etcd, span, warn } = parts;
+  await parts.connect();
+  const [revision, timeoutMs] = [await cluster.revision(), RETRY_FOR_MS];
+  const writer = new EtcdWriter(
+    etcd,
+    await Lifetimes.read(client, span, { asked: revision, timeoutMs, warn: () => {} }),
+  );
+  const streams = await streamsIn(client, span, { timeoutMs });
+  const isOrdinary = ({ key }: KeyValue): boolean =>
+    streamOfKey(key) === null || !streams.some(({ name }) => isIn(chunksOf(name), key));
+  const steps = stepsFrom(cluster, revision, context.err);
+  const pairs = (doing: string) => pairsOf(steps.keys(doing, isOrdinary), allKeys(etcd, 0));
+  const plan = await planCopy(pairs("reading"), writer.isCopied);
+  // The wrong cluster or a mistyped prefix must not empty etcd.
+  if (plan.keys === 0)
+    throw usageError("the cluster has no such keys, so etcd stays as it is; a prefix needs --prefix");
+  if (!argv.replace) refuseDeletions(plan);
+  const exposed = await lostProtection(cluster, etcd);
+  if (exposed !== null) warn(exposed);
+  if (streams.length > 0) warn(`left out ${counted(streams.length, "stream")}, which etcd cannot hold`);
+
+  const leases = new Leases({
+    source: cluster,
+    target: etcd,
+    copiesAll: span.start.length === 0,
+    client: null,
+  });
+  const ended = new AbortController();
+  // The other calls report a lasting outage.
+  repeat(
+    ended.signal,
+    () => leases.renewDue(false),
+    () => {},
+  );
+  try {
+    await leases.copy(plan.leases);
+    await leases.compare();
+    await steps.write(plan, (changes) => writer.write(changes));
+    await requireEqual(pairs("comparing"), (pair) => writer.isCopied(pair) || writer.hasExpired(pair));
+    await leases.renewAll(false);
+  } finally {
+    ended.abort();
+  }
+  if (!(await isUnchanged(cluster, revision, await cluster.revision(), await countKeys(cluster, revision))))
+    warn(`the cluster has changed since revision ${revision}, and etcd lacks those changes`);
+  const [{ keys }, deleted, etcdRevision] = [plan, plan.surplus.length, await etcd.revision()];
+  if (etcdRevision < revision)
+    warn(
+      `etcd is at the lower revision ${etcdRevision}: restart the clients that remember a revision, and reset stored fencing tokens`,
+    );
+  const what = `${counted(keys, "key")} and ${counted(leases.count, "lease")}`;
+  if (argv.json) sayJson(context, { keys, leases: leases.count, deleted, revision, etcdRevision });
+  else
+    say(
+      context,
+      `exported ${what} of revision ${revision}, and deleted ${counted(deleted, "key")} in etcd; both sides are equal`,
+    );
+}
+
+function refuseDeletions({ puts, surplus }: Plan): void {
+  const misplaced = puts.filter(({ step }) => step === "recreate").map(({ key }) => key);
+  const [keys, what] =
+    surplus.length > 0 ? [surplus, "that the cluster lacks"] : [misplaced, "in another order of creation"];
+  if (keys[0] === undefined) return;
+  const found = `etcd has ${counted(keys.length, "key")} ${what}, such as ${quoted(Buffer.from(keys[0], "latin1"))}`;
+  throw usageError(
+    `${found}, so nothing was written; --replace makes etcd equal to the cluster, and deletes its other keys`,
+    "NOT_EMPTY",
+  );
+}

@@ -1,0 +1,152 @@
+import { compare, del, put, streamOfKey } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { toOperation, txn } from "@raftkv/client/internal";
+import { KV, STATUS, StatusError, Watch, leaseNumberOf } from "@raftkv/etcd";
+import { unlessTooOld } from "../export/chunks.js";
+import { KeyBatches } from "../export/key-batches.js";
+import type { KeyChange } from "../export/key-batches.js";
+import { quoted } from "../export/naming.js";
+import { countKeys } from "./all-keys.js";
+import type { Change } from "./copy.js";
+import { RETRY_FOR_MS } from "./link.js";
+import type { Link } from "./link.js";
+import { oneAtATime } from "./tasks.js";
+import { Stop } from "./state.js";
+import type { ImportState } from "./state.js";
+
+const PIPELINE_SIZE = 16;
+/** A put with this lease makes the cluster refuse its transaction, and the appender's later ones with it (F3). */
+const NO_SUCH_LEASE = 2 ** 51 - 1;
+
+/**
+ * Writes to the cluster for as long as nobody else has written to the imported range (E8). Each round of writes follows
+ * a check of the range, and changes a key only if that is still as it was at the check.
+ */
+export class Fence {
+  /** Whether keys have expired, or an earlier run has written, so that only a new copy makes both sides equal. */
+  hasDrifted = false;
+  readonly #client: Client;
+  readonly #target: Link;
+  readonly #state: ImportState;
+  readonly #stopped: AbortSignal;
+  /** A check must not meet a write whose revision is not known yet. */
+  readonly #inTurn = oneAtATime();
+  /** The revisions that were written since the last check, and the number of keys that they have added. */
+  readonly #own = new Set<number>();
+  #added = 0;
+
+  constructor(parts: { client: Client; target: Link; state: ImportState }, stopped: AbortSignal) {
+    ({ client: this.#client, target: this.#target, state: this.#state } = parts);
+    this.#stopped = stopped;
+  }
+
+  /** @throws {Stop} */
+  check(): Promise<void> {
+    return this.#inTurn(() => this.#check());
+  }
+
+  /** Writes one round, in which no key may occur twice. It fails with LEASE_NOT_FOUND if a key is not as expected. */
+  write(changes: readonly Change[]): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#check();
+      const onRevision = (revision: number): void => void this.#own.add(revision);
+      const batches = new KeyBatches(this.#client, {
+        pipelineSize: PIPELINE_SIZE,
+        batchTimeoutMs: RETRY_FOR_MS,
+        onRevision,
+      });
+      try {
+        for (const [at, change] of changes.entries()) {
+          if (change.group !== changes[at - 1]?.group) await batches.endTransaction();
+          await batches.add(guarded(change, this.#state.checked.revision));
+          this.#added += Number(change.value !== null) - Number(change.exists);
+        }
+        await batches.flush();
+      } catch (error) {
+        this.hasDrifted = true;
+        throw error;
+      } finally {
+        await batches.close();
+      }
+    });
+  }
+
+  async #check(): Promise<void> {
+    const [{ checked }, revision] = [this.#state, await this.#target.revision()];
+    let keys = checked.keys + this.#added;
+    if (revision - checked.revision !== this.#own.size) {
+      const changed = await this.#watched(checked.revision, revision);
+      for (const [at, key] of changed ?? (await this.#surviving(checked.revision, revision, keys)))
+        if (!this.#own.has(at)) await this.#requireHarmless(key, at);
+    }
+    if (this.hasDrifted) keys = await countKeys(this.#target, revision);
+    this.#stopped.throwIfAborted();
+    this.#own.clear();
+    this.#added = 0;
+    this.#state.checked = { revision, keys };
+  }
+
+  /** Returns a key of each revision in (from, to] that has changed the range, or null if they are compacted. */
+  #watched(from: number, to: number): Promise<Map<number, Buffer> | null> {
+    if (to < from) throw new Stop("OTHER_WRITER", `the cluster has gone back from revision ${from} to ${to}`);
+    return this.#target.attempt(async (client, options) => {
+      const changed = new Map<number, Buffer>();
+      const stream = client.open(Watch.Watch, options);
+      stream.send({ create_request: { ...this.#target.range, start_revision: from + 1 } });
+      for await (const {
+        cancel_reason: message,
+        canceled,
+        compact_revision,
+        created,
+        events,
+        header,
+      } of stream) {
+        if (compact_revision > 0) return null;
+        if (canceled) throw new StatusError({ code: STATUS.failedPrecondition, message });
+        for (const { kv } of events) if (kv !== null) changed.set(kv.mod_revision, Buffer.from(kv.key));
+        if (events.length > 0) continue;
+        // A progress mark comes after every event up to its revision (E2).
+        if (!created && (header?.revision ?? 0) >= to) return changed;
+        stream.send({ progress_request: {} });
+      }
+      throw new StatusError({ code: STATUS.unavailable, message: "the watch has ended" });
+    });
+  }
+
+  /** Without the history, a put shows in its key, and a deletion in the number of keys. */
+  async #surviving(from: number, to: number, keys: number): Promise<[number, Buffer][]> {
+    const request = { ...this.#target.range, revision: to, min_mod_revision: from + 1, keys_only: true };
+    const { count, kvs } = await this.#target.call(KV.Range, request);
+    if (count === keys) return kvs.map(({ key, mod_revision }) => [mod_revision, key]);
+    throw new Stop(
+      "OTHER_WRITER",
+      `the cluster has ${count} keys instead of ${keys}, and its history no longer tells why`,
+    );
+  }
+
+  async #requireHarmless(key: Buffer, revision: number): Promise<void> {
+    const history = this.#client.history(key, { toRevision: revision, limit: 1, timeoutMs: RETRY_FOR_MS });
+    const [entry] = (await unlessTooOld(history, null))?.entries ?? [];
+    const { client = null, kind = "client" } = (entry?.revision === revision ? entry.author : null) ?? {};
+    const where = this.#target.range.key[0] === 0 ? "to the cluster" : "below the prefix";
+    if (kind !== "leaseExpiry" && kind !== "expiry" && client !== this.#state.author)
+      throw new Stop(
+        "OTHER_WRITER",
+        `another client is writing ${where}: it changed ${quoted(key)} at revision ${revision}`,
+      );
+    this.hasDrifted = true;
+  }
+}
+
+function guarded({ exists, key, lease, value }: Change, checked: number): KeyChange {
+  const { modRevision } = compare(key);
+  // `anyKey` allows an etcd key that happens to look like the internal key of a stream's records.
+  const anyKey = streamOfKey(key) !== null;
+  const change = txn<Uint8Array>()
+    .if(
+      ...(exists ? [modRevision.greaterThan(0), modRevision.lessThan(checked + 1)] : [modRevision.equals(0)]),
+    )
+    .then(value === null ? del(key) : put(key, value, { anyKey, lease: leaseNumberOf(lease) }))
+    .else(put(key, "", { anyKey, lease: NO_SUCH_LEASE }));
+  return { operation: toOperation(change), key, bytes: 6 * key.length + (value?.length ?? 0) };
+}

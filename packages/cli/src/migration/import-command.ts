@@ -1,0 +1,154 @@
+import type { Client } from "@raftkv/client";
+import type { Context } from "../base/context.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import type { ExitCode } from "../base/exit-codes.js";
+import { withClient } from "../connect/cluster-request.js";
+import type { ClusterOptions } from "../connect/cluster-request.js";
+import { spanOf } from "../export/chunks.js";
+import { quoted } from "../export/naming.js";
+import { unescapeText } from "../input/arguments.js";
+import { fileArgument } from "../input/directory-argument.js";
+import { counted } from "../input/numbers.js";
+import { say, sayJson } from "../output/output.js";
+import { countKeys } from "./all-keys.js";
+import { checkLineage } from "./lineage.js";
+import { Mirror } from "./mirror.js";
+import { bumpOf, prefixOf } from "./options.js";
+import type { FromEtcdArguments } from "./options.js";
+import { withSides } from "./sides.js";
+import type { Sides } from "./sides.js";
+import { ImportState, Stop } from "./state.js";
+import { copyUsers, lostProtection } from "./users.js";
+
+type Arguments = ClusterOptions & FromEtcdArguments;
+
+interface Parts extends Sides {
+  readonly client: Client;
+  readonly prefix: Buffer | null;
+  readonly bumpRevision: number | null;
+  readonly state: ImportState;
+}
+
+const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
+
+export async function importFromEtcd(context: Context, argv: Arguments): Promise<ExitCode> {
+  const { fromCacert: cacert, fromCert: cert, fromEtcd: endpoints, fromKey: tlsKey, fromUser: user } = argv;
+  const [prefix, bumpRevision] = [prefixOf(argv), bumpOf(argv)];
+  const span = spanOf({ prefix: prefix ?? Buffer.alloc(0) });
+  const state = new ImportState(
+    argv.state === undefined ? null : fileArgument(context, "--state", unescapeText(argv.state)),
+  );
+  if (state.stopped.code !== "")
+    throw new CliError(
+      state.stopped.code,
+      EXIT.refused,
+      `the import of this --state has ended for good: ${state.stopped.message}`,
+    );
+  await withSides(context, argv, { way: "from", span, endpoints, cacert, cert, tlsKey, user }, (sides) => {
+    const run = async (client: Client): Promise<void> => {
+      const parts = { ...sides, client, prefix, bumpRevision, state };
+      await begin(parts, argv);
+      await move(context, argv, parts);
+    };
+    return withClient(context, argv, run, argv.state === undefined ? {} : { clientName: state.author });
+  });
+  return EXIT.done;
+}
+
+/** Checks both sides before any key is changed. @throws {CliError} if the import cannot proceed. */
+async function begin(parts: Parts, { replace, withUsers }: Arguments): Promise<void> {
+  const { cluster, etcd, prefix, state, warn } = parts;
+  await parts.connect();
+  const sides = `${etcd.clusterId} ${cluster.clusterId} ${prefix?.toString("hex") ?? ""}`;
+  const where = prefix === null ? "" : ` below ${quoted(prefix)}`;
+  if (state.sides === "") {
+    const revision = await cluster.revision();
+    state.checked = { revision, keys: await countKeys(cluster, revision) };
+    if (state.checked.keys > 0)
+      await requireReplaceable(parts, replace, `${counted(state.checked.keys, "key")}${where}`);
+    state.sides = sides;
+    state.save();
+  } else if (state.sides !== sides)
+    throw usageError("--state belongs to an import of another etcd, cluster or prefix: name a new file");
+  for (const note of withUsers ? await copyUsers(etcd, cluster) : []) warn(note);
+  etcd.onConnected = (client, options) => checkLineage(state, etcd.range.key, client, options);
+  if ((await countKeys(etcd)) === 0)
+    warn(
+      `etcd has no keys${where}${prefix === null ? "" : ": check --from-prefix, and whether it begins with a /"}`,
+    );
+  const exposed = await lostProtection(etcd, cluster);
+  if (exposed !== null)
+    warn(
+      `${exposed}. ${withUsers ? "Set the passwords" : "Copy etcd's users and roles with --with-users"}, and run \`raftkv auth enable\``,
+    );
+}
+
+async function requireReplaceable(
+  { client, etcd, prefix }: Parts,
+  replace: boolean,
+  keys: string,
+): Promise<void> {
+  // The copy cannot delete a stream's internal keys, so it would fail halfway.
+  for await (const { name } of client.streams({ prefix: prefix ?? Buffer.alloc(0) }, { limit: 1 })) {
+    const advice = "--replace does not delete streams: see `raftkv stream list`, and delete them first";
+    throw usageError(`the cluster has the stream ${quoted(Buffer.from(name))}, and ${advice}`, "NOT_EMPTY");
+  }
+  const hint =
+    "--replace makes it equal to etcd, and so reverts whatever programs have written to the cluster";
+  if (!replace) throw usageError(`the cluster has ${keys}; ${hint}`, "NOT_EMPTY");
+  // A supervisor restarts a stopped import with the same flags.
+  if ((await etcd.revision()) <= 1)
+    throw new Stop(
+      "SOURCE_WENT_BACK",
+      `etcd has never been written to, or has lost its data, so the cluster keeps its ${keys}`,
+    );
+}
+
+async function move(context: Context, argv: Arguments, parts: Parts): Promise<void> {
+  const { cluster, etcd, state, timeoutMs } = parts;
+  const switched = new AbortController();
+  // The first Ctrl-C asks the import to finish, and a second one terminates the process.
+  const onSignal = (): void => {
+    for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
+    etcd.retryForMs = timeoutMs;
+    switched.abort();
+  };
+  const follow = (revision: number): AbortSignal => {
+    for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
+    etcd.retryForMs = Infinity;
+    context.err.write(
+      `copied revision ${revision}; following. To switch, stop etcd's writers and press Ctrl-C\n`,
+    );
+    return switched.signal;
+  };
+  const mirror = new Mirror({
+    ...parts,
+    source: etcd,
+    target: cluster,
+    err: context.err,
+    follow: argv.follow ? follow : null,
+  });
+  try {
+    await mirror.run();
+  } catch (error) {
+    if (!(error instanceof CliError) || !(error instanceof Stop || error.code === "UNAVAILABLE")) throw error;
+    const reached =
+      mirror.revision === 0
+        ? "a copy was under way, so the cluster may lack keys"
+        : `etcd was followed up to revision ${mirror.revision}`;
+    const message = `${error.message}; ${error instanceof Stop ? "the import changes nothing more; " : ""}${reached}`;
+    if (error instanceof Stop) state.stopped = { code: error.code, message };
+    state.save();
+    throw new CliError(error.code, error.exitCode, message, { etcdRevision: mirror.revision });
+  } finally {
+    onSignal();
+  }
+  const [{ keys, revision }, leases] = [state.checked, mirror.leases.count];
+  const what = `${counted(keys, "key")} and ${counted(leases, "lease")}`;
+  if (argv.json) sayJson(context, { keys, leases, etcdRevision: mirror.revision, revision });
+  else {
+    say(context, `imported ${what} of etcd's revision ${mirror.revision}; the cluster is at ${revision}`);
+    context.err.write("compared both sides: they are equal\n");
+  }
+}

@@ -1,0 +1,219 @@
+import type { Client } from "@raftkv/client";
+import { KV, Lease, STATUS, StatusError, leaseNumberOf } from "@raftkv/etcd";
+import type { Id } from "@raftkv/etcd";
+import { CliError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+import { naming } from "../export/naming.js";
+import { isWithin } from "./all-keys.js";
+import { RETRY_FOR_MS, SMALL_CALL_MS, isEtcdError } from "./link.js";
+import type { Link } from "./link.js";
+import { Stop } from "./state.js";
+import { oneAtATime } from "./tasks.js";
+
+const GRANTS_AT_ONCE = 64;
+const RENEWALS_AT_ONCE = 1_000;
+/** A source that is silent for this long no longer vouches for its leases, whose holders may have moved and died. */
+const VOUCHES_MS = 10_000;
+/** The leader's clock may be this far off, plus 1%. */
+const CLOCK_SLACK_MS = 100;
+/** The TTL for the copy of a lease that has already expired in etcd, and whose real TTL is therefore unknown. */
+const ENDED_TTL_SECONDS = 5;
+
+interface Copied {
+  readonly ttlSeconds: number;
+  /** False if the target already had the lease, which is then never revoked. */
+  readonly isOwn: boolean;
+  renewAtMs: number;
+  /** When the last renewal was answered, and the target's term before it. It is null while one is under way. */
+  renewed: { readonly atMs: number; readonly term: number } | null;
+  /** etcd's revision when we found that the lease had ended, or null while the lease is alive. */
+  endedBy: number | null;
+}
+
+/** Copies the source's leases with the same ids and TTLs, and keeps each copy alive as long as the original exists. */
+export class Leases {
+  /** Whether a copy expired, together with its keys, because this process or the target stalled. */
+  hasLost = false;
+  readonly #source: Link;
+  readonly #target: Link;
+  readonly #copiesAll: boolean;
+  readonly #copies = new Map<Id, Copied>();
+  readonly #client: Client | null;
+  readonly #inTurn = oneAtATime();
+
+  /** `client` is a client of the target, if that is raftkv. Without `copiesAll`, only the leases of keys are copied. */
+  constructor(parts: { source: Link; target: Link; copiesAll: boolean; client: Client | null }) {
+    ({
+      source: this.#source,
+      target: this.#target,
+      copiesAll: this.#copiesAll,
+      client: this.#client,
+    } = parts);
+  }
+
+  get count(): number {
+    return [...this.#copies.values()].filter(({ endedBy }) => endedBy === null).length;
+  }
+
+  async copy(ids: ReadonlySet<Id>): Promise<void> {
+    const missing = [...ids].filter((id) => id !== 0 && !this.#copies.has(id));
+    const term = missing.length === 0 ? 0 : await this.#term();
+    await forEach(missing, async (ID) => {
+      const ttlSeconds = (await this.#grantedSeconds(ID)) || ENDED_TTL_SECONDS;
+      try {
+        await this.#target.call(Lease.LeaseGrant, { ID, TTL: ttlSeconds });
+        const renewed = { atMs: performance.now(), term };
+        this.#copies.set(ID, {
+          ttlSeconds,
+          isOwn: true,
+          renewAtMs: nextRenewalMs(ttlSeconds),
+          renewed,
+          endedBy: null,
+        });
+      } catch (error) {
+        if (!isEtcdError(error, "lease already exists")) throw naming(nameOf(ID), error);
+        await this.#refuseStranger(ID);
+        this.#copies.set(ID, { ttlSeconds, isOwn: false, renewAtMs: 0, renewed: null, endedBy: null });
+      }
+    });
+  }
+
+  /** A lease that the target has is an earlier copy, unless it differs. Sharing a stranger's would end both together. */
+  async #refuseStranger(ID: Id): Promise<void> {
+    const there = await this.#target.call(Lease.LeaseTimeToLive, { ID, keys: true });
+    const outside = there.keys.filter((key) => !isWithin(this.#target.range, key));
+    const { grantedTTL, keys } = await this.#source.call(Lease.LeaseTimeToLive, {
+      ID,
+      keys: outside.length > 0,
+    });
+    const known = new Set(keys.map((key) => key.toString("latin1")));
+    // Each side raises short times to its own minimum.
+    const isAlike =
+      [grantedTTL, there.grantedTTL].includes(0) ||
+      Math.max(grantedTTL, ENDED_TTL_SECONDS) === Math.max(there.grantedTTL, ENDED_TTL_SECONDS);
+    if (isAlike && outside.every((key) => known.has(key.toString("latin1")))) return;
+    const message = `${nameOf(ID)} of ${this.#source.name} has the id of another in ${this.#target.name}: let one of their holders take a new lease`;
+    throw new CliError("LEASE_EXISTS", EXIT.refused, message);
+  }
+
+  /** Copies new leases and marks the ended ones. This needs polling, because watches do not report leases. */
+  async compare(): Promise<void> {
+    const listed = new Set(await this.#listed());
+    const missing: Copied[] = [];
+    if (this.#copiesAll) await this.copy(listed);
+    await forEach([...this.#copies], async ([id, copied]) => {
+      if (listed.has(id)) copied.endedBy = null;
+      // The list may come from a lagging member that omits a live lease. A lease therefore counts as ended only if a
+      // TTL request, which the leader answers, does not find it either.
+      else if (copied.endedBy === null && (await this.#grantedSeconds(id)) === 0) missing.push(copied);
+    });
+    if (missing.length === 0) return;
+    const revision = await this.#source.revision();
+    for (const copied of missing) copied.endedBy = revision;
+  }
+
+  /** Revokes the copies of leases that had ended by etcd's `revision`, which the target must already have applied. */
+  async revokeEnded(revision: number): Promise<void> {
+    const ended = [...this.#copies].filter(([, { endedBy }]) => endedBy !== null && endedBy <= revision);
+    await forEach(ended, async ([ID, { isOwn }]) => {
+      this.#copies.delete(ID);
+      // The source's deletions have been copied, so any key that is left is another client's, and may be unreadable (E8).
+      const left = await this.#target.call(Lease.LeaseTimeToLive, { ID, keys: true }).catch(() => null);
+      if (!isOwn || left?.keys.length !== 0) return;
+      await this.#target.call(Lease.LeaseRevoke, { ID }).catch((error: unknown) => {
+        if (!isEtcdError(error, "requested lease not found")) throw error;
+      });
+    });
+  }
+
+  /** Renews every copy, and drops those that have expired. @throws {Stop} if `isAlone`, and another client renews one. */
+  renewAll(isAlone: boolean): Promise<void> {
+    return this.#inTurn(() => this.#renew(Infinity, isAlone));
+  }
+
+  async renewDue(isAlone: boolean): Promise<void> {
+    await this.#inTurn(() => this.#renew(performance.now(), isAlone));
+  }
+
+  /**
+   * Lists etcd's leases. When a prefix is imported, the user may lack the permission to list them. The result is then
+   * empty, which makes `compare` look up each copied lease individually.
+   */
+  async #listed(): Promise<Id[]> {
+    try {
+      return (await this.#source.call(Lease.LeaseLeases, {})).leases.map(({ ID }) => ID);
+    } catch (error) {
+      if (this.#copiesAll || !isEtcdError(error, "permission denied")) throw error;
+      return [];
+    }
+  }
+
+  /** Returns the lease's granted TTL, or 0 if etcd has no such lease. */
+  async #grantedSeconds(ID: Id): Promise<number> {
+    return (await this.#source.call(Lease.LeaseTimeToLive, { ID })).grantedTTL;
+  }
+
+  async #term(): Promise<number> {
+    const request = { key: this.#target.range.key, count_only: true };
+    return Number((await this.#target.call(KV.Range, request, SMALL_CALL_MS)).header?.raft_term);
+  }
+
+  /** A holder that has moved may write nothing. Its lease would expire in etcd, and the import would take its lock (E8). */
+  async #refuseOtherRenewals(client: Client): Promise<void> {
+    const [askedMs, copies] = [performance.now(), [...this.#copies]];
+    const listed = await client.leases({ timeoutMs: RETRY_FOR_MS });
+    const agesMs = new Map(listed.map(({ lease, remainingMs, ttlMs }) => [lease, ttlMs - remainingMs]));
+    // A new leader renews every lease (F5).
+    const term = await this.#term();
+    for (const [id, { renewed }] of copies) {
+      const ageMs = agesMs.get(leaseNumberOf(id)) ?? Infinity;
+      if (renewed?.term === term && 1.01 * ageMs + CLOCK_SLACK_MS < askedMs - renewed.atMs)
+        throw new Stop("OTHER_WRITER", `another client renews ${nameOf(id)} in the cluster`);
+    }
+  }
+
+  async #renew(dueMs: number, isAlone: boolean): Promise<void> {
+    const leases = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= dueMs);
+    if (leases.length === 0) return;
+    if (isAlone && this.#client !== null) await this.#refuseOtherRenewals(this.#client);
+    if (this.#source.silentMs > VOUCHES_MS) return;
+    const term = await this.#term();
+    for (const [, copied] of leases) copied.renewed = null;
+    for (let at = 0; at < leases.length; at += RENEWALS_AT_ONCE) {
+      await this.#target.attempt(async (client, options) => {
+        const waiting = new Map(leases.slice(at, at + RENEWALS_AT_ONCE));
+        const stream = client.open(Lease.LeaseKeepAlive, options);
+        for (const ID of waiting.keys()) stream.send({ ID });
+        for await (const { ID, TTL } of stream) {
+          const copied = waiting.get(ID);
+          if (copied !== undefined) this.#renewed(ID, copied, TTL > 0, term);
+          waiting.delete(ID);
+          if (waiting.size === 0) return;
+        }
+        throw new StatusError({ code: STATUS.unavailable, message: "renewals were left unanswered" });
+      }, SMALL_CALL_MS);
+    }
+  }
+
+  #renewed(id: Id, copied: Copied, isAlive: boolean, term: number): void {
+    copied.renewed = { atMs: performance.now(), term };
+    copied.renewAtMs = nextRenewalMs(copied.ttlSeconds);
+    if (isAlive || this.#copies.get(id) !== copied) return;
+    this.#copies.delete(id);
+    this.hasLost = true;
+  }
+}
+
+const nameOf = (id: Id): string => `the lease ${BigInt.asUintN(64, BigInt(id)).toString(16)}`;
+
+function nextRenewalMs(ttlSeconds: number): number {
+  return performance.now() + (ttlSeconds * 1_000) / 3;
+}
+
+async function forEach<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
+  const left = items.values();
+  const some = async (): Promise<void> => {
+    for (const item of left) await act(item);
+  };
+  await Promise.all(Array.from({ length: GRANTS_AT_ONCE }, some));
+}

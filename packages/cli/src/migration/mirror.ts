@@ -1,0 +1,304 @@
+// An import is in one of these states:
+//
+//   copying     makes the cluster equal to one revision of etcd
+//   following   applies etcd's changes until Ctrl-C, with --follow
+//   catchingUp  applies the changes up to that moment
+//   comparing   reads both sides, and writes nothing
+//   done
+//
+// Each returns to `copying` if changes cannot be fetched or applied. A `Stop` ends the import in any of them (E8).
+import { RaftKvError } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { EVENT_TYPE, KV, STATUS, StatusError } from "@raftkv/etcd";
+import type { WatchResponse } from "@raftkv/etcd";
+import type { Output } from "../base/context.js";
+import { throttled } from "../output/progress-lines.js";
+import { allKeys, countKeys, isUnchanged } from "./all-keys.js";
+import { Changes } from "./changes.js";
+import { ROUND_KEYS, pairsOf, planCopy, requireEqual } from "./copy.js";
+import type { Change } from "./copy.js";
+import { Fence } from "./fence.js";
+import { Leases } from "./leases.js";
+import { checkLineage, noteVersion } from "./lineage.js";
+import { RETRY_FOR_MS, SMALL_CALL_MS, isCompacted, isTransient } from "./link.js";
+import type { Link } from "./link.js";
+import { BUMP_REVISION, floorBeyond } from "./options.js";
+import { Stop } from "./state.js";
+import type { ImportState } from "./state.js";
+import { stepsFrom } from "./steps.js";
+import { repeat } from "./tasks.js";
+
+/** How often leases and revisions are compared. */
+const LOOK_EVERY_MS = 1_000;
+/** How long the final catch-up after Ctrl-C may stall before the mirror makes a full copy instead. */
+const SILENCE_MS = 5_000;
+/** How often `#skipTo` runs. The interval is long because each run makes etcd read the whole prefix. */
+const SKIP_EVERY_MS = 10_000;
+const COMPACTED = "etcd has compacted revisions that were not copied yet";
+const DRIFTED = "the copy of a lease has expired";
+
+type Phase = "copying" | "following" | "catchingUp" | "comparing" | "done";
+
+export interface MirrorOptions {
+  readonly client: Client;
+  readonly source: Link;
+  readonly target: Link;
+  readonly state: ImportState;
+  /** The prefix to import, or null for all keys. */
+  readonly prefix: Buffer | null;
+  /** Null if the operator has not asked for a bump. */
+  readonly bumpRevision: number | null;
+  readonly err: Output["err"];
+  /** Is called after the first copy, and returns the signal that ends the following. It is null without --follow. */
+  readonly follow: ((revision: number) => AbortSignal) | null;
+}
+
+/** Thrown when the changes since the last copy cannot be fetched or applied, so a new full copy is needed. */
+class MustCopy extends Error {
+  override readonly name = "MustCopy";
+}
+
+/** Copies an etcd cluster (the source) into a raftkv cluster (the target), and keeps the target up to date. */
+export class Mirror {
+  readonly leases: Leases;
+  readonly #options: MirrorOptions;
+  readonly #ended = new AbortController();
+  readonly #fence: Fence;
+  readonly #changes: Changes;
+  readonly #report: (line: string) => void;
+  #phase: Phase = "copying";
+  #switch: AbortSignal | null = null;
+  #skipAtMs = 0;
+  /** A bump erases the cluster's history, so it waits for the first key, unless there is no history or it was asked for. */
+  #mustBump: boolean;
+  /** The revision up to which the target is compacted. */
+  #floor = 0;
+
+  constructor(options: MirrorOptions) {
+    const { bumpRevision, client, err, prefix, source, state, target } = options;
+    this.#options = options;
+    this.#fence = new Fence(options, this.#ended.signal);
+    this.leases = new Leases({ source, target, copiesAll: prefix === null, client });
+    this.#changes = new Changes(source);
+    this.#mustBump = bumpRevision !== null || state.checked.revision <= 1;
+    let last = "";
+    this.#report = throttled((line) => void (line !== last && err.write(`${(last = line)}\n`)));
+  }
+
+  get revision(): number {
+    return this.#options.state.copied;
+  }
+
+  async run(): Promise<void> {
+    const { source, state } = this.#options;
+    const { signal } = this.#ended;
+    // The guards run beside the states, which may wait for etcd for ever. Those report any other lasting error.
+    const stop = (error: unknown): void => {
+      if (!(error instanceof Stop) || this.#phase === "comparing") return;
+      this.#ended.abort(error);
+      source.close();
+    };
+    repeat(signal, () => this.#fence.check().then(() => state.save()), stop);
+    repeat(signal, () => this.leases.renewDue(this.#phase !== "comparing"), stop);
+    try {
+      while (this.#phase !== "done")
+        this.#phase = await this.#step().catch((error: unknown) => this.#afterFailure(error));
+    } catch (error) {
+      throw signal.aborted ? signal.reason : error;
+    } finally {
+      this.#ended.abort();
+      this.#changes.close();
+    }
+  }
+
+  #step(): Promise<Phase> {
+    if (this.#phase === "copying") return this.#copy();
+    if (this.#phase === "following") return this.#follow();
+    return this.#phase === "catchingUp" ? this.#catchUp() : this.#compare();
+  }
+
+  /** Rethrows `error` if a new copy would not fix it. */
+  async #afterFailure(error: unknown): Promise<Phase> {
+    const reason = reasonToCopy(error);
+    if (reason === null) throw error;
+    await this.#fence.check();
+    this.#options.err.write(`warning: ${reason}; copying again\n`);
+    this.#changes.close();
+    await this.leases.renewAll(true);
+    return "copying";
+  }
+
+  async #copy(): Promise<Phase> {
+    const { err, follow, source, state, target } = this.#options;
+    const isLast = follow === null || this.#switch?.aborted === true;
+    await this.#fence.check();
+    this.#fence.hasDrifted = this.leases.hasLost = false;
+    const revision = await this.#latest();
+    const steps = stepsFrom(source, revision, err);
+    const keys = steps.keys("reading", (kv) => (noteVersion(state, kv), (this.#mustBump = true)));
+    const plan = await planCopy(pairsOf(keys, allKeys(target, 0)));
+    await this.leases.copy(plan.leases);
+    await this.leases.compare();
+    await this.#bump();
+    state.copied = 0;
+    state.save();
+    await steps.write(plan, (changes) => this.#fence.write(changes));
+    state.copied = revision;
+    await this.#poll();
+    if (isLast) return "comparing";
+    this.#switch ??= follow(revision);
+    return "following";
+  }
+
+  async #follow(): Promise<Phase> {
+    for (let lookAtMs = 0; this.#switch?.aborted === false;) {
+      if (performance.now() >= lookAtMs) {
+        const latest = await this.#poll();
+        if (performance.now() >= this.#skipAtMs) await this.#skipTo(latest);
+        this.#report(`at revision ${this.revision} of etcd, ${latest - this.revision} behind`);
+        lookAtMs = performance.now() + LOOK_EVERY_MS;
+      }
+      await this.#apply(
+        await this.#changes.next(this.revision + 1, Math.max(0, lookAtMs - performance.now())),
+      );
+    }
+    return "catchingUp";
+  }
+
+  async #catchUp(): Promise<Phase> {
+    const last = await this.#poll();
+    await this.#skipTo(last);
+    for (let heardMs = performance.now(); this.revision < last;) {
+      const before = this.revision;
+      const responses = await this.#changes.next(before + 1, LOOK_EVERY_MS);
+      await (responses.length === 0 ? this.#skipTo(last) : this.#apply(responses));
+      if (this.revision > before) heardMs = performance.now();
+      else if (performance.now() - heardMs > SILENCE_MS)
+        throw new MustCopy(`etcd reported no change for revision ${before + 1}`);
+    }
+    await this.#poll();
+    return "comparing";
+  }
+
+  /** Programs may use the cluster by now, so it is read at the revision of the last check. */
+  async #compare(): Promise<Phase> {
+    const { err, source, state, target } = this.#options;
+    const copied = allKeys(target, state.checked.revision);
+    await requireEqual(pairsOf(stepsFrom(source, this.revision, err).keys("comparing"), copied));
+    if (!(await isUnchanged(source, this.revision, await this.#latest(), state.checked.keys)))
+      err.write(
+        `warning: etcd has changed since revision ${this.revision}, and the cluster lacks those changes\n`,
+      );
+    await this.leases.renewAll(false);
+    if (this.leases.hasLost) throw new MustCopy(DRIFTED);
+    return "done";
+  }
+
+  async #apply(responses: readonly WatchResponse[]): Promise<void> {
+    const { prefix, source, state } = this.#options;
+    const revisions = new Map<number, Change[]>();
+    for (const { cancel_reason, canceled, compact_revision, events } of responses) {
+      if (compact_revision > 0) throw new MustCopy(COMPACTED);
+      if (canceled) {
+        const refusal = new StatusError({ code: STATUS.failedPrecondition, message: cancel_reason });
+        if (!isTransient(refusal)) throw refusal;
+        source.moveOn();
+      }
+      for (const { kv, type } of events) {
+        if (kv === null || kv.mod_revision <= this.revision) continue;
+        const { key, lease, mod_revision: group, version } = kv;
+        const value = type === EVENT_TYPE.DELETE ? null : kv.value;
+        if (value !== null) noteVersion(state, kv);
+        if (!revisions.has(group)) revisions.set(group, []);
+        revisions.get(group)?.push({ key, value, lease, exists: value === null || version > 1, group });
+      }
+    }
+    const round = new Map<string, Change>();
+    let last = this.revision;
+    for (const [revision, changes] of revisions) {
+      // When all keys are imported, every revision has an event, so a gap means that events were lost. Some etcd
+      // versions do lose events: compacting to a revision drops the deletions made at that revision.
+      if (prefix === null && revision > last + 1)
+        throw new MustCopy(`etcd reported no change for revision ${last + 1}`);
+      if (round.size >= ROUND_KEYS || changes.some(({ key }) => round.has(key.toString("latin1"))))
+        await this.#write(round, last);
+      for (const change of changes) round.set(change.key.toString("latin1"), change);
+      last = revision;
+    }
+    if (round.size > 0) await this.#write(round, last);
+  }
+
+  /** Writes and empties a round, which brings the target to etcd's `revision`. */
+  async #write(round: Map<string, Change>, revision: number): Promise<void> {
+    const { seen } = this.#options.state;
+    const changes = [...round.values()];
+    seen.revision = Math.max(seen.revision, revision);
+    this.#mustBump = true;
+    // A lease may have expired in etcd because its holder has moved, which only the copy's renewals show.
+    if (changes.some(({ value }) => value === null)) await this.leases.renewDue(true);
+    await this.leases.copy(new Set(changes.map(({ lease }) => lease)));
+    await this.#bump();
+    await this.#fence.write(changes);
+    round.clear();
+    this.#options.state.copied = revision;
+  }
+
+  /** Does the periodic work that no watch event triggers, and returns etcd's latest revision. */
+  async #poll(): Promise<number> {
+    const latest = await this.#latest();
+    await this.#fence.check();
+    await this.leases.compare();
+    await this.leases.revokeEnded(this.revision);
+    await this.#bump();
+    if (this.leases.hasLost || this.#fence.hasDrifted) throw new MustCopy(DRIFTED);
+    this.#options.state.save();
+    return latest;
+  }
+
+  #latest(): Promise<number> {
+    const { source, state } = this.#options;
+    return source.attempt(
+      (etcd, options) => checkLineage(state, source.range.key, etcd, options),
+      SMALL_CALL_MS,
+    );
+  }
+
+  /**
+   * Advances `revision` to `latest` if nothing under the imported prefix has changed in between. The watch cannot show
+   * this, because it is silent while only other keys change, and older etcd versions send progress notifications too
+   * early to be trusted.
+   */
+  async #skipTo(latest: number): Promise<void> {
+    const { prefix, source, target } = this.#options;
+    if (prefix === null || latest <= this.revision) return;
+    this.#skipAtMs = performance.now() + SKIP_EVERY_MS;
+    if (await isUnchanged(source, this.revision, latest, await countKeys(target)))
+      this.#options.state.copied = latest;
+  }
+
+  /**
+   * Raises the target's revision far above etcd's and compacts up to there. A client that switches over with a
+   * revision from etcd then gets a "compacted" error and rereads its keys, instead of missing changes.
+   */
+  async #bump(): Promise<void> {
+    const { bumpRevision, client, prefix, state, target } = this.#options;
+    const [latest, bump] = [state.seen.revision, bumpRevision ?? BUMP_REVISION];
+    const enough = Math.floor(latest + 1 + bump / 2);
+    if (!this.#mustBump || this.#floor > enough) return;
+    // If an earlier import has compacted far enough, compacting again would only discard other prefixes' history.
+    const probe = { key: target.range.key, revision: enough, count_only: true };
+    if (prefix !== null && (await target.call(KV.Range, probe).then(() => false, isCompacted))) return;
+    await this.#fence.check();
+    state.save();
+    this.#floor = floorBeyond(latest, bump);
+    await client.raiseRevision(this.#floor, { timeoutMs: RETRY_FOR_MS });
+    await this.#fence.check();
+    state.save();
+  }
+}
+
+function reasonToCopy(error: unknown): string | null {
+  if (error instanceof MustCopy) return error.message;
+  if (isCompacted(error)) return COMPACTED;
+  return error instanceof RaftKvError && error.code === "LEASE_NOT_FOUND" ? DRIFTED : null;
+}

@@ -1,0 +1,59 @@
+import { randomBytes } from "node:crypto";
+import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
+
+const FORMAT = "raftkv-import-1";
+
+/** These errors end an import for good (E8). */
+export class Stop extends CliError {
+  constructor(code: "OTHER_WRITER" | "SOURCE_WENT_BACK", message: string) {
+    super(code, EXIT.refused, message);
+  }
+}
+
+/** What an import knows of both sides. An outdated copy only makes the next run check more. */
+export class ImportState {
+  readonly format = FORMAT;
+  /** The client's name, by which a later run recognizes this one's writes. */
+  readonly author = `raftkv-import-${randomBytes(4).toString("hex")}`;
+  /** The ids of both clusters, and the prefix. It is empty until the import has begun. */
+  sides = "";
+  /** Nobody else has written to the range up to this revision of the cluster, at which it had `keys` keys. */
+  checked = { revision: 0, keys: 0 };
+  /** The furthest that etcd has been seen, and the newest version of a key that was read there. */
+  seen = { revision: 0, index: 0 };
+  anchor = { keyBase64: "", revision: 0, checksum: 0 };
+  /** The last revision of etcd that the cluster has, or 0 during a copy. */
+  copied = 0;
+  stopped = { code: "", message: "" };
+  readonly #path: string | null;
+  #saved = "";
+
+  /** @param path the file of `--state`, which need not exist. */
+  constructor(path: string | null) {
+    this.#path = path;
+    if (path === null) return;
+    try {
+      const found = JSON.parse(readFileSync(path, "utf8")) as ImportState;
+      if (found.format !== FORMAT || shapeOf(found) !== shapeOf(this)) throw new Error("other fields");
+      Object.assign(this, found);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      const why = code === undefined ? "is not the state of an import" : `cannot be read (${code})`;
+      if (code !== "ENOENT")
+        throw usageError(`--state is ${path}, which ${why}: name a new file`, "BAD_INPUT");
+    }
+  }
+
+  save(): void {
+    const text = `${JSON.stringify(this)}\n`;
+    if (this.#path === null || text === this.#saved) return;
+    writeFileSync(`${this.#path}.new`, text, { mode: 0o600, flush: true });
+    renameSync(`${this.#path}.new`, this.#path);
+    this.#saved = text;
+  }
+}
+
+const shapeOf = (state: object): string =>
+  JSON.stringify(state, (_name, value: unknown) => (typeof value === "object" ? value : typeof value));

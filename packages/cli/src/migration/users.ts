@@ -1,0 +1,74 @@
+import { randomUUID } from "node:crypto";
+import { Auth } from "@raftkv/etcd";
+import type { Permission } from "@raftkv/etcd";
+import { isEtcdError } from "./link.js";
+import type { Link } from "./link.js";
+
+/** Returns a warning if the target lets in clients that the source keeps out, and otherwise null. */
+export async function lostProtection(source: Link, target: Link): Promise<string | null> {
+  if (await hasUsers(target)) return null;
+  const open = "any client that can connect may read and write every key there";
+  if (await hasUsers(source))
+    return `${source.name} has authentication, but ${target.name} has none: ${open}`;
+  if (!source.hasCertificate || target.hasCertificate) return null;
+  return `${source.name} is used with a client certificate, but ${target.name} needs none, and no login: ${open}`;
+}
+
+async function hasUsers(link: Link): Promise<boolean> {
+  if (link.hasToken || !link.hasCertificate) return link.hasToken;
+  // etcd 3.4 has no AuthStatus, but every version tells a login whether it is needed.
+  return link.call(Auth.Authenticate, { name: "raftkv-probe", password: "none" }).then(
+    () => true,
+    (error: unknown) => !isEtcdError(error, "authentication is not enabled"),
+  );
+}
+
+/**
+ * Copies roles, grants and users, and returns what the operator must know. A role or user that the target has is
+ * left as it is, because it may be another of the same name.
+ */
+export async function copyUsers(source: Link, target: Link): Promise<string[]> {
+  const textOf = (permissions: readonly Permission[]): string =>
+    permissions
+      .map((one) => JSON.stringify(one))
+      .sort()
+      .join();
+  const unlessRepeated = (error: unknown): void => {
+    if (!isEtcdError(error, "already exists")) throw error;
+  };
+  const [notes, added, differing] = [[] as string[], [] as string[], [] as string[]];
+  const { roles: knownRoles } = await target.call(Auth.RoleList, {});
+  const { users: knownUsers } = await target.call(Auth.UserList, {});
+  for (const name of (await source.call(Auth.RoleList, {})).roles.filter((role) => role !== "root")) {
+    const { perm: permissions } = await source.call(Auth.RoleGet, { role: name });
+    if (!knownRoles.includes(name)) {
+      await target.call(Auth.RoleAdd, { name }).catch(unlessRepeated);
+      for (const perm of permissions) await target.call(Auth.RoleGrantPermission, { name, perm });
+    } else if (textOf((await target.call(Auth.RoleGet, { role: name })).perm) !== textOf(permissions)) {
+      differing.push(name);
+      notes.push(
+        `the cluster's role ${JSON.stringify(name)} differs from etcd's, so it stays as it is, and is granted to nobody`,
+      );
+    }
+  }
+  for (const name of (await source.call(Auth.UserList, {})).users) {
+    const { roles } = await source.call(Auth.UserGet, { name });
+    if (!knownUsers.includes(name)) {
+      // Nobody knows this password. etcd's clients cannot give one to a user who was created without any.
+      await target.call(Auth.UserAdd, { name, password: randomUUID() }).catch(unlessRepeated);
+      for (const role of roles)
+        if (!differing.includes(role)) await target.call(Auth.UserGrantRole, { user: name, role });
+      added.push(JSON.stringify(name));
+    } else if (
+      (await target.call(Auth.UserGet, { name })).roles.toSorted().join() !== roles.toSorted().join()
+    )
+      notes.push(
+        `the cluster's user ${JSON.stringify(name)} has other roles than etcd's, and stays as it is`,
+      );
+  }
+  if (added.length > 0)
+    notes.push(
+      `etcd gives out no passwords, so these users need \`raftkv user passwd NAME\` or a certificate: ${added.join(", ")}`,
+    );
+  return notes;
+}

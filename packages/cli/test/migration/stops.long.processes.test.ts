@@ -1,0 +1,139 @@
+import { writeFileSync } from "node:fs";
+import { Auth, KV, Lease } from "@raftkv/etcd";
+import { codeOf, temporaryDirectory, until } from "@raftkv/kit";
+import { expect } from "chai";
+import { needsEtcd, startMove } from "./move.js";
+
+describe("import --from-etcd beside a real etcd (E8)", () => {
+  needsEtcd();
+
+  for (const [writes, cause] of [
+    [0, /from revision 3 to 1/],
+    [9, /written revision 3 anew/],
+  ] as const)
+    it(`stops for good when etcd restarts empty and gets ${writes} writes, even with --replace`, async () => {
+      const { cluster, etcd, follow, launch, run, server } = await startMove();
+      for (const key of ["a", "b"]) await etcd.put(key, "only copy");
+      const before = await etcd.contents();
+      const program = await follow();
+      program.child.kill("SIGSTOP");
+      await server.restart({ isEmpty: true });
+      expect((await run("import --from-etcd ETCD --replace")).said).to.contain("SOURCE_WENT_BACK");
+      for (let count = 0; count < writes; count += 1) await etcd.put("b", "new");
+      program.child.kill("SIGCONT");
+      expect(await program.ended(), program.said).to.equal(5);
+      expect(program.said).to.match(cause);
+      await launch("--replace").printed(/ended for good.*SOURCE_WENT_BACK/);
+      expect(await cluster.contents()).to.deep.equal(before);
+    });
+
+  it("notices another writer while etcd is down, and lets a dead holder's lease expire", async () => {
+    const { cluster, etcd, follow, server } = await startMove();
+    const program = await follow();
+    await etcd.put("lock", "", (await etcd.call(Lease.LeaseGrant, { TTL: 3 })).ID);
+    await until("the lock is copied", async () => (await cluster.byAge()).length === 1);
+    await server.kill(etcd.endpoint);
+    await cluster.put("moved");
+    await program.printed(/"moved".*OTHER_WRITER/);
+    await until("the lock is free", async () => String(await cluster.byAge()) === "moved");
+  });
+
+  it("stops when a holder only renews its lease in the cluster", async () => {
+    const { cluster, etcd, follow, nodes } = await startMove();
+    const program = await follow();
+    await etcd.put("lock", "", (await etcd.call(Lease.LeaseGrant, { ID: 77, TTL: 6 })).ID);
+    await until("the lock is copied", async () => (await cluster.byAge()).length === 1);
+    await until("it stops", () => cluster.renew(77).then(() => program.end));
+    expect(program.said).to.contain("another client renews the lease 4d");
+    expect(await nodes.status("n1")).to.include({ keys: 1 });
+  });
+
+  it("copies a lock's line again when a lease has expired only in the cluster", async () => {
+    const { cluster, etcd, follow } = await startMove();
+    const program = await follow();
+    for (const [key, TTL] of [
+      ["z", 4],
+      ["a", 600],
+    ] as const)
+      await etcd.put(key, "", (await etcd.call(Lease.LeaseGrant, { ID: TTL, TTL })).ID);
+    const has = (keys: string) =>
+      until(
+        `the cluster has ${keys}`,
+        async () => (await etcd.renew(4), String(await cluster.byAge()) === keys),
+      );
+    await has("z,a");
+    program.child.kill("SIGSTOP");
+    await has("a");
+    program.child.kill("SIGCONT");
+    await has("z,a");
+  });
+
+  it("neither shares nor revokes a stranger's lease, nor one to which a stranger has added a key", async () => {
+    const { cluster, etcd, follow, run } = await startMove();
+    for (const [side, key] of [
+      [etcd, "p/key"],
+      [cluster, "stranger"],
+    ] as const)
+      await side.put(key, "", (await side.call(Lease.LeaseGrant, { ID: 7, TTL: 600 })).ID);
+    expect((await run("import --from-etcd ETCD --from-prefix p/")).said).to.contain("LEASE_EXISTS");
+    for (const ID of [8, 9, 10])
+      await etcd.put(`q/${ID}`, "", (await etcd.call(Lease.LeaseGrant, { ID, TTL: 600 })).ID);
+    await cluster.call(Lease.LeaseGrant, { ID: 8, TTL: 600 });
+    const program = await follow("--from-prefix", "q/");
+    await cluster.put("added", "", 9);
+    for (const ID of [7, 8, 9, 10]) await etcd.call(Lease.LeaseRevoke, { ID });
+    program.child.kill("SIGINT");
+    expect(await program.ended(), program.said).to.equal(0);
+    expect((await cluster.contents()).slice(2)).to.deep.equal(["lease 7", "lease 8", "lease 9"]);
+  });
+
+  it("keeps the history when it finds no key, and bumps for a file only on request", async () => {
+    const { cluster, nodes, run } = await startMove();
+    const client = await nodes.connect();
+    const { revision } = await client.put("order", "paid");
+    await client.delete("order");
+    expect((await run("import --from-etcd ETCD --from-prefix typo/")).said).to.contain(
+      'no keys below "typo/"',
+    );
+    const file = `${temporaryDirectory()}/keys.json`;
+    const kvs = ["a", "b"].map((key, at) => ({ key: btoa(key), value: btoa("v"), create_revision: 9 - at }));
+    writeFileSync(file, JSON.stringify({ header: { revision: 500 }, kvs }));
+    expect((await run(`import ${file}`)).said).to.match(/revision 500 .*--bump-revision/);
+    expect(await cluster.byAge()).to.deep.equal(["b", "a"]);
+    expect(await client.get("order", { revision })).not.to.equal(null);
+    expect((await run(`import ${file} --bump-revision 1`)).said).to.equal("imported 2 keys\n");
+    expect(await codeOf(client.get("a", { revision: 501 }))).to.equal("COMPACTED");
+  });
+
+  it("warns of lost protection, and copies users on request, but grants no role that means something else", async () => {
+    const { cluster, etcd, run } = await startMove();
+    const perm = { permType: 2, key: Buffer.from("app/"), range_end: Buffer.from("app0") };
+    await etcd.put("app/secret");
+    for (const name of ["root", "app", "clash"]) {
+      await etcd.call(Auth.RoleAdd, { name });
+      await etcd.call(Auth.RoleGrantPermission, { name, perm });
+      await etcd.call(Auth.UserAdd, { name, password: "pw" });
+      await etcd.call(Auth.UserGrantRole, { user: name, role: name });
+    }
+    await etcd.call(Auth.AuthEnable, {});
+    await cluster.call(Auth.RoleAdd, { name: "clash" });
+    expect((await run("import --from-etcd ETCD")).said).to.match(/--from-user must name .*\(ETCD_REFUSED\)/);
+    const { said } = await run("import --from-etcd ETCD --from-user root --with-users", {
+      RAFTKV_FROM_PASSWORD: "pw",
+    });
+    expect(said).to.match(
+      /role "clash" differs.*passwd.*"app", "clash", "root".*etcd has authentication.*imported 1 key/s,
+    );
+    expect((await cluster.call(Auth.RoleGet, { role: "app" })).perm).to.deep.equal([perm]);
+    expect((await cluster.call(Auth.UserGet, { name: "clash" })).roles).to.deep.equal([]);
+    await cluster.put("app/new");
+    const back = await run("export app/ --prefix --to-etcd ETCD --to-user app", { RAFTKV_TO_PASSWORD: "pw" });
+    expect(back.said).to.contain("exported 2 keys");
+    await cluster.call(Auth.UserChangePassword, { name: "app", password: "pw" });
+    await cluster.call(Auth.AuthEnable, {});
+    const metadata = {
+      token: (await cluster.call(Auth.Authenticate, { name: "app", password: "pw" })).token,
+    };
+    expect(await cluster.call(KV.Range, perm, { metadata })).to.include({ count: 2 });
+  });
+});
