@@ -45,9 +45,14 @@ import { Members } from "./admin/members.js";
 import { Mirror } from "./mirror/mirror.js";
 import type { MirrorOptions } from "./mirror/mirror.js";
 import { NamespacedRequests } from "./requests/namespaced-requests.js";
-import { history, revisionAt, undelete, undo } from "./past/past.js";
-import type { HistoryResult, PastContext } from "./past/past.js";
-import type { HistoryOptions, UndeleteOptions, UndoOptions } from "./past/past-options.js";
+import { history, revert, revisionAt, undelete, undo } from "./past/past.js";
+import type { HistoryResult, PastContext, RevertResult } from "./past/past.js";
+import type {
+  HistoryOptions,
+  RevertOptions,
+  UndeleteOptions,
+  UndoRevisionOptions,
+} from "./past/past-options.js";
 import type { UndoResult } from "./past/undo.js";
 import { listQueues } from "./queue/inspect.js";
 import type { QueueOptions } from "./queue/queue-options.js";
@@ -289,7 +294,7 @@ export class Client extends KeyValueClient {
    * fail after some keys are back. It can then be repeated.
    * @throws {RaftKvError} UNDO_CONFLICT, COMPACTED, FUTURE_REVISION, NOT_UPGRADED, and the errors of `put`.
    */
-  undo(revision: number, options: UndoOptions = NO_OPTIONS): Promise<UndoResult<Uint8Array>> {
+  undo(revision: number, options: UndoRevisionOptions = NO_OPTIONS): Promise<UndoResult<Uint8Array>> {
     return undo(this.#past, revision, options) as Promise<UndoResult<Uint8Array>>;
   }
 
@@ -299,6 +304,20 @@ export class Client extends KeyValueClient {
     options: UndeleteOptions = NO_OPTIONS,
   ): Promise<UndoResult<KindOf<K>>> {
     return undelete(this.#past, keys, options) as Promise<UndoResult<KindOf<K>>>;
+  }
+
+  /**
+   * Returns each key to what it was before the selected changes. It lists the keys that somebody else has changed since,
+   * and reverts the others (F17). Fails like `undo`. To repeat it safely, give the same `since` and `until`.
+   */
+  revert<K extends Bytes>(keys: K | Range<K>, options: RevertOptions): Promise<RevertResult<KindOf<K>>> {
+    const result = revert(
+      this.#past,
+      keys,
+      options ?? NO_OPTIONS,
+      async (key, at) => (await this.get(key, at))?.value ?? null,
+    );
+    return result as Promise<RevertResult<KindOf<K>>>;
   }
 
   /** Discards the history before `revision`. Fails like `put`, or with COMPACTED or FUTURE_REVISION. */

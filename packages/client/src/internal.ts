@@ -19,6 +19,7 @@ export { toOperation, txn } from "./model/txn.js";
 export type { Compare } from "@raftkv/protocol";
 export { connectOnly } from "./connect.js";
 export { readHistory } from "./past/history.js";
-export { runUndo } from "./past/undo.js";
+export { lacksChanges, tooEarly } from "./past/past.js";
+export { runUndo, stopsRevert } from "./past/undo.js";
 export type { SkipReason } from "./past/undo.js";
 export { TTL_MS_MAX } from "@raftkv/protocol";

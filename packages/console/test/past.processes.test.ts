@@ -37,6 +37,34 @@ describeInBrowser("the past in the console", () => {
     await expectAccessible(page);
     expect(await page.locator("main img").count()).to.equal(0);
   });
+
+  it("shows what a revert would write, reverts one author's changes, and undoes one key of that (F17)", async () => {
+    const cluster = await startConsole();
+    const [bad, good] = [await cluster.connect({ clientName: "bad" }), await cluster.connect()];
+    await untilStamped(good);
+    for (const key of ["prices/a", "prices/b", "prices/c"]) {
+      await good.put(key, "10");
+      for (const value of ["0", MARKUP]) await bad.put(key, value);
+    }
+    await good.put("prices/c", "12");
+    const prices = async () => (await good.getRange({ prefix: "prices/" })).entries.map((kv) => kv.text());
+    const page = await openPage(urlOf(cluster, "#/keys?prefix=prices/"));
+    await page.getByRole("link", { name: "Revert changes" }).click();
+    await page.getByLabel("Since").fill(new Date(Date.now() - 600_000).toUTCString());
+    await page.getByLabel("By user").fill("bad");
+    await page.getByRole("button", { name: "Check…" }).click();
+    await page.getByRole("row", { name: `prices/a ${MARKUP} 10` }).waitFor();
+    await page.getByText("prices/c has changed since").waitFor();
+    await expectAccessible(page);
+    await page.getByRole("button", { name: "Revert 2 keys" }).click();
+    await page.getByRole("link", { name: "a", exact: true }).click();
+    await page.getByText(/:\d\d [+-]\d\d:\d\d by console/).waitFor();
+    expect(await prices()).to.deep.equal(["10", "10", "12"]);
+    await page.getByRole("button", { name: "Undo the last change…" }).click();
+    await page.getByRole("button", { name: "Revert 1 key" }).click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    expect(await prices()).to.deep.equal([MARKUP, "10", "12"]);
+  });
 });
 
 describe("the console's calls about the past (A10)", () => {
@@ -62,6 +90,8 @@ describe("the console's calls about the past (A10)", () => {
       skipped: [{ key: "public/a", reason: "denied" }],
     });
     expect(await codeOf(call("deletions", { prefix: "", revision: 0 }))).to.equal("PERMISSION_DENIED");
+    const all = { by: "", fromRevision: 2, toRevision: 0, keepsUndos: 0, from: "", writes: 0 };
+    expect(await codeOf(call("revert", { prefix: "", ...all }))).to.equal("PERMISSION_DENIED");
     const [own] = (await call("versions", { key: "team/a", revision: 0 })).rows;
     expect(own?.author).to.include({ user: "ann", client: "console" });
     expect(await root.count({ prefix: "" })).to.equal(1);

@@ -217,6 +217,8 @@ export interface HistoryQuery {
   readonly limit: number;
   /** Whether to list only the deletions that are their keys' last changes. */
   readonly isDeleted: boolean;
+  /** Lists only one author's changes, or leaves out the keys of queues and locks. It needs protocol version 6. */
+  readonly filter?: { readonly by: string | null; readonly isFolded: boolean };
 }
 
 /** An entry holds one revision's changes to the keys of a range. */
@@ -238,6 +240,8 @@ export interface HistoryPage {
   readonly revision: number;
   readonly floor: number;
   readonly revisions: readonly RevisionSummary[];
+  /** It is set if the filter has left out a key of a queue or lock. */
+  readonly hasFolded?: true;
   readonly next: Uint8Array | null;
 }
 
@@ -260,12 +264,19 @@ export interface UndoQuery {
   readonly toRevision: number;
   /** A user, client name or address, or null for every author. */
   readonly by: string | null;
+  /**
+   * Lets the check select several changes of a key (F17), and needs protocol version 6. Without a `revision`, puts are
+   * then selected as well as deletions, and so are the writes of undos unless `keepsUndos` is set.
+   */
+  readonly runs?: { readonly keepsUndos: boolean };
 }
 
 /** A key's change at one revision. */
 export interface KeyChange {
   readonly key: Uint8Array;
   readonly revision: number;
+  /** With this, it stands for all changes of the key from `revision` to `last`. */
+  readonly last?: number;
 }
 
 /** An undo skips a key (F14, F15) unless its verdict is "restore" or "done". */

@@ -6,6 +6,7 @@ import { historyCommand } from "./kv/history.js";
 import { incrCommand } from "./kv/incr.js";
 import { putCommand } from "./kv/put.js";
 import { rangeCommand } from "./kv/range.js";
+import { revertCommand } from "./kv/revert.js";
 import { txnCommand } from "./kv/txn.js";
 import { undeleteCommand, undoCommand } from "./kv/undo.js";
 import { usageCommand } from "./kv/usage.js";
@@ -13,11 +14,11 @@ import { watchCommand } from "./kv/watch.js";
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   const commands = [putCommand, getCommand, delCommand, incrCommand, rangeCommand, watchCommand, txnCommand];
-  commands.push(historyCommand, undoCommand, undeleteCommand, usageCommand);
+  commands.push(historyCommand, undoCommand, undeleteCommand, revertCommand, usageCommand);
   let built = parser.usage("$0 kv <command>\n\nReads, writes and watches keys.");
   for (const command of commands) built = command(built, chosen);
   return built.demandCommand(
     1,
-    "kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete or usage",
+    "kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage",
   );
 }

@@ -52,7 +52,7 @@ describe("the commands for a bad day", () => {
         5,
         "cannot revert c/1: it has changed since",
       ]);
-      expect(err).to.contain("nothing was written: --partial reverts the others (UNDO_CONFLICT)");
+      expect(err).to.contain("nothing was written: --partial would revert 2 other keys (c/0, c/2)");
     }
     expect(await shop.count({ prefix: "c/" })).to.equal(1);
     expect(await json(`kv undo ${revision} --partial`)).to.include({ restored: 2 });
@@ -63,7 +63,7 @@ describe("the commands for a bad day", () => {
     const { revision } = await shop.put("lone", "1");
     await shop.put("lone", "2");
     const partial = await run(["kv", "undo", `${revision}`, "--partial"]);
-    expect([partial.code, partial.err.includes("the others")], partial.err).to.deep.equal([5, false]);
+    expect([partial.code, partial.err.includes("would revert")], partial.err).to.deep.equal([5, false]);
     expect((await run(["kv", "undo", "999999"])).err).to.contain("revision 999999 ");
   });
 

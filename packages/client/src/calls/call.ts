@@ -26,6 +26,8 @@ export interface Call {
   readonly isOfVersion4?: boolean;
   /** Whether the call needs protocol version 5 or later. */
   readonly isOfVersion5?: boolean;
+  /** Whether the call needs protocol version 6 or later. */
+  readonly isOfVersion6?: boolean;
   /** Returns an error if the call exceeds the cluster's limits, or null. A call with such an error is not sent. */
   fault(limits: Limits): RaftKvError | null;
   /** @param predecessor the write of the session that must be applied before this one, or 0. */

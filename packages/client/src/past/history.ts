@@ -10,15 +10,17 @@ export const KEYS_SHOWN = 10;
 export async function readHistory(
   read: (query: HistoryQuery) => Promise<HistoryPage>,
   first: HistoryQuery,
-): Promise<Pick<HistoryPage, "floor" | "revisions">> {
+): Promise<Pick<HistoryPage, "floor" | "hasFolded" | "revisions">> {
   let revisions: RevisionSummary[] = [];
+  let hasFolded = false;
   for (let query = first; ;) {
     const page = await read(query);
     const merged = new Map(revisions.map((summary) => [summary.revision, summary]));
     for (const summary of page.revisions)
       merged.set(summary.revision, joined(merged.get(summary.revision), summary));
     revisions = [...merged.values()].sort((a, b) => b.revision - a.revision).slice(0, first.limit);
-    if (page.next === null) return { floor: page.floor, revisions };
+    hasFolded ||= page.hasFolded === true;
+    if (page.next === null) return { floor: page.floor, revisions, ...(hasFolded && { hasFolded }) };
     const fromRevision = revisions[first.limit - 1]?.revision ?? first.fromRevision;
     query = {
       ...first,

@@ -1,5 +1,7 @@
 import { types } from "node:util";
+import type { Bytes } from "../base/bytes.js";
 import { invalid } from "../base/invalid.js";
+import type { Range } from "../model/key-range.js";
 import { OptionNames } from "../options/option-names.js";
 import type { RequestOptions } from "../options/options.js";
 import type { UndoProgress } from "./undo.js";
@@ -14,6 +16,10 @@ export interface HistoryOptions extends RequestOptions {
   readonly limit?: number;
   /** Lists only the deletions of keys that are still deleted. */
   readonly deleted?: boolean;
+  /** Lists only the changes by this user, client name or address. */
+  readonly by?: string;
+  /** Leaves out the keys of queues, locks and elections. A node of 0.4.0 lists them all the same. */
+  readonly fold?: boolean;
 }
 
 export interface UndoOptions extends RequestOptions {
@@ -22,6 +28,11 @@ export interface UndoOptions extends RequestOptions {
   /** Only checks what would happen. */
   readonly dryRun?: boolean;
   readonly onProgress?: (progress: UndoProgress) => void;
+}
+
+export interface UndoRevisionOptions extends UndoOptions {
+  /** Reverts only the revision's changes to this key or range. */
+  readonly keys?: Bytes | Range;
 }
 
 export interface UndeleteOptions extends UndoOptions {
@@ -33,17 +44,37 @@ export interface UndeleteOptions extends UndoOptions {
   readonly by?: string;
 }
 
+/** `since`, `until` and `by` select puts as well as deletions. Either `since` or `fromRevision` is required. */
+export interface RevertOptions extends UndeleteOptions {
+  /** The first revision to revert, in place of `since`. */
+  readonly fromRevision?: number;
+  /** The last revision to revert, in place of `until`. */
+  readonly toRevision?: number;
+  /** Selects no write of an undo, undelete or revert. */
+  readonly keepUndos?: boolean;
+}
+
 const REQUEST = { timeoutMs: true, signal: true } as const;
 const UNDO = { ...REQUEST, partial: true, dryRun: true, onProgress: true } as const;
-const HISTORY = { ...REQUEST, since: true, toRevision: true, limit: true, deleted: true } as const;
-
-export const HISTORY_OPTIONS = new OptionNames<HistoryOptions>(HISTORY);
-export const UNDO_OPTIONS = new OptionNames<UndoOptions>(UNDO);
-export const UNDELETE_OPTIONS = new OptionNames<UndeleteOptions>({
-  ...UNDO,
+const UNDELETE = { ...UNDO, since: true, until: true, by: true } as const;
+const HISTORY = {
+  ...REQUEST,
   since: true,
-  until: true,
+  toRevision: true,
+  limit: true,
+  deleted: true,
   by: true,
+  fold: true,
+} as const;
+
+export const HISTORY_OPTIONS = new OptionNames<HistoryOptions>(HISTORY, { recent: ["by", "fold"] });
+export const UNDO_OPTIONS = new OptionNames<UndoRevisionOptions>({ ...UNDO, keys: true });
+export const UNDELETE_OPTIONS = new OptionNames<UndeleteOptions>(UNDELETE);
+export const REVERT_OPTIONS = new OptionNames<RevertOptions>({
+  ...UNDELETE,
+  fromRevision: true,
+  toRevision: true,
+  keepUndos: true,
 });
 
 /** Any unknown option of an undo is refused, because it was probably meant to spare some keys. */

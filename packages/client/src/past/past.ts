@@ -2,8 +2,9 @@
 import { DEFAULT_LIMITS, HISTORY_REVISIONS_MAX, RaftKvError, isSingleKey } from "@raftkv/protocol";
 import type {
   Author,
+  CheckedChange,
   HistoryPage,
-  KeyRange,
+  HistoryQuery,
   Limits,
   Moment,
   Namespace,
@@ -19,25 +20,36 @@ import { historyCall, revisionAtCall, undoCall, undoCheckCall } from "../calls/p
 import { checkKeysAndOptions, ownRange, refuseWiderRange, toKeyRange } from "../model/key-range.js";
 import type { Range } from "../model/key-range.js";
 import { keyFromReply } from "../model/key-value.js";
+import { NO_OPTIONS } from "../options/option-names.js";
 import { REQUEST_OPTIONS, toCallback, toCount, toText } from "../options/options.js";
 import type { RequestOptions } from "../options/options.js";
-import { readHistory } from "./history.js";
+import { requestOptionsOf } from "../recipes/waiting-line.js";
+import { KEYS_SHOWN, readHistory } from "./history.js";
 import {
   HISTORY_OPTIONS,
+  REVERT_OPTIONS,
   UNDELETE_OPTIONS,
   UNDO_OPTIONS,
   refuseOthers,
   toSwitch,
   toTimeMs,
 } from "./past-options.js";
-import type { HistoryOptions, UndeleteOptions, UndoOptions } from "./past-options.js";
-import { runUndo } from "./undo.js";
+import type {
+  HistoryOptions,
+  RevertOptions,
+  UndeleteOptions,
+  UndoOptions,
+  UndoRevisionOptions,
+} from "./past-options.js";
+import { hasConflict, runUndo } from "./undo.js";
 import type { UndoResult, UndoSource } from "./undo.js";
 
 const DEFAULT_LIMIT = 100;
 /** Every cluster begins with this revision, which changes no key. */
 const FIRST_REVISION = 1;
-const ALL_KEYS: KeyRange = { start: new Uint8Array(), end: null };
+/** A dry run reads the values of this many keys, and stops earlier at this size. */
+const PREVIEW_KEYS_MAX = 1_000;
+const PREVIEW_BYTES_MAX = 16 * 1024 * 1024;
 
 /** An entry holds one revision's changes to the requested keys. */
 export interface HistoryEntry<K extends Bytes = Bytes> {
@@ -60,6 +72,17 @@ export interface HistoryResult<K extends Bytes = Bytes> {
   readonly more: boolean;
   /** False if older changes may be missing, because they were compacted, or have no time to compare with `since`. */
   readonly isComplete: boolean;
+  /** It is set if `fold` has left something out. */
+  readonly hasFolded?: true;
+}
+
+export interface RevertResult<K extends Bytes = Bytes> extends UndoResult<K> {
+  /** A dry run lists the first keys with the values that they have and would get. Null stands for no key. */
+  readonly preview: readonly {
+    readonly key: K;
+    readonly from: Uint8Array | null;
+    readonly to: Uint8Array | null;
+  }[];
 }
 
 export interface PastContext {
@@ -69,22 +92,29 @@ export interface PastContext {
   readonly namespace: Namespace | null;
 }
 
-/** The command lists the skipped keys from `result`. */
+/** The command lists the skipped keys from `result`, and from `rest` those that a partial undo would revert. */
 class UndoConflictError extends RaftKvError {
   readonly result: UndoResult;
+  readonly rest: readonly Bytes[];
 
-  constructor(result: UndoResult) {
+  constructor(result: UndoResult, rest: readonly Bytes[]) {
     const { restored, skipped } = result;
     const named = skipped
       .slice(0, 3)
       .map(({ key, reason }) => `${JSON.stringify(readable(key))} (${reason})`);
     const outcome = restored === 0 ? "nothing was written" : `the undo stopped after ${restored} keys`;
     const keys = `${skipped.length} ${skipped.length === 1 ? "key" : "keys"} must be skipped`;
+    const others = rest
+      .slice(0, KEYS_SHOWN)
+      .map((key) => JSON.stringify(readable(key)))
+      .join(", ");
+    const more = rest.length > KEYS_SHOWN ? ` and ${rest.length - KEYS_SHOWN} more` : "";
     super(
       "UNDO_CONFLICT",
-      `${keys}, such as ${named.join(", ")}, so ${outcome}: a partial undo reverts the rest`,
+      `${keys}, such as ${named.join(", ")}, so ${outcome}: a partial undo reverts ${others || "no other key"}${more}`,
     );
     this.result = result;
+    this.rest = rest;
   }
 }
 
@@ -109,8 +139,13 @@ export async function history(
   const isDeleted = toSwitch("deleted", options.deleted);
   const since = options.since === undefined ? null : await momentOf(context, "since", options.since, options);
   const fromRevision = (since?.revision ?? 0) + 1;
-  const { floor, revisions } = await readHistory(
-    (query) => context.submit(historyCall(query), options) as Promise<HistoryPage>,
+  const filter = { by: authorOf(options), isFolded: toSwitch("fold", options.fold) };
+  const read = (query: HistoryQuery) => context.submit(historyCall(query), options) as Promise<HistoryPage>;
+  const { floor, revisions, ...folded } = await readHistory(
+    (query) => {
+      if (filter.by !== null) return read({ ...query, filter });
+      return filter.isFolded ? read({ ...query, filter }).catch(ifOld(() => read(query))) : read(query);
+    },
     { range, fromRevision, toRevision, limit: limit + 1, isDeleted },
   );
   const entries = revisions.slice(0, limit).map(({ timeMs, ...entry }) => ({
@@ -120,19 +155,23 @@ export async function history(
   }));
   const isComplete =
     (since === null || !lacksChanges(since)) && floor <= Math.max(FIRST_REVISION, fromRevision - 1);
-  return { entries, more: revisions.length > limit, isComplete };
+  return { entries, more: revisions.length > limit, isComplete, ...folded };
 }
 
 export async function undo(
   context: PastContext,
   revision: number,
-  options: UndoOptions,
+  options: UndoRevisionOptions,
 ): Promise<UndoResult> {
   refuseOthers("undo", UNDO_OPTIONS, options);
   UNDO_OPTIONS.check("undo", options);
   if (toCount("the revision", revision, 0) === 0) throw invalid("undo() needs a revision, from 1");
-  const range = context.namespace?.range(ALL_KEYS) ?? ALL_KEYS;
-  return revert(context, { range, revision, fromRevision: 0, toRevision: 0, by: null }, false, options);
+  const { keys = { prefix: "" } } = options;
+  checkKeysAndOptions("undo", keys, UNDO_OPTIONS, NO_OPTIONS);
+  refuseWiderRange("undo", "reverts", keys, {});
+  const { range } = wholeRange(context, keys);
+  const query = { range, revision, fromRevision: 0, toRevision: 0, by: null, runs: { keepsUndos: false } };
+  return (await takeBack(context, query, false, options)).result;
 }
 
 export async function undelete(
@@ -144,38 +183,110 @@ export async function undelete(
   checkKeysAndOptions("undelete", keys, UNDELETE_OPTIONS, options);
   refuseWiderRange("undelete", "restores", keys, {});
   const { asText, range } = wholeRange(context, keys);
-  const { since, until } = options;
-  const by = options.by === undefined ? null : toText("by", options.by);
-  if (since === undefined && !isSingleKey(range))
+  if (options.since === undefined && !isSingleKey(range))
     throw invalid('undelete() of a range needs "since", or every deletion in the history would be reverted');
+  const query = { range, revision: 0, by: authorOf(options), ...(await spanOf(context, options)) };
+  return (await takeBack(context, query, asText, options)).result;
+}
+
+/** @param valueAt reads a key of the namespace at a revision. */
+export async function revert(
+  context: PastContext,
+  keys: Bytes | Range,
+  options: RevertOptions,
+  valueAt: (key: Bytes, options: RequestOptions & { revision: number }) => Promise<Uint8Array | null>,
+): Promise<RevertResult> {
+  refuseOthers("revert", REVERT_OPTIONS, options);
+  checkKeysAndOptions("revert", keys, REVERT_OPTIONS, options);
+  refuseWiderRange("revert", "reverts", keys, {});
+  const { asText, range } = wholeRange(context, keys);
+  const [first, last] = [
+    toCount("fromRevision", options.fromRevision, 0),
+    toCount("toRevision", options.toRevision, 0),
+  ];
+  if ((options.since === undefined) === (first === 0))
+    throw invalid('revert() needs either "since" or "fromRevision"');
+  if (options.until !== undefined && last !== 0)
+    throw invalid('revert() takes either "until" or "toRevision"');
+  if (last !== 0 && last < first) throw invalid("the last revision is before the first");
+  const selection = {
+    range,
+    by: authorOf(options),
+    runs: { keepsUndos: toSwitch("keepUndos", options.keepUndos) },
+  };
+  const span = await spanOf(context, options);
+  const query = {
+    ...selection,
+    revision: 0,
+    fromRevision: first || span.fromRevision,
+    toRevision: last || span.toRevision,
+  };
+  const { rest, result } = await takeBack(context, query, asText, options);
+  const preview = [];
+  let bytes = 0;
+  for (const change of rest.slice(0, PREVIEW_KEYS_MAX)) {
+    const key = ownKey(context, change.key, asText);
+    const read = (revision: number) =>
+      valueAt(ownKey(context, change.key, false), { ...requestOptionsOf(options), revision });
+    const [from, to] = await Promise.all([read(change.last ?? change.revision), read(change.revision - 1)]);
+    preview.push({ key, from, to });
+    bytes += (from?.length ?? 0) + (to?.length ?? 0);
+    if (bytes >= PREVIEW_BYTES_MAX) break;
+  }
+  return { ...result, preview };
+}
+
+function authorOf({ by }: { readonly by?: string }): string | null {
+  return by === undefined ? null : toText("by", by);
+}
+
+/** Returns an error handler that asks a node of 0.4.0 in the way that it knows. */
+function ifOld<Page>(ask: () => Promise<Page>): (error: unknown) => Promise<Page> {
+  return (error) => {
+    if (error instanceof RaftKvError && error.code === "NOT_UPGRADED") return ask();
+    throw error;
+  };
+}
+
+async function spanOf(
+  context: PastContext,
+  options: UndeleteOptions,
+): Promise<Pick<UndoQuery, "fromRevision" | "toRevision">> {
+  const { since, until } = options;
   if (since !== undefined && until !== undefined && toTimeMs("until", until) < toTimeMs("since", since))
     throw invalid('"until" is before "since"');
   const first = since === undefined ? null : await momentOf(context, "since", since, options);
   if (first !== null && lacksChanges(first)) throw tooEarly(first);
   const last = until === undefined ? null : await momentOf(context, "until", until, options);
   if (last !== null && lacksChanges(last)) throw tooEarly(last);
-  const span = { fromRevision: first === null ? 0 : first.revision + 1, toRevision: last?.revision ?? 0 };
-  return revert(context, { range, revision: 0, ...span, by }, asText, options);
+  return { fromRevision: first === null ? 0 : first.revision + 1, toRevision: last?.revision ?? 0 };
 }
 
-async function revert(
+async function takeBack(
   context: PastContext,
   query: UndoQuery,
   asText: boolean,
   options: UndoOptions,
-): Promise<UndoResult> {
+): Promise<{ readonly result: UndoResult; readonly rest: readonly CheckedChange[] }> {
   const [isPartial, isDryRun] = [toSwitch("partial", options.partial), toSwitch("dryRun", options.dryRun)];
   const onProgress = toCallback("onProgress", options.onProgress);
+  const check = (page: UndoQuery) => context.submit(undoCheckCall(page), options) as Promise<UndoPage>;
   const source: UndoSource = {
-    check: (page) => context.submit(undoCheckCall(page), options) as Promise<UndoPage>,
+    check(page) {
+      const { runs: _, ...plain } = page;
+      return page.revision === 0 ? check(page) : check(page).catch(ifOld(() => check(plain)));
+    },
     write: (step) => context.submit(undoCall(step), options) as Promise<UndoOutcome>,
     limits: () => context.limits() ?? DEFAULT_LIMITS,
   };
-  const whole = await runUndo(source, query, { isPartial, isDryRun, onProgress });
+  const { rest, ...whole } = await runUndo(source, query, { isPartial, isDryRun, onProgress });
   const skipped = whole.skipped.map(({ key, reason }) => ({ key: ownKey(context, key, asText), reason }));
   const result = { ...whole, keys: whole.keys.map((key) => ownKey(context, key, asText)), skipped };
-  if (skipped.length > 0 && !isPartial && !isDryRun) throw new UndoConflictError(result);
-  return result;
+  if (isPartial || isDryRun || !hasConflict(query, skipped)) return { rest, result };
+  throw new UndoConflictError(
+    result,
+    rest.map(({ key }) => ownKey(context, key, asText)),
+  );
 }
 
 function momentOf(
@@ -188,11 +299,11 @@ function momentOf(
 }
 
 /** A time before the cluster's first change is too early to read at, but no change since then is missing. */
-function lacksChanges({ isTooEarly, revision }: Moment): boolean {
+export function lacksChanges({ isTooEarly, revision }: Moment): boolean {
   return isTooEarly && revision > FIRST_REVISION;
 }
 
-function tooEarly({ nextMs, revision }: Moment): RaftKvError {
+export function tooEarly({ nextMs, revision }: Moment): RaftKvError {
   const begins =
     nextMs === null
       ? "no change in the history has a time yet: name a revision"

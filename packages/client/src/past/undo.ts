@@ -37,6 +37,25 @@ export interface UndoResult<K extends Bytes = Bytes> {
   readonly skipped: readonly { readonly key: K; readonly reason: SkipReason }[];
 }
 
+/** `rest` has the changes that could be reverted, and were not, because of a dry run or a conflict. */
+export interface UndoRun extends UndoResult<Uint8Array> {
+  readonly rest: readonly CheckedChange[];
+}
+
+/** A revert is meant to leave later changes, queues and streams alone. Any other skipped key keeps its bad value. */
+export function stopsRevert({ reason }: { readonly reason: SkipReason }): boolean {
+  return reason !== "changed" && reason !== "queue" && reason !== "stream";
+}
+
+function isRevert({ revision, runs }: UndoQuery): boolean {
+  return revision === 0 && runs !== undefined;
+}
+
+/** Returns whether the skipped keys stop an undo that is not partial. */
+export function hasConflict(query: UndoQuery, skipped: UndoResult["skipped"]): boolean {
+  return isRevert(query) ? skipped.some(stopsRevert) : skipped.length > 0;
+}
+
 export interface UndoProgress {
   /** The number of keys that have been checked. */
   readonly checked: number;
@@ -61,49 +80,53 @@ export interface UndoMode {
 
 /**
  * Checks all selected changes, and then reverts them in atomic steps. The cluster checks each key again as it writes
- * (F14). Unless the undo is partial, it stops before the first step that would skip a key.
+ * (F14). Unless the undo is partial, it stops at a conflict.
  */
-export async function runUndo(
-  source: UndoSource,
-  query: UndoQuery,
-  mode: UndoMode,
-): Promise<UndoResult<Uint8Array>> {
-  const { isDryRun, isPartial, onProgress } = mode;
+export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMode): Promise<UndoRun> {
+  const { isDryRun, onProgress } = mode;
+  const isPartial = mode.isPartial || isRevert(query);
   const skipped: { key: Uint8Array; reason: SkipReason }[] = [];
   const wanted: CheckedChange[] = [];
   const restored: Uint8Array[] = [];
   const revisions: number[] = [];
+  const cancelled: CheckedChange[] = [];
   let [checked, unchanged, done] = [0, 0, 0];
-  const result = (keys: readonly Uint8Array[]): UndoResult<Uint8Array> => ({
+  const result = (keys: readonly Uint8Array[]): UndoRun => ({
     restored: keys.length,
     keys: keys.slice(0, KEYS_SHOWN),
     revisions,
     unchanged,
     skipped,
+    rest: cancelled.concat(wanted.slice(done)),
   });
   for await (const { changes } of pages(source, query)) {
     for (const change of changes) {
       const { key, verdict } = change;
+      const isOfQueue = QUEUE_KEY.test(asBuffer(key).toString("latin1"));
+      // A job that came and went is no key that a revert finds in order.
+      if (verdict === "done" && isOfQueue && isRevert(query)) continue;
+      checked += 1;
       if (verdict === "done") unchanged += 1;
       // A restored job could run twice, or beside its own later state (F15).
-      else if (QUEUE_KEY.test(asBuffer(key).toString("latin1"))) skipped.push({ key, reason: "queue" });
+      else if (isOfQueue) skipped.push({ key, reason: "queue" });
       else if (verdict === "restore") wanted.push(change);
       else skipped.push({ key, reason: verdict });
     }
-    checked += changes.length;
     onProgress?.({ checked, total: null, done });
   }
   if (isDryRun) return result(wanted.map(({ key }) => key));
   for (const changes of steps(wanted, source.limits())) {
-    if (!isPartial && skipped.length > 0) break;
+    if (!mode.isPartial && hasConflict(query, skipped)) break;
     const { revision, verdicts } = await source.write({ kind: "undo", changes, isPartial });
     for (const [at, { key }] of changes.entries()) {
       const verdict = verdicts[at] ?? "changed";
       if (verdict === "done") unchanged += 1;
       else if (verdict !== "restore") skipped.push({ key, reason: verdict });
     }
-    if ((isPartial || skipped.length === 0) && verdicts.includes("restore")) {
-      restored.push(...changes.filter((_, at) => verdicts[at] === "restore").map(({ key }) => key));
+    const possible = changes.filter((_, at) => verdicts[at] === "restore");
+    if (!isPartial && skipped.length > 0) cancelled.push(...possible);
+    else if (possible.length > 0) {
+      restored.push(...possible.map(({ key }) => key));
       revisions.push(revision);
     }
     done += changes.length;

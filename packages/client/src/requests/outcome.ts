@@ -25,7 +25,7 @@ export function unknownOutcome(what: string, cause?: unknown): RaftKvError {
 export function notUpgraded({ call, hasLostReply }: PendingRequest, address: string): RaftKvError {
   const lacks =
     call.isOfVersion5 === true ? "history, times and undo" : "streams, counters, times to live and users";
-  const message = `${address} is too old for ${lacks}: upgrade every member`;
+  const message = `${address} is too old for ${call.isOfVersion6 === true ? "revert, and history by author" : lacks}: upgrade every member`;
   const error = new RaftKvError("NOT_UPGRADED", message);
   return hasLostReply ? unknownOutcome("an older node took over", error) : error;
 }

@@ -165,10 +165,12 @@ export class SendQueue {
 
 /** The first protocol version that lists the expiring keys of a past revision. */
 const VERSION_OF_PAST_EXPIRY = 5;
+const VERSION_OF_REVERT = 6;
 
 /** A node would disconnect on a request of a newer protocol version, or ignore its new fields. */
 function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
-  if (welcome === null || welcome.version >= VERSION_OF_PAST_EXPIRY) return false;
+  if (welcome === null || welcome.version >= VERSION_OF_REVERT) return false;
+  if (welcome.version >= VERSION_OF_PAST_EXPIRY) return call.isOfVersion6 === true;
   if (welcome.version >= VERSION_OF_KEY_TTL || call.isOfVersion5 === true) return call.isOfVersion5 === true;
   return call.isOfVersion4 === true || (call.isOfVersion3 === true && welcome.version < VERSION_OF_STREAMS);
 }

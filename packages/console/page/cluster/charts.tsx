@@ -70,7 +70,7 @@ function Chart({ columns, cursorSecond, onCursor, state: { marks, points }, titl
     <section class="panel chart">
       <div class="chart-head">
         <h2>{title}</h2>
-        <span class="grow cut muted">{hovered && time(hovered[0] * 1000).slice(-8)}</span>
+        <span class="grow cut muted">{hovered && time(hovered[0] * 1000).slice(11)}</span>
         {values.map((value, at) => (
           <span key={at} class={isLatency ? `reading series-${at}` : "reading"}>
             {isLatency && <span class="muted">{LATENCIES[at]} </span>}

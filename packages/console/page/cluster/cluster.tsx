@@ -21,7 +21,7 @@ export function Cluster() {
 
 /** The last verdict must not stand as the headline of a page that has lost its node. */
 function outdated(state: State): State {
-  const detail = `These figures are from ${time(state.stampMs).slice(-8)}.`;
+  const detail = `These figures are from ${time(state.stampMs).slice(11)}.`;
   return { ...state, level: "warn", text: "The state of the cluster is unknown.", detail };
 }
 
@@ -138,7 +138,7 @@ function Events({ marks }: Pick<State, "marks">) {
     <ol class="events">
       {marks.slice(0, EVENTS_SHOWN).map(({ kind, second, text }, at) => (
         <li key={at} class={kind}>
-          <time class="muted">{time(second * 1000).slice(-8)}</time>
+          <time class="muted">{time(second * 1000).slice(11)}</time>
           <span>{text}</span>
         </li>
       ))}

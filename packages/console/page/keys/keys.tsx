@@ -12,6 +12,7 @@ import { Key } from "./key.js";
 import { useListing } from "./listing.js";
 import { RecentlyDeleted } from "./past.js";
 import { DeletePrefix, ExportPrefix } from "./prefix.js";
+import { Revert } from "./revert.js";
 import { Sizes } from "./sizes.js";
 
 export function Keys({ params }: { params: Params }) {
@@ -28,6 +29,7 @@ export function Keys({ params }: { params: Params }) {
   const here = { prefix, find, from };
   const isNew = params["new"] !== undefined && !isReadOnly;
   const showsDeleted = params["deleted"] !== undefined;
+  const showsRevert = params["revert"] !== undefined && !isReadOnly;
   const closed = hrefOf("keys", here);
   const none =
     find !== ""
@@ -36,7 +38,7 @@ export function Keys({ params }: { params: Params }) {
         ? "There are no keys"
         : "There are no keys that you may read";
   return (
-    <div class={key !== undefined || isNew || showsDeleted ? "split open" : "split"}>
+    <div class={key !== undefined || isNew || showsDeleted || showsRevert ? "split open" : "split"}>
       <section class="panel" aria-label="List of keys">
         <div class="bar">
           <Path prefix={prefix} />
@@ -76,6 +78,11 @@ export function Keys({ params }: { params: Params }) {
           <a class="button" href={hrefOf("keys", { ...here, deleted: "1" })}>
             Recently deleted
           </a>
+          {!isReadOnly && (
+            <a class="button" href={hrefOf("keys", { ...here, revert: "1" })}>
+              Revert changes
+            </a>
+          )}
         </form>
         {rows.length > 0 && (
           <Table headings={["Key|half", "Value|wide-only", "Size|number fixed"]}>
@@ -113,6 +120,8 @@ export function Keys({ params }: { params: Params }) {
       </section>
       {isNew ? (
         <NewKey key={prefix} here={here} onChanged={reload} />
+      ) : showsRevert ? (
+        <Revert key={prefix} prefix={prefix} closed={closed} onChanged={reload} />
       ) : showsDeleted ? (
         <RecentlyDeleted key={prefix} prefix={prefix} closed={closed} onChanged={reload} />
       ) : key === undefined ? (

@@ -6,7 +6,8 @@ import { Await, Confirm, Empty, Panel, Table } from "../parts/notices.js";
 import { Text, Value } from "../parts/text.js";
 import { Difference } from "./difference.js";
 import { RECREATED } from "./editor.js";
-import { Stamp, Undo } from "./past.js";
+import { Stamp } from "./past.js";
+import { Undo } from "./undo.js";
 
 interface VersionsProps<Current> {
   readonly name: string;
@@ -41,7 +42,13 @@ export function Versions<Current extends { value: string; modRevision: number }>
   if (last === undefined && newest === 0 && chosen === 0) return null;
   return (
     <>
-      {undoing !== null && <Undo revision={undoing} onClose={() => (setUndoing(null), props.onUndone())} />}
+      {undoing !== null && (
+        <Undo
+          question={`Undo revision ${undoing} for this key?`}
+          page={({ writes }, signal) => call("undoKey", { revision: undoing, key: name, writes }, signal)}
+          onClose={() => (setUndoing(null), props.onUndone())}
+        />
+      )}
       {chosen !== 0 && <Earlier key={chosen} {...props} />}
       <Panel
         title="Versions"

@@ -30,8 +30,15 @@ export function duration(ms: number): string {
   return `${number(Math.floor(ms / large[1]))} ${large[0]}${rest === 0 ? "" : ` ${rest} ${small?.[0]}`}`;
 }
 
-/** Spells a time in the browser's time zone, as in 2026-01-31 14:05:09. */
+/** Spells a time in the browser's time zone, as in 2026-01-31 14:05:09 +01:00. */
 export function time(ms: number): string {
   const local = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000);
-  return Number.isNaN(local.getTime()) ? "" : local.toISOString().slice(0, 19).replace("T", " ");
+  return Number.isNaN(local.getTime())
+    ? ""
+    : `${local.toISOString().slice(0, 19).replace("T", " ")} ${zone(ms)}`;
+}
+
+export function zone(ms: number): string {
+  const westMs = new Date(ms).getTimezoneOffset() * 60_000;
+  return (westMs > 0 ? "-" : "+") + new Date(Math.abs(westMs)).toISOString().slice(11, 16);
 }

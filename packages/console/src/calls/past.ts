@@ -1,8 +1,11 @@
 import type { SkipReason } from "@raftkv/client/internal";
-import { readHistory, runUndo } from "@raftkv/client/internal";
-import { prefixRange } from "@raftkv/protocol";
-import type { RevisionSummary } from "@raftkv/protocol";
+import { lacksChanges, readHistory, runUndo, tooEarly } from "@raftkv/client/internal";
+import { AHEAD_MS_MAX, agoMsOf, lastMsOf, momentOf } from "@raftkv/node/internal/moment";
+import { prefixRange, singleKey } from "@raftkv/protocol";
+import type { RevisionSummary, UndoQuery } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
+import { Refusal } from "../replies.js";
+import type { Visitor } from "../visitor.js";
 
 export interface Skipped {
   readonly key: string;
@@ -10,7 +13,9 @@ export interface Skipped {
 }
 
 const DELETIONS_PAGE = 30;
-const SKIPPED_SHOWN = 10;
+const KEYS_SHOWN = 10;
+const PREVIEW_BYTES = 200;
+const TIME_CHARACTERS_MAX = 100;
 
 export function stampOf({ author, isTimeApproximate, timeMs }: RevisionSummary) {
   return { author, isTimeApproximate, timeMs };
@@ -22,9 +27,11 @@ const deletions = defineCall({
   takes: { prefix: "place", revision: "count" },
   async run(visitor, { prefix, revision }) {
     const range = prefixRange(prefix);
-    const { revisions } = await readHistory(
+    // Somebody who has opened a queue's own folder wants to see its keys.
+    const filter = { by: null, isFolded: !prefix.includes("queues/") };
+    const { hasFolded = false, revisions } = await readHistory(
       (query) => visitor.read(range, ({ machine, viewer }) => machine.past.history(query, viewer)),
-      { range, fromRevision: 0, toRevision: revision, limit: DELETIONS_PAGE + 1, isDeleted: true },
+      { range, fromRevision: 0, toRevision: revision, limit: DELETIONS_PAGE + 1, isDeleted: true, filter },
     );
     const rows = revisions.slice(0, DELETIONS_PAGE).map((summary) => ({
       revision: summary.revision,
@@ -32,47 +39,128 @@ const deletions = defineCall({
       keys: summary.keys.slice(0, 3).map(byteString),
       ...stampOf(summary),
     }));
-    return { rows, next: revisions[DELETIONS_PAGE]?.revision ?? null };
+    return { rows, hasFolded, next: revisions[DELETIONS_PAGE]?.revision ?? null };
   },
 });
 
 /**
- * Checks or reverts one page of a revision's keys, so that the page can show progress. It skips what it must, because
- * the user has seen those keys in the check.
+ * Checks or reverts one page of keys, so that the page can show progress. It skips what it must, because the user has
+ * seen those keys in the check.
  */
+async function takeBack(visitor: Visitor, query: UndoQuery, writes: number) {
+  const needs = query.revision === 0 ? query.range : "login";
+  const page = await visitor.read(needs, ({ isWanted, machine, viewer }) =>
+    machine.past.checkUndo(query, viewer, isWanted),
+  );
+  const { keys, rest, restored, skipped, unchanged } = await runUndo(
+    {
+      check: () => Promise.resolve({ ...page, next: null }),
+      write: (command) => visitor.write(command, "undo"),
+      limits: () => visitor.service.limits,
+    },
+    query,
+    { isPartial: true, isDryRun: writes === 0, onProgress: null },
+  );
+  const preview = [];
+  for (const { key, last, revision } of rest.slice(0, KEYS_SHOWN)) {
+    const valueAt = async (at: number) => {
+      const found = await visitor.read(singleKey(key), ({ store }) => store.get(key, { revision: at }));
+      return (
+        found && { start: byteString(found.value.subarray(0, PREVIEW_BYTES)), bytes: found.value.length }
+      );
+    };
+    preview.push({
+      key: byteString(key),
+      values: [await valueAt(last ?? revision), await valueAt(revision - 1)],
+    });
+  }
+  return {
+    restored,
+    unchanged,
+    keys: keys.map(byteString),
+    preview,
+    skippedCount: skipped.length,
+    skipped: skipped
+      .slice(0, KEYS_SHOWN)
+      .map(({ key, reason }): Skipped => ({ key: byteString(key), reason })),
+    next: page.next === null ? null : byteString(page.next),
+  };
+}
+
+/** Revision 0 would select every change in the history. */
+function ofRevision(revision: number): Omit<UndoQuery, "range"> {
+  return {
+    revision: Math.max(1, revision),
+    fromRevision: 0,
+    toRevision: 0,
+    by: null,
+    runs: { keepsUndos: false },
+  };
+}
+
 const undo = defineCall({
   kind: "write",
   takes: { revision: "count", from: "place", writes: "count" },
-  async run(visitor, { from, revision, writes }) {
-    // Revision 0 would select every deletion in the history.
-    const query = {
-      range: { start: from, end: null },
-      revision: Math.max(1, revision),
-      fromRevision: 0,
-      toRevision: 0,
-      by: null,
+  run: (visitor, { from, revision, writes }) =>
+    takeBack(visitor, { range: { start: from, end: null }, ...ofRevision(revision) }, writes),
+});
+
+const undoKey = defineCall({
+  kind: "write",
+  takes: { revision: "count", key: "key", writes: "count" },
+  run: (visitor, { key, revision, writes }) =>
+    takeBack(visitor, { range: singleKey(key), ...ofRevision(revision) }, writes),
+});
+
+/** Turns two typed times into revisions, so that a revert writes what its check has shown. `zone` is the browser's. */
+const period = defineCall({
+  kind: "read",
+  takes: { since: "text", until: "text", zone: "text" },
+  async run(visitor, { since, until, zone }) {
+    const parse = (text: string): number => {
+      const timeMs = text.length > TIME_CHARACTERS_MAX ? Number.NaN : momentOf(text, Date.now(), zone);
+      if (timeMs <= Date.now() + AHEAD_MS_MAX) return timeMs;
+      throw new Refusal(
+        "INVALID_ARGUMENT",
+        `"${text}" is not a past time, such as 10m, 09:41 or 2026-01-31 09:41`,
+      );
     };
-    const page = await visitor.read("login", ({ machine, viewer }) => machine.past.checkUndo(query, viewer));
-    const { keys, restored, skipped, unchanged } = await runUndo(
-      {
-        check: () => Promise.resolve({ ...page, next: null }),
-        write: (command) => visitor.write(command, "undo"),
-        limits: () => visitor.service.limits,
-      },
-      query,
-      { isPartial: true, isDryRun: writes === 0, onProgress: null },
-    );
-    return {
-      restored,
-      unchanged,
-      keys: keys.map(byteString),
-      skippedCount: skipped.length,
-      skipped: skipped
-        .slice(0, SKIPPED_SHOWN)
-        .map(({ key, reason }): Skipped => ({ key: byteString(key), reason })),
-      next: page.next === null ? null : byteString(page.next),
+    const [sinceMs, untilMs] = [parse(since), until === "" ? null : parse(until) + lastMsOf(until)];
+    if (untilMs !== null && untilMs < sinceMs)
+      throw new Refusal("INVALID_ARGUMENT", "the period ends before it begins");
+    const at = (timeMs: number) =>
+      visitor.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
+    const [first, last] = [await at(sinceMs), await at(untilMs ?? Infinity)];
+    if (lacksChanges(first)) throw new Refusal("COMPACTED", tooEarly(first).message);
+    const span = {
+      fromRevision: first.revision + 1,
+      toRevision: last.revision,
+      keepsUndos: Number(agoMsOf(since) !== null),
     };
+    return { sinceMs, untilMs: untilMs ?? Date.now(), span };
   },
 });
 
-export const PAST_CALLS = { deletions, undo };
+const revert = defineCall({
+  kind: "write",
+  takes: {
+    prefix: "place",
+    by: "text",
+    fromRevision: "count",
+    toRevision: "count",
+    keepsUndos: "count",
+    from: "place",
+    writes: "count",
+  },
+  run(visitor, { by, from, fromRevision, keepsUndos, prefix, toRevision, writes }) {
+    const range = { start: from.compare(prefix) > 0 ? from : prefix, end: prefixRange(prefix).end };
+    const span = { revision: 0, fromRevision: Math.max(1, fromRevision), toRevision };
+    return takeBack(
+      visitor,
+      { range, ...span, by: by || null, runs: { keepsUndos: keepsUndos > 0 } },
+      writes,
+    );
+  },
+});
+
+export const PAST_CALLS = { deletions, period, revert, undo, undoKey };

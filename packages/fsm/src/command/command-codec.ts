@@ -12,6 +12,7 @@ import {
   demandKnownFormat,
   formatOf,
 } from "./log-format.js";
+import { readUndo, writeUndo } from "./undo-codec.js";
 import {
   readDelete,
   readIncrement,
@@ -247,11 +248,7 @@ function writeCommand(writer: ByteWriter, command: Command): void {
       writer.list(command.keys, (_, key) => writer.blob(key));
       return;
     case "undo":
-      writer.byte(command.isPartial ? 1 : 0);
-      writer.list(command.changes, (_, { key, revision }) => {
-        writer.blob(key);
-        writer.varint(revision);
-      });
+      writeUndo(writer, command);
       return;
     case "revisionRaise":
       writer.varint(command.revision);
@@ -334,14 +331,8 @@ function readCommand(reader: CommandReader, kind: Command["kind"]): Command {
       };
     case "expire":
       return { kind, keys: reader.list(() => reader.blob()) };
-    case "undo": {
-      const isPartial = reader.byte() !== 0;
-      return {
-        kind,
-        isPartial,
-        changes: reader.list(() => ({ key: reader.blob(), revision: reader.varint() })),
-      };
-    }
+    case "undo":
+      return readUndo(reader);
     case "revisionRaise":
       return { kind, revision: reader.varint(), compact: reader.byte() !== 0 };
     case "authChange":

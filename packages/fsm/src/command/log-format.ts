@@ -18,11 +18,13 @@ import { NewerFormatError } from "../errors.js";
  * - 7: kinds 24 to 26, setting 13, the state piece `calendar`, and the changes described at `PERMISSIONS_FORMAT`.
  * - 8: setting 14 (`leaseBase`), kind 27 (`undo`), a client in the envelope, stamps, and the state pieces `authors`
  *   and `origins`.
- * - 9: kind 28 (`backupNote`) and the state piece `backup`.
+ * - 9: kind 28 (`backupNote`), the state piece `backup`, and the changes described at `REVERT_FORMAT`.
  */
 export const LOG_FORMAT = 9;
 /** Lets the cluster remember its backup. */
 const BACKUP_FORMAT = 9;
+/** Lets an undo take back several changes of a key, and marks the stamps of undos (F17). */
+export const REVERT_FORMAT = 9;
 /** Lets a cluster that continues another one's data number its leases from a base of its own. */
 const LEASE_BASE_FORMAT = 8;
 /** Gives every change its time and its author. */
@@ -70,7 +72,7 @@ export function formatOf(command: Command): number {
     case "backupNote":
       return BACKUP_FORMAT;
     case "undo":
-      return STAMPS_FORMAT;
+      return command.changes.some(({ last }) => last !== undefined) ? REVERT_FORMAT : STAMPS_FORMAT;
     case "hashCheck":
       return 2;
     case "hashPart":

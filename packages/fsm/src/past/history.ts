@@ -22,6 +22,7 @@ export interface Tally {
 export async function tallyRevisions(
   past: Past,
   { fromRevision, isDeleted, limit, range, toRevision }: HistoryQuery,
+  choose: (change: Version) => "list" | "skip" | "skipKey",
 ): Promise<{ readonly tallies: readonly Tally[]; readonly next: Uint8Array | null }> {
   const page = await latestIn(past, range, fromRevision);
   let found = new Map<number, Tally>();
@@ -31,12 +32,14 @@ export async function tallyRevisions(
     if (visited >= PAGE_VERSIONS) return { tallies: newest(found, limit), next: key };
     // Below the floor a key has only its live version, which is listed if it is old enough.
     let change = past.back(latest, isDeleted ? past.revision : Math.max(toRevision, past.floor));
-    for (let left = isDeleted ? 1 : limit; ;) {
+    for (let left = limit; ;) {
       visited += 1;
       await past.pause();
       if (change === null || change.modRevision < from || change.modRevision > toRevision) break;
-      if (!isDeleted || change.version === 0) count(found, past.withoutValue(change), key);
-      if (--left === 0 || change.previous < from) break;
+      const choice = isDeleted && change.version !== 0 ? "skip" : choose(change);
+      if (choice === "list") count(found, past.withoutValue(change), key);
+      if (isDeleted || choice === "skipKey" || (choice === "list" && --left === 0) || change.previous < from)
+        break;
       change = past.back(change, change.modRevision - 1);
     }
     if (found.size < 2 * limit) continue;

@@ -1,5 +1,4 @@
 import type {
-  Author,
   CheckedChange,
   HistoryPage,
   HistoryQuery,
@@ -8,10 +7,14 @@ import type {
   UndoQuery,
 } from "@raftkv/protocol/model";
 import type { Past, Store, Version } from "@raftkv/store";
+import { REVERT_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
 import type { ClientRef } from "./authors.js";
+import { isOfLock, isOfQueue } from "./bookkeeping.js";
 import { latestIn, tallyRevisions } from "./history.js";
-import { meaningOf } from "./stamps.js";
+import { lastDeletion, lastRun, runFrom } from "./selection.js";
+import type { Run, Search } from "./selection.js";
+import { isBy, isOfUndo, meaningOf } from "./stamps.js";
 import type { Viewer } from "./stamps.js";
 import { judge } from "./undo.js";
 
@@ -47,13 +50,20 @@ export class PastReads {
     return this.#store.readPast(async (past) => {
       const toRevision = query.toRevision === 0 ? past.revision : query.toRevision;
       past.demand(Math.max(toRevision, past.floor));
-      const { next, tallies } = await tallyRevisions(past, { ...query, toRevision });
+      const { by = null, isFolded = false } = query.filter ?? {};
+      let folded: Pick<HistoryPage, "hasFolded"> = {};
+      const { next, tallies } = await tallyRevisions(past, { ...query, toRevision }, (change) => {
+        if (by !== null && !isBy(this.#meaning(past, change, viewer).author, by)) return "skip";
+        if (!isFolded || !(isOfQueue(change) || isOfLock(past, change))) return "list";
+        folded = { hasFolded: true };
+        return "skipKey";
+      });
       const revisions = [];
       for (const { change, ...tally } of tallies) {
         revisions.push({ revision: change.modRevision, ...this.#meaning(past, change, viewer), ...tally });
         await past.pause();
       }
-      return { revision: toRevision, floor: past.floor, revisions, next };
+      return { revision: toRevision, floor: past.floor, revisions, next, ...folded };
     });
   }
 
@@ -94,7 +104,7 @@ export class PastReads {
 
   /**
    * Tells what an undo would do now. Keys that the viewer may not read are left out, also as `next` (A10).
-   * @param isWanted ends the search for deletions early. The page is then incomplete, and the caller must drop it.
+   * @param isWanted ends the search early. The page is then incomplete, and the caller must drop it.
    */
   checkUndo(query: UndoQuery, viewer: Viewer, isWanted: () => boolean = () => true): Promise<UndoPage> {
     const state = this.#state;
@@ -105,20 +115,38 @@ export class PastReads {
       const oldest = query.revision === 0 ? query.fromRevision : query.revision;
       past.demand(query.revision === 0 ? revision : query.revision);
       if (oldest !== 0) past.demand(oldest - 1);
-      const page =
-        query.revision === 0 ? await this.#deletions(past, query, revision, viewer, isWanted) : null;
+      const page = query.revision === 0 ? await latestIn(past, query.range, oldest) : null;
       const changes: CheckedChange[] = [];
-      let [keyBytes, valueBytes] = [0, 0];
+      let [keyBytes, valueBytes, visited] = [0, 0, 0];
+      let isAbandoned = false;
+      const search: Search = {
+        past,
+        toRevision: revision,
+        isSelected: (change) =>
+          change.modRevision <= revision &&
+          isBy(this.#meaning(past, change, viewer).author, query.by) &&
+          !(query.runs?.keepsUndos === true && isOfUndo(past.stampOf(change))),
+        async back(from, to) {
+          visited += 1;
+          await past.pause();
+          isAbandoned ||= to < from.modRevision && !isWanted();
+          const change = to < oldest || isAbandoned ? null : past.back(from, to);
+          return change !== null && change.modRevision >= oldest ? change : null;
+        },
+      };
       for await (const change of page?.versions ?? past.changesOf(query.revision, query.range)) {
         await past.pause();
         const key = past.keyOf(change);
         if (rights?.toReadKey(key) !== null) continue;
         const isFull = keyBytes >= CHECKED_KEY_BYTES_MAX || valueBytes >= CHECKED_VALUE_BYTES_MAX;
-        if (isFull || changes.length >= CHECKED_CHANGES_MAX) return { revision, changes, next: key };
-        const asked = { key, revision: change.modRevision };
-        const { bytes, verdict } = judge(asked, past, state, state.logTimeMs);
+        if (isFull || changes.length >= CHECKED_CHANGES_MAX || visited >= VISITED_CHANGES_MAX)
+          return { revision, changes, next: key };
+        const run = await this.#select(change, query, search);
+        if (isAbandoned) return { revision, changes, next: key };
+        if (run === null) continue;
+        const { bytes, verdict } = judge({ key, ...run }, past, state, state.logTimeMs);
         const isDenied = verdict === "restore" && rights.toUndo(key) !== null;
-        changes.push({ key, revision: change.modRevision, verdict: isDenied ? "denied" : verdict, bytes });
+        changes.push({ key, ...run, verdict: isDenied ? "denied" : verdict, bytes });
         keyBytes += key.length;
         valueBytes += bytes;
       }
@@ -126,62 +154,14 @@ export class PastReads {
     });
   }
 
-  /** Lists one page of keys, each with its last deletion that the query selects. The key may have changed since. */
-  async #deletions(
-    past: Past,
-    { by, fromRevision, range }: UndoQuery,
-    toRevision: number,
-    viewer: Viewer,
-    isWanted: () => boolean,
-  ): ReturnType<Past["latestIn"]> {
-    const page = await latestIn(past, range, fromRevision);
-    const versions: Version[] = [];
-    const byRevision = new Map<number, boolean>();
-    const isSelected = (deletion: Version): boolean => {
-      const known =
-        byRevision.get(deletion.modRevision) ?? isBy(this.#meaning(past, deletion, viewer).author, by);
-      if (byRevision.size < VISITED_CHANGES_MAX) byRevision.set(deletion.modRevision, known);
-      return known;
-    };
-    let visited = 0;
-    for (const latest of page.versions) {
-      // Stopping here keeps the next page from reading the same stamps again.
-      if (versions.length >= CHECKED_CHANGES_MAX || visited >= VISITED_CHANGES_MAX)
-        return { versions, next: past.keyOf(latest) };
-      let change = past.back(latest, toRevision);
-      while (
-        change !== null &&
-        change.modRevision >= fromRevision &&
-        !(change.version === 0 && isSelected(change))
-      ) {
-        // No deletion lies between a key's creation and its later versions.
-        const before = (change.version === 0 ? change.modRevision : change.createRevision) - 1;
-        change = before < fromRevision ? null : past.back(change, before);
-        visited += 1;
-        if (!isWanted()) return { versions, next: past.keyOf(latest) };
-        await past.pause();
-      }
-      if (change !== null && change.modRevision >= fromRevision) versions.push(change);
-      await past.pause();
-    }
-    return { versions, next: page.next };
+  #select(change: Version, { revision, runs }: UndoQuery, search: Search): Promise<Run | null> | Run {
+    if (revision === 0) return runs === undefined ? lastDeletion(change, search) : lastRun(change, search);
+    return runs === undefined || this.#state.settings.logFormat < REVERT_FORMAT
+      ? { revision }
+      : runFrom(change, search);
   }
 
   #meaning(past: Past, change: Version, viewer: Viewer): ReturnType<typeof meaningOf> {
     return meaningOf(change.modRevision, past.stampOf(change), viewer, this.#state);
   }
-}
-
-/**
- * Without a login, `by` may also be the person in the command's name: "ann" or "ann@laptop" in "raftkv-cli ann@laptop".
- * With a login that would mislead, because everybody is root in a container.
- */
-function isBy(author: Author | null, by: string | null): boolean {
-  if (author === null || author.kind === "hidden") return by === null;
-  if (author.kind !== "client") return false;
-  const { address, client, user } = author;
-  const person = user === null ? /^raftkv-cli (([^@]*)@.*)$/.exec(client ?? "") : null;
-  return (
-    by === null || [user, address, client, `${client}, ${address}`, person?.[1], person?.[2]].includes(by)
-  );
 }

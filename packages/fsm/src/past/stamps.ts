@@ -4,8 +4,12 @@ import type { Stamp } from "@raftkv/store";
 import { textOf } from "../bytes/bytes.js";
 import type { Command } from "../command/command.js";
 import type { CommandReader } from "../command/command-codec.js";
+import { REVERT_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
 import { KEY_EXPIRY, LEASE_EXPIRY, STREAM_UPKEEP, splitLabel } from "./authors.js";
+
+/** An undo adds this to the client's number in its stamp, so that its writes can be told from new ones (F17). */
+const BY_UNDO = 2 ** 40;
 
 /** The stamp of the entry that is being applied. It depends only on the log (F16). One instance is reused. */
 export class EntryStamp implements Stamp {
@@ -17,6 +21,7 @@ export class EntryStamp implements Stamp {
     this.logTimeMs = Math.max(state.logTimeMs, stampMs);
     this.user = user === 0 ? 0 : (state.users.numbered(user)?.id ?? 0);
     this.client = client === 0 ? ownNumberOf(kind) : state.authors.numberOf(client);
+    if (kind === "undo" && state.settings.logFormat >= REVERT_FORMAT) this.client += BY_UNDO;
     return this;
   }
 }
@@ -25,6 +30,14 @@ function ownNumberOf(kind: Command["kind"]): number {
   if (kind === "expire") return KEY_EXPIRY;
   if (kind === "clock") return LEASE_EXPIRY;
   return kind === "streamUpkeep" ? STREAM_UPKEEP : 0;
+}
+
+export function isOfUndo(stamp: Stamp | null): boolean {
+  return stamp !== null && stamp.client >= BY_UNDO;
+}
+
+export function isOfExpiry(stamp: Stamp | null): boolean {
+  return stamp?.client === KEY_EXPIRY || stamp?.client === LEASE_EXPIRY;
 }
 
 /** The viewer is the user who reads the history. */
@@ -67,8 +80,23 @@ function authorOf({ client, user }: Stamp, viewer: Viewer, { authors, users }: M
   const maySee = users.rightsOf(viewer.user)?.isRoot === true || users.numbered(viewer.user)?.id === user;
   if (!maySee && viewer.isOwner !== true) return { kind: "hidden", ...NOBODY };
   const stored = user === 0 ? null : (users.withId(user)?.name ?? authors.formerUser(user));
-  const label = authors.labelOf(client);
+  const label = authors.labelOf(client % BY_UNDO);
   const { address = null, name = null } = label === null ? {} : splitLabel(label);
   const shown = stored === null ? null : textOf(stored);
   return { kind: "client", user: shown, client: name, address };
+}
+
+/**
+ * Without a login, `by` may also be the person in the command's name: "ann" or "ann@laptop" in "raftkv-cli ann@laptop".
+ * With a login that would mislead, because everybody is root in a container.
+ */
+export function isBy(author: Author | null, by: string | null): boolean {
+  if (author === null || author.kind === "hidden") return by === null;
+  if (author.kind !== "client") return false;
+  const { address, client, user } = author;
+  const person = user === null ? /^raftkv-cli (([^@]*)@.*)$/.exec(client ?? "") : null;
+  const shown = `${client}, ${address}`;
+  return (
+    by === null || [user, address, client, shown, `${user} (${shown})`, person?.[1], person?.[2]].includes(by)
+  );
 }

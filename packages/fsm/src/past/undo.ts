@@ -25,12 +25,8 @@ export interface Judged {
 }
 
 /** Decides what an undo does with one key. It reads only what is the same on every replica (F1). */
-export function judge(
-  { key, revision }: KeyChange,
-  past: Past,
-  state: MachineState,
-  logTimeMs: number,
-): Judged {
+export function judge(change: KeyChange, past: Past, state: MachineState, logTimeMs: number): Judged {
+  const { key, revision, last: expected = revision } = change;
   let bytes = 0;
   const valueOf = (version: Version): Uint8Array => {
     const value = past.valueOf(version);
@@ -48,11 +44,13 @@ export function judge(
       ? wanted === null
       : now.lease === wanted?.lease && compareBytes(valueOf(now), wanted.value) === 0;
   if (isDone) return only("done");
-  if (last.modRevision !== revision) return only("changed");
+  if (last.modRevision !== expected) return only("changed");
   if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return only("stream");
   if (isLeased(now) || isLeased(before)) return only("lease");
   const dueMs = dueTimeOf(before?.lease ?? 0);
-  if (dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs) return only("expired");
+  // A key that is gone, and would have expired without the run of changes too, is as a revert wants it.
+  if (dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs)
+    return only(now === null && change.last !== undefined ? "done" : "expired");
   return { key, verdict: "restore", bytes, wanted };
 }
 

@@ -36,7 +36,7 @@ const VERDICTS: readonly UndoVerdict[] = [
 /** Each key is sent once, because a long key may have changed in every revision. */
 export function historyReply(
   requestId: number,
-  { floor, next, revision, revisions }: HistoryPage,
+  { floor, hasFolded, next, revision, revisions }: HistoryPage,
 ): WireReply {
   const places = new Map<Uint8Array, number>();
   const placeOf = (key: Uint8Array): number => places.get(key) ?? places.set(key, places.size).size - 1;
@@ -49,7 +49,8 @@ export function historyReply(
     one.deletes,
     one.keys.map(placeOf),
   ]);
-  return [requestId, Op.history, revision, floor, next, [...places.keys()], summaries];
+  const extra = hasFolded ? [true] : [];
+  return [requestId, Op.history, revision, floor, next, [...places.keys()], summaries, ...extra];
 }
 
 export function revisionAtReply(requestId: number, { isTooEarly, nextMs, revision }: Moment): WireReply {
@@ -57,7 +58,13 @@ export function revisionAtReply(requestId: number, { isTooEarly, nextMs, revisio
 }
 
 export function undoCheckReply(requestId: number, { changes, next, revision }: UndoPage): WireReply {
-  const items = changes.map((one) => [one.key, one.revision, VERDICTS.indexOf(one.verdict), one.bytes]);
+  const items = changes.map((one) => [
+    one.key,
+    one.revision,
+    VERDICTS.indexOf(one.verdict),
+    one.bytes,
+    ...(one.last === undefined ? [] : [one.last]),
+  ]);
   return [requestId, Op.undoCheck, revision, next, items];
 }
 
@@ -74,7 +81,8 @@ export function pastReplyFromWire(
   const revision = count(fields[2], "the revision");
   switch (op) {
     case Op.history: {
-      const [, , , floor, next, keys, summaries] = tuple(fields, 7, "a page of history");
+      const hasFolded = fields[7] === true;
+      const [, , , floor, next, keys, summaries] = tuple(fields, hasFolded ? 8 : 7, "a page of history");
       const revisions = list(summaries, "the revisions").map((one) => toSummary(one, list(keys, "the keys")));
       return {
         requestId,
@@ -82,6 +90,7 @@ export function pastReplyFromWire(
         revision,
         floor: count(floor, "the floor"),
         revisions,
+        ...(hasFolded && { hasFolded }),
         next: orNull(next, bytes),
       };
     }
@@ -129,12 +138,14 @@ function toAuthor(value: unknown): Author {
 }
 
 function toChange(value: unknown): CheckedChange {
-  const [key, revision, verdict, size] = tuple(value, 4, "a change");
+  const isRun = list(value, "a change").length === 5;
+  const [key, revision, verdict, size, last] = tuple(value, isRun ? 5 : 4, "a change");
   return {
     key: bytes(key, "a key"),
     revision: count(revision, "a revision"),
     verdict: oneOf(VERDICTS, verdict),
     bytes: count(size, "a value's size"),
+    ...(isRun && { last: count(last, "a key's last revision") }),
   };
 }
 

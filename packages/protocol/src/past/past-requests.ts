@@ -12,16 +12,30 @@ import { describe } from "../wire/values.js";
 export const HISTORY_REVISIONS_MAX = 1_001;
 
 export function historyRequest(id: number, deadlineMs: number, query: HistoryQuery): WireRequest {
-  const { fromRevision, isDeleted, limit, range, toRevision } = query;
-  return [id, Op.history, deadlineMs, ...rangeToWire(range), fromRevision, toRevision, limit, isDeleted];
+  const { filter, fromRevision, isDeleted, limit, range, toRevision } = query;
+  const extra = filter === undefined ? [] : [[filter.by, filter.isFolded]];
+  return [
+    id,
+    Op.history,
+    deadlineMs,
+    ...rangeToWire(range),
+    fromRevision,
+    toRevision,
+    limit,
+    isDeleted,
+    ...extra,
+  ];
 }
 
 export function wantHistoryQuery(fields: readonly unknown[], limits: Limits): HistoryQuery {
-  return {
+  const query = {
     ...wantSpan(fields, limits),
     limit: wantId(fields[7], "the limit", HISTORY_REVISIONS_MAX),
     isDeleted: wantBoolean(fields[8], "whether only deleted keys are wanted"),
   };
+  if (fields.length === 9) return query;
+  const [by, isFolded] = wantTuple(fields[9], 2, "the filter");
+  return { ...query, filter: { by: wantAuthor(by), isFolded: wantBoolean(isFolded, "whether to fold") } };
 }
 
 export function revisionAtRequest(id: number, deadlineMs: number, timeMs: number): WireRequest {
@@ -29,24 +43,48 @@ export function revisionAtRequest(id: number, deadlineMs: number, timeMs: number
 }
 
 export function undoCheckRequest(id: number, deadlineMs: number, query: UndoQuery): WireRequest {
-  const { by, fromRevision, range, revision, toRevision } = query;
-  return [id, Op.undoCheck, deadlineMs, ...rangeToWire(range), fromRevision, toRevision, revision, by];
+  const { by, fromRevision, range, revision, runs, toRevision } = query;
+  const extra = runs === undefined ? [] : [runs.keepsUndos];
+  return [
+    id,
+    Op.undoCheck,
+    deadlineMs,
+    ...rangeToWire(range),
+    fromRevision,
+    toRevision,
+    revision,
+    by,
+    ...extra,
+  ];
 }
 
 export function wantUndoQuery(fields: readonly unknown[], limits: Limits): UndoQuery {
-  const by = fields[8];
-  if (by !== null && typeof by !== "string")
-    throw new RequestFault(`the author is ${describe(by)}: a string or nil is expected`);
-  return { ...wantSpan(fields, limits), revision: wantCount(fields[7], "the revision"), by };
+  const query = {
+    ...wantSpan(fields, limits),
+    revision: wantCount(fields[7], "the revision"),
+    by: wantAuthor(fields[8]),
+  };
+  if (fields.length === 9) return query;
+  return { ...query, runs: { keepsUndos: wantBoolean(fields[9], "whether undos are kept") } };
+}
+
+function wantAuthor(by: unknown): string | null {
+  if (by === null || typeof by === "string") return by;
+  throw new RequestFault(`the author is ${describe(by)}: a string or nil is expected`);
 }
 
 export function undoRequest(id: number, deadlineMs: number, { changes, isPartial }: Undo): WireRequest {
-  return [id, Op.undo, deadlineMs, changes.map(({ key, revision }) => [key, revision]), isPartial];
+  const items = changes.map(({ key, last, revision }) =>
+    last === undefined ? [key, revision] : [key, revision, last],
+  );
+  return [id, Op.undo, deadlineMs, items, isPartial];
 }
 
 export function wantKeyChange(value: unknown, limits: Limits): KeyChange {
-  const [key, revision] = wantTuple(value, 2, "a change");
-  return { key: wantKey(key, limits), revision: wantId(revision, "a change's revision") };
+  const isRun = Array.isArray(value) && value.length === 3;
+  const [key, revision, last] = wantTuple(value, isRun ? 3 : 2, "a change");
+  const change = { key: wantKey(key, limits), revision: wantId(revision, "a change's revision") };
+  return isRun ? { ...change, last: wantId(last, "a key's last revision") } : change;
 }
 
 function wantSpan(

@@ -80,7 +80,9 @@ export const FIELDS: readonly (number | undefined)[] = [
 
 /** These operations may have one more field than FIELDS specifies. */
 export function takesExtra(op: unknown): boolean {
-  return op === Op.put || op === Op.leaseGrant || op === Op.expiryList;
+  return (
+    op === Op.put || op === Op.leaseGrant || op === Op.expiryList || op === Op.history || op === Op.undoCheck
+  );
 }
 
 /** The highest revision that `revisionRaise` may set. It leaves room for later revisions to stay below 2^53. */

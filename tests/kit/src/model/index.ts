@@ -4,5 +4,5 @@ export { Model, plain } from "./model.js";
 export type { ModelEntry, Summary } from "./model.js";
 export { infoOf, plainStream, recordsOf, trimPointOf } from "./streams.js";
 export type { ModelRecord, ModelStream, ModelStreams } from "./streams.js";
-export { undoVerdict } from "./undo.js";
+export { stateOf, undoVerdict } from "./undo.js";
 export { DUE, isDue } from "./writes.js";

@@ -21,7 +21,7 @@ export function undo(
 }
 
 export function undoVerdict(
-  { key, revision }: KeyChange,
+  { key, last, revision }: KeyChange,
   world: Pick<World, "elapsedMs" | "floor" | "keys" | "keysAt" | "streams">,
   lastChange: number,
 ): UndoVerdict {
@@ -29,14 +29,13 @@ export function undoVerdict(
   if (lastChange < revision) return "changed";
   const [now, wanted] = [world.keys.get(key), world.keysAt(revision - 1).get(key)];
   if (stateOf(now) === stateOf(wanted)) return "done";
-  if (lastChange !== revision) return "changed";
+  if (lastChange !== (last ?? revision)) return "changed";
   if (parseChunkKey(key) !== null || world.streams.owns(key)) return "stream";
   if ([now, wanted].some((kv) => kv !== null && kv.lease !== 0 && !isDue(kv.lease))) return "lease";
-  return wanted !== null && isDue(wanted.lease) && wanted.lease - DUE <= world.elapsedMs
-    ? "expired"
-    : "restore";
+  if (wanted === null || !isDue(wanted.lease) || wanted.lease - DUE > world.elapsedMs) return "restore";
+  return now === null && last !== undefined ? "done" : "expired";
 }
 
-function stateOf(kv: KeyValue | null): string {
+export function stateOf(kv: KeyValue | null): string {
   return kv === null ? "absent" : `${kv.lease} ${Buffer.from(kv.value).toString("hex")}`;
 }

@@ -33,6 +33,7 @@ const WITHOUT_HISTORY = [
   "history",
   "retention",
   "past",
+  "past-jobs",
   "past-users",
   "queue",
 ];

@@ -10,7 +10,7 @@ import { readPointOf, readPointOptions, revisionOf } from "../../connect/read-po
 import type { ReadPointArguments } from "../../connect/read-point.js";
 import { suggested } from "../../connect/suggestion.js";
 import type { Encodings } from "../../export/key-value-text.js";
-import { argumentBytes, shownBytes } from "../../input/byte-text.js";
+import { argumentBytes, shownBytes, textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { parsePastMoment, shownMoment } from "../../input/moment.js";
@@ -19,12 +19,15 @@ import { flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, sayJson, sayTable } from "../../output/output.js";
 import { rangeOptions } from "./options.js";
 import { range } from "./range.js";
+import { lineOnKeys } from "./undelete-line.js";
 
 interface HistoryArguments extends ClusterOptions, Omit<KeyArguments, "key">, Encodings, ReadPointArguments {
   readonly key: string | undefined;
   readonly since: string | undefined;
   readonly limit: string | undefined;
   readonly deleted: boolean;
+  readonly by: string | undefined;
+  readonly all: boolean;
 }
 
 type Entry = HistoryEntry<Uint8Array>;
@@ -47,14 +50,19 @@ export function authorText(author: Author | null): string | null {
   return author.user === null ? client : `${author.user} (${client})`;
 }
 
-function shortened(bytes: Uint8Array, encoding: Encoding): string {
+export function shortened(bytes: Uint8Array, encoding: Encoding): string {
   const characters = Array.from(shownBytes(bytes, encoding).slice(0, 4 * SHOWN_CHARACTERS));
   return characters.slice(0, SHOWN_CHARACTERS).join("") + (characters.length > SHOWN_CHARACTERS ? "…" : "");
 }
 
 /** Names the first of `count` keys. */
-export function someKeys(keys: readonly Uint8Array[], count: number, encoding: Encoding): string {
-  const named = keys.slice(0, KEYS_NAMED).map((key) => shortened(key, encoding));
+export function someKeys(
+  keys: readonly Uint8Array[],
+  count: number,
+  encoding: Encoding,
+  namedMax = KEYS_NAMED,
+): string {
+  const named = keys.slice(0, namedMax).map((key) => shortened(key, encoding));
   return [...named, ...(count > named.length ? ["…"] : [])].join(", ");
 }
 
@@ -96,29 +104,39 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   if (limit > LIMIT_MAX)
     throw usageError(`--limit is at most ${LIMIT_MAX}; --revision continues with older changes`);
   const since = argv.since === undefined ? {} : { since: parsePastMoment("--since", argv.since) };
+  const by = argv.by === undefined ? {} : { by: textArgument("--by", argv.by) };
   const tell = (line: string): void => void context.err.write(`${line}\n`);
   if (since.since !== undefined) tell(`since ${shownMoment(since.since)}`);
-  const { changes, entries, isComplete, more } = await withClient(context, argv, async (client) => {
-    const toRevision = await revisionOf(context, client, point);
-    const found = await client.history<Uint8Array>(keys, {
-      ...since,
-      toRevision,
-      limit,
-      deleted: argv.deleted,
-    });
-    const texts: string[] = [];
-    for (const entry of argv.json ? [] : found.entries)
-      texts.push(
-        key === null
-          ? changeText(entry, argv.keyEncoding)
-          : await versionText(client, key, entry, argv.valueEncoding),
-      );
-    return { ...found, changes: texts };
-  });
+  const { changes, entries, hasFolded, isComplete, more } = await withClient(
+    context,
+    argv,
+    async (client) => {
+      const toRevision = await revisionOf(context, client, point);
+      const read = (fold: boolean) =>
+        client.history<Uint8Array>(keys, { ...since, ...by, toRevision, limit, deleted: argv.deleted, fold });
+      let found = await read(!argv.json && !argv.all && !isOneKey);
+      // Somebody who names only the keys of a queue or lock wants to see them.
+      if (found.hasFolded && found.entries.length === 0 && argv.key) found = await read(false);
+      const texts: string[] = [];
+      for (const entry of argv.json ? [] : found.entries)
+        texts.push(
+          key === null
+            ? changeText(entry, argv.keyEncoding)
+            : await versionText(client, key, entry, argv.valueEncoding),
+        );
+      return { ...found, changes: texts };
+    },
+  );
   const lost = "older changes were compacted, or have no time";
+  const folded = "the keys of queues and locks are left out; --all lists them";
+  if (entries.length === 0 && hasFolded) {
+    tell(folded);
+    return EXIT.done;
+  }
   if (entries.length === 0) {
     const hints = [
       ...(key === null ? [] : ["--prefix lists the keys that start with KEY"]),
+      ...(argv.by === undefined ? [] : ["without --by, the history shows the authors that you may see"]),
       ...(isComplete ? [] : [lost]),
     ];
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, ["no changes found", ...hints].join("; "));
@@ -141,11 +159,25 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   const older = `for older changes, add --revision ${(entries.at(-1)?.revision ?? 0) - 1}`;
   if (more) tell(argv.deleted ? older : `${older}; for deletions only, add --deleted`);
   else if (!isComplete) tell(lost);
-  if (entries.some(({ deletes }) => deletes > 0))
-    tell(
-      `to revert a revision: ${suggested(context, argv, ["kv", "undo", "REVISION"])}; \`kv undelete\` reverts many deletions at once`,
-    );
+  if (hasFolded) tell(folded);
+  for (const line of waysBack(context, argv)) tell(line);
   return EXIT.done;
+}
+
+/** The commands keep to the listed keys, because a revision may hold the writes of many jobs. */
+function waysBack(context: Context, argv: HistoryArguments): string[] {
+  const keys = { ...argv, key: argv.key ?? "PREFIX", prefix: argv.prefix || argv.key === undefined };
+  const one =
+    argv.key === undefined
+      ? suggested(context, argv, ["kv", "undo", "REVISION"])
+      : lineOnKeys(context, keys, "undo REVISION", []);
+  const many = lineOnKeys(context, keys, argv.deleted ? "undelete" : "revert", [
+    "--since",
+    "TIME",
+    "--by",
+    "AUTHOR",
+  ]);
+  return [`to revert a revision: ${one}`, `to revert many: ${many}`];
 }
 
 export function historyCommand(parser: Argv, chosen: Chosen): Argv {
@@ -160,6 +192,8 @@ export function historyCommand(parser: Argv, chosen: Chosen): Argv {
         })
         .option("since", textOption("list the changes after this time: 2h, 09:41"))
         .option("deleted", flagOption("list only the deletions of keys that are still deleted"))
+        .option("by", textOption("list only the changes by this user, client name or address"))
+        .option("all", flagOption("list the keys of queues and locks too, as --json does"))
         .option("limit", textOption("the maximum number of revisions", String(DEFAULT_LIMIT)))
         .example("$0 kv history orders/17", "the versions of one key, across deletions")
         .example("$0 kv history orders/ --prefix --deleted", "who deleted the missing orders")

@@ -17,17 +17,30 @@ export function undeleteLine(
   { by, since, until }: Deletions,
   more: readonly string[] = [],
 ): string {
-  const flags = [
-    ...(argv.prefix ? ["--prefix"] : []),
-    ...(argv.fromKey ? ["--from-key"] : []),
-    ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
-    ...(by === undefined ? [] : ["--by", by]),
-  ];
   const times = [
     ...(since === undefined ? [] : ["--since", since.toISOString()]),
     "--until",
     until.toISOString(),
   ];
+  return lineOnKeys(context, argv, "undelete", [
+    ...(by === undefined ? [] : ["--by", by]),
+    ...times,
+    ...more,
+  ]);
+}
+
+/** Returns another `kv` command on the keys of this one. */
+export function lineOnKeys(
+  context: Context,
+  argv: ClusterOptions & KeyArguments,
+  command: string,
+  more: readonly string[],
+): string {
+  const flags = [
+    ...(argv.prefix ? ["--prefix"] : []),
+    ...(argv.fromKey ? ["--from-key"] : []),
+    ...(argv.keyEncoding === "raw" ? [] : ["--key-encoding", argv.keyEncoding]),
+  ];
   const operands = [argv.key, ...(argv.end === undefined ? [] : [argv.end])].map(unescapeText);
-  return suggested(context, argv, ["kv", "undelete", ...flags, ...times, ...more], operands);
+  return suggested(context, argv, ["kv", ...command.split(" "), ...flags, ...more], operands);
 }

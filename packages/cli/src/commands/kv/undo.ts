@@ -12,11 +12,12 @@ import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
 import { meansYesterday, parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
-import { clusterOptions, encodingOption, flagOption, textOption } from "../../input/shared-options.js";
+import { flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
 import { Progress, throttled } from "../../output/progress-lines.js";
 import { someKeys } from "./history.js";
 import { rangeOptions } from "./options.js";
+import { range } from "./range.js";
 import { undeleteLine } from "./undelete-line.js";
 
 interface RevertArguments extends ClusterOptions {
@@ -25,19 +26,19 @@ interface RevertArguments extends ClusterOptions {
   readonly keyEncoding: Encoding;
 }
 
-interface UndeleteArguments extends RevertArguments, KeyArguments {
+export interface UndeleteArguments extends RevertArguments, KeyArguments {
   readonly since: string | undefined;
   readonly until: string | undefined;
   readonly by: string | undefined;
 }
 
-type Result = UndoResult<Uint8Array>;
-/** `checked` is the number of keys that were selected. */
-type Outcome = Result & { readonly checked: number };
+/** After a conflict, `rest` has the keys that --partial would revert. */
+type Result = UndoResult<Uint8Array> & { readonly rest?: readonly Uint8Array[] };
 type Revert = (client: Client, options: UndoOptions) => Promise<Result>;
 
-const STEP_TIMEOUT = "the time limit for each step";
+export const STEP_TIMEOUT = "the time limit for each step";
 const PROGRESS_FROM_KEYS = 5_000;
+const REST_NAMED = 50;
 const REASONS: Readonly<Record<SkipReason, string>> = {
   changed: "it has changed since",
   expired: "its time to live is over",
@@ -50,15 +51,15 @@ const REASONS: Readonly<Record<SkipReason, string>> = {
 
 /**
  * Returns the result also if keys are in the way, because they are listed before the error.
- * @param again the command that continues after an interruption, if that is not the same command.
+ * @param lineOf returns the command that continues after an interruption, if that is not the same command.
  */
-async function run(
+export async function run(
   context: Context,
   argv: RevertArguments,
   revert: Revert,
   lineOf: ((more: readonly string[]) => string) | null = null,
-): Promise<Outcome> {
-  let [checked, done] = [0, 0];
+): Promise<Result> {
+  let done = 0;
   const tell = throttled((line) => void context.err.write(`${line}\n`));
   const progress = new Progress(context.err, {
     shownFrom: PROGRESS_FROM_KEYS,
@@ -70,19 +71,18 @@ async function run(
       context.err.write(
         `if this is interrupted, continue with${lineOf === null ? " the same command and --partial" : `: ${lineOf(["--partial"])}`}\n`,
       );
-    ({ checked, done } = now);
+    ({ done } = now);
     if (now.total === null) tell(`checked ${counted(now.checked, "key")}`);
     else progress.at(done, now.total);
   };
   try {
-    const outcome = await withClient(context, argv, (client) =>
+    return await withClient(context, argv, (client) =>
       revert(client, { partial: argv.partial, dryRun: argv.dryRun, onProgress }).catch((error: unknown) => {
-        const { code, result } = error as { code?: unknown; result: Result };
-        if (code === "UNDO_CONFLICT") return result;
+        const { code, rest, result } = error as { code?: unknown; rest: Uint8Array[]; result: Result };
+        if (code === "UNDO_CONFLICT") return { ...result, rest };
         throw error;
       }),
     );
-    return { ...outcome, checked };
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const isBegun = done > 0 || error.code === "OUTCOME_UNKNOWN";
@@ -104,23 +104,33 @@ async function run(
   }
 }
 
-/** @param nothing the message if no key was selected. */
-async function report(
+/**
+ * @param nothing the message if no key was selected.
+ * @param own a revert's rule for the skipped keys that make it fail, and its further fields for --json.
+ */
+export async function report(
   context: Context,
-  argv: RevertArguments,
-  result: Outcome,
+  argv: RevertArguments & { readonly key: string | undefined },
+  result: Result,
   nothing: string,
+  own?: { readonly stops: (skip: Result["skipped"][number]) => boolean; readonly json: object },
 ): Promise<ExitCode> {
-  const { checked, keys, restored, revisions, skipped, unchanged } = result;
+  const { keys, rest = [], restored, revisions, skipped, unchanged } = result;
   if (restored + unchanged + skipped.length === 0)
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, nothing);
-  const hasOthers = checked > skipped.length + unchanged;
-  const isConflict = skipped.length > 0 && (!argv.partial || restored + unchanged === 0);
+  const stopping = skipped.filter(own?.stops ?? (() => true));
+  const isConflict = (stopping.length > 0 && !argv.partial) || restored + unchanged === 0;
   if (argv.json) {
     const listed = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
-    sayJson(context, { restored, unchanged, revisions, skipped: listed });
+    sayJson(context, { restored, unchanged, revisions, skipped: listed, ...own?.json });
   } else {
-    for (const { key, reason } of skipped)
+    // A busy queue would bury the keys that need a look.
+    const listed = skipped.filter(
+      ({ reason }) => own === undefined || (reason !== "queue" && reason !== "stream"),
+    );
+    if (listed.length < skipped.length)
+      say(context, `skipped ${counted(skipped.length - listed.length, "key")} of queues and streams`);
+    for (const { key, reason } of listed)
       await sayChunk(
         context,
         `${isConflict ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`,
@@ -137,17 +147,51 @@ async function report(
   }
   if (!isConflict) return EXIT.done;
   const outcome = revisions.length === 0 ? "nothing was written" : "the undo stopped there";
-  const message = `${counted(skipped.length, "key")} cannot be reverted, so ${outcome}${hasOthers ? ": --partial reverts the others" : ""}`;
+  const [others, count] = argv.dryRun ? [keys, restored] : [rest, rest.length];
+  const advice = `: --partial would revert ${counted(count, "other key")} (${someKeys(others, count, argv.keyEncoding, REST_NAMED)})`;
+  const narrower =
+    count > 1 && argv.key === undefined ? "; to revert fewer, name a key after the revision" : "";
+  const message = `${counted(stopping.length || skipped.length, "key")} cannot be reverted, so ${outcome}${count > 0 ? advice + narrower : ""}`;
   throw new CliError("UNDO_CONFLICT", EXIT.refused, message);
 }
 
 async function undo(
   context: Context,
-  argv: RevertArguments & { readonly revision: string },
+  argv: RevertArguments &
+    Omit<KeyArguments, "key"> & { readonly revision: string; readonly key: string | undefined },
 ): Promise<ExitCode> {
   const revision = wholeNumber("REVISION", argv.revision, 1);
-  const result = await run(context, argv, (client, options) => client.undo(revision, options));
-  return report(context, argv, result, `revision ${revision} changed no key, or none that you may read`);
+  const keys = range(argv);
+  const result = await run(context, argv, (client, options) => client.undo(revision, { ...options, keys }));
+  return report(
+    context,
+    argv,
+    result,
+    `revision ${revision} changed no ${argv.key === undefined ? "" : "such "}key, or none that you may read`,
+  );
+}
+
+/** Parses --since, --until and --by. */
+export function selectionOf(argv: UndeleteArguments): { since?: Date; until?: Date; by?: string } {
+  const selection: { since?: Date; until?: Date; by?: string } = {};
+  for (const name of ["since", "until"] as const) {
+    const text = argv[name];
+    if (text === undefined) continue;
+    const moment = name === "since" ? parsePastMoment("--since", text) : parseLastMoment("--until", text);
+    // A time that was meant in another zone could otherwise take back a whole day's changes.
+    if (meansYesterday(text))
+      throw usageError(
+        `--${name} ${text} has not come yet today: add a zone or a date, or write "yesterday ${text}"`,
+      );
+    selection[name] = moment;
+  }
+  if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
+  return selection;
+}
+
+export function sayTimes({ err }: Context, { since, until }: ReturnType<typeof selectionOf>): void {
+  if (since !== undefined) err.write(`since ${shownMoment(since)}\n`);
+  if (until !== undefined) err.write(`until ${shownMoment(until)}\n`);
 }
 
 async function undelete(context: Context, argv: UndeleteArguments): Promise<ExitCode> {
@@ -157,20 +201,8 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
     throw usageError(
       "a range needs --since, or old deletions would return too: `kv history --deleted` shows their times",
     );
-  const selection: { since?: Date; until?: Date; by?: string } = {};
-  for (const name of ["since", "until"] as const) {
-    const text = argv[name];
-    if (text === undefined) continue;
-    const moment = name === "since" ? parsePastMoment("--since", text) : parseLastMoment("--until", text);
-    // A time that was meant in another zone could otherwise bring back a whole day's deletions.
-    if (meansYesterday(text))
-      throw usageError(
-        `--${name} ${text} has not come yet today: add a zone or a date, or write "yesterday ${text}"`,
-      );
-    context.err.write(`${name} ${shownMoment(moment)}\n`);
-    selection[name] = moment;
-  }
-  if (argv.by !== undefined) selection.by = textArgument("--by", argv.by);
+  const selection = selectionOf(argv);
+  sayTimes(context, selection);
   let until = new Date();
   const revert: Revert = async (client, options) => {
     // A continuation must select the same deletions, so the end is fixed by the cluster's clock and not by this one.
@@ -192,7 +224,7 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
   return report(context, argv, result, hints.join("; "));
 }
 
-function revertOptions<T>(parser: Argv<T>) {
+export function revertOptions<T>(parser: Argv<T>) {
   return parser
     .option("partial", flagOption("revert the other keys even if some must be skipped"))
     .option("dry-run", flagOption("only check what would happen"))
@@ -204,13 +236,25 @@ function revertOptions<T>(parser: Argv<T>) {
 
 export function undoCommand(parser: Argv, chosen: Chosen): Argv {
   return parser.command(
-    "undo <revision>",
+    "undo <revision> [key] [end]",
     "revert the changes of one revision",
     (command) =>
-      revertOptions(clusterOptions(command, STEP_TIMEOUT))
-        .positional("revision", { type: "string", demandOption: true, describe: "as `kv history` shows it" })
-        .option("key-encoding", encodingOption("keys"))
+      revertOptions(
+        rangeOptions(
+          command.positional("revision", {
+            type: "string",
+            demandOption: true,
+            describe: "as `kv history` shows it",
+          }),
+          STEP_TIMEOUT,
+        ),
+      )
+        .positional("key", {
+          type: "string",
+          describe: "a key, or the start of a range; omit it for all keys",
+        })
         .example("$0 kv undo 8812", "writes nothing if a key must be skipped")
+        .example("$0 kv undo 8812 orders/17", "reverts only this key")
         .example("$0 kv undo 8812 --partial", "lists the keys that it skips"),
     chosen.runs(undo),
   );

@@ -22,6 +22,7 @@ import {
   withQueue,
 } from "./access.js";
 import type { QueueArguments, Texts } from "./access.js";
+import { unpurgeLine } from "./unpurge-line.js";
 
 async function dataOf(context: Context, argv: QueueArguments & Texts<"data">): Promise<unknown> {
   const given = argv.data === undefined ? "-" : nonEmptyText("DATA", argv.data);
@@ -93,7 +94,9 @@ export async function purge(
   const which = argv.all ? "all" : argv.done ? "done" : "dead";
   const removed = await withQueue(context, argv, async (queue, hint, client) => {
     if (argv.yes) {
+      const wayBack = argv.json ? null : await unpurgeLine(context, argv, client, which);
       const count = await queue.purge(which);
+      if (count > 0 && wayBack !== null) context.err.write(`to bring the jobs back: ${wayBack}\n`);
       if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
       return count;
     }

@@ -7,7 +7,7 @@ import { startElection } from "./election.js";
 import { startHandlerRuns } from "./handler-runs.js";
 import { startPipelines } from "./pipelines.js";
 import { etcdModel } from "./etcd/etcd-model.js";
-import { past, pastUsers } from "./past/past.js";
+import { past, pastJobs, pastUsers } from "./past/past.js";
 import { reads } from "./reads/reads.js";
 import { keeper } from "./keeper.js";
 import { space } from "./space.js";
@@ -54,6 +54,7 @@ export const WORKLOADS: readonly Workload[] = [
   retention,
   mirror,
   past,
+  pastJobs,
   pastUsers,
   space,
 ];
@@ -62,6 +63,9 @@ export const WORKLOADS: readonly Workload[] = [
 export function compatible(drawn: readonly Workload[]): readonly Workload[] {
   // Full disks and compactions would break what the other workloads expect.
   if (drawn.length > 1 && drawn.includes(space)) return compatible(drawn.filter((one) => one !== space));
+  // These workloads have the same keys.
+  if (drawn.includes(past) && drawn.includes(pastJobs))
+    return compatible(drawn.filter((one) => one !== past));
   const first = drawn.find(({ login }) => login !== undefined);
   if (first === undefined) return drawn;
   const withLogin = [keeper, ...REAL].map(({ name }) => name).filter((name) => name !== "etcd");

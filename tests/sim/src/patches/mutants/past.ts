@@ -8,11 +8,11 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "encodeInto(call.command, forwardedEnvelope({ user: call.user, client: typeof call.client === 'number' && call.client > 4 ? call.client - 1 : call.client }),",
   ]),
   mutant("F14", "an undo reverses a later change", "fsm/src/past/undo.ts", [
-    '  if (last.modRevision !== revision) return only("changed");\n',
+    '  if (last.modRevision !== expected) return only("changed");\n',
     "",
   ]),
   mutant("F14", "the client writes the rest of an undo that has a conflict", "client/src/past/undo.ts", [
-    "if (!isPartial && skipped.length > 0) break;",
+    "if (!mode.isPartial && hasConflict(query, skipped)) break;",
     "",
   ]),
   mutant("F14", "an undelete ignores its end", "client/src/past/past.ts", [
@@ -20,8 +20,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "toRevision: 0",
   ]),
   mutant("F15", "the client reverts the keys of a queue", "client/src/past/undo.ts", [
-    "else if (QUEUE_KEY.test(",
-    "else if (verdict !== 'restore' && QUEUE_KEY.test(",
+    "else if (isOfQueue)",
+    "else if (verdict !== 'restore' && isOfQueue)",
   ]),
   mutant("F16", "a stamp comes from the replica's clock", "fsm/src/past/stamps.ts", [
     "Math.max(state.logTimeMs, stampMs)",
@@ -30,6 +30,30 @@ export const PAST_MUTANTS: readonly Mutant[] = [
   mutant("F16", "a member's snapshot has no stamps", "node/src/group/replica/replica.ts", [
     "withStamps = true",
     "withStamps = false",
+  ]),
+  mutant("F17", "a revert overwrites a later change", "fsm/src/past/selection.ts", [
+    "else isOverwritten = true;",
+    "else isOverwritten = false;",
+  ]),
+  mutant("F17", "a revert takes back a good write between two bad ones", "fsm/src/past/selection.ts", [
+    "first + firstUndone > 0) break;",
+    "first + firstUndone > 0) continue;",
+  ]),
+  mutant("F17", "an expiry ends a run", "fsm/src/past/selection.ts", [
+    "(isOfExpiry(past.stampOf(change)))",
+    "(isOfExpiry(null))",
+  ]),
+  mutant("F17", "the writes of an undo are not marked", "fsm/src/past/stamps.ts", [
+    "this.client += BY_UNDO",
+    "this.client += 0",
+  ]),
+  mutant("F17", "an undo steps over any other undo", "fsm/src/past/selection.ts", [
+    "change !== null && isSameState(past, own, change)",
+    "change !== null",
+  ]),
+  mutant("F17", "a revert selects the undos that it should keep", "fsm/src/past/past-reads.ts", [
+    "query.runs?.keepsUndos === true",
+    "query.runs?.keepsUndos === false",
   ]),
   mutant("A10", "a user sees the names of others", "fsm/src/past/stamps.ts", [
     "if (!maySee && viewer.isOwner !== true)",

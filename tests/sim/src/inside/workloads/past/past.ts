@@ -1,4 +1,4 @@
-// Clients with different names write, read the history, and revert each other's changes (F13 to F16, A10).
+// Clients with different names write, read the history, and revert each other's changes (F13 to F17, A10).
 import { del, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { KV } from "@raftkv/etcd";
@@ -13,7 +13,8 @@ import { Claims } from "./claims.js";
 import { readHistory, readRevisionAt } from "./reads.js";
 import { KEYS, PREFIX, drawChange, drawKeys } from "./scene.js";
 import type { Actor, Person, Scene } from "./scene.js";
-import { undelete, undo } from "./undos.js";
+import { Transactions } from "./transactions.js";
+import { revert, undelete, undo } from "./undos.js";
 
 const ROOT = { user: "root", password: "of-root" };
 const ROLE = "clerk";
@@ -26,9 +27,9 @@ const PEOPLE = [
 const PATIENT = { timeoutMs: 180_000, sessionTtlMs: 600_000 };
 const FAULTS = ["kill", "power-loss", "clock", "dissent"];
 
-const SCENES = new WeakMap<Ledger, Scene>();
+const CHECKS = new WeakMap<Ledger, readonly { check(): void }[]>();
 
-function workload(name: string, hasUsers: boolean): Workload {
+function workload(name: string, { hasJobs = false, hasUsers = false } = {}): Workload {
   return {
     name,
     faults: FAULTS,
@@ -36,12 +37,24 @@ function workload(name: string, hasUsers: boolean): Workload {
     async start(stage) {
       const { cluster, ledger, load, pauseMs, random } = stage;
       const scene = { ...stage, examiner: new Examiner(name, stage), claims: new Claims(cluster, ledger) };
-      SCENES.set(ledger, scene);
+      const transactions = new Transactions(scene);
+      CHECKS.set(ledger, [scene.claims, transactions]);
       if (hasUsers) await addUsers(scene, random.fork());
       else for (const at of load.endpoints.keys()) writeThroughEtcd(scene, at, random.fork());
       for (const person of PEOPLE) {
         const actor = await actorOf(stage, hasUsers ? person : { ...person, user: null }, random.fork());
-        const calls = [readHistory, readHistory, readRevisionAt, undo, undo, undelete, undelete];
+        const calls = [
+          readHistory,
+          readHistory,
+          readRevisionAt,
+          undo,
+          undo,
+          undelete,
+          undelete,
+          revert,
+          revert,
+        ];
+        if (hasJobs) transactions.start(actor);
         load.loop(random.fork(), 2 * pauseMs, () => write(scene, actor));
         load.loop(random.fork(), pauseMs, () => actor.random.pick(calls)(scene, actor));
       }
@@ -50,13 +63,14 @@ function workload(name: string, hasUsers: boolean): Workload {
         if (read !== null) checkStamps(ledger, read);
       });
     },
-    finish: ({ ledger }) => Promise.resolve(SCENES.get(ledger)?.claims.check()),
+    finish: ({ ledger }) => Promise.resolve(CHECKS.get(ledger)?.forEach((one) => one.check())),
     judge: judgedAtOnce,
   };
 }
 
-export const past = workload("past", false);
-export const pastUsers = workload("past-users", true);
+export const past = workload("past");
+export const pastJobs = workload("past-jobs", { hasJobs: true });
+export const pastUsers = workload("past-users", { hasUsers: true });
 
 async function actorOf({ load }: Stage, { name, user }: Person, random: Random): Promise<Actor> {
   const login = user === null ? {} : { user, password: `of-${user}` };

@@ -56,10 +56,10 @@ export function drawKeys(random: Random): {
   ]);
 }
 
-/** Draws a revision that changed only this workload's keys, and mostly a recent one. */
+/** Draws a revision that changed this workload's keys, and mostly a recent one. */
 export function drawChange({ ledger }: Scene, random: Random): Stamped | undefined {
   const own = [...ledger.stamps.byRevision.values()].filter(({ step }) =>
-    step.changes.every(({ key }) => textOf(key).startsWith(PREFIX)),
+    step.changes.some(({ key }) => textOf(key).startsWith(PREFIX)),
   );
   return own.at(-Math.floor(random.magnitude(1, random.pick([4, 16, 128])))) ?? own[0];
 }

@@ -7,7 +7,19 @@ import { shown } from "../../ledger/agrees.js";
 import type { Step } from "../../ledger/ledger.js";
 import { seenBy } from "../../ledger/stamps.js";
 import { lacksChanges, placesOf } from "./reads.js";
-import { KEYS, QUEUE_KEY, drawChange, drawKeys, drawTime, statesSince, textOf, viewerOf } from "./scene.js";
+import { changesOf, isUndo, runOfRevert, runOfUndo } from "./runs.js";
+import type { Run } from "./runs.js";
+import {
+  KEYS,
+  PREFIX,
+  QUEUE_KEY,
+  drawChange,
+  drawKeys,
+  drawTime,
+  statesSince,
+  textOf,
+  viewerOf,
+} from "./scene.js";
 import type { Actor, Scene } from "./scene.js";
 
 const AUTHORS = ["ann", "bob", "shop", "laptop", "bob@laptop", "etcd", "root", "nobody", "10.0.0.1"];
@@ -17,24 +29,33 @@ const unanswered = new WeakSet<Actor>();
 
 /** What a call means, judged after its answer. */
 interface Meaning {
-  /** Returns each revision whose change of the key the call may select in this state. 0 means none. */
-  select(key: Uint8Array, state: Step): number[];
+  /** Returns the changes of the key that the call may select in this state. */
+  select(key: Uint8Array, state: Step): Run[];
+  /** The reasons for skipping a key that do not stop the call. */
+  readonly tolerated?: readonly string[];
   readonly mayFailWith: Readonly<Record<string, boolean>>;
   readonly mustFail: boolean;
 }
 
 export function undo(scene: Scene, actor: Actor): Promise<void> {
   const { ledger } = scene;
-  const step = drawChange(scene, actor.random)?.step;
-  if (step === undefined) return Promise.resolve();
+  const own = drawChange(scene, actor.random);
+  if (own === undefined) return Promise.resolve();
+  const { step } = own;
+  const isWhole = actor.random.chance(0.6) && step.changes.every(({ key }) => textOf(key).startsWith(PREFIX));
+  const only = isWhole ? null : drawKeys(actor.random);
   const revision = actor.random.chance(0.02) ? step.revision + 1_000_000 : step.revision;
-  return revert(
+  return takeBack(
     scene,
     actor,
-    { undo: revision },
-    (options) => actor.client.undo(revision, options),
+    { undo: revision, keys: only?.keys },
+    (options) => actor.client.undo(revision, { ...options, ...(only && { keys: only.keys }) }),
     (from) => ({
-      select: (key) => [ledger.stamps.lastChange(key, revision)?.step === step ? revision : 0],
+      select: (key, state) => [
+        ledger.stamps.lastChange(key, revision) === own && (only === null || contains(only.range, key))
+          ? runOfUndo(key, own, changesOf(ledger, key, { from: revision + 1, to: state.revision }))
+          : { revision: 0 },
+      ],
       mayFailWith: { COMPACTED: revision <= ledger.last.floor, FUTURE_REVISION: revision > from.revision },
       mustFail: revision <= from.floor || revision > ledger.last.revision,
     }),
@@ -62,17 +83,17 @@ export function undelete(scene: Scene, actor: Actor): Promise<void> {
       lacksChanges(place) || place.revision < floor;
     return {
       select(key, state) {
-        const found: number[] = [];
+        const found: Run[] = [];
         const before = (revision: number) => ledger.stamps.lastChange(key, revision - 1);
         for (let one = before(state.revision + 1); one !== undefined; one = before(one.step.revision)) {
           const { keys: left, revision } = one.step;
           if (!contains(range, key) || revision <= state.floor) break;
           if (left.get(key) !== null || !isBy(seenBy(viewerOf(actor), one.author), filter.by)) continue;
-          if (revision > Math.min(...afters) && revision <= Math.max(...upTos)) found.push(revision);
+          if (revision > Math.min(...afters) && revision <= Math.max(...upTos)) found.push({ revision });
           if (revision > Math.max(...afters, ledger.last.floor) && revision <= Math.min(...upTos))
             return found;
         }
-        return [...found, 0];
+        return [...found, { revision: 0 }];
       },
       mayFailWith: {
         // The pages after the first are read at the first page's revision.
@@ -83,11 +104,61 @@ export function undelete(scene: Scene, actor: Actor): Promise<void> {
       mustFail: [first, last].some((places) => places?.every(isGone(from.floor))),
     };
   };
-  return revert(
+  return takeBack(
     scene,
     actor,
     { undelete: keys, ...filter },
     (options) => client.undelete(keys, { ...filter, ...options }),
+    mean,
+  );
+}
+
+/** It names revisions, because `undelete` already tries the way from times to revisions. */
+export function revert(scene: Scene, actor: Actor): Promise<void> {
+  const { ledger } = scene;
+  const { client, random } = actor;
+  const { keys, range } = drawKeys(random);
+  const [fromRevision, toRevision] = [0, 1]
+    .map(() => drawChange(scene, random)?.step.revision ?? 1)
+    .sort((a, b) => a - b) as [number, number];
+  const filter = {
+    fromRevision,
+    keepUndos: random.chance(0.5),
+    ...(random.chance(0.5) && { toRevision }),
+    ...(random.chance(0.5) && { by: random.pick(AUTHORS) }),
+  };
+  const mean = (from: Step): Meaning => ({
+    select(key, state) {
+      const changes = contains(range, key)
+        ? changesOf(ledger, key, { from: fromRevision, to: state.revision })
+        : [];
+      // Without an end, the first page fixes one at some moment of the call.
+      const meanwhile = changes
+        .map(({ step }) => step.revision)
+        .filter((revision) => revision > from.revision);
+      return (filter.toRevision === undefined ? [from.revision, ...meanwhile] : [toRevision]).map((end) =>
+        runOfRevert(
+          key,
+          changes,
+          (one) =>
+            one.step.revision <= end &&
+            isBy(seenBy(viewerOf(actor), one.author), filter.by) &&
+            !(filter.keepUndos && isUndo(one)),
+        ),
+      );
+    },
+    tolerated: ["changed", "queue"],
+    mayFailWith: {
+      COMPACTED: fromRevision <= ledger.last.floor || from.revision < ledger.last.floor,
+      FUTURE_REVISION: toRevision > from.revision,
+    },
+    mustFail: fromRevision <= from.floor,
+  });
+  return takeBack(
+    scene,
+    actor,
+    { revert: keys, ...filter },
+    (options) => client.revert(keys, { ...filter, ...options }),
     mean,
   );
 }
@@ -100,7 +171,7 @@ function isBy(author: Author | null, by: string | undefined): boolean {
   return author.kind === "client" && (by === undefined || names.includes(by));
 }
 
-async function revert(
+async function takeBack(
   scene: Scene,
   actor: Actor,
   what: object,
@@ -132,7 +203,10 @@ async function revert(
     return demand(meaning.mayFailWith[answer.code] === true, "fails without a reason");
   demand(!meaning.mustFail, "does not fail");
   const { restored, revisions, skipped, unchanged } = answer;
-  const mustStop = skipped.length > 0 && !mode.partial && !mode.dryRun;
+  const mustStop =
+    skipped.some(({ reason }) => meaning.tolerated?.includes(reason) !== true) &&
+    !mode.partial &&
+    !mode.dryRun;
   demand(isConflict === mustStop, "is wrong about a conflict");
 
   for (const { author, step } of unanswered.has(actor) ? [] : ledger.stamps.byRevision.values())
@@ -148,7 +222,12 @@ async function revert(
     if (step.index > examiner.known.index) examiner.known = step;
     for (const { key } of step.changes) {
       const reverted = ledger.stamps.lastChange(key, revision - 1)?.step.revision ?? 0;
-      demand(options.get(textOf(key))?.selected.has(reverted) === true, `reverses revision ${reverted}`);
+      const sent =
+        step.command?.kind === "undo"
+          ? step.command.changes.find((one) => textOf(one.key) === textOf(key))
+          : undefined;
+      const run = `${sent?.revision} to ${reverted}`;
+      demand(options.get(textOf(key))?.selected.has(run) === true, `reverses revisions ${run}`);
       written.push(textOf(key));
     }
   }
@@ -182,17 +261,23 @@ function optionsOf(
   name: string,
   from: Step,
   meaning: Meaning,
-): { readonly selected: Set<number>; readonly verdicts: Set<string> } {
+): { readonly selected: Set<string>; readonly verdicts: Set<string> } {
   const { model, stamps } = scene.ledger;
   const key = Buffer.from(name);
-  const [selected, verdicts] = [new Set<number>(), new Set<string>()];
+  const runs = new Map<string, Run>();
+  const [selected, verdicts] = [new Set<string>(), new Set<string>()];
   for (const state of statesSince(scene, from)) {
-    for (const revision of meaning.select(key, state)) if (revision <= state.revision) selected.add(revision);
-    for (const revision of selected) {
+    for (const run of meaning.select(key, state))
+      if (run.revision <= state.revision) {
+        selected.add(`${run.revision} to ${run.last ?? run.revision}`);
+        runs.set(shown(run), run);
+      }
+    for (const run of runs.values()) {
       const world = { ...state, keysAt: (at: number) => model.keysAt(at) };
       const lastChange = stamps.lastChange(key, state.revision)?.step.revision ?? 0;
-      const verdict = revision === 0 ? "none" : undoVerdict({ key, revision }, world, lastChange);
-      verdicts.add(name === QUEUE_KEY && verdict !== "none" && verdict !== "done" ? "queue" : verdict);
+      const verdict = run.revision === 0 ? "none" : undoVerdict({ key, ...run }, world, lastChange);
+      if (name === QUEUE_KEY && verdict === "done" && meaning.tolerated !== undefined) verdicts.add("none");
+      else verdicts.add(name === QUEUE_KEY && verdict !== "none" && verdict !== "done" ? "queue" : verdict);
     }
   }
   return { selected, verdicts };

@@ -1,0 +1,62 @@
+// `--since 10m` means other changes each time that it is run. A note on this machine lets the same command continue an
+// interrupted revert with the changes that it had selected.
+import { createHash } from "node:crypto";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { dirname, join } from "node:path";
+import type { Context } from "../../base/context.js";
+
+/** A command whose changes begin this long after the interrupted one is about another accident. */
+const CONTINUES_MS = 3_600_000;
+
+export interface Span {
+  readonly since?: Date;
+  readonly until?: Date;
+  readonly fromRevision?: number;
+  readonly toRevision?: number;
+}
+
+export class RevertNote {
+  readonly #path: () => string;
+  readonly #typed: string;
+
+  /** `subject` names the cluster, the keys and the author, and `typed` holds the span as the user gave it. */
+  constructor({ env }: Context, { subject, typed }: { subject: unknown; typed: unknown }) {
+    const name = `revert-${createHash("sha256").update(JSON.stringify(subject)).digest("hex").slice(0, 32)}.json`;
+    this.#path = () =>
+      join(env["XDG_STATE_HOME"] || join(env["HOME"] || homedir(), ".local", "state"), "raftkv", name);
+    this.#typed = JSON.stringify(typed);
+  }
+
+  /** Returns the interrupted run's span, if the command that now means `fresh` continues it. */
+  read(fresh: Span): Span | null {
+    return attempt(() => {
+      const { atMs, span, typed } = JSON.parse(readFileSync(this.#path(), "utf8"), (name, value: string) =>
+        name === "since" || name === "until" ? new Date(value) : value,
+      ) as { atMs: number; span: Span; typed: string };
+      return typed === this.#typed && Number(fresh.since ?? 0) < atMs + CONTINUES_MS ? span : null;
+    });
+  }
+
+  /** Returns false on a machine without a writable home, where a revert must work all the same. */
+  write(span: Span): boolean {
+    return (
+      attempt(() => {
+        mkdirSync(dirname(this.#path()), { recursive: true, mode: 0o700 });
+        writeFileSync(this.#path(), JSON.stringify({ atMs: Date.now(), span, typed: this.#typed }));
+      }) !== null
+    );
+  }
+
+  remove(): void {
+    attempt(() => rmSync(this.#path()));
+  }
+}
+
+function attempt<Result>(act: () => Result): Result | null {
+  try {
+    return act();
+  } catch {
+    return null;
+  }
+}

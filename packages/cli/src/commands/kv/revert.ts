@@ -1,0 +1,178 @@
+import type { Client, RevertResult, UndoOptions } from "@raftkv/client";
+import type { Argv } from "yargs";
+import type { Chosen, Context } from "../../base/context.js";
+import { usageError } from "../../base/errors.js";
+import type { ExitCode } from "../../base/exit-codes.js";
+import { ownClientName } from "../../connect/cluster-request.js";
+import { findEndpoints } from "../../connect/endpoints.js";
+import { shownBytes } from "../../input/byte-text.js";
+import type { Encoding } from "../../input/byte-text.js";
+import { keyRangeOf } from "../../input/key-arguments.js";
+import { isTimeAgo } from "../../input/moment.js";
+import { counted, wholeNumber } from "../../input/numbers.js";
+import { flagOption, textOption } from "../../input/shared-options.js";
+import { bytesFields, sayTable } from "../../output/output.js";
+import { shortened } from "./history.js";
+import { rangeOptions } from "./options.js";
+import { RevertNote } from "./revert-note.js";
+import type { Span } from "./revert-note.js";
+import { lineOnKeys } from "./undelete-line.js";
+import { STEP_TIMEOUT, report, revertOptions, run, sayTimes, selectionOf } from "./undo.js";
+import type { UndeleteArguments } from "./undo.js";
+
+interface RevertArguments extends UndeleteArguments {
+  readonly fromRevision: string | undefined;
+  readonly toRevision: string | undefined;
+  readonly keepUndos: boolean;
+  readonly valueEncoding: Encoding;
+}
+
+type Preview = RevertResult<Uint8Array>["preview"];
+
+/** Long values are shown from this many bytes before their first difference. */
+const CONTEXT_BYTES = 20;
+
+function revisionsOf({ fromRevision, since, toRevision, until }: RevertArguments): Span {
+  if ((since === undefined) === (fromRevision === undefined))
+    throw usageError("give either --since or --from-revision: `kv history` shows when the bad changes began");
+  if (until !== undefined && toRevision !== undefined)
+    throw usageError("give at most one of --until and --to-revision");
+  return {
+    ...(fromRevision !== undefined && { fromRevision: wholeNumber("--from-revision", fromRevision, 1) }),
+    ...(toRevision !== undefined && { toRevision: wholeNumber("--to-revision", toRevision, 1) }),
+  };
+}
+
+function flagsOf({ fromRevision, since, toRevision, until }: Span, by: string | undefined): string[] {
+  const given = {
+    since: since?.toISOString(),
+    "from-revision": fromRevision,
+    until: until?.toISOString(),
+    "to-revision": toRevision,
+    by,
+  };
+  return Object.entries(given).flatMap(([name, value]) =>
+    value === undefined ? [] : [`--${name}`, `${value}`],
+  );
+}
+
+function rowOf(
+  { from, key, to }: Preview[number],
+  { keyEncoding, valueEncoding }: RevertArguments,
+): string[] {
+  let same = 0;
+  while (same < (from?.length ?? 0) && from?.[same] === to?.[same]) same += 1;
+  let start = same > 2 * CONTEXT_BYTES ? same - CONTEXT_BYTES : 0;
+  // The cut must not divide a character of UTF-8.
+  while (start > 0 && start < same && (from?.[start] ?? 0) >> 6 === 0b10) start += 1;
+  const cell = (value: Uint8Array | null): string =>
+    value === null ? "(no key)" : (start > 0 ? "…" : "") + shortened(value.subarray(start), valueEncoding);
+  return [shownBytes(key, keyEncoding), cell(from), cell(to)];
+}
+
+function jsonOf({ from, key, to }: Preview[number]): object {
+  return {
+    ...bytesFields("key", key),
+    from: from && bytesFields("value", from),
+    to: to && bytesFields("value", to),
+  };
+}
+
+async function revert(context: Context, argv: RevertArguments): Promise<ExitCode> {
+  const keys = keyRangeOf(argv);
+  const { by, ...times } = selectionOf(argv);
+  let span: Span = { ...times, ...revisionsOf(argv) };
+  // A time ago soon covers only the revert itself, and repeating the command would bring the bad values back.
+  const keepUndos = argv.keepUndos || (argv.since !== undefined && isTimeAgo(argv.since));
+  const tell = (line: string): void => void context.err.write(`${line}\n`);
+  const fixedLine = (): string =>
+    lineOnKeys(context, argv, "revert", [
+      ...flagsOf(span, by),
+      ...(keepUndos ? ["--keep-undos"] : []),
+      ...(argv.partial ? ["--partial"] : []),
+    ]);
+  let note = null as RevertNote | null;
+  let preview: Preview = [];
+
+  const send = async (client: Client, options: UndoOptions) => {
+    const cluster = findEndpoints(argv.endpoints, context.env, context.cwd).map(({ address }) => address);
+    const typed = [argv.since, argv.until, argv.fromRevision, argv.toRevision];
+    note = new RevertNote(context, { subject: [cluster, keys, by], typed });
+    const interrupted = note.read(span);
+    if (interrupted !== null) tell("this continues an interrupted revert, and selects the same changes");
+    span = interrupted ?? span;
+    sayTimes(context, span);
+    if (span.until === undefined && span.toRevision === undefined)
+      span = { ...span, toRevision: (await client.getRange(keys, { limit: 1, keysOnly: true })).revision };
+    let isNoted = argv.dryRun || interrupted !== null;
+    const onProgress: UndoOptions["onProgress"] = (now) => {
+      if (!isNoted && note?.write(span) === false)
+        tell(`only this command selects the same changes again: ${fixedLine()}`);
+      isNoted = true;
+      options.onProgress?.(now);
+    };
+    const result = await client.revert<Uint8Array>(keys, {
+      ...options,
+      ...span,
+      ...(by !== undefined && { by }),
+      keepUndos,
+      onProgress,
+    });
+    ({ preview } = result);
+    return result;
+  };
+  const result = await run(context, argv, send, fixedLine);
+  if (!argv.dryRun) note?.remove();
+  if (!argv.json && (result.rest?.length ?? 0) > 0) tell(`to select the same changes again: ${fixedLine()}`);
+
+  const [fromRevision, toRevision] = [result.revisions[0], result.revisions.at(-1)];
+  if (!argv.json && preview.length > 0) {
+    await sayTable(
+      context,
+      ["key", "now", "after the revert"],
+      preview.map((one) => rowOf(one, argv)),
+    );
+    if (result.restored > preview.length)
+      tell(`and ${counted(result.restored - preview.length, "more key")}`);
+    tell(`to do exactly this: ${fixedLine()}`);
+  }
+  if (!argv.json && fromRevision !== undefined && toRevision !== undefined) {
+    const own = flagsOf({ fromRevision, toRevision }, ownClientName(context).slice(0, 64));
+    tell(`to undo this: ${lineOnKeys(context, argv, "revert", own)}`);
+  }
+  const hints = [
+    "found no such change by a client",
+    ...(argv.prefix ? [] : ["--prefix selects the keys that start with KEY"]),
+    ...(keepUndos ? ["to take back an undo or a revert, give its time of day or --from-revision"] : []),
+    "`kv history` shows the times, and the authors that you may see",
+  ];
+  const { stopsRevert } = await import("@raftkv/client/internal");
+  return report(context, argv, result, hints.join("; "), {
+    stops: stopsRevert,
+    json: argv.dryRun ? { preview: preview.map(jsonOf) } : {},
+  });
+}
+
+export function revertCommand(parser: Argv, chosen: Chosen): Argv {
+  return parser.command(
+    "revert <key> [end]",
+    "take back all changes of a period, such as a bad release's",
+    (command) =>
+      revertOptions(rangeOptions(command, STEP_TIMEOUT))
+        .option("since", textOption("the changes after this time: 10m, 09:41"))
+        .option("until", textOption("only changes up to this time"))
+        .option("by", textOption("only changes by this user, client name or address"))
+        .option("from-revision", textOption("the first revision, in place of --since"))
+        .option("to-revision", textOption("the last revision, in place of --until"))
+        .option("keep-undos", flagOption("select no write of an undo or revert; a time ago implies it"))
+        .example(
+          "$0 kv revert prices/ --prefix --since 15m --by shop --dry-run",
+          "shows the old and new values",
+        )
+        .example(
+          "$0 kv revert prices/ --prefix --since 09:41 --until 09:52",
+          "everybody's changes of that period",
+        ),
+    chosen.runs(revert),
+  );
+}

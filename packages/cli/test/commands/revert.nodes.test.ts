@@ -1,0 +1,179 @@
+import { connect, put } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
+import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
+import { expect } from "chai";
+import { commandsOnOneNode } from "../support/one-node-commands.js";
+
+describe("taking back a bad release (F17)", () => {
+  const { env, json, must, node, run } = commandsOnOneNode();
+  let bad: Client;
+  let good: Client;
+
+  before(async () => {
+    const named = (clientName: string) =>
+      connect({ endpoints: [node.endpoint], clientName, timeoutMs: PATIENCE_MS });
+    [bad, good] = [await named("bad"), await named("good")];
+    await until("changes have times", async () => {
+      await good.put("probe", "");
+      const [last] = (await good.history("probe")).entries;
+      return last?.author?.client === "good" && !last.isTimeApproximate;
+    });
+  });
+  after(() => Promise.all([bad.close(), good.close()]));
+
+  /** Runs a line as a shell would, with its quotes and pipes. */
+  async function shell(line: string) {
+    let last = { code: 0, err: "", out: "" };
+    for (const command of line.split(/ (?:\||&&) \S+ /)) {
+      const words = (command.match(/'[^']*'|\S+/g) ?? []).map((word) => word.replaceAll("'", ""));
+      const { code, err, out } = await run(words, {
+        env: { ...env(), XDG_STATE_HOME: temporaryDirectory() },
+        input: Buffer.from(last.out),
+      });
+      last = { code, err, out: out.toString() };
+    }
+    return last;
+  }
+  const printed = (label: string, { err }: { err: string }): string =>
+    new RegExp(`${label}: \\S+ (.*)`).exec(err)?.[1] ?? err;
+  const contents = async (prefix: string): Promise<string> =>
+    (await good.getRange({ prefix })).entries
+      .map((kv) => `${kv.key.slice(prefix.length)}=${kv.text()}`)
+      .join(" ");
+
+  it("shows the values, reverts them, can be repeated, and can be reverted in turn", async () => {
+    for (const key of ["between", "deleted", "expired", "later", "twice"]) await good.put(`p/${key}`, "old");
+    for (const key of ["between", "created", "later", "twice"]) await bad.put(`p/${key}`, "1");
+    for (const key of ["between", "later"]) await good.put(`p/${key}`, "new");
+    for (const key of ["between", "twice"]) await bad.put(`p/${key}`, "2");
+    await bad.delete("p/deleted");
+    await bad.put("p/expired", "1", { ttlSeconds: 0.01 });
+    await until(
+      "the key has expired",
+      async () => (await good.history("p/expired")).entries[0]?.deletes === 1,
+    );
+    const [wrong, right] = [await contents("p/"), "between=new deleted=old expired=old later=new twice=old"];
+    const line = "kv revert p/ --prefix --since 10m --by bad";
+    const dry = await shell(`${line} --dry-run`);
+    expect(dry.out).to.match(/^p\/between +2 +new\np\/created +1 +\(no key\)\np\/deleted +\(no key\) +old$/m);
+    expect(await contents("p/")).to.equal(wrong);
+    const done = await shell(printed("to do exactly this", dry));
+    expect([done.code, await contents("p/")], done.err).to.deep.equal([0, right]);
+    expect(done.out).to.contain("skipped p/later: it has changed since\nreverted 5 keys");
+    expect((await shell(line)).out).to.contain("reverted 0 keys, 5 needed no change, 1 skipped");
+    await shell(printed("to undo this", done));
+    expect(await contents("p/")).to.equal(wrong);
+    await shell(line);
+    expect(await contents("p/")).to.equal(right);
+  });
+
+  it("brings no bad value back when the period has moved past the first bad change", async () => {
+    await good.put("moved", "old");
+    const { revision } = await bad.put("moved", "1");
+    await bad.put("moved", "2");
+    const codes = [];
+    for (const first of [0, 1, 2])
+      codes.push((await shell(`kv revert moved --keep-undos --from-revision ${revision + first}`)).code);
+    expect([codes, await contents("moved")]).to.deep.equal([[0, 5, 1], "=old"]);
+  });
+
+  it("leaves locks, queues and streams alone, and refuses if a key would keep its bad value (F15)", async () => {
+    const app = bad.namespace("app/");
+    await app.lock("lock");
+    await app.queue("q").add(1);
+    await app.stream("s").append([{ body: "x" }]);
+    await app.put("plain", "1");
+    await app.put("leased", "1", { lease: await app.lease({ ttlSeconds: 600 }) });
+    const before = await contents("app/");
+    const refused = await shell("kv revert app/ --prefix --since 10m");
+    expect([refused.code, await contents("app/")]).to.deep.equal([5, before]);
+    expect(refused.err).to.contain(
+      "1 key cannot be reverted, so nothing was written: --partial would revert 1 other key (app/plain)",
+    );
+    expect((await shell("kv revert app/ --prefix --since 10m --partial")).code).to.equal(0);
+    expect(await contents("app/")).to.equal(before.replace(" plain=1", ""));
+  });
+
+  it("reverts large values in several steps, and shows where they differ", async () => {
+    const value = (end: string): string => "é".repeat(450_000) + end;
+    for (let at = 0; at < 12; at++) {
+      await good.put(`large/${at}`, value("old"));
+      await bad.put(`large/${at}`, value("bad"));
+    }
+    const { err, out } = await shell("kv revert large/ --prefix --since 10m --by bad --dry-run");
+    expect(out + err)
+      .to.match(/^large\/0 +…é+bad +…é+old$/m)
+      .and.contain("and 2 more keys");
+    const { restored, revisions } = await good
+      .namespace("large/")
+      .revert({ prefix: "" }, { since: new Date(0), by: "bad" });
+    expect([restored, revisions.length]).to.deep.equal([12, 6]);
+  });
+
+  it("undoes revisions from the newest backwards, but not past the same value from somebody else", async () => {
+    await good.put("back", "a");
+    const revisions = [];
+    for (const value of ["b", "a", "b", null, "c", "c"])
+      revisions.unshift((await (value === null ? bad.delete("back") : bad.put("back", value))).revision);
+    for (const revision of revisions) await must(`kv undo ${revision}`);
+    expect(await contents("back")).to.equal("=a");
+    const { revision } = await bad.put("back", "d");
+    await good.put("back", "d");
+    expect((await shell(`kv undo ${revision}`)).code).to.equal(5);
+    expect((await must("kv history back --by good --limit 2")).match(/put ./g)).to.deep.equal([
+      "put d",
+      "put a",
+    ]);
+  });
+
+  it("suggests, in a key's history, an undo of only that key", async () => {
+    const { revision } = await bad.txn().then(put("o/1", "paid"), put("o/2", "wrong")).commit();
+    await shell(
+      printed("to revert a revision", await shell("kv history o/2")).replace("REVISION", `${revision}`),
+    );
+    expect(await contents("o/")).to.equal("1=paid");
+  });
+
+  it("folds queues and locks out of the table, unless they are asked for", async () => {
+    const app = good.namespace("f/");
+    await app.put("20260131094107", "");
+    await app.delete("20260131094107");
+    await (await app.lock("lock")).release();
+    await app.queue("q").remove((await app.queue("q").add(1)).id);
+    const { err, out } = await shell("kv history f/ --prefix --deleted");
+    expect([out.match(/deleted .*/g), err.includes("--all")]).to.deep.equal([
+      ["deleted f/20260131094107"],
+      true,
+    ]);
+    for (const rest of ["f/ --all", "f/ --json", "f/lock/"])
+      expect(await must(`kv history ${rest} --prefix --deleted`)).to.contain("f/lock/");
+    expect(await json("kv history f/ --prefix")).to.have.keys("entries", "more", "isComplete");
+  });
+
+  it("prints, after a purge, the command that brings back its jobs and no others", async () => {
+    const queue = good.namespace("shop/").queue("mail");
+    const large = "x".repeat(2_000);
+    const { id } = await queue.add(large, { attempts: 1 });
+    const worker = queue.work(() => Promise.reject(new Error("no")), { onError: () => {} });
+    await until("the job is dead", async () => (await queue.counts()).dead === 1);
+    await worker.close();
+    const other = await queue.add(1);
+    await queue.add(large, { delayMs: 3_600_000 });
+    const counts = await queue.counts();
+    await shell(printed("jobs back", await shell("queue purge mail --namespace shop/ --all --yes")));
+    expect(await queue.counts()).to.deep.equal(counts);
+    const purged = await shell("queue purge mail --namespace shop/ --yes");
+    await queue.remove(other.id);
+    await shell(printed("jobs back", purged));
+    expect([await queue.counts(), (await queue.get(id))?.data]).to.deep.equal([
+      { ...counts, waiting: 0 },
+      large,
+    ]);
+  });
+
+  it("refuses a period that begins before the history", async () => {
+    await good.compact((await bad.put("compacted", "1")).revision);
+    const { code, err } = await shell("kv revert compacted --since 10m");
+    expect([code, /begin at .*COMPACTED/.test(err)], err).to.deep.equal([5, true]);
+  });
+});

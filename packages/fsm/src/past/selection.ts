@@ -1,0 +1,78 @@
+// Decides which changes of one key an undo, an undelete or a revert takes back (F17).
+import type { KeyChange } from "@raftkv/protocol/model";
+import type { Past, Version } from "@raftkv/store";
+import { isOfLock } from "./bookkeeping.js";
+import { isOfExpiry, isOfUndo } from "./stamps.js";
+
+export type Run = Omit<KeyChange, "key">;
+
+/** A search walks from a key's latest version back to the first revision of the query. */
+export interface Search {
+  readonly past: Past;
+  readonly toRevision: number;
+  readonly isSelected: (change: Version) => boolean;
+  /** Like `Past.back`, but it pauses, and returns null before that revision or once the reader has gone. */
+  readonly back: (from: Version, revision: number) => Promise<Version | null>;
+}
+
+/** Returns the key's last selected deletion. The key may have changed since. */
+export async function lastDeletion(
+  latest: Version,
+  { back, isSelected, toRevision }: Search,
+): Promise<Run | null> {
+  let change = await back(latest, toRevision);
+  // No deletion lies between a key's creation and its later versions.
+  while (change !== null && !(change.version === 0 && isSelected(change)))
+    change = await back(change, (change.version === 0 ? change.modRevision : change.createRevision) - 1);
+  return change === null ? null : { revision: change.modRevision };
+}
+
+/**
+ * Returns the key's last run of selected changes. Somebody else's change ends a run, but an expiry does not, and
+ * neither does an undo or what it has taken back. The run has no `last`, and so cannot be written, unless it still
+ * decides the key's state.
+ */
+export async function lastRun(latest: Version, { back, isSelected, past }: Search): Promise<Run | null> {
+  const last = await back(latest, past.revision);
+  if (last === null || isOfLock(past, last)) return null;
+  let [first, firstUndone, isOverwritten] = [0, 0, false];
+  let undo: Version | null = null;
+  for (
+    let change: Version | null = last;
+    change !== null;
+    change = await back(change, change.modRevision - 1)
+  ) {
+    if (undo !== null && isSameState(past, undo, change)) undo = null;
+    if (undo !== null) {
+      if (isSelected(change)) firstUndone = change.modRevision;
+    } else if (isSelected(change)) first = change.modRevision;
+    else if (isOfUndo(past.stampOf(change))) undo = change;
+    else if (isOfExpiry(past.stampOf(change))) continue;
+    else if (first + firstUndone > 0) break;
+    else isOverwritten = true;
+  }
+  if (first === 0) return firstUndone === 0 ? null : { revision: firstUndone };
+  return isOverwritten ? { revision: first } : { revision: first, last: last.modRevision };
+}
+
+/**
+ * Extends a change to the key's last one, if an undo has returned the key to it, or if its author has only repeated it.
+ * The undo of a repetition writes nothing, so a repetition would otherwise stay in the way for good.
+ */
+export async function runFrom(own: Version, { back, past }: Search): Promise<Run> {
+  const [revision, author] = [own.modRevision, past.stampOf(own)];
+  const last = past.lastChange(past.keyOf(own), past.revision);
+  if (last === null || last.modRevision === revision) return { revision };
+  for (let change: Version | null = last; change !== null && isSameState(past, own, change);) {
+    const stamp = past.stampOf(change);
+    if (change.modRevision === revision || isOfUndo(stamp)) return { revision, last: last.modRevision };
+    if (author === null || stamp?.client !== author.client || stamp.user !== author.user) break;
+    change = await back(change, change.modRevision - 1);
+  }
+  return { revision };
+}
+
+function isSameState(past: Past, one: Version, other: Version): boolean {
+  if (one.version === 0 || other.version === 0) return one.version === other.version;
+  return one.lease === other.lease && past.valueOf(one).equals(past.valueOf(other));
+}

@@ -1,0 +1,112 @@
+// Parses a point in time as people type or paste it, for the command and the console.
+import { millisecondsOf } from "./duration.js";
+
+const DAY = /(\d{4}-\d\d-\d\d|today|yesterday)/.source;
+const CLOCK = /(\d?\d)(:\d\d(?::\d\d(?:[.,]\d+)?)?|(?= ?[ap]m)) ?([ap]m)?/.source;
+const ZONE = /(Z|UTC|GMT|(?:UTC|GMT)?[+-]\d\d(?::?\d\d)?)/.source;
+const MOMENT = new RegExp(`^(?:${DAY}(?:[T ]|$))?(?:${CLOCK} ?${ZONE}?)?$`, "i");
+const UNIT_WORD = /(?<=\d) ?(?:sec(?:ond)?|min(?:ute)?|h(?:ou)?r|day|week)s?\b/gi;
+const DAY_MS = 86_400_000;
+/** The clocks of this machine and of the cluster may differ by this much. */
+export const AHEAD_MS_MAX = 60_000;
+
+const AGO_MS_MAX = 3650 * DAY_MS;
+const MONTHS = "january february march april may june july august september october november december".split(
+  " ",
+);
+const WEEKDAY =
+  /^(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?,? (?=\d{4}|\d+[ /-][a-z]{3}|[a-z]{3,9} \d)/i;
+const NAMED_DAY =
+  /^(?:(\d\d?)[ /-]([a-z]{3,9})|([a-z]{3,9}) (\d\d?)\b),?(?:[ /-](\d{4})[,:]?)?(?: at)? ?(.*)$/i;
+/** `date` prints these. Names that several zones share, such as CST, IST and BST, are left out. */
+const ZONES: Readonly<Record<string, string>> = Object.fromEntries(
+  "WET+00 WEST+01 CET+01 CEST+02 EET+02 EEST+03 MSK+03 JST+09 KST+09 AEST+10 AEDT+11 EST-05 EDT-04 MST-07 MDT-06 PST-08 PDT-07"
+    .split(" ")
+    .map((zone) => [zone.slice(0, -3), zone.slice(-3)]),
+);
+
+/** Drops what comes along when a time is copied, such as brackets and the history's "about". */
+function bare(pasted: string): string {
+  return pasted
+    .replaceAll(/\s+/g, " ")
+    .trim()
+    .replace(/^["'[](.*)["'\]]$/, "$1")
+    .replace(/^(?:about|at|since|until) /i, "");
+}
+
+/** Parses a time ago, such as `1h 30m` or `a week ago`. Returns null for anything else. */
+export function agoMsOf(pasted: string): number | null {
+  const span = bare(pasted)
+    .replace(/^-| ago$/i, "")
+    .replace(/^an? /i, "1 ")
+    .replaceAll(UNIT_WORD, (word) => word.trim().charAt(0).toLowerCase())
+    .replaceAll(/(?<=[a-z]),? (?:and )?(?=\d)/g, "")
+    .replace(
+      /^(\d+(?:\.\d+)?) ?w(?:(\d+)d)?/,
+      (_, weeks: string, days = "0") => `${7 * Number(weeks) + Number(days)}d`,
+    );
+  const agoMs = millisecondsOf(span);
+  return agoMs >= 1 && agoMs <= AGO_MS_MAX ? agoMs : null;
+}
+
+/** Returns what to add to an upper bound, so that a whole second includes its changes, as the history prints them. */
+export function lastMsOf(pasted: string): number {
+  return /\d:\d\d:\d\d(?![.,:]\d)/.test(pasted) ? 999 : 0;
+}
+
+/** Rewrites the dates of `date`, HTTP, git, JavaScript, Go and server logs in the order of ISO 8601. */
+function inIsoOrder(text: string, nowMs: number): string {
+  const plain = text
+    .replace(WEEKDAY, "")
+    .replace(/(?<=[+-]\d{4}) (?:\(.*\)|[A-Z]{3,5})$/, "")
+    .replace(/^(\d{4})\/(\d\d)\/(\d\d)/, "$1-$2-$3")
+    // People write CET in summer too, so a zone's name counts only after seconds, where a program has put it.
+    .replace(/(?<=:\d\d:[\d.]+ (?:[AP]M )?)[A-Z]{3,4}\b/, (name) => ZONES[name] ?? name);
+  const [, dayFirst, monthLast, month = monthLast, day = dayFirst, year, rest = ""] =
+    NAMED_DAY.exec(plain) ?? [];
+  const number = MONTHS.findIndex((name) => name.startsWith(month?.toLowerCase() ?? "?")) + 1;
+  if (number === 0) return plain;
+  const lateYear = year === undefined ? / (\d{4})\b/.exec(rest) : null;
+  const date = [year ?? lateYear?.[1] ?? new Date(nowMs).getFullYear(), number, day];
+  return `${date.map((part) => String(part).padStart(2, "0")).join("-")} ${rest.replace(lateYear?.[0] ?? "", "")}`.trim();
+}
+
+/** Returns Unix milliseconds, or NaN. A time without a zone is in `localZone`, or else in that of this machine. */
+export function momentOf(pasted: string, nowMs: number, localZone?: string): number {
+  const text = bare(pasted);
+  if (text === "now") return nowMs;
+  const agoMs = agoMsOf(text);
+  if (agoMs !== null) return nowMs - agoMs;
+  if (/^@\d+(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
+  // Unix milliseconds must have 13 digits, because a shorter number could be seconds or a date without dashes.
+  if (/^\d{13}$/.test(text)) return Number(text);
+  const [, day, hour, rest = "", half, zone = localZone] = MOMENT.exec(inIsoOrder(text, nowMs)) ?? [];
+  if (day === undefined && hour === undefined) return Number.NaN;
+  const offset = offsetOf(zone);
+  const on = (date: string): number => Date.parse(`${date}T${clockOf(hour, rest, half)}${offset}`);
+  if (day !== undefined && /^\d/.test(day)) {
+    // The day is checked by a round trip, because `Date` would silently turn February 30 into a day in March.
+    const noon = new Date(`${day}T12:00Z`);
+    return Number.isNaN(noon.getTime()) || !noon.toISOString().startsWith(day) ? Number.NaN : on(day);
+  }
+  const eastMs =
+    offset === "" ? -60_000 * new Date(nowMs).getTimezoneOffset() : -Date.parse(`1970-01-01T00:00${offset}`);
+  if (Number.isNaN(eastMs)) return Number.NaN;
+  const daysAgo = (days: number): number =>
+    on(new Date(nowMs + eastMs - days * DAY_MS).toISOString().slice(0, 10));
+  // A time of day alone means the last time that the clock showed it.
+  const isYesterday = day === undefined ? daysAgo(0) > nowMs + AHEAD_MS_MAX : /^y/i.test(day);
+  return daysAgo(isYesterday ? 1 : 0);
+}
+
+function clockOf(hour = "0", rest = "", half = ""): string {
+  if (half !== "" && (Number(hour) < 1 || Number(hour) > 12)) return "invalid";
+  const hours = half === "" ? Number(hour) : (Number(hour) % 12) + (/^p/i.test(half) ? 12 : 0);
+  return `${String(hours).padStart(2, "0")}${rest === "" ? ":00" : rest.replace(",", ".")}`;
+}
+
+function offsetOf(zone: string | undefined): string {
+  if (zone === undefined) return "";
+  const [, hours, minutes = "00"] = /([+-]\d\d):?(\d\d)?/.exec(zone) ?? [];
+  return hours === undefined ? "Z" : `${hours}:${minutes}`;
+}
