@@ -1,3 +1,5 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { del, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { Random, seed, temporaryDirectory, until } from "@raftkv/kit";
@@ -73,10 +75,12 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
         ),
       );
 
+    const passwordFile = join(temporaryDirectory(), "password");
+    writeFileSync(passwordFile, "password", { mode: 0o600 });
     const env = {
       RAFTKV_ENDPOINTS: cluster.endpoints.join(),
       RAFTKV_USER: "shop",
-      RAFTKV_PASSWORD: "password",
+      RAFTKV_PASSWORD_FILE: passwordFile,
       XDG_STATE_HOME: temporaryDirectory(),
     };
     const revert = (prefix: string, ...flags: string[]) =>
@@ -88,11 +92,14 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     const badKeys = async () =>
       (await good.getRange({ prefix: "shop/k/" })).entries.filter((kv) => kv.text().startsWith("bad")).length;
     const killed = revert("shop/", "--by", "bad");
-    for await (const { kv } of good.watch({
-      start: ALL[KEYS / 2 - 100] as string,
-      end: ALL[KEYS / 2] as string,
-    }))
-      if (kv?.text().startsWith("old") === true) break;
+    const halfWay = async (): Promise<void> => {
+      for await (const { kv } of good.watch({
+        start: ALL[KEYS / 2 - 100] as string,
+        end: ALL[KEYS / 2] as string,
+      }))
+        if (kv?.text().startsWith("old") === true) break;
+    };
+    expect(await Promise.race([halfWay(), killed.ended()]), killed.output().slice(-500)).to.equal(undefined);
     killed.child.kill("SIGKILL");
     await killed.ended();
     expect(await badKeys()).to.be.within(1, KEYS / 2);

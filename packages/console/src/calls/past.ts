@@ -14,7 +14,7 @@ export interface Skipped {
 
 const DELETIONS_PAGE = 30;
 const KEYS_SHOWN = 10;
-const PREVIEW_BYTES = 200;
+const PREVIEW_BYTES = 100;
 const TIME_CHARACTERS_MAX = 100;
 
 export function stampOf({ author, isTimeApproximate, timeMs }: RevisionSummary) {

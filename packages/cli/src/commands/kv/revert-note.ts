@@ -16,6 +16,12 @@ export interface Span {
   readonly toRevision?: number;
 }
 
+/** `revision` is the cluster's when the revert began. */
+export interface Begun {
+  readonly span: Span;
+  readonly revision: number;
+}
+
 export class RevertNote {
   readonly #path: () => string;
   readonly #typed: string;
@@ -28,22 +34,22 @@ export class RevertNote {
     this.#typed = JSON.stringify(typed);
   }
 
-  /** Returns the interrupted run's span, if the command that now means `fresh` continues it. */
-  read(fresh: Span): Span | null {
+  /** Returns the interrupted run, if the command that now means `fresh` continues it. */
+  read(fresh: Span): Begun | null {
     return attempt(() => {
-      const { atMs, span, typed } = JSON.parse(readFileSync(this.#path(), "utf8"), (name, value: string) =>
+      const { atMs, begun, typed } = JSON.parse(readFileSync(this.#path(), "utf8"), (name, value: string) =>
         name === "since" || name === "until" ? new Date(value) : value,
-      ) as { atMs: number; span: Span; typed: string };
-      return typed === this.#typed && Number(fresh.since ?? 0) < atMs + CONTINUES_MS ? span : null;
+      ) as { atMs: number; begun: Begun; typed: string };
+      return typed === this.#typed && Number(fresh.since ?? 0) < atMs + CONTINUES_MS ? begun : null;
     });
   }
 
   /** Returns false on a machine without a writable home, where a revert must work all the same. */
-  write(span: Span): boolean {
+  write(begun: Begun): boolean {
     return (
       attempt(() => {
         mkdirSync(dirname(this.#path()), { recursive: true, mode: 0o700 });
-        writeFileSync(this.#path(), JSON.stringify({ atMs: Date.now(), span, typed: this.#typed }));
+        writeFileSync(this.#path(), JSON.stringify({ atMs: Date.now(), begun, typed: this.#typed }));
       }) !== null
     );
   }

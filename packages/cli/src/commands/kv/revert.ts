@@ -15,7 +15,7 @@ import { bytesFields, sayTable } from "../../output/output.js";
 import { shortened } from "./history.js";
 import { rangeOptions } from "./options.js";
 import { RevertNote } from "./revert-note.js";
-import type { Span } from "./revert-note.js";
+import type { Begun, Span } from "./revert-note.js";
 import { lineOnKeys } from "./undelete-line.js";
 import { STEP_TIMEOUT, report, revertOptions, run, sayTimes, selectionOf } from "./undo.js";
 import type { UndeleteArguments } from "./undo.js";
@@ -91,22 +91,24 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
       ...(keepUndos ? ["--keep-undos"] : []),
       ...(argv.partial ? ["--partial"] : []),
     ]);
+  const ownName = ownClientName(context).slice(0, 64);
   let note = null as RevertNote | null;
+  let interrupted = null as Begun | null;
   let preview: Preview = [];
 
   const send = async (client: Client, options: UndoOptions) => {
     const cluster = findEndpoints(argv.endpoints, context.env, context.cwd).map(({ address }) => address);
     const typed = [argv.since, argv.until, argv.fromRevision, argv.toRevision];
     note = new RevertNote(context, { subject: [cluster, keys, by], typed });
-    const interrupted = note.read(span);
+    interrupted = note.read(span);
     if (interrupted !== null) tell("this continues an interrupted revert, and selects the same changes");
-    span = interrupted ?? span;
+    span = interrupted?.span ?? span;
     sayTimes(context, span);
-    if (span.until === undefined && span.toRevision === undefined)
-      span = { ...span, toRevision: (await client.getRange(keys, { limit: 1, keysOnly: true })).revision };
+    const { revision } = await client.getRange(keys, { limit: 1, keysOnly: true });
+    if (span.until === undefined && span.toRevision === undefined) span = { ...span, toRevision: revision };
     let isNoted = argv.dryRun || interrupted !== null;
     const onProgress: UndoOptions["onProgress"] = (now) => {
-      if (!isNoted && note?.write(span) === false)
+      if (!isNoted && note?.write({ span, revision }) === false)
         tell(`only this command selects the same changes again: ${fixedLine()}`);
       isNoted = true;
       options.onProgress?.(now);
@@ -119,13 +121,25 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
       onProgress,
     });
     ({ preview } = result);
+    if (by !== undefined && result.skipped.some(({ reason }) => reason === "changed")) {
+      const [newest] = (await client.history(keys, { by, limit: 1, fold: true })).entries;
+      if (
+        newest !== undefined &&
+        newest.revision > (span.toRevision ?? Infinity) &&
+        newest.author?.client !== ownName
+      )
+        tell("warning: this author still writes: if that is the bad release, stop it and revert again");
+    }
     return result;
   };
   const result = await run(context, argv, send, fixedLine);
   if (!argv.dryRun) note?.remove();
   if (!argv.json && (result.rest?.length ?? 0) > 0) tell(`to select the same changes again: ${fixedLine()}`);
 
-  const [fromRevision, toRevision] = [result.revisions[0], result.revisions.at(-1)];
+  const [fromRevision, toRevision] = [
+    interrupted === null ? result.revisions[0] : interrupted.revision + 1,
+    result.revisions.at(-1),
+  ];
   if (!argv.json && preview.length > 0) {
     await sayTable(
       context,
@@ -137,7 +151,7 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
     tell(`to do exactly this: ${fixedLine()}`);
   }
   if (!argv.json && fromRevision !== undefined && toRevision !== undefined) {
-    const own = flagsOf({ fromRevision, toRevision }, ownClientName(context).slice(0, 64));
+    const own = flagsOf({ fromRevision, toRevision }, ownName);
     tell(`to undo this: ${lineOnKeys(context, argv, "revert", own)}`);
   }
   const hints = [

@@ -4,9 +4,19 @@ import type { HistoryOptions } from "@raftkv/client";
 import type { KeyRange, Moment } from "@raftkv/protocol";
 import { agrees, shown } from "../../ledger/agrees.js";
 import type { Step } from "../../ledger/ledger.js";
-import { sureTimeOf } from "../../ledger/stamps.js";
+import { seenBy, sureTimeOf } from "../../ledger/stamps.js";
 import type { Stamped } from "../../ledger/stamps.js";
-import { drawChange, drawKeys, drawTime, statesSince, textOf, viewerOf } from "./scene.js";
+import {
+  AUTHORS,
+  QUEUE_KEY,
+  drawChange,
+  drawKeys,
+  drawTime,
+  isBy,
+  statesSince,
+  textOf,
+  viewerOf,
+} from "./scene.js";
 import type { Actor, Scene } from "./scene.js";
 
 type Place = Omit<Moment, "nextMs">;
@@ -71,14 +81,17 @@ export async function readHistory(scene: Scene, actor: Actor): Promise<void> {
     }),
     ...(random.chance(0.8) && { limit: random.pick([1, 2, 5, 20]) }),
     ...(random.chance(0.3) && { deleted: true }),
+    ...(random.chance(0.3) && { by: random.pick(AUTHORS) }),
+    ...(random.chance(0.3) && { fold: true }),
   };
   const from = examiner.known;
   const answer = await examiner.ask("read", () => client.history(keys, options));
   if (answer === undefined) return;
   const places = options.since === undefined ? [null] : placesOf(scene, options.since, from);
+  const view = { range, viewer: viewerOf(actor) };
   const states = distinct(statesSince(scene, from));
   const expectedAt = (state: Step, place: Place | null): Listing =>
-    listing(scene, state, range, options, place);
+    listing(scene, state, view, options, place);
   let isRight = states.some((state) => places.some((place) => agrees(expectedAt(state, place), answer)));
   const { floor } = ledger.last;
   // Each page may have been read at another floor, so only the revisions above the last floor are certain.
@@ -92,7 +105,7 @@ export async function readHistory(scene: Scene, actor: Actor): Promise<void> {
   // Each page asks anew which keys are still deleted, so the pages may disagree if a key has come back meanwhile.
   if (!isRight && options.deleted === true && !(answer instanceof RaftKvError)) {
     const listed = (state: Step): string =>
-      shown(listing(scene, state, range, { ...options, limit: Infinity }, null).entries);
+      shown(listing(scene, state, view, { ...options, limit: Infinity }, null).entries);
     isRight = new Set(states.map(listed)).size > 1;
   }
   if (!isRight)
@@ -119,7 +132,7 @@ interface Listing {
 function listing(
   { ledger: { stamps } }: Scene,
   state: Step,
-  range: KeyRange,
+  { range, viewer }: { range: KeyRange; viewer: string | null },
   options: HistoryOptions,
   since: Place | null,
 ): Listing {
@@ -130,8 +143,10 @@ function listing(
   for (let revision = toRevision; revision > after && entries.length <= limit; revision--) {
     const stamped = stamps.byRevision.get(revision);
     if (stamped === undefined) continue;
+    if (options.by !== undefined && !isBy(seenBy(viewer, stamped.author), options.by)) continue;
     const changes = stamps
       .visible(stamped, range, state.floor)
+      .filter(({ key }) => options.fold !== true || textOf(key) !== QUEUE_KEY)
       .filter(
         ({ key, kv }) => !deleted || (kv === null && stamps.lastChange(key, state.revision) === stamped),
       );

@@ -1,6 +1,6 @@
 import type { Client, Range } from "@raftkv/client";
 import type { Random } from "@raftkv/kit";
-import type { KeyRange } from "@raftkv/protocol";
+import type { Author, KeyRange } from "@raftkv/protocol";
 import type { Examiner } from "../../ledger/examiner.js";
 import type { Step } from "../../ledger/ledger.js";
 import { timeOf } from "../../ledger/stamps.js";
@@ -76,4 +76,14 @@ export function drawTime(scene: Scene, random: Random): Date {
 /** Returns the states in which the cluster may have served a request that was sent when the clients knew `from`. */
 export function statesSince({ ledger }: Scene, from: Step): Step[] {
   return ledger.steps.slice(from.index);
+}
+
+export const AUTHORS = ["ann", "bob", "shop", "laptop", "bob@laptop", "etcd", "root", "nobody", "10.0.0.1"];
+
+export function isBy(author: Author | null, by: string | undefined): boolean {
+  if (author === null || author.kind === "hidden") return by === undefined;
+  const person =
+    author.user === null && author.client?.startsWith("raftkv-cli ") === true ? author.client.slice(11) : "";
+  const names = [author.user, author.address, author.client, person, person.split("@")[0]];
+  return author.kind === "client" && (by === undefined || names.includes(by));
 }

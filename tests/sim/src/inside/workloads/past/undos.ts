@@ -1,31 +1,34 @@
 // The ledger judges each undo command. These checks judge which commands the client sends, and what it reports.
 import { RaftKvError } from "@raftkv/client";
-import type { UndeleteOptions, UndoOptions, UndoProgress, UndoResult } from "@raftkv/client";
+import type { RevertOptions, UndeleteOptions, UndoOptions, UndoProgress, UndoResult } from "@raftkv/client";
 import { contains, undoVerdict } from "@raftkv/kit/model";
-import type { Author } from "@raftkv/protocol";
 import { shown } from "../../ledger/agrees.js";
 import type { Step } from "../../ledger/ledger.js";
 import { seenBy } from "../../ledger/stamps.js";
+import type { Stamped } from "../../ledger/stamps.js";
 import { lacksChanges, placesOf } from "./reads.js";
 import { changesOf, isUndo, runOfRevert, runOfUndo } from "./runs.js";
 import type { Run } from "./runs.js";
 import {
+  AUTHORS,
   KEYS,
   PREFIX,
   QUEUE_KEY,
   drawChange,
   drawKeys,
   drawTime,
+  isBy,
   statesSince,
   textOf,
   viewerOf,
 } from "./scene.js";
 import type { Actor, Scene } from "./scene.js";
 
-const AUTHORS = ["ann", "bob", "shop", "laptop", "bob@laptop", "etcd", "root", "nobody", "10.0.0.1"];
-
 /** An earlier undo of these actors may still take effect. */
 const unanswered = new WeakSet<Actor>();
+
+const isGone = (floor: number) => (place: Parameters<typeof lacksChanges>[0]) =>
+  lacksChanges(place) || place.revision < floor;
 
 /** What a call means, judged after its answer. */
 interface Meaning {
@@ -79,8 +82,6 @@ export function undelete(scene: Scene, actor: Actor): Promise<void> {
     const [first, last] = [filter.since, filter.until].map((time) => time && placesOf(scene, time, from));
     const afters = first?.map(({ revision }) => revision) ?? [0];
     const upTos = last?.map(({ revision }) => revision) ?? [Infinity];
-    const isGone = (floor: number) => (place: Parameters<typeof lacksChanges>[0]) =>
-      lacksChanges(place) || place.revision < floor;
     return {
       select(key, state) {
         const found: Run[] = [];
@@ -113,7 +114,6 @@ export function undelete(scene: Scene, actor: Actor): Promise<void> {
   );
 }
 
-/** It names revisions, because `undelete` already tries the way from times to revisions. */
 export function revert(scene: Scene, actor: Actor): Promise<void> {
   const { ledger } = scene;
   const { client, random } = actor;
@@ -121,39 +121,60 @@ export function revert(scene: Scene, actor: Actor): Promise<void> {
   const [fromRevision, toRevision] = [0, 1]
     .map(() => drawChange(scene, random)?.step.revision ?? 1)
     .sort((a, b) => a - b) as [number, number];
-  const filter = {
-    fromRevision,
-    keepUndos: random.chance(0.5),
-    ...(random.chance(0.5) && { toRevision }),
+  const [since, until] = [0, 1].map(() => drawTime(scene, random)).sort((a, b) => +a - +b) as [Date, Date];
+  const filter: RevertOptions = {
+    ...random.pick<RevertOptions>([
+      { fromRevision },
+      { fromRevision, toRevision },
+      { since },
+      { since, until },
+    ]),
     ...(random.chance(0.5) && { by: random.pick(AUTHORS) }),
+    keepUndos: random.chance(0.5),
   };
-  const mean = (from: Step): Meaning => ({
-    select(key, state) {
-      const changes = contains(range, key)
-        ? changesOf(ledger, key, { from: fromRevision, to: state.revision })
-        : [];
+  const isSelected = (one: Stamped): boolean =>
+    isBy(seenBy(viewerOf(actor), one.author), filter.by) && !(filter.keepUndos === true && isUndo(one));
+  const mean = (from: Step): Meaning => {
+    const at = (revision: number) => [{ revision, isTooEarly: false }];
+    const afters = filter.since ? placesOf(scene, since, from) : at(fromRevision - 1);
+    const ends = filter.until ? placesOf(scene, until, from) : filter.toRevision ? at(toRevision) : [];
+    // A key's runs change only when the key does.
+    const known = new Map<string, Run[]>();
+    const runsOf = (key: Uint8Array, to: number): Run[] => {
+      const changes = changesOf(ledger, key, {
+        from: Math.min(...afters.map(({ revision }) => revision)) + 1,
+        to,
+      });
+      const cuts = (places: readonly { revision: number }[]) => [
+        ...new Set(
+          places.map(({ revision }) => changes.findLastIndex(({ step }) => step.revision <= revision) + 1),
+        ),
+      ];
       // Without an end, the first page fixes one at some moment of the call.
-      const meanwhile = changes
-        .map(({ step }) => step.revision)
-        .filter((revision) => revision > from.revision);
-      return (filter.toRevision === undefined ? [from.revision, ...meanwhile] : [toRevision]).map((end) =>
-        runOfRevert(
-          key,
-          changes,
-          (one) =>
-            one.step.revision <= end &&
-            isBy(seenBy(viewerOf(actor), one.author), filter.by) &&
-            !(filter.keepUndos && isUndo(one)),
+      const lasts = cuts(ends.length > 0 ? ends : statesSince(scene, from));
+      return cuts(afters).flatMap((first) =>
+        lasts.map((last) =>
+          runOfRevert(key, changes.slice(first), (one) => changes.indexOf(one) < last && isSelected(one)),
         ),
       );
-    },
-    tolerated: ["changed", "queue"],
-    mayFailWith: {
-      COMPACTED: fromRevision <= ledger.last.floor || from.revision < ledger.last.floor,
-      FUTURE_REVISION: toRevision > from.revision,
-    },
-    mustFail: fromRevision <= from.floor,
-  });
+    };
+    return {
+      select(key, state) {
+        const to = contains(range, key)
+          ? (ledger.stamps.lastChange(key, state.revision)?.step.revision ?? 0)
+          : 0;
+        const name = `${to} ${textOf(key)}`;
+        if (!known.has(name)) known.set(name, runsOf(key, to));
+        return known.get(name) ?? [];
+      },
+      tolerated: ["changed", "queue"],
+      mayFailWith: {
+        COMPACTED: from.revision < ledger.last.floor || [...afters, ...ends].some(isGone(ledger.last.floor)),
+        FUTURE_REVISION: toRevision > from.revision,
+      },
+      mustFail: afters.every(isGone(from.floor)),
+    };
+  };
   return takeBack(
     scene,
     actor,
@@ -161,14 +182,6 @@ export function revert(scene: Scene, actor: Actor): Promise<void> {
     (options) => client.revert(keys, { ...filter, ...options }),
     mean,
   );
-}
-
-function isBy(author: Author | null, by: string | undefined): boolean {
-  if (author === null || author.kind === "hidden") return by === undefined;
-  const person =
-    author.user === null && author.client?.startsWith("raftkv-cli ") === true ? author.client.slice(11) : "";
-  const names = [author.user, author.address, author.client, person, person.split("@")[0]];
-  return author.kind === "client" && (by === undefined || names.includes(by));
 }
 
 async function takeBack(
