@@ -29,7 +29,7 @@ export class Transactions {
       concurrency: 4,
       onError: () => {},
     });
-    load.atClose(() => worker.close().catch(() => {}));
+    load.atClose(() => void worker.close().catch(() => {}));
     const send = (task: number) =>
       examiner.ask<unknown>("write", () =>
         random.chance(0.5) ? queue.add(task) : client.stm((tx) => this.#run(actor, task, tx)),
