@@ -17,6 +17,7 @@ import { isTimeLeft, scanTurn } from "./scan-turns.js";
 const PAGE_KEYS = 20_000;
 const PAGE_KEY_BYTES = 512 * 1024;
 const CHANGES_PER_READ = 256;
+const FIRST_KEY = Buffer.of(0);
 const READ_AHEAD_BYTES = 64 * 1024;
 
 export interface LatestPage {
@@ -120,7 +121,9 @@ export class Past {
 
   /** Returns a change of the first revision from `revision` on that has any, or null. */
   async firstChangeFrom(revision: number): Promise<Version | null> {
-    for await (const change of this.#changes(changesIn(revision, this.revision + 1), 1)) return change;
+    // A start without a key is rounded down to its pack, and seven large revisions would be read record by record.
+    const range = { ...changesIn(revision, this.revision + 1), gte: changeKey(revision, FIRST_KEY) };
+    for await (const change of this.#changes(range, 1)) return change;
     return null;
   }
 
