@@ -124,7 +124,7 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     for (const [code, prefix, ...flags] of [
       ["PERMISSION_DENIED", "s", "--dry-run"],
       ["UNDO_CONFLICT", "public/", "--partial"],
-      ["KEY_NOT_FOUND", "public/", "--by", "bad"],
+      ["no such change", "public/", "--by", "bad"],
     ] as const) {
       const beyond = revert(prefix, ...flags);
       await beyond.ended();

@@ -138,10 +138,10 @@ describe("a wrong command line ends with 2 and says what is wrong:", () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     ["", /missing command: use cluster, node, kv, .* or completion/],
     ["nope", /unknown command: nope; use cluster, node, kv, .* or completion/],
-    ["kv", /kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete or usage/],
+    ["kv", /kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage/],
     [
       "kv nope",
-      /unknown command: nope; use put, get, del, incr, range, watch, txn, history, undo, undelete or usage/,
+      /unknown command: nope; use put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage/,
     ],
     ["node stop now", /unknown command: stop; use start/],
     ["kv put", /KEY and VALUE are missing: raftkv kv put <key> <value>/],
