@@ -1,5 +1,5 @@
 import { parse } from "dotenv";
-import { badLine } from "./tree.js";
+import { badLine, looksEmptied } from "./tree.js";
 import type { Pair } from "./tree.js";
 
 const NAME = /^\s*(?:export\s+)?([\w.-]+)\s*=(\s*)/;
@@ -21,26 +21,28 @@ export function* assignmentsOf(text: string, warn: (text: string) => void): Gene
     let typed = (space + text.slice(start, end)).replace(/\s#.*/s, "").trim();
     let value = typed;
     if (/["'`]/.test(quote)) {
-      const close = closingQuote(text, start, end);
-      if (close === -1 || !COMMENT.test(text.slice(close + 1, (end = endOfLine(close)))))
-        throw badLine(line, `opens a ${quote} that does not close at the end of the value`);
-      typed = text.slice(start, close + 1);
+      const isLast = (close: number): boolean =>
+        close > start && COMMENT.test(text.slice(close + 1, endOfLine(close)));
+      // The first quote that no backslash protects closes the value. A Windows path may end in a backslash, though.
+      const first = text.indexOf(quote, start + 1);
+      let close = first;
+      while (text[close - 1] === "\\") close = text.indexOf(quote, close + 1);
+      if (!isLast(close) && first < end && text[first + 1] !== "#") close = first;
+      if (!isLast(close))
+        throw badLine(
+          line,
+          `opens a ${quote} that does not close at the end of the value, which must not contain that quote`,
+        );
+      [typed, end] = [text.slice(start, close + 1), endOfLine(close)];
+      if (quote === '"' && /\\[nr]/.test(typed) && /^"[a-z]:\\|\\[^nrt"$]/i.test(typed))
+        throw badLine(line, "has a \\n or \\r that may not mean a line break: put a path in single quotes");
       value = parse(`value=${typed}`)["value"] ?? "";
-    }
+    } else if (/^\s+#\S/.test(space + text.slice(start, end))) warn(looksEmptied(line));
     // The dialects disagree on these, and keeping them loses nothing.
-    const [doubt] = (quote === '"' ? /\$\{|\\["\\$]/ : /\$\{|#/).exec(value) ?? [];
+    const [doubt] = (quote === '"' ? /\$(?=[{a-z_])|\\["\\$t]/i : /\$(?=[{a-z_])|#/i).exec(typed) ?? [];
     if (doubt !== undefined && quote !== "'")
       warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);
     yield { line, key, value };
     line += typed.split("\n").length - 1;
   }
-}
-
-/** A backslash protects a quote, unless that ends the first line, as it does after a Windows path. */
-function closingQuote(text: string, start: number, lineEnd: number): number {
-  const quote = text.charAt(start);
-  let at = text.indexOf(quote, start + 1);
-  while (text[at - 1] === "\\" && !(at < lineEnd && COMMENT.test(text.slice(at + 1, lineEnd))))
-    at = text.indexOf(quote, at + 1);
-  return at;
 }

@@ -3,7 +3,10 @@ import { encodingOf } from "../input/text.js";
 /** How a file of each format begins, after its comments, and what it is called. The first match counts. */
 const BEGINNINGS = {
   consul: [/^\[\s*\{[^{}]*"flags"\s*:/i, "Consul's export"],
-  lines: [/^\{(?=.*"key(?:Base64)?"\s*:)(?=.*"value(?:Base64)?"\s*:)/, "lines of keys and values"],
+  lines: [
+    /^\{(?=.*"key(?:Base64)?"\s*:)(?=.*"value(?:Base64)?"\s*:)|^\[\s*\{\s*"key"/,
+    "lines of keys and values",
+  ],
   json: [/^(?:\{(?!.*\}\s*[\r\n]\{)|\/\*)/, "a JSON object"],
   env: [/^(?:export\s+)?[\w.-]+\s*=/, "a .env file"],
   yaml: [/^(?:---|%YAML|[\w"'/][^:\r\n]*:\s)/, "YAML"],
@@ -21,6 +24,7 @@ export function formatHint(head: Buffer, tried?: Format): string {
     .replaceAll(/^[ \t]*(?:#|\/\/).*/gm, "")
     .trimStart()
     .slice(0, 4_096);
+  if (text.startsWith("```")) return "; remove the lines with ``` around the text";
   const [format, [, name] = []] = Object.entries(BEGINNINGS).find(([, [start]]) => start.test(text)) ?? [];
   return format === undefined || format === tried
     ? ""

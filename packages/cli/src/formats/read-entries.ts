@@ -24,7 +24,7 @@ type Warn = (text: string) => void;
 const READERS: Readonly<Record<Format, (text: string, warn: Warn) => Iterable<Pair>>> = {
   env: assignmentsOf,
   json: (text) => pathsOf(parseJson(text)),
-  yaml: (text) => pathsOf(parseYaml(text)),
+  yaml: (text, warn) => pathsOf(parseYaml(text, warn)),
   consul: consulPairs,
   lines: linePairs,
 };

@@ -25,11 +25,8 @@ export function* consulPairs(text: string, warn: (text: string) => void): Genera
 
 export function* linePairs(text: string, warn: (text: string) => void): Generator<Pair> {
   const known = new Set(LINE_FIELDS);
-  let line = 0;
-  for (const [json] of text.matchAll(/[^\n]*\n?/g)) {
-    line += 1;
-    if (json.trim() === "") continue;
-    const fields = fieldsOf(parseJson(json.trim(), line));
+  for (const record of recordsOf(text)) {
+    const [{ line }, fields] = [record, fieldsOf(record)];
     for (const name of fields.keys()) {
       if (!known.has(name))
         warn(`line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`);
@@ -48,6 +45,21 @@ export function* linePairs(text: string, warn: (text: string) => void): Generato
     if ((textOf(fields.get("lease")) ?? "0") !== "0")
       warn(`line ${line} is left out, because it has a lease`);
     else yield { line, key: bytesOf("key"), value: bytesOf("value"), ttlMs };
+  }
+}
+
+/** People also keep such records in one JSON list. */
+function* recordsOf(text: string): Generator<Tree> {
+  const whole = /^\s*\[/.test(text) ? parseJson(text) : null;
+  if (whole?.kind === "list") {
+    if (whole.items.some((item) => fieldsOf(item).has("flags")))
+      throw badLine(whole.line, "begins a list whose values are in base64");
+    return yield* whole.items;
+  }
+  let line = 0;
+  for (const [json] of text.matchAll(/[^\n]*\n?/g)) {
+    line += 1;
+    if (!/^\s*(?:$|#|\/\/)/.test(json)) yield parseJson(json.trim(), line);
   }
 }
 

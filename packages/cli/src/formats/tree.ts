@@ -18,6 +18,9 @@ export type Tree = { readonly line: number } & (
 export const badLine = (line: number, what: string): CliError =>
   usageError(`line ${line} ${what}`, "BAD_INPUT");
 
+export const looksEmptied = (line: number): string =>
+  `line ${line} has an empty value: if what follows the name is the value, put it in quotes`;
+
 export const beyond = (line: number, limit: string): CliError =>
   new CliError("TOO_LARGE", EXIT.refused, `line ${line} goes beyond the limit of ${limit}`);
 

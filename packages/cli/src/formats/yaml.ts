@@ -1,6 +1,6 @@
 import { Composer, Lexer, LineCounter, Parser, isAlias, isMap, isScalar } from "yaml";
 import type { CST, ParsedNode, YAMLMap } from "yaml";
-import { DEPTH_MAX, Extent, addMember, badLine, tooDeep } from "./tree.js";
+import { DEPTH_MAX, Extent, addMember, badLine, looksEmptied, tooDeep } from "./tree.js";
 import type { Tree } from "./tree.js";
 
 const JSON_LITERAL = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
@@ -8,7 +8,14 @@ const JSON_LITERAL = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?
 const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp|map|seq|merge))$/;
 
 /** Parses one document with the failsafe schema, in which `no` and `01234` are text. */
-export function parseYaml(text: string): Tree {
+export function parseYaml(text: string, warn: (text: string) => void): Tree {
+  // YAML takes a no-break space for a letter, so one in the indentation would silently change the paths.
+  const pasted = /^[ -]*(?:\w[\w.-]*:)?\u00a0/m.exec(text);
+  if (pasted !== null)
+    throw badLine(
+      text.slice(0, pasted.index).split("\n").length,
+      "has a no-break space, as if copied from a page: type a plain one",
+    );
   const lines = new LineCounter();
   const lineAt = (at: number): number => lines.linePos(at).line;
   let root: Tree | null = null;
@@ -21,7 +28,7 @@ export function parseYaml(text: string): Tree {
     if (contents === null || (isScalar(contents) && contents.source === "")) continue;
     const line = lineAt(contents.range[0]);
     if (root !== null) throw badLine(line, "begins a second document: import one at a time");
-    root = new Converter(lineAt).tree(contents, line, 1);
+    root = new Converter(lineAt, warn).tree(contents, line, 1);
   }
   return root ?? { kind: "object", line: 1, members: new Map() };
 }
@@ -40,12 +47,14 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
 
 class Converter {
   readonly #lineAt: (at: number) => number;
+  readonly #warn: (text: string) => void;
   readonly #extent = new Extent();
   /** An alias shares its anchor's tree, and counts as much as a copy. */
   readonly #anchors = new Map<string, { tree: Tree; bytes: number; values: number; height: number }>();
   #deepest = 0;
 
-  constructor(lineAt: (at: number) => number) {
+  constructor(lineAt: (at: number) => number, warn: (text: string) => void) {
+    this.#warn = warn;
     this.#lineAt = lineAt;
   }
 
@@ -73,6 +82,8 @@ class Converter {
     extent.add(line, isScalar(node) ? node.source.length : 0);
     let tree: Tree;
     if (isScalar(node)) {
+      const hasRest = node.anchor !== undefined || /^\S/.test(node.comment ?? "");
+      if (node.type === "PLAIN" && node.source === "" && hasRest) this.#warn(looksEmptied(line));
       const isLiteral = node.type === "PLAIN" && node.tag === undefined && JSON_LITERAL.test(node.source);
       tree = { kind: isLiteral ? "literal" : "string", line, text: node.source };
     } else if (isMap(node)) tree = { kind: "object", line, members: this.#members(node, depth + 1) };

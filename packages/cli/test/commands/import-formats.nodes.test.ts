@@ -57,6 +57,9 @@ const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] =
   ["env", 'A="1\n2"\nsecret\n', /line 3 is not NAME=value/],
   ["env", 'A=1\nB="secret\nC="x"\n', /line 2 opens a "/],
   ["env", "A=1\nB=secret\xfc\n", /line 2 is not UTF-8/],
+  ["env", 'A="C:\\new"', /line 1 .*single quotes/],
+  ["yaml", "a:\n\xc2\xa0\xc2\xa0b: 1", /line 2 has a no-break space/],
+  ["lines", '[{"key":"a","flags":0,"value":"bm8="}]', /base64.*--format consul/],
   ["env", "# nothing\n", /holds no keys/],
   ["env", "a: secret\n", /line 1 .*--format yaml/],
   ["json", '{"a":1,\n"b":01}', /line 2 .*leading zero/],
@@ -118,6 +121,23 @@ describe("raftkv import --format", () => {
       expect(code).not.to.equal(0);
       expect(await must("export")).to.equal(before);
     });
+
+  it("warns where a value may not be what its author meant", async () => {
+    for (const [format, text, a] of [
+      ["env", 'a="{\\"c\\":\\"#f\\"}"', '{\\"c\\":\\"#f\\"}'],
+      ["env", "a=$HOME", "$HOME"],
+      ["env", "a= #fff", ""],
+      ["yaml", "a: #fff", ""],
+      ["yaml", "a: &x1", ""],
+      ["lines", '[{"key":"a","value":1,"ttl":5}]', "1"],
+    ] as const) {
+      const { err, out } = await run(["import", "--format", format, "--dry-run"], {
+        input: Buffer.from(text),
+      });
+      expect(err, text).to.contain("warning: line 1");
+      expect(keysIn(String(out)), text).to.deep.equal({ a });
+    }
+  });
 
   it("keeps existing keys with --if-absent, and a line's time to live", async () => {
     await must("kv put if:a old");

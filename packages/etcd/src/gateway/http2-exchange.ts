@@ -105,7 +105,12 @@ class Request extends Readable {
     this.socket = socket;
     this.method = method;
     this.url = path;
-    for (const { name, value } of fields) this.headers[name] ??= value;
+    for (const { name, value } of fields) {
+      const before = this.headers[name];
+      // No line of a precondition may be lost.
+      this.headers[name] =
+        before !== undefined && name.startsWith("if-") ? `${before}, ${value}` : (before ?? value);
+    }
   }
 }
 

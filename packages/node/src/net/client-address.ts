@@ -59,6 +59,7 @@ export class ClientAddress implements Entrance {
   readonly lines: RepeatedLines;
   readonly throttle = new SocketThrottle();
   readonly monitored = new Set<MonitoredConnection>();
+  readonly entered = new WeakMap<Socket, ProtocolConnection>();
   readonly gate: ConnectionGate;
   handler: CombinedHandler = combineHandlers([]);
   /** The number of connections that were closed for violating the protocol or a limit. */
@@ -187,6 +188,7 @@ export class ClientAddress implements Entrance {
 
   enter(connection: ProtocolConnection): void {
     this.monitored.add(connection);
+    this.entered.set(connection.socket, connection);
     connection.socket.once("close", () => this.monitored.delete(connection));
   }
 

@@ -324,7 +324,12 @@ export class ConnectionGate {
     this.#waiting.delete(oldest);
     // Send a 503, because a client would conclude from a silent close that the node requires TLS. Do not wait for the
     // write, because the file descriptor is needed now.
-    if (this.#options.who === "clients" && oldest.writable && !this.#withoutHttp.has(oldest))
+    if (
+      this.#options.who === "clients" &&
+      oldest.writable &&
+      !this.#withoutHttp.has(oldest) &&
+      !this.#owesAnswer(oldest)
+    )
       oldest.write(TOO_MANY_CONNECTIONS);
     oldest.destroy();
   }
@@ -353,7 +358,14 @@ export class ConnectionGate {
     onTurnedAway();
     const kind = this.#kindOf(error);
     lines.warn(kind, { remote, code }, `cut a connection: ${kind}`);
-    refuseUpgrade(socket, `HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
+    if (this.#owesAnswer(socket)) socket.destroy();
+    else refuseUpgrade(socket, `HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
+  }
+
+  /** A client would take any status for the answer to its whole call, which may be a write that takes effect (C1). */
+  #owesAnswer(socket: Duplex): boolean {
+    const call = this.#calls.get(socket);
+    return call !== undefined && (this.#pipelined.get(socket as Socket) ?? 0) > (call.complete ? 0 : 1);
   }
 
   #kindOf(error: NodeJS.ErrnoException): string {

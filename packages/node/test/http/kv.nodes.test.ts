@@ -142,6 +142,12 @@ describe("/kv", () => {
     expect(await client.get("cut")).to.equal(null);
   });
 
+  it("gives no status that a client could take for its write's, when rubbish follows the write (C1)", async () => {
+    const socket = connect(address());
+    socket.write("PUT /kv/short HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\nüü");
+    expect([await socket.toArray().catch(() => []), await client.get("short")]).to.deep.equal([[], null]);
+  });
+
   it("runs pipelined requests in order", async () => {
     const socket = connect(address());
     socket.write(

@@ -102,10 +102,13 @@ export class Inspector {
     return rank >= 0 && this.#ageMs(record) >= periods * backupVerifyMs;
   }
 
-  async #findRivals(seen: BackupRecord): Promise<void> {
-    const finding = findRivals(this.#host.folder, seen, (this.#turn += 1));
+  async #findRivals(seen: BackupRecord, folder = this.#host.folder): Promise<void> {
+    const finding = findRivals(folder, seen, (this.#turn += 1));
     const found = await finding.finally(() => (this.#next.rivals = performance.now() + this.#host.slowMs));
-    await this.#host.record.update(seen, (record) => ({ ...record, ...found }));
+    // Another member may have found a rival meanwhile.
+    await this.#host.record.update(seen, (record) =>
+      record.rivals.join() === seen.rivals.join() ? { ...record, ...found } : record,
+    );
   }
 
   /** Returns what it has found of the last moment. The result is dropped if the record has changed meanwhile. */
@@ -162,7 +165,7 @@ export class Inspector {
     const isSound = unreadable.every((name) => indexOf(name) < read.verifiedIndex);
     if (!(await replicated.update(seen, (record) => ({ ...record, ...read, unreadable })))) return;
     // The leader's next look may be a minute away, and the status must not turn green beside a new copy (B15).
-    await this.#findRivals(replicated.value ?? seen);
+    await this.#findRivals(replicated.value ?? seen, retrying);
     const outcome = await this.#audit(0, isSound ? beganMs : null);
     if (outcome === "sound" && isSound) return logger.info("the backup has been read back, and is sound");
     // The leader mends new damage soon, and lasting damage is not read again and again.

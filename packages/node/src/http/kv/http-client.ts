@@ -15,25 +15,49 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
   /** The number of requests whose replies are not yet sent. */
   requests = 0;
   isClosing = false;
+  isFull = false;
   /** The latest request over HTTP/1.1, and the end of its reply. Pipelined requests must take effect in order. */
   latest: { readonly request: IncomingMessage; readonly ended: Promise<unknown> } | null = null;
   readonly #socket: Socket;
+  readonly #http2: MonitoredConnection | undefined;
+  /** The values of the writes that the service has not answered, even if their requests are cancelled. */
+  readonly #values = new Set<Buffer>();
   readonly #progress = new LinkProgress();
   #bytesRead = 0;
   #movedMs = performance.now();
 
-  constructor(socket: Socket, service: Service, kept: KeptAccount) {
+  constructor(socket: Socket, service: Service, kept: KeptAccount, http2: MonitoredConnection | undefined) {
+    this.#http2 = http2;
     this.#socket = socket;
     this.kept = kept;
     this.connection = service.connect(this);
   }
 
   get unsentBytes(): number {
-    return this.#socket.destroyed ? 0 : this.#socket.writableLength;
+    return this.#socket.destroyed ? 0 : (this.#http2?.unsentBytes ?? this.#socket.writableLength);
   }
 
-  /** HTTP limits the number of a socket's requests, and `kept` their size. */
-  onFull(): void {}
+  onFull(isFull: boolean): void {
+    this.isFull = isFull;
+  }
+
+  /** Charges a value until `release`, or returns why it does not fit. */
+  keep(value: Buffer): string | null {
+    const whyNot = this.#socket.destroyed ? "the client has gone" : this.kept.whyNoRoom(value.length);
+    if (whyNot !== null) return whyNot;
+    this.kept.take(value.length);
+    this.#values.add(value);
+    return null;
+  }
+
+  release(value: Buffer): void {
+    if (this.#values.delete(value)) this.kept.give(value.length);
+  }
+
+  close(): void {
+    this.connection.close();
+    for (const value of this.#values) this.release(value);
+  }
 
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     const socket = this.#socket;

@@ -45,7 +45,7 @@ export class KvRoutes implements ProtocolHandler {
 
   call(request: IncomingMessage, response: ServerResponse): void {
     if (request.socket.destroyed) return;
-    const client = this.#clientOf(request.socket);
+    const client = this.#clientOf(request);
     client.requests += 1;
     const ended = new Promise((over) => response.once("close", over)).then(() => (client.requests -= 1));
     const turn = client.latest?.ended ?? Promise.resolve();
@@ -67,17 +67,18 @@ export class KvRoutes implements ProtocolHandler {
     for (const client of this.#clients.values()) client.goAway();
   }
 
-  #clientOf(socket: Socket): HttpClient {
+  #clientOf({ httpVersionMajor, socket }: IncomingMessage): HttpClient {
     const known = this.#clients.get(socket);
     if (known !== undefined) return known;
-    const { kept, monitored } = this.#address;
-    const client = new HttpClient(socket, this.#service, kept.account());
+    const { entered, kept, monitored } = this.#address;
+    const http2 = httpVersionMajor === 1 ? undefined : entered.get(socket);
+    const client = new HttpClient(socket, this.#service, kept.account(), http2);
     this.#clients.set(socket, client);
-    monitored.add(client);
+    if (http2 === undefined) monitored.add(client);
     socket.once("close", () => {
       this.#clients.delete(socket);
       monitored.delete(client);
-      client.connection.close();
+      client.close();
     });
     return client;
   }
@@ -93,14 +94,18 @@ export class KvRoutes implements ProtocolHandler {
     if ("code" in login) throw new Refusal(login);
     const mayBePage = request.method === "GET" && this.#authority.authorize(login, "root") === null;
     if (mayBePage && handler.page(request, response)) return;
-    const access = {
-      ...this.#accessOf(client.connection.as(login)),
-      body: () => this.#body(client, response),
-    };
-    this.#send(response, await answer(request, access));
+    if (client.isFull) throw new Refusal(overloaded("this connection has too many requests in progress"));
+    let value: Buffer | undefined;
+    const body = async (): Promise<Buffer> => (value = await this.#body(client, response));
+    try {
+      const access = { ...this.#accessOf(client.connection.as(login), response), body };
+      this.#send(response, await answer(request, access, this.#service.limits.keyBytes));
+    } finally {
+      if (value !== undefined) client.release(value);
+    }
   }
 
-  #accessOf(connection: ServiceConnection): Omit<Access, "body"> {
+  #accessOf(connection: ServiceConnection, response: ServerResponse): Omit<Access, "body"> {
     return {
       read: (needs, isLarge, run) =>
         new Promise((resolve, reject) => {
@@ -115,7 +120,7 @@ export class KvRoutes implements ProtocolHandler {
               return reply.body.length;
             },
             refused: (refusal) => {
-              if (!this.#election.retries(read, refusal, () => connection.query(read)))
+              if (response.destroyed || !this.#election.retries(read, refusal, () => connection.query(read)))
                 reject(new Refusal(refusal));
             },
           };
@@ -132,8 +137,7 @@ export class KvRoutes implements ProtocolHandler {
     };
   }
 
-  /** The body stays charged to the client until its reply has been sent (C7). */
-  async #body({ kept }: HttpClient, response: ServerResponse): Promise<Buffer> {
+  async #body(client: HttpClient, response: ServerResponse): Promise<Buffer> {
     const { bodies, limits } = this.#service;
     const { socket } = response.req;
     const body = await bodies.readBytes(
@@ -142,10 +146,8 @@ export class KvRoutes implements ProtocolHandler {
       limits.valueBytes,
     );
     if ("code" in body) throw new Refusal(body);
-    const whyNot = response.destroyed ? "the client has gone" : kept.whyNoRoom(body.length);
+    const whyNot = client.keep(body);
     if (whyNot !== null) throw new Refusal(overloaded(whyNot));
-    kept.take(body.length);
-    response.once("close", () => kept.give(body.length));
     return body;
   }
 

@@ -28,7 +28,11 @@ export interface Access {
   body(): Promise<Buffer>;
 }
 
-export function answer({ headers, method = "", url = "" }: IncomingMessage, access: Access): Promise<Reply> {
+export function answer(
+  { headers, method = "", url = "" }: IncomingMessage,
+  access: Access,
+  keyBytesMax: number,
+): Promise<Reply> {
   const reads = method === "GET" || method === "HEAD";
   if (!reads && method !== "PUT" && method !== "DELETE")
     throw new Refusal({
@@ -36,6 +40,8 @@ export function answer({ headers, method = "", url = "" }: IncomingMessage, acce
       message: `${method} is not served: use GET, PUT or DELETE`,
     });
   const target = new Target(url);
+  if (target.key.length > keyBytesMax)
+    throw new Refusal({ code: "TOO_LARGE", message: `the key has more than ${keyBytesMax} bytes` });
   if (reads && target.parameters.has("prefix")) return list(target, access);
   if (target.key.length === 0)
     throw invalid("the key is missing: use /kv/KEY, or /kv/PREFIX?prefix for a list");

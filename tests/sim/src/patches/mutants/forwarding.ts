@@ -58,8 +58,8 @@ export const FORWARDING_MUTANTS: readonly Mutant[] = [
     "`${start.length} ${bounds}`",
   ]),
   mutant("E1", "a range's header has the member's latest revision", "etcd/src/kv/ranges.ts", [
-    "caller.member.header(scan.latestRevision)",
-    "caller.member.header()",
+    "caller.member.header(scan.latestRevision) }),",
+    "caller.member.header() }),",
   ]),
   mutant("E2", "a progress mark overtakes a watch that reads history", WATCH_SET, [
     'if (state !== "live") return null;',
