@@ -38,6 +38,7 @@ export interface Plan {
   readonly keys: number;
   /** The keys that only the target has. */
   readonly surplus: readonly string[];
+  readonly surplusLeases: ReadonlySet<Id>;
   readonly puts: readonly Planned[];
   readonly leases: ReadonlySet<Id>;
 }
@@ -61,13 +62,20 @@ export async function* pairsOf(source: Keys, target: Keys): AsyncGenerator<Pair>
 export const isEqual = ([kv, other]: Pair): boolean =>
   kv !== undefined && other?.lease === kv.lease && other.value.equals(kv.value);
 
-export async function planCopy(pairs: AsyncIterable<Pair>, isDone = isEqual): Promise<Plan> {
+/** Without `reordersAll`, a key without a lease keeps its place, so that its watchers see no deletion. */
+export async function planCopy(
+  pairs: AsyncIterable<Pair>,
+  { isDone = isEqual, reordersAll = true },
+): Promise<Plan> {
   const [surplus, all, leases] = [[] as string[], [] as Planned[], new Set<Id>()];
+  const surplusLeases = new Set<Id>();
   let keptBytes = 0;
   for await (const [kv, other] of pairs) {
     const key = ((kv ?? other) as KeyValue).key.toString("latin1");
-    if (kv === undefined) surplus.push(key);
-    else {
+    if (kv === undefined) {
+      surplus.push(key);
+      surplusLeases.add(other?.lease ?? 0);
+    } else {
       const {
         create_revision: created,
         lease,
@@ -82,8 +90,15 @@ export async function planCopy(pairs: AsyncIterable<Pair>, isDone = isEqual): Pr
   }
   all.sort((one, other) => one.created - other.created);
   // Each kind keeps its own order, or one old lock that has expired in the target would cause a rewrite of all keys.
-  for (const isLeased of [true, false]) markMisplaced(all.filter(({ lease }) => (lease !== 0) === isLeased));
-  return { keys: all.length, surplus, puts: all.filter(({ step }) => step !== "none"), leases };
+  for (const isLeased of reordersAll ? [true, false] : [true])
+    markMisplaced(all.filter(({ lease }) => (lease !== 0) === isLeased));
+  return {
+    keys: all.length,
+    surplus,
+    surplusLeases,
+    puts: all.filter(({ step }) => step !== "none"),
+    leases,
+  };
 }
 
 /** Marks the keys that the target has created too early. Locks and queues serve their keys in the order of creation. */
@@ -91,8 +106,10 @@ function markMisplaced(keys: readonly Planned[]): void {
   let [latest, ofOlder] = [0, 0];
   for (const [at, key] of keys.entries()) {
     if (key.created !== keys[at - 1]?.created) ofOlder = latest;
-    if (key.step !== "create" && key.createdThere <= ofOlder) key.step = "recreate";
-    latest = key.createdThere <= ofOlder ? Infinity : Math.max(latest, key.createdThere);
+    // A large transaction is split on its way in, so a tie is no fault, except in a lock's line.
+    const isEarly = key.createdThere < ofOlder || (key.createdThere === ofOlder && key.lease !== 0);
+    if (key.step !== "create" && isEarly) key.step = "recreate";
+    latest = key.step === "create" || isEarly ? Infinity : Math.max(latest, key.createdThere);
   }
 }
 
@@ -123,10 +140,10 @@ export async function* roundsOf(
     for (let bytes = 0; to < puts.length && to - from < ROUND_KEYS && bytes < ROUND_BYTES; to += 1)
       bytes += puts[to]?.bytes ?? 0;
     const part = puts.slice(from, to);
-    // The values are read before their keys are deleted, because the source may fail.
-    const changes = await Promise.all(part.map(change));
-    const misplaced = part.filter(({ step }) => step === "recreate").map(({ key }) => deletion(key));
-    if (misplaced.length > 0) yield [misplaced, surplus.length + from];
+    // A put follows its deletion at once, so that a copy that stops leaves at most one key deleted.
+    const changes = (await Promise.all(part.map(change))).flatMap((put, at) =>
+      part[at]?.step === "recreate" ? [deletion(part[at].key), put] : [put],
+    );
     yield [changes, surplus.length + to];
   }
 }

@@ -2,7 +2,8 @@ import { streamOfKey } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { KeyValue } from "@raftkv/etcd";
 import type { Context } from "../base/context.js";
-import { usageError } from "../base/errors.js";
+import { CliError, usageError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
 import { withClient } from "../connect/cluster-request.js";
 import type { ClusterOptions } from "../connect/cluster-request.js";
 import { chunksOf, isIn, streamsIn } from "../export/chunks.js";
@@ -16,7 +17,7 @@ import { pairsOf, planCopy, requireEqual } from "./copy.js";
 import type { Plan } from "./copy.js";
 import { EtcdWriter } from "./etcd-writer.js";
 import { Leases } from "./leases.js";
-import { RETRY_FOR_MS } from "./link.js";
+import { RETRY_FOR_MS, isCompacted } from "./link.js";
 import type { ToEtcdArguments } from "./options.js";
 import { withSides } from "./sides.js";
 import type { Sides } from "./sides.js";
@@ -50,7 +51,7 @@ async function copyOnce(
     streamOfKey(key) === null || !streams.some(({ name }) => isIn(chunksOf(name), key));
   const steps = stepsFrom(cluster, revision, context.err);
   const pairs = (doing: string) => pairsOf(steps.keys(doing, isOrdinary), allKeys(etcd, 0));
-  const plan = await planCopy(pairs("reading"), writer.isCopied);
+  const plan = await planCopy(pairs("reading"), { isDone: writer.isCopied });
   // The wrong cluster or a mistyped prefix must not empty etcd.
   if (plan.keys === 0)
     throw usageError("the cluster has no such keys, so etcd stays as it is; a prefix needs --prefix");
@@ -78,6 +79,9 @@ async function copyOnce(
     await steps.write(plan, (changes) => writer.write(changes));
     await requireEqual(pairs("comparing"), (pair) => writer.isCopied(pair) || writer.hasExpired(pair));
     await leases.renewAll(false);
+    if (leases.hasLost) throw unfinished("a lease has expired in etcd");
+  } catch (error) {
+    throw isCompacted(error) ? unfinished(`the cluster has compacted revision ${revision}`) : error;
   } finally {
     ended.abort();
   }
@@ -93,9 +97,16 @@ async function copyOnce(
   else
     say(
       context,
-      `exported ${what} of revision ${revision}, and deleted ${counted(deleted, "key")} in etcd; both sides are equal`,
+      `exported ${what} of revision ${revision}, and deleted ${counted(deleted, "key")} in etcd; both sides are equal as of that revision`,
     );
 }
+
+const unfinished = (cause: string): CliError =>
+  new CliError(
+    "SIDES_DIFFER",
+    EXIT.refused,
+    `${cause} during the export: run it again, and it writes only what is missing`,
+  );
 
 function refuseDeletions({ puts, surplus }: Plan): void {
   const misplaced = puts.filter(({ step }) => step === "recreate").map(({ key }) => key);

@@ -45,7 +45,7 @@ export class Fence {
     return this.#inTurn(() => this.#check());
   }
 
-  /** Writes one round, in which no key may occur twice. It fails with LEASE_NOT_FOUND if a key is not as expected. */
+  /** Writes one round, in which a key may recur only after its deletion. It fails with LEASE_NOT_FOUND if a key is not as expected. */
   write(changes: readonly Change[]): Promise<void> {
     return this.#inTurn(async () => {
       await this.#check();

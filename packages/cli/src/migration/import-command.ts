@@ -65,13 +65,19 @@ async function begin(parts: Parts, { replace, withUsers }: Arguments): Promise<v
   if (state.sides === "") {
     const revision = await cluster.revision();
     state.checked = { revision, keys: await countKeys(cluster, revision) };
-    if (state.checked.keys > 0)
+    state.replaces = state.checked.keys > 0;
+    if (state.replaces)
       await requireReplaceable(parts, replace, `${counted(state.checked.keys, "key")}${where}`);
     state.sides = sides;
     state.save();
   } else if (state.sides !== sides)
     throw usageError("--state belongs to an import of another etcd, cluster or prefix: name a new file");
-  for (const note of withUsers ? await copyUsers(etcd, cluster) : []) warn(note);
+  // A second copy would bring back a user who has been deleted since.
+  if (withUsers && !state.hasCopiedUsers) {
+    for (const note of await copyUsers(etcd, cluster)) warn(note);
+    state.hasCopiedUsers = true;
+    state.save();
+  }
   etcd.onConnected = (client, options) => checkLineage(state, etcd.range.key, client, options);
   if ((await countKeys(etcd)) === 0)
     warn(
@@ -98,10 +104,10 @@ async function requireReplaceable(
     "--replace makes it equal to etcd, and so reverts whatever programs have written to the cluster";
   if (!replace) throw usageError(`the cluster has ${keys}; ${hint}`, "NOT_EMPTY");
   // A supervisor restarts a stopped import with the same flags.
-  if ((await etcd.revision()) <= 1)
+  if ((await countKeys(etcd)) === 0)
     throw new Stop(
       "SOURCE_WENT_BACK",
-      `etcd has never been written to, or has lost its data, so the cluster keeps its ${keys}`,
+      `etcd has no such keys, and may have lost its data, so the cluster keeps its ${keys}`,
     );
 }
 
@@ -149,6 +155,6 @@ async function move(context: Context, argv: Arguments, parts: Parts): Promise<vo
   if (argv.json) sayJson(context, { keys, leases, etcdRevision: mirror.revision, revision });
   else {
     say(context, `imported ${what} of etcd's revision ${mirror.revision}; the cluster is at ${revision}`);
-    context.err.write("compared both sides: they are equal\n");
+    context.err.write("compared both sides: they are equal at these revisions\n");
   }
 }

@@ -16,6 +16,7 @@ const RENEWALS_AT_ONCE = 1_000;
 const VOUCHES_MS = 10_000;
 /** The leader's clock may be this far off, plus 1%. */
 const CLOCK_SLACK_MS = 100;
+const PASS_MS = { min: 100, max: 1_000 };
 /** The TTL for the copy of a lease that has already expired in etcd, and whose real TTL is therefore unknown. */
 const ENDED_TTL_SECONDS = 5;
 
@@ -34,12 +35,16 @@ interface Copied {
 export class Leases {
   /** Whether a copy expired, together with its keys, because this process or the target stalled. */
   hasLost = false;
+  /** The last term that the target has shown. */
+  term = 0;
   readonly #source: Link;
   readonly #target: Link;
   readonly #copiesAll: boolean;
   readonly #copies = new Map<Id, Copied>();
   readonly #client: Client | null;
   readonly #inTurn = oneAtATime();
+  #dueMs = 0;
+  #ping: Promise<unknown> | null = null;
 
   /** `client` is a client of the target, if that is raftkv. Without `copiesAll`, only the leases of keys are copied. */
   constructor(parts: { source: Link; target: Link; copiesAll: boolean; client: Client | null }) {
@@ -55,8 +60,12 @@ export class Leases {
     return [...this.#copies.values()].filter(({ endedBy }) => endedBy === null).length;
   }
 
+  has(id: Id): boolean {
+    return id === 0 || this.#copies.has(id);
+  }
+
   async copy(ids: ReadonlySet<Id>): Promise<void> {
-    const missing = [...ids].filter((id) => id !== 0 && !this.#copies.has(id));
+    const missing = [...ids].filter((id) => !this.has(id));
     const term = missing.length === 0 ? 0 : await this.#term();
     await forEach(missing, async (ID) => {
       const ttlSeconds = (await this.#grantedSeconds(ID)) || ENDED_TTL_SECONDS;
@@ -132,7 +141,12 @@ export class Leases {
   }
 
   async renewDue(isAlone: boolean): Promise<void> {
-    await this.#inTurn(() => this.#renew(performance.now(), isAlone));
+    await this.#inTurn(async () => {
+      if (performance.now() < this.#dueMs) return;
+      // Each pass lists all leases, so passes become rarer as those grow, and renew further ahead.
+      this.#dueMs = performance.now() + Math.min(PASS_MS.max, PASS_MS.min + this.#copies.size / 10);
+      await this.#renew(this.#dueMs, isAlone);
+    });
   }
 
   /**
@@ -155,13 +169,16 @@ export class Leases {
 
   async #term(): Promise<number> {
     const request = { key: this.#target.range.key, count_only: true };
-    return Number((await this.#target.call(KV.Range, request, SMALL_CALL_MS)).header?.raft_term);
+    return (this.term = Number(
+      (await this.#target.call(KV.Range, request, SMALL_CALL_MS)).header?.raft_term,
+    ));
   }
 
   /** A holder that has moved may write nothing. Its lease would expire in etcd, and the import would take its lock (E8). */
-  async #refuseOtherRenewals(client: Client): Promise<void> {
-    const [askedMs, copies] = [performance.now(), [...this.#copies]];
-    const listed = await client.leases({ timeoutMs: RETRY_FOR_MS });
+  async refuseOtherRenewals(copies: readonly (readonly [Id, Pick<Copied, "renewed">])[]): Promise<void> {
+    if (copies.length === 0 || this.#client === null) return;
+    const askedMs = performance.now();
+    const listed = await this.#client.leases({ timeoutMs: RETRY_FOR_MS });
     const agesMs = new Map(listed.map(({ lease, remainingMs, ttlMs }) => [lease, ttlMs - remainingMs]));
     // A new leader renews every lease (F5).
     const term = await this.#term();
@@ -174,9 +191,11 @@ export class Leases {
 
   async #renew(dueMs: number, isAlone: boolean): Promise<void> {
     const leases = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= dueMs);
-    if (leases.length === 0) return;
-    if (isAlone && this.#client !== null) await this.#refuseOtherRenewals(this.#client);
-    if (this.#source.silentMs > VOUCHES_MS) return;
+    if (isAlone) await this.refuseOtherRenewals([...this.#copies]);
+    // A source that is only slow with a large read still answers this.
+    if (this.#source.silentMs > PASS_MS.max)
+      this.#ping ??= Promise.allSettled([this.#source.revision()]).then(() => (this.#ping = null));
+    if (leases.length === 0 || this.#source.silentMs > VOUCHES_MS) return;
     const term = await this.#term();
     for (const [, copied] of leases) copied.renewed = null;
     for (let at = 0; at < leases.length; at += RENEWALS_AT_ONCE) {

@@ -38,6 +38,9 @@ export async function checkLineage(
       throw stop(`and has written revision ${anchor.revision} anew`);
   } catch (error) {
     if (!isCompacted(error)) throw error;
+    const [now] = (await etcd.call(KV.Range, { key: Buffer.from(anchor.keyBase64, "base64") }, options)).kvs;
+    if (now !== undefined && now.mod_revision < anchor.revision)
+      throw stop(`and has lost revision ${anchor.revision}`);
   }
   state.seen = {
     revision: Math.max(state.seen.revision, latest),

@@ -12,6 +12,8 @@ import type { Client } from "@raftkv/client";
 import { EVENT_TYPE, KV, STATUS, StatusError } from "@raftkv/etcd";
 import type { WatchResponse } from "@raftkv/etcd";
 import type { Output } from "../base/context.js";
+import { CliError } from "../base/errors.js";
+import { EXIT } from "../base/exit-codes.js";
 import { throttled } from "../output/progress-lines.js";
 import { allKeys, countKeys, isUnchanged } from "./all-keys.js";
 import { Changes } from "./changes.js";
@@ -34,6 +36,11 @@ const LOOK_EVERY_MS = 1_000;
 const SILENCE_MS = 5_000;
 /** How often `#skipTo` runs. The interval is long because each run makes etcd read the whole prefix. */
 const SKIP_EVERY_MS = 10_000;
+/** Changes that take longer than this to apply are given up for a copy, which skips the versions between. */
+const APPLY_MS_MAX = 20_000;
+const COPIES_IN_A_ROW_MAX = 6;
+/** An earlier run may have renewed leases for this long after it last saved its state. */
+const UNSAVED_MS = 3_000;
 const COMPACTED = "etcd has compacted revisions that were not copied yet";
 const DRIFTED = "the copy of a lease has expired";
 
@@ -73,10 +80,13 @@ export class Mirror {
   #mustBump: boolean;
   /** The revision up to which the target is compacted. */
   #floor = 0;
+  #failures = 0;
+  readonly #lastRun: ImportState["alive"];
 
   constructor(options: MirrorOptions) {
     const { bumpRevision, client, err, prefix, source, state, target } = options;
     this.#options = options;
+    this.#lastRun = state.alive;
     this.#fence = new Fence(options, this.#ended.signal);
     this.leases = new Leases({ source, target, copiesAll: prefix === null, client });
     this.#changes = new Changes(source);
@@ -90,7 +100,7 @@ export class Mirror {
   }
 
   async run(): Promise<void> {
-    const { source, state } = this.#options;
+    const { source } = this.#options;
     const { signal } = this.#ended;
     // The guards run beside the states, which may wait for etcd for ever. Those report any other lasting error.
     const stop = (error: unknown): void => {
@@ -98,7 +108,7 @@ export class Mirror {
       this.#ended.abort(error);
       source.close();
     };
-    repeat(signal, () => this.#fence.check().then(() => state.save()), stop);
+    repeat(signal, async () => (this.#save(), this.#fence.check()), stop);
     repeat(signal, () => this.leases.renewDue(this.#phase !== "comparing"), stop);
     try {
       while (this.#phase !== "done")
@@ -122,6 +132,12 @@ export class Mirror {
     const reason = reasonToCopy(error);
     if (reason === null) throw error;
     await this.#fence.check();
+    if ((this.#failures += 1) >= COPIES_IN_A_ROW_MAX)
+      throw new CliError(
+        "SIDES_DIFFER",
+        EXIT.refused,
+        `${reason}, in ${this.#failures} copies in a row: pause etcd's compactions, or import smaller prefixes`,
+      );
     this.#options.err.write(`warning: ${reason}; copying again\n`);
     this.#changes.close();
     await this.leases.renewAll(true);
@@ -136,16 +152,25 @@ export class Mirror {
     const revision = await this.#latest();
     const steps = stepsFrom(source, revision, err);
     const keys = steps.keys("reading", (kv) => (noteVersion(state, kv), (this.#mustBump = true)));
-    const plan = await planCopy(pairsOf(keys, allKeys(target, 0)));
-    await this.leases.copy(plan.leases);
     await this.leases.compare();
+    const plan = await planCopy(pairsOf(keys, allKeys(target, 0)), { reordersAll: !state.replaces });
+    // A holder may have moved while no import was running.
+    const renewed = {
+      ...this.#lastRun,
+      atMs: this.#lastRun.atMs + UNSAVED_MS - Date.now() + performance.now(),
+    };
+    const left = [...plan.surplusLeases].filter((id) => !this.leases.has(id));
+    if (this.#switch === null) await this.leases.refuseOtherRenewals(left.map((id) => [id, { renewed }]));
+    await this.leases.copy(plan.leases);
+    await this.leases.renewAll(true);
     await this.#bump();
     state.copied = 0;
-    state.save();
+    this.#save();
     await steps.write(plan, (changes) => this.#fence.write(changes));
     state.copied = revision;
     await this.#poll();
     if (isLast) return "comparing";
+    this.#failures = 0;
     this.#switch ??= follow(revision);
     return "following";
   }
@@ -214,8 +239,10 @@ export class Mirror {
       }
     }
     const round = new Map<string, Change>();
+    const endMs = performance.now() + APPLY_MS_MAX;
     let last = this.revision;
     for (const [revision, changes] of revisions) {
+      if (performance.now() > endMs) throw new MustCopy("the import has fallen far behind etcd");
       // When all keys are imported, every revision has an event, so a gap means that events were lost. Some etcd
       // versions do lose events: compacting to a revision drops the deletions made at that revision.
       if (prefix === null && revision > last + 1)
@@ -251,8 +278,14 @@ export class Mirror {
     await this.leases.revokeEnded(this.revision);
     await this.#bump();
     if (this.leases.hasLost || this.#fence.hasDrifted) throw new MustCopy(DRIFTED);
-    this.#options.state.save();
+    this.#save();
     return latest;
+  }
+
+  #save(): void {
+    const { state } = this.#options;
+    state.alive = { atMs: Math.ceil(Date.now() / 1_000) * 1_000, term: this.leases.term || state.alive.term };
+    state.save();
   }
 
   #latest(): Promise<number> {
@@ -287,13 +320,17 @@ export class Mirror {
     if (!this.#mustBump || this.#floor > enough) return;
     // If an earlier import has compacted far enough, compacting again would only discard other prefixes' history.
     const probe = { key: target.range.key, revision: enough, count_only: true };
-    if (prefix !== null && (await target.call(KV.Range, probe).then(() => false, isCompacted))) return;
+    if (
+      (prefix !== null || this.#lastRun.atMs > 0) &&
+      (await target.call(KV.Range, probe).then(() => false, isCompacted))
+    )
+      return;
     await this.#fence.check();
-    state.save();
+    this.#save();
     this.#floor = floorBeyond(latest, bump);
     await client.raiseRevision(this.#floor, { timeoutMs: RETRY_FOR_MS });
     await this.#fence.check();
-    state.save();
+    this.#save();
   }
 }
 

@@ -26,6 +26,11 @@ export class ImportState {
   anchor = { keyBase64: "", revision: 0, checksum: 0 };
   /** The last revision of etcd that the cluster has, or 0 during a copy. */
   copied = 0;
+  /** When the import was last running, by this machine's clock, and the cluster's term then. */
+  alive = { atMs: 0, term: 0 };
+  /** Whether the range had keys before the import. */
+  replaces = false;
+  hasCopiedUsers = false;
   stopped = { code: "", message: "" };
   readonly #path: string | null;
   #saved = "";

@@ -48,6 +48,22 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     expect(await nodes.status("n1")).to.include({ keys: 1 });
   });
 
+  it("leaves a lock whose holder has moved while no import was running", async () => {
+    const { cluster, etcd, follow, launch } = await startMove();
+    await etcd.put("lock", "", (await etcd.call(Lease.LeaseGrant, { ID: 77, TTL: 6 })).ID);
+    const first = await follow();
+    first.child.kill("SIGINT");
+    await first.ended();
+    await etcd.renew(77);
+    await until(
+      "the lease has expired in etcd",
+      async () => (await cluster.renew(77), (await etcd.keys()).length === 0),
+    );
+    const second = launch();
+    await until("it stops", () => cluster.renew(77).then(() => second.end));
+    expect([second.end, await cluster.byAge()], second.said).to.deep.equal([5, ["lock"]]);
+  });
+
   it("copies a lock's line again when a lease has expired only in the cluster", async () => {
     const { cluster, etcd, follow } = await startMove();
     const program = await follow();
