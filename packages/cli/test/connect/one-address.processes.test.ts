@@ -166,6 +166,7 @@ describe("the commands through one address of a follower, when no advertised add
     await must("kv undelete k", /reverted 1 key/);
     const [revision] = /\d+/.exec(await must("kv put k 3")) ?? [];
     await must(`kv undo ${revision}`, /reverted 1 key/);
+    await must(`kv revert k --from-revision ${revision}`, /1 needed no change/);
     await must("kv history k", /REVISION/);
     await must("kv usage");
     await must("admin compact 2");
