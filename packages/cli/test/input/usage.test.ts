@@ -138,7 +138,10 @@ describe("a wrong command line ends with 2 and says what is wrong:", () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     ["", /missing command: use cluster, node, kv, .* or completion/],
     ["nope", /unknown command: nope; use cluster, node, kv, .* or completion/],
-    ["kv", /kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage/],
+    [
+      "kv",
+      /kv needs a command: put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage/,
+    ],
     [
       "kv nope",
       /unknown command: nope; use put, get, del, incr, range, watch, txn, history, undo, undelete, revert or usage/,

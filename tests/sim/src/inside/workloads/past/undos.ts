@@ -118,8 +118,10 @@ export function revert(scene: Scene, actor: Actor): Promise<void> {
   const { ledger } = scene;
   const { client, random } = actor;
   const { keys, range } = drawKeys(random);
-  const [fromRevision, toRevision] = [0, 1]
-    .map(() => drawChange(scene, random)?.step.revision ?? 1)
+  // Only a long period has several runs of one key.
+  const early = Math.min(ledger.last.revision, Math.max(ledger.last.floor + 1, ledger.last.revision - 100));
+  const [fromRevision, toRevision] = [random.chance(0.7), false]
+    .map((isEarly) => (isEarly ? early : (drawChange(scene, random)?.step.revision ?? 1)))
     .sort((a, b) => a - b) as [number, number];
   const [since, until] = [0, 1].map(() => drawTime(scene, random)).sort((a, b) => +a - +b) as [Date, Date];
   const filter: RevertOptions = {
@@ -129,7 +131,7 @@ export function revert(scene: Scene, actor: Actor): Promise<void> {
       { since },
       { since, until },
     ]),
-    ...(random.chance(0.5) && { by: random.pick(AUTHORS) }),
+    ...(random.chance(0.7) && { by: random.pick(["shop", "bob", random.pick(AUTHORS)]) }),
     keepUndos: random.chance(0.5),
   };
   const isSelected = (one: Stamped): boolean =>
