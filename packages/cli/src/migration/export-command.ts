@@ -85,8 +85,16 @@ async function copyOnce(
   } finally {
     ended.abort();
   }
-  if (!(await isUnchanged(cluster, revision, await cluster.revision(), await countKeys(cluster, revision))))
-    warn(`the cluster has changed since revision ${revision}, and etcd lacks those changes`);
+  const isCurrent = await isUnchanged(
+    cluster,
+    revision,
+    await cluster.revision(),
+    await countKeys(cluster, revision),
+  );
+  if (!isCurrent)
+    warn(
+      `the cluster has changed since revision ${revision}, and etcd lacks those changes: if they are more than expiries, export again`,
+    );
   const [{ keys }, deleted, etcdRevision] = [plan, plan.surplus.length, await etcd.revision()];
   if (etcdRevision < revision)
     warn(
@@ -97,7 +105,7 @@ async function copyOnce(
   else
     say(
       context,
-      `exported ${what} of revision ${revision}, and deleted ${counted(deleted, "key")} in etcd; both sides are equal as of that revision`,
+      `exported ${what} of revision ${revision}, and deleted ${counted(deleted, "key")} in etcd; both sides ${isCurrent ? "are equal" : "were equal until those changes"}`,
     );
 }
 
@@ -115,7 +123,7 @@ function refuseDeletions({ puts, surplus }: Plan): void {
   if (keys[0] === undefined) return;
   const found = `etcd has ${counted(keys.length, "key")} ${what}, such as ${quoted(Buffer.from(keys[0], "latin1"))}`;
   throw usageError(
-    `${found}, so nothing was written; --replace makes etcd equal to the cluster, and deletes its other keys`,
+    `${found}, so nothing was written; --replace deletes such keys, and \`export PREFIX --prefix\` spares those of other programs`,
     "NOT_EMPTY",
   );
 }

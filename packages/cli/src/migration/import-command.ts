@@ -30,6 +30,8 @@ interface Parts extends Sides {
   readonly state: ImportState;
 }
 
+const NEXT_STEP =
+  ". Go on with the cluster's data, or give it up for etcd's with --replace and a new --state";
 const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 export async function importFromEtcd(context: Context, argv: Arguments): Promise<ExitCode> {
@@ -74,7 +76,7 @@ async function begin(parts: Parts, { replace, withUsers }: Arguments): Promise<v
     throw usageError("--state belongs to an import of another etcd, cluster or prefix: name a new file");
   // A second copy would bring back a user who has been deleted since.
   if (withUsers && !state.hasCopiedUsers) {
-    for (const note of await copyUsers(etcd, cluster)) warn(note);
+    for (const note of await copyUsers(etcd, cluster, state)) warn(note);
     state.hasCopiedUsers = true;
     state.save();
   }
@@ -95,14 +97,13 @@ async function requireReplaceable(
   replace: boolean,
   keys: string,
 ): Promise<void> {
+  const hint = `${prefix === null ? "--from-prefix moves one program beside them, and " : ""}--replace overwrites or deletes them`;
+  if (!replace) throw usageError(`the cluster has ${keys}; ${hint}`, "NOT_EMPTY");
   // The copy cannot delete a stream's internal keys, so it would fail halfway.
   for await (const { name } of client.streams({ prefix: prefix ?? Buffer.alloc(0) }, { limit: 1 })) {
     const advice = "--replace does not delete streams: see `raftkv stream list`, and delete them first";
     throw usageError(`the cluster has the stream ${quoted(Buffer.from(name))}, and ${advice}`, "NOT_EMPTY");
   }
-  const hint =
-    "--replace makes it equal to etcd, and so reverts whatever programs have written to the cluster";
-  if (!replace) throw usageError(`the cluster has ${keys}; ${hint}`, "NOT_EMPTY");
   // A supervisor restarts a stopped import with the same flags.
   if ((await countKeys(etcd)) === 0)
     throw new Stop(
@@ -143,7 +144,7 @@ async function move(context: Context, argv: Arguments, parts: Parts): Promise<vo
       mirror.revision === 0
         ? "a copy was under way, so the cluster may lack keys"
         : `etcd was followed up to revision ${mirror.revision}`;
-    const message = `${error.message}; ${error instanceof Stop ? "the import changes nothing more; " : ""}${reached}`;
+    const message = `${error.message}; ${error instanceof Stop ? "the import changes nothing more; " : ""}${reached}${error instanceof Stop ? NEXT_STEP : ""}`;
     if (error instanceof Stop) state.stopped = { code: error.code, message };
     state.save();
     throw new CliError(error.code, error.exitCode, message, { etcdRevision: mirror.revision });
@@ -155,6 +156,5 @@ async function move(context: Context, argv: Arguments, parts: Parts): Promise<vo
   if (argv.json) sayJson(context, { keys, leases, etcdRevision: mirror.revision, revision });
   else {
     say(context, `imported ${what} of etcd's revision ${mirror.revision}; the cluster is at ${revision}`);
-    context.err.write("compared both sides: they are equal at these revisions\n");
   }
 }

@@ -210,12 +210,11 @@ export class Mirror {
     const { err, source, state, target } = this.#options;
     const copied = allKeys(target, state.checked.revision);
     await requireEqual(pairsOf(stepsFrom(source, this.revision, err).keys("comparing"), copied));
-    if (!(await isUnchanged(source, this.revision, await this.#latest(), state.checked.keys)))
-      err.write(
-        `warning: etcd has changed since revision ${this.revision}, and the cluster lacks those changes\n`,
-      );
+    const isCurrent = await isUnchanged(source, this.revision, await this.#latest(), state.checked.keys);
     await this.leases.renewAll(false);
     if (this.leases.hasLost) throw new MustCopy(DRIFTED);
+    const behind = `warning: etcd has changed since revision ${this.revision}, and the cluster lacks those changes: stop its writers, and import again`;
+    err.write(`${isCurrent ? "compared both sides: they are equal" : behind}\n`);
     return "done";
   }
 
@@ -327,6 +326,10 @@ export class Mirror {
       return;
     await this.#fence.check();
     this.#save();
+    if (this.#floor === 0 && state.checked.revision > 1)
+      this.#options.err.write(
+        "warning: raising the revision above etcd's compacts the whole cluster's history, and every open watch must begin anew\n",
+      );
     this.#floor = floorBeyond(latest, bump);
     await client.raiseRevision(this.#floor, { timeoutMs: RETRY_FOR_MS });
     await this.#fence.check();

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { readFileSync, renameSync, writeFileSync } from "node:fs";
+import { dirname } from "node:path";
+import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { CliError, usageError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 
@@ -31,6 +32,8 @@ export class ImportState {
   /** Whether the range had keys before the import. */
   replaces = false;
   hasCopiedUsers = false;
+  /** The role or user that was begun last, whose grants may be incomplete. */
+  creating = "";
   stopped = { code: "", message: "" };
   readonly #path: string | null;
   #saved = "";
@@ -46,8 +49,11 @@ export class ImportState {
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       const why = code === undefined ? "is not the state of an import" : `cannot be read (${code})`;
-      if (code !== "ENOENT")
-        throw usageError(`--state is ${path}, which ${why}: name a new file`, "BAD_INPUT");
+      if (code !== "ENOENT" || !existsSync(dirname(path)))
+        throw usageError(
+          `--state is ${path}, which ${why}: name a new file in an existing folder`,
+          "BAD_INPUT",
+        );
     }
   }
 

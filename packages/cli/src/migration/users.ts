@@ -1,8 +1,8 @@
-import { randomUUID } from "node:crypto";
 import { Auth } from "@raftkv/etcd";
 import type { Permission } from "@raftkv/etcd";
 import { isEtcdError } from "./link.js";
 import type { Link } from "./link.js";
+import type { ImportState } from "./state.js";
 
 /** Returns a warning if the target lets in clients that the source keeps out, and otherwise null. */
 export async function lostProtection(source: Link, target: Link): Promise<string | null> {
@@ -27,7 +27,14 @@ async function hasUsers(link: Link): Promise<boolean> {
  * Copies roles, grants and users, and returns what the operator must know. A role or user that the target has is
  * left as it is, because it may be another of the same name.
  */
-export async function copyUsers(source: Link, target: Link): Promise<string[]> {
+export async function copyUsers(source: Link, target: Link, state: ImportState): Promise<string[]> {
+  const unfinished = state.creating;
+  const begins = (what: string, isKnown: boolean): boolean => {
+    if (isKnown && what !== unfinished) return false;
+    state.creating = what;
+    state.save();
+    return true;
+  };
   const textOf = (permissions: readonly Permission[]): string =>
     permissions
       .map((one) => JSON.stringify(one))
@@ -41,7 +48,7 @@ export async function copyUsers(source: Link, target: Link): Promise<string[]> {
   const { users: knownUsers } = await target.call(Auth.UserList, {});
   for (const name of (await source.call(Auth.RoleList, {})).roles.filter((role) => role !== "root")) {
     const { perm: permissions } = await source.call(Auth.RoleGet, { role: name });
-    if (!knownRoles.includes(name)) {
+    if (begins(`role ${name}`, knownRoles.includes(name))) {
       await target.call(Auth.RoleAdd, { name }).catch(unlessRepeated);
       for (const perm of permissions) await target.call(Auth.RoleGrantPermission, { name, perm });
     } else if (textOf((await target.call(Auth.RoleGet, { role: name })).perm) !== textOf(permissions)) {
@@ -53,9 +60,8 @@ export async function copyUsers(source: Link, target: Link): Promise<string[]> {
   }
   for (const name of (await source.call(Auth.UserList, {})).users) {
     const { roles } = await source.call(Auth.UserGet, { name });
-    if (!knownUsers.includes(name)) {
-      // Nobody knows this password. etcd's clients cannot give one to a user who was created without any.
-      await target.call(Auth.UserAdd, { name, password: randomUUID() }).catch(unlessRepeated);
+    if (begins(`user ${name}`, knownUsers.includes(name))) {
+      await target.call(Auth.UserAdd, { name, options: { no_password: true } }).catch(unlessRepeated);
       for (const role of roles)
         if (!differing.includes(role)) await target.call(Auth.UserGrantRole, { user: name, role });
       added.push(JSON.stringify(name));
@@ -70,5 +76,7 @@ export async function copyUsers(source: Link, target: Link): Promise<string[]> {
     notes.push(
       `etcd gives out no passwords, so these users need \`raftkv user passwd NAME\` or a certificate: ${added.join(", ")}`,
     );
+  if (unfinished !== "")
+    notes.push("`raftkv user list` shows which users of the interrupted run need a password");
   return notes;
 }

@@ -43,7 +43,9 @@ describe("import --from-etcd of a prefix", () => {
     for (const key of ["a", "a0"]) await source.put(key, "", { lease: other });
     await target.put("a.own", "");
     await target.stream("a.stream").append([{ body: "" }]);
-    expect((await imported("a/")).said).to.match(/^imported 1 key and 1 lease /);
+    expect((await imported("a/")).said).to.match(
+      /compacts the whole.*they are equal\nimported 1 key and 1 lease /s,
+    );
     expect((await target.leases()).map(({ lease }) => lease)).to.deep.equal([used.id]);
 
     const { revision } = await target.put("a/extra", "");

@@ -99,7 +99,7 @@ async function moveAndReturn(random: Random, isEarly: boolean): Promise<void> {
     run("export --to-etcd ETCD --replace"),
     delay(random.between(0, 100)).then(() => server.restart()),
   ]);
-  expect(back.said).to.match(/left out 1 stream.*both sides are equal/s);
+  expect(back.said).to.match(/left out 1 stream.*both sides \w+ equal/s);
   expect(await etcd.keys("p/")).to.deep.equal(await cluster.keys("p/"));
   expect(await etcd.byAge("p/lock/")).to.deep.equal(await cluster.byAge("p/lock/"));
   const ttlOf = async (key: string): Promise<number> => {

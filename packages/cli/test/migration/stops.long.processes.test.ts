@@ -145,7 +145,9 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     await cluster.put("app/new");
     const back = await run("export app/ --prefix --to-etcd ETCD --to-user app", { RAFTKV_TO_PASSWORD: "pw" });
     expect(back.said).to.contain("exported 2 keys");
-    await cluster.call(Auth.UserChangePassword, { name: "app", password: "pw" });
+    const file = `${temporaryDirectory()}/password`;
+    writeFileSync(file, "pw");
+    expect((await run(`user passwd app --new-password-file ${file}`)).end).to.equal(0);
     await cluster.call(Auth.AuthEnable, {});
     const metadata = {
       token: (await cluster.call(Auth.Authenticate, { name: "app", password: "pw" })).token,

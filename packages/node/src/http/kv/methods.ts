@@ -15,7 +15,10 @@ import { Target, percentEncoded } from "./target.js";
 const PAGE_KEYS = 1_000;
 const PAGE_BYTES = 512 * 1024;
 
-const NOT_FOUND = new Refusal({ code: "KEY_NOT_FOUND", message: "there is no such key" }).reply;
+const NOT_FOUND = new Refusal({
+  code: "KEY_NOT_FOUND",
+  message: "there is no such key; GET with ?prefix lists those that begin so",
+}).reply;
 const FAILED = new Refusal({
   code: "PRECONDITION_FAILED",
   message: "the key is not as If-Match or If-None-Match demands, and was not changed: read it again",
