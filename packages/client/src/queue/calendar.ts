@@ -1,38 +1,56 @@
 import { setImmediate } from "@raftkv/protocol/timers";
 import type { CronTimes } from "./cron.js";
+import { Declarations } from "./declarations.js";
 
-/** A parsed expression takes more than 100 KiB, and one that is kept for long is collected late. */
-const PARSED_MAX = 4;
 const USES_PER_TURN = 16;
+const NEXT_MAX = 16_384;
 
 export interface Expression {
   readonly cron: string;
   readonly timeZone: string;
 }
 
-/** Computes the times of a client's schedules one by one, so that many of them block no turn and fill no memory (C19). */
+/** Computes the times of schedules one by one, so that many of them block no turn and fill no memory (C19). */
 export class Calendar {
   /** The expressions about which the program has been warned. */
   readonly doubted = new Set<string>();
-  readonly #parsed = new Map<string, CronTimes>();
+  readonly declarations = new Declarations();
+  /** Only the last is kept, because each takes 100 KiB, and one that is kept for long is collected late. */
+  #parsed: { readonly key: string; readonly times: CronTimes } | null = null;
+  readonly #next = new Map<string, Promise<readonly [afterMs: number, nextMs: number | null]>>();
   #last: Promise<unknown> = Promise.resolve();
   #uses = 0;
 
   /** @throws {RaftKvError} INVALID_ARGUMENT. */
   use<T>(expression: Expression, compute: (times: CronTimes) => T | Promise<T>): Promise<T> {
-    const result = this.#last.then(() => this.#timesOf(expression)).then(compute);
+    // A promise that has waited for long is collected late, so none of those may resolve with the parsed expression.
+    const result = this.#last.then(async () => compute(await this.#timesOf(expression)));
     this.#last = result.catch(() => {});
     return result;
   }
 
+  /** Returns the first time after `ms`. Schedules that are declared together share one parse of each expression. */
+  async after(expression: Expression, ms: number): Promise<number | null> {
+    const key = textOf(expression);
+    for (let known = this.#next.get(key); known !== undefined; known = this.#next.get(key)) {
+      const [afterMs, nextMs] = await known;
+      if (afterMs <= ms && ms < (nextMs ?? Infinity)) return nextMs;
+      if (known === this.#next.get(key)) break;
+    }
+    if (this.#next.size >= NEXT_MAX) this.#next.clear();
+    const computed = this.use(expression, (times) => [ms, times.after(ms)] as const);
+    this.#next.set(key, computed);
+    return (await computed)[1];
+  }
+
   async #timesOf(expression: Expression): Promise<CronTimes> {
     const key = textOf(expression);
-    const known = this.#parsed.get(key);
+    const known = this.#parsed?.key === key ? this.#parsed.times : undefined;
+    if (known === undefined) this.#parsed = null;
     if (known === undefined || (this.#uses += 1) % USES_PER_TURN === 0) await nextTurn();
     if (known !== undefined) return known;
     const times = new (await import("./cron.js")).CronTimes(expression);
-    if (this.#parsed.size === PARSED_MAX) this.#parsed.clear();
-    this.#parsed.set(key, times);
+    this.#parsed = { key, times };
     return times;
   }
 }

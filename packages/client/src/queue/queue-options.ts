@@ -179,10 +179,18 @@ export function toKeepMs(value: number): number | undefined {
 
 /** Returns the same rate as a whole number of attempts in a window that is long enough. */
 export function toRate(given: Rate): Rate {
-  const [max, perMs] = [toPositive("rate.max", given.max), toPositive("rate.perMs", given.perMs)];
+  const [max, perMs] = [toPositive("rate.max", given.max), toPositive("rate.perMs", inMs(given.perMs))];
   const windows = Math.ceil(WINDOW_MS_MIN / perMs);
   const whole = Math.max(1, Math.floor(max * windows));
-  return { max: whole, perMs: Math.min(Math.ceil(perMs * (whole / max)), TTL_MS_MAX) };
+  // A quota of 333.3 a day must keep its window, which would otherwise drift away from midnight.
+  const scale = whole >= 10 ? windows : whole / max;
+  return { max: whole, perMs: Math.min(Math.ceil(perMs * scale), TTL_MS_MAX) };
+}
+
+function inMs(perMs: unknown): unknown {
+  const [, count, unit] = (typeof perMs === "string" && /^([\d.]+) ?(ms|s|m|h|d)$/.exec(perMs.trim())) || [];
+  if (unit === undefined) return perMs === Infinity ? TTL_MS_MAX : perMs;
+  return Number(count) * ({ s: 1e3, m: 6e4, h: 36e5, d: 864e5 }[unit] ?? 1);
 }
 
 /** Takes a number's text too, as it comes from an environment variable. */

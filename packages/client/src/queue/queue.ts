@@ -243,12 +243,13 @@ export class Queue<Input = unknown, Output = Input> {
     const extras: Extras = { priority: toPriority(priority), keepMs: toKeepMs(keepMs), overlap };
     const job = encodeJob(this.#check(data, { attempts, backoffMs }, extras));
     const wanted = { cron, timeZone: toText("timeZone", timeZone), job };
-    const [doubt, { doubted }] = [doubtAbout(cron), this.#context.calendar];
+    const [doubt, { declarations, doubted }] = [doubtAbout(cron), this.#context.calendar];
     if (doubt !== null && !doubted.has(cron)) {
       doubted.add(cron);
       warnOfMisuse(this.name, `the cron expression ${JSON.stringify(cron)} ${doubt}`);
     }
-    return declareSchedule(this.#context, toName("schedule's name", name), wanted, requestOptionsOf(options));
+    const [key, request] = [toName("schedule's name", name), requestOptionsOf(options)];
+    return declarations.run(() => declareSchedule(this.#context, key, wanted, request), request);
   }
 
   /** Removes a schedule, but not the jobs that it has added. Returns false if there is none. Fails like `put`. */

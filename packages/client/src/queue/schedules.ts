@@ -28,7 +28,7 @@ export interface StoredSchedule extends Pick<Schedule, "cron" | "timeZone" | "ne
   readonly job: Uint8Array;
   /** This is set if the expression has changed while `nextAtMs` was due. */
   readonly earlier?: Earlier | undefined;
-  /** The id of the last job of a schedule that must not overlap itself. */
+  /** The id of the last job, for which a schedule with `overlap: false` waits. */
   readonly lastId?: string | undefined;
 }
 
@@ -67,27 +67,28 @@ export function decodeSchedule(value: Uint8Array): StoredSchedule {
 /** Explains a valid expression that means other times in the dialect which its question mark gives away. */
 export function doubtAbout(cron: string): string | null {
   const [, , hour, day, month, weekday] = cron.trim().split(/\s+/);
-  if (weekday === undefined) return null;
+  const isNumbered = /(?:^|[,-])\d/.test(weekday ?? month ?? "");
+  const numbering = "the weekday 1 is Monday here, not Sunday: write weekdays as names, such as MON";
+  if (weekday === undefined)
+    return hour === "?" && isNumbered ? `looks like one of AWS, but ${numbering}` : null;
   if (hour === "?" || month === "?")
     return "looks like one of AWS, but six fields begin with the second here: leave out the year, and write weekdays as names";
-  if (day === "?" && /(?:^|[,-])\d/.test(weekday))
-    return "looks like one of Quartz, but the weekday 1 is Monday here, not Sunday: write weekdays as names, such as MON";
-  return null;
+  return day === "?" && isNumbered ? `looks like one of Quartz, but ${numbering}` : null;
 }
 
 /** Counts the times that have passed since a due schedule's `nextAtMs`, and returns the first one after them. */
 export function missedOf(
   calendar: Calendar,
   schedule: StoredSchedule,
-  nowMs: number,
+  nowMs: () => number,
 ): ReturnType<CronTimes["since"]> {
   const [missed, sinceMs] = schedule.earlier ?? [0, schedule.nextAtMs ?? 0];
-  return calendar.use(schedule, (times) => times.since(sinceMs, nowMs, missed));
+  return calendar.use(schedule, (times) => times.since(sinceMs, nowMs(), missed));
 }
 
 /** An expression that this machine cannot read must not keep its schedule from being replaced. */
 async function earlierOf(calendar: Calendar, schedule: StoredSchedule, nowMs: number): Promise<Earlier> {
-  const { missed } = await missedOf(calendar, schedule, nowMs).catch(() => ({ missed: 0 }));
+  const { missed } = await missedOf(calendar, schedule, () => nowMs).catch(() => ({ missed: 0 }));
   return [missed, nowMs];
 }
 
@@ -101,7 +102,7 @@ export async function declareSchedule(
   const { calendar, client, clock, layout } = context;
   const key = layout.cron + name;
   // A bad expression is refused before anything is sent.
-  await calendar.use(wanted, () => {});
+  await calendar.after(wanted, Date.now());
   for (;;) {
     const kv = await client.get(key, options);
     const old = kv === null ? null : decodeSchedule(kv.value);
@@ -111,7 +112,7 @@ export async function declareSchedule(
     const [nowMs, oldAtMs] = [clock.latestMs, old?.nextAtMs ?? Infinity];
     // A time that is due stays, or a deployment would skip the run that no worker has begun yet.
     const isKept = old !== null && (hasSameTimes || (oldAtMs > 0 && oldAtMs <= nowMs));
-    const nextAtMs = isKept ? old.nextAtMs : await calendar.use(wanted, (times) => times.after(nowMs));
+    const nextAtMs = isKept ? old.nextAtMs : await calendar.after(wanted, nowMs);
     if (nextAtMs === null && !isKept)
       throw invalid(`the schedule ${JSON.stringify(wanted.cron)} has no time in the future`);
     const earlier = !isKept ? undefined : hasSameTimes ? old.earlier : await earlierOf(calendar, old, nowMs);

@@ -13,9 +13,18 @@ describe("the permits of a shift (C20)", () => {
       [2.5, 1_000],
       [1, 50],
       [3, 1],
+      [1_000 / 3, "24h"],
     ];
     const rates = given.map(([max, perMs]) => Object.values(toRate({ max, perMs } as never)).join("/"));
-    expect(rates).to.deep.equal([`5/${30 * DAY_MS}`, "5/1000", "1/2000", "2/800", "2/100", "300/100"]);
+    expect(rates).to.deep.equal([
+      `5/${30 * DAY_MS}`,
+      "5/1000",
+      "1/2000",
+      "2/800",
+      "2/100",
+      "300/100",
+      `333/${DAY_MS}`,
+    ]);
   });
 
   for (const isSeenBefore of [true, false])

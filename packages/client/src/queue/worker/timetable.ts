@@ -4,7 +4,7 @@ import { compare, put } from "../../model/operations.js";
 import { toOperation, txn } from "../../model/txn.js";
 import type { GetOptions } from "../../options/options.js";
 import { jobWrites } from "../adding.js";
-import { textOf } from "../calendar.js";
+import { Calendar, textOf } from "../calendar.js";
 import { pages, prefixed } from "../context.js";
 import { errorText, isOutage } from "../failures.js";
 import { decodeJob } from "../layout.js";
@@ -28,6 +28,8 @@ interface Timed {
 /** A shift's view of the schedules. Every shift tries to add a job that is due, and one of them succeeds (C19). */
 export class Timetable {
   readonly #shift: RunContext;
+  /** A long catch-up must not hold up the client's declarations or its other queues. */
+  readonly #calendar = new Calendar();
   readonly #byKey = new Map<string, Timed>();
   /** The due schedules that wait for their batch. */
   #due: Timed[] = [];
@@ -114,13 +116,16 @@ export class Timetable {
       const waitMs = Math.max(LOOK.msMin, (nowMs - scheduledAtMs) * LOOK.share);
       return this.#actAt(timed, nowMs + Math.min(waitMs, RETRY_MS));
     }
-    const { missed, nextAtMs } = await missedOf(context.calendar, schedule, nowMs);
-    const { id, writes } = jobWrites(context, {
+    // The wait for the calendar can be long, so the shift may have ended, and more times may have passed.
+    const { missed, nextAtMs } = await missedOf(this.#calendar, schedule, () => {
+      this.#shift.signal.throwIfAborted();
+      return Math.max(nowMs, context.clock.earliestMs);
+    });
+    const { id: lastId, writes } = jobWrites(context, {
       ...job,
       delayMs: 0,
       extras: { ...extras, schedule: key.slice(context.layout.cron.length), scheduledAtMs, missed },
     });
-    const lastId = overlap ? undefined : id;
     const step = txn()
       .if(compare(key).modRevision.equals(modRevision))
       .then(put(key, encodeSchedule({ ...schedule, nextAtMs, earlier: undefined, lastId })), ...writes);

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import {
   Claims,
+  HOLD,
   JOB_DEFAULTS,
   PRIORITIES,
   compare,
@@ -17,7 +18,7 @@ import {
   revival,
 } from "@raftkv/client/internal";
 import type { JobInfo } from "@raftkv/client/internal";
-import { Layout, decodeJob, dueMsOf, entryName, entryOf } from "@raftkv/client/queue-layout";
+import { Layout, decodeJob, entryName, entryOf } from "@raftkv/client/queue-layout";
 import { TTL_MS_MAX, singleKey } from "@raftkv/protocol";
 import type { Compare, TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
@@ -31,21 +32,18 @@ import type { StoredQueue } from "./reader.js";
 /** A change applies to a job only as its user has seen it, which is in `state` at `revision`. */
 const CHANGE = { ...QUEUE_NAME, action: "text", state: "text", revision: "count" } as const;
 
-/** A job that is due within this time may begin before its promotion is committed. */
-const SOON_MS = 10_000;
-
 let order = 0;
 
 const changeJob = defineCall({
   kind: "write",
   takes: { ...CHANGE, id: "key" },
   async run(visitor, given) {
-    const change = await readQueue(visitor, given, async (queue) => {
+    const change = await readHeld(visitor, given, async (queue, holds) => {
       const [id, state] = [given.id.toString(), stateOf(given.state)];
       // A job in the queue hides a done one with the same id.
       const job =
         state === "done" ? { id, state } : await readJob(queue.withoutPayloads, id, queue.nowMs, {});
-      return job?.state === state ? changeOf(queue, job, given) : null;
+      return job?.state === state ? changeOf(queue, job, given, holds) : null;
     });
     if (change === "damaged")
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
@@ -64,13 +62,13 @@ const changeJobs = defineCall({
     // A claim leaves the entry's revision as it is, so the jobs that began after the user's look would be changed too.
     if (state === "active") throw new Refusal("INVALID_ARGUMENT", "running jobs are removed one by one");
     const size = pageOf({ limits: () => visitor.service.limits });
-    const { changes, next } = await readQueue(visitor, given, async (queue) => {
+    const { changes, next } = await readHeld(visitor, given, async (queue, holds) => {
       const page = await someJobs(queue, { ...given, state }, size);
       const found: ReturnType<typeof changeOf>[] = [];
       for (const job of page.jobs) {
         // A retry parses the job's data, and a page of large jobs would hold up the node's heartbeats.
         if (job.data === undefined) await new Promise((resolve) => setImmediate(() => resolve(null)));
-        found.push(changeOf(queue, job, given));
+        found.push(changeOf(queue, job, given, holds));
       }
       return { changes: found, next: page.next };
     });
@@ -153,8 +151,9 @@ function changeOf(
   queue: StoredQueue,
   { id, state }: Pick<JobInfo, "id" | "state">,
   { action, revision }: { readonly action: string; readonly revision: number },
+  holds: TxnOp[],
 ): TxnOp | "damaged" | null {
-  const { dead, due, job, payload, result } = queue.layout;
+  const { dead, delay, due, job, payload, result } = queue.layout;
   const name = state === "dead" ? "" : (queue.get(job + id)?.text() ?? id);
   const kv = queue.get(state === "done" ? result + id : state === "dead" ? dead + id : due + name);
   if (kv === null || kv.modRevision > revision) return null;
@@ -170,22 +169,35 @@ function changeOf(
   if (action === "remove")
     return unlessChanged(state === "done" ? [del(kv.key)] : removal(queue.layout, id, name));
   const stored = decodeJob(kv.value);
-  // The time 0 is due by every worker's clock.
-  if (action === "promote" && state === "delayed")
-    return stored.isDamaged === true
-      ? "damaged"
-      : unlessChanged(promotion(queue.layout, entryOf(name, kv), nameAt(0)), ...notBegun(queue, name));
+  if (action === "promote" && state === "delayed") {
+    if (stored.isDamaged === true) return "damaged";
+    const hold = queue.get(delay + name);
+    // Workers overlook a hold that is older than the entry's version.
+    if (hold === null || hold.modRevision < kv.modRevision)
+      holds.push(unlessChanged([put(delay + name, "", HOLD)]));
+    else {
+      const isHeld = compare(hold.key).createRevision.equals(hold.createRevision);
+      // The time 0 is due by every worker's clock.
+      return unlessChanged(promotion(queue.layout, entryOf(name, kv), nameAt(0)), isHeld);
+    }
+  }
   if (action !== "retry" || state !== "dead") return null;
   const data = stored.data.length > 0 ? stored.data : queue.get(payload + id)?.value;
   return parsed(data) === undefined ? "damaged" : unlessChanged(revival(queue.layout, id, stored, nameAt(0)));
 }
 
-/** Returns the conditions under which no worker has begun a job that was delayed when the queue was read (C21). */
-function notBegun(queue: StoredQueue, name: string): Compare[] {
-  const { claim, claimer, delay } = queue.layout;
-  if (queue.get(delay + name) !== null) return [compare(delay + name).version.greaterThan(0)];
-  if (dueMsOf(name) > queue.nowMs + SOON_MS) return [];
-  return [compare({ start: claim, end: claimer }).createRevision.lessThan(queue.revision + 1)];
+/** Reads the queue again if `read` has asked for holds. A job that no worker has claimed by then cannot begin (C21). */
+async function readHeld<T>(
+  visitor: Visitor,
+  given: Parameters<typeof readQueue>[1],
+  read: (queue: StoredQueue, holds: TxnOp[]) => Promise<T>,
+): Promise<T> {
+  let holds: TxnOp[] = [];
+  const first = await readQueue(visitor, given, (queue) => read(queue, (holds = [])));
+  if (holds.length === 0) return first;
+  const size = pageOf({ limits: () => visitor.service.limits });
+  while (holds.length > 0) await commitEach(visitor, holds.splice(0, size));
+  return readQueue(visitor, given, (queue) => read(queue, []));
 }
 
 function hasInexactNumber(json: Buffer): boolean {
