@@ -5,7 +5,7 @@ export { KeyValue } from "./model/key-value.js";
 export { compare, del, put } from "./model/operations.js";
 export { JOB_DEFAULTS, jobWrites } from "./queue/adding.js";
 export { Claims } from "./queue/claims.js";
-export { pageOf, pauseIgnored, HOLD, promotion, removal, revival } from "./queue/changes.js";
+export { pageOf, pauseIgnored, promotion, removal, revival } from "./queue/changes.js";
 export type { QueueReader } from "./queue/context.js";
 export { countedRanges, readStatus } from "./queue/inspect.js";
 export { PRIORITIES } from "./queue/extras.js";

@@ -27,7 +27,8 @@ export function* assignmentsOf(text: string, warn: (text: string) => void): Gene
       const first = text.indexOf(quote, start + 1);
       let close = first;
       while (text[close - 1] === "\\") close = text.indexOf(quote, close + 1);
-      if (!isLast(close) && first < end && text[first + 1] !== "#") close = first;
+      if ((!isLast(close) || (close > end && isLast(first))) && first < end && text[first + 1] !== "#")
+        close = first;
       if (!isLast(close))
         throw badLine(
           line,

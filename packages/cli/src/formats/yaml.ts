@@ -3,19 +3,13 @@ import type { CST, ParsedNode, YAMLMap } from "yaml";
 import { DEPTH_MAX, Extent, addMember, badLine, looksEmptied, tooDeep } from "./tree.js";
 import type { Tree } from "./tree.js";
 
+const PASTED = "has a no-break space, as if copied from a page: type a plain one";
 const JSON_LITERAL = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 /** Any other tag, such as `!vault` or `!include`, means that the text is not the value. */
 const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp|map|seq|merge))$/;
 
 /** Parses one document with the failsafe schema, in which `no` and `01234` are text. */
 export function parseYaml(text: string, warn: (text: string) => void): Tree {
-  // YAML takes a no-break space for a letter, so one in the indentation would silently change the paths.
-  const pasted = /^[ -]*(?:\w[\w.-]*:)?\u00a0/m.exec(text);
-  if (pasted !== null)
-    throw badLine(
-      text.slice(0, pasted.index).split("\n").length,
-      "has a no-break space, as if copied from a page: type a plain one",
-    );
   const lines = new LineCounter();
   const lineAt = (at: number): number => lines.linePos(at).line;
   let root: Tree | null = null;
@@ -23,6 +17,8 @@ export function parseYaml(text: string, warn: (text: string) => void): Tree {
   const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
   for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
     const [error] = errors;
+    if (error !== undefined && text.slice(...error.pos).includes("\u00a0"))
+      throw badLine(lineAt(error.pos[0]), PASTED);
     if (error !== undefined)
       throw badLine(lineAt(error.pos[0]), `is not YAML: ${error.message.split(": ")[0]}`);
     if (contents === null || (isScalar(contents) && contents.source === "")) continue;
@@ -114,6 +110,8 @@ class Converter {
       const [name, tree] = [this.tree(key, line, depth), this.tree(value, line, depth)];
       if (!("text" in name))
         throw badLine(line, "has a name that is not text: put a template's {{ }} in quotes");
+      // YAML takes a no-break space for a letter, so one in the indentation would silently change the paths.
+      if (name.text.startsWith("\u00a0")) throw badLine(line, PASTED);
       if (name.text === "<<" && isScalar(key) && key.type === "PLAIN") merged.push(tree);
       else addMember(members, name.text, tree);
     }

@@ -81,6 +81,8 @@ export class Mirror {
   /** The revision up to which the target is compacted. */
   #floor = 0;
   #failures = 0;
+  /** The state keeps the last run's end until the leases have been checked against it. */
+  #hasTakenOver = false;
   readonly #lastRun: ImportState["alive"];
 
   constructor(options: MirrorOptions) {
@@ -108,7 +110,8 @@ export class Mirror {
       this.#ended.abort(error);
       source.close();
     };
-    repeat(signal, async () => (this.#save(), this.#fence.check()), stop);
+    repeat(signal, async () => this.#save(), stop);
+    repeat(signal, () => this.#fence.check(), stop);
     repeat(signal, () => this.leases.renewDue(this.#phase !== "comparing"), stop);
     try {
       while (this.#phase !== "done")
@@ -160,7 +163,8 @@ export class Mirror {
       atMs: this.#lastRun.atMs + UNSAVED_MS - Date.now() + performance.now(),
     };
     const left = [...plan.surplusLeases].filter((id) => !this.leases.has(id));
-    if (this.#switch === null) await this.leases.refuseOtherRenewals(left.map((id) => [id, { renewed }]));
+    if (!this.#hasTakenOver) await this.leases.refuseOtherRenewals(left.map((id) => [id, { renewed }]));
+    this.#hasTakenOver = true;
     await this.leases.copy(plan.leases);
     await this.leases.renewAll(true);
     await this.#bump();
@@ -283,7 +287,11 @@ export class Mirror {
 
   #save(): void {
     const { state } = this.#options;
-    state.alive = { atMs: Math.ceil(Date.now() / 1_000) * 1_000, term: this.leases.term || state.alive.term };
+    if (this.#hasTakenOver)
+      state.alive = {
+        atMs: Math.ceil(Date.now() / 1_000) * 1_000,
+        term: this.leases.term || state.alive.term,
+      };
     state.save();
   }
 

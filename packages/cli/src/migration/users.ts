@@ -74,7 +74,7 @@ export async function copyUsers(source: Link, target: Link, state: ImportState):
   }
   if (added.length > 0)
     notes.push(
-      `etcd gives out no passwords, so these users need \`raftkv user passwd NAME\` or a certificate: ${added.join(", ")}`,
+      `etcd gives out no passwords, so these users need \`raftkv user passwd NAME\` (etcdctl cannot give a first one) or a certificate: ${added.join(", ")}`,
     );
   if (unfinished !== "")
     notes.push("`raftkv user list` shows which users of the interrupted run need a password");

@@ -5,7 +5,7 @@ import { commandsOnOneNode } from "../support/one-node-commands.js";
 const LONG = "12345678901234567890";
 const SAMPLES: Record<string, readonly [text: string, keys: Record<string, string>]> = {
   env: [
-    `# shop\nZIP=01234\nexport V = 1.10 # why\nNONE= # unset\n\nPEM="a\nü\\nc"\nCOLOR=#fff\nDIR='C:\\new\\'\nURL='a #b' # it's\n__proto__=\${X}\nZIP=04109\n`,
+    `# shop\nZIP=01234\nexport V = 1.10 # why\nNONE= # unset\n\nPEM="a\nü\\nc"\nCOLOR=#fff\nDIR='C:\\new\\'\nURL='#a #b' # it's\n__proto__=\${X}\nZIP=04109\n`,
     {
       ZIP: "04109",
       V: "1.10",
@@ -13,7 +13,7 @@ const SAMPLES: Record<string, readonly [text: string, keys: Record<string, strin
       PEM: "a\nü\nc",
       COLOR: "#fff",
       DIR: "C:\\new\\",
-      URL: "a #b",
+      URL: "#a #b",
       ["__proto__"]: "${X}",
     },
   ],

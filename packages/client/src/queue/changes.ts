@@ -20,7 +20,7 @@ import { nameAfter, nameInLine } from "./lines.js";
 const REMOVAL_OPERATIONS = 8;
 const PAGE = 128;
 /** A promotion that is interrupted holds its job back for this long. */
-export const HOLD = { ttlSeconds: 30 };
+const HOLD = { ttlSeconds: 30 };
 
 /** A worker of 0.3.0 would ignore the pause in silence, so none may be running (C18). */
 export async function pauseQueue(context: QueueContext, options: RequestOptions): Promise<void> {

@@ -49,7 +49,7 @@ async function declare(queue: Queue, { expressions, schedules }: Settings): Prom
     const cron = `0-59,${kind % 60} 0-59,${Math.floor(kind / 60)} * * * *`;
     calls.push(queue.schedule(`tenant-${at}`, { cron, timeZone }));
     // This loop must not be the longest turn itself.
-    if (at % 500 === 0) await pause(1);
+    if (at % 100 === 0) await pause(1);
   }
   await Promise.all(calls);
 }

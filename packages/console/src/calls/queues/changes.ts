@@ -2,7 +2,6 @@
 import { randomBytes } from "node:crypto";
 import {
   Claims,
-  HOLD,
   JOB_DEFAULTS,
   PRIORITIES,
   compare,
@@ -31,6 +30,9 @@ import type { StoredQueue } from "./reader.js";
 
 /** A change applies to a job only as its user has seen it, which is in `state` at `revision`. */
 const CHANGE = { ...QUEUE_NAME, action: "text", state: "text", revision: "count" } as const;
+
+/** A hold that is not used delays its job for this long. */
+const HOLD = { ttlSeconds: 5 };
 
 let order = 0;
 

@@ -15,7 +15,8 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
   /** The number of requests whose replies are not yet sent. */
   requests = 0;
   isClosing = false;
-  isFull = false;
+  /** The number of requests that the service has not answered, including cancelled ones. */
+  unanswered = 0;
   /** The latest request over HTTP/1.1, and the end of its reply. Pipelined requests must take effect in order. */
   latest: { readonly request: IncomingMessage; readonly ended: Promise<unknown> } | null = null;
   readonly #socket: Socket;
@@ -37,9 +38,8 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
     return this.#socket.destroyed ? 0 : (this.#http2?.unsentBytes ?? this.#socket.writableLength);
   }
 
-  onFull(isFull: boolean): void {
-    this.isFull = isFull;
-  }
+  /** The requests wait in the service, and `unanswered` limits their number. */
+  onFull(): void {}
 
   /** Charges a value until `release`, or returns why it does not fit. */
   keep(value: Buffer): string | null {

@@ -94,13 +94,16 @@ export class KvRoutes implements ProtocolHandler {
     if ("code" in login) throw new Refusal(login);
     const mayBePage = request.method === "GET" && this.#authority.authorize(login, "root") === null;
     if (mayBePage && handler.page(request, response)) return;
-    if (client.isFull) throw new Refusal(overloaded("this connection has too many requests in progress"));
+    if (client.unanswered >= this.#service.options.maxInflightRequests)
+      throw new Refusal(overloaded("this connection has too many requests in progress"));
     let value: Buffer | undefined;
     const body = async (): Promise<Buffer> => (value = await this.#body(client, response));
+    client.unanswered += 1;
     try {
       const access = { ...this.#accessOf(client.connection.as(login), response), body };
       this.#send(response, await answer(request, access, this.#service.limits.keyBytes));
     } finally {
+      client.unanswered -= 1;
       if (value !== undefined) client.release(value);
     }
   }
