@@ -201,6 +201,9 @@ importers:
         specifier: ^8.23.0
         version: 8.23.0
     devDependencies:
+      '@raftkv/jepsen-lite':
+        specifier: workspace:*
+        version: link:../tests/jepsen-lite
       '@raftkv/kit':
         specifier: workspace:*
         version: link:../tests/kit

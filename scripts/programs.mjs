@@ -64,6 +64,7 @@ export const PROGRAMS = {
     compare: [40, "raftkv beside etcd, NATS and a bare echo server (the default)", bench("bench")],
     light: [8, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
     large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],
+    distance: [4, "reads, locks, puts and catching up over links of 2 and 40 ms, beside etcd", bench("distance/main")],
     failover: [30, "how long writes stall when the leader fails", bench("failover")],
     growth: [60, "the effect of more keys, more nodes, restarts and long runs", bench("growth")],
     streams: [30, "appends beside puts and JetStream; long streams, many streams, trimming", bench("by-turns/streams")],

@@ -6,11 +6,13 @@ import { fileURLToPath } from "node:url";
 import { UsageError, option } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { runCommand } from "./command.js";
+import type { DistanceResults } from "./report/distance-table.js";
 import type { FailoverResults } from "./report/failover-table.js";
 import { loadResults } from "./report/files.js";
 import type { LargeResults } from "./report/large-table.js";
 import type { LightResults } from "./report/light-table.js";
 import {
+  distanceSection,
   failoverSection,
   heavySection,
   largeSection,
@@ -30,6 +32,7 @@ const RUNS = {
   "etcd-api": { name: "compare", script: "bench.js", args: `${HEAVY} --etcd-api` },
   failover: { name: "failover", script: "failover.js", args: "--harms kill,stop --times 3 --after 4" },
   large: { name: "large", script: "large/main.js", args: "--rounds 3 --memory 512MiB" },
+  distance: { name: "distance", script: "distance/main.js", args: "--rounds 3" },
 };
 type RunName = keyof typeof RUNS;
 
@@ -81,7 +84,8 @@ function sectionsOf(directory: string): Map<string, string> {
   const etcdApi = loadResults(directory, "etcd-api") as Results | null;
   const failover = loadResults(directory, "failover") as FailoverResults | null;
   const large = loadResults(directory, "large") as LargeResults | null;
-  const runs = [light, heavy, etcdApi, failover, large].filter((run) => run !== null);
+  const distance = loadResults(directory, "distance") as DistanceResults | null;
+  const runs = [light, heavy, etcdApi, failover, large, distance].filter((run) => run !== null);
   const [first] = runs;
   if (first === undefined) throw new UsageError(`${directory} holds no results; --measure all makes them`);
   const commits = new Set(runs.map(({ commit }) => commit));
@@ -96,6 +100,7 @@ function sectionsOf(directory: string): Map<string, string> {
   if (heavy) sections.set("heavy", heavySection(heavy, etcdApi));
   if (failover) sections.set("failover", failoverSection(failover));
   if (large) sections.set("large", largeSection(large));
+  if (distance) sections.set("distance", distanceSection(distance));
   return sections;
 }
 

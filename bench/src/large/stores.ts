@@ -40,7 +40,7 @@ const run = promisify(execFile);
 /** A fill keeps both cores busy, which must not cause an election. */
 const ELECTION_MS = "2000";
 
-const flagsOf = (settings: Readonly<Record<string, string>>): string[] =>
+export const flagsOf = (settings: Readonly<Record<string, string>>): string[] =>
   Object.entries(settings).map(([key, value]) => `--${key}=${value}`);
 
 const isOk = async (url: string): Promise<boolean> => {

@@ -57,7 +57,7 @@ export function lightOptionsOf({
   };
 }
 
-function buildsOf(nodes: readonly string[], before: string | null): Build[] {
+export function buildsOf(nodes: readonly string[], before: string | null): Build[] {
   const programs = nodes.length > 0 ? nodes.map((node) => runnable("node", node)) : [THIS_BUILD.node];
   const builds = programs.map((node) => ({ ...THIS_BUILD, node }));
   if (before === null) return builds;
@@ -66,7 +66,7 @@ function buildsOf(nodes: readonly string[], before: string | null): Build[] {
   return [...builds, { node: programs[0] as string, checkout: before }];
 }
 
-function runnable(name: string, program: string): string {
+export function runnable(name: string, program: string): string {
   if (versionOf(program, "--version") === null) throw new UsageError(`--${name}: cannot run "${program}"`);
   return program;
 }

@@ -1,5 +1,7 @@
 // The generated sections of docs/performance.md.
 import { UsageError } from "@raftkv/kit";
+import { distanceTable } from "./distance-table.js";
+import type { DistanceResults } from "./distance-table.js";
 import { failoverTable } from "./failover-table.js";
 import type { FailoverResults } from "./failover-table.js";
 import { mebibytes, millis } from "./format.js";
@@ -58,6 +60,10 @@ export function failoverSection(results: FailoverResults): string {
 
 export function largeSection(results: LargeResults): string {
   return `${markdownTable(largeTable(results))}\nMedians, with their range. Each ratio is to the column before it. Node.js ${results.node}.`;
+}
+
+export function distanceSection(results: DistanceResults): string {
+  return `${markdownTable(distanceTable(results))}\nMedians of ${results.rounds} rounds, with their range. ${results.versions.join(", ")}.`;
 }
 
 function versionsOf({ sides }: Results | FailoverResults): string {

@@ -119,7 +119,7 @@ interface Member {
 }
 
 /** Returns the member that reports itself as the leader. */
-async function findLeader(members: readonly Member[]): Promise<string> {
+export async function findLeader(members: readonly Member[]): Promise<string> {
   const leads = await Promise.all(
     members.map(async ({ client }) => {
       try {

@@ -30,13 +30,15 @@ class Pipe {
   readonly #from: Socket;
   readonly #into: Socket;
   readonly #held: Held;
+  readonly #windowBytes: number;
   readonly #queue: { readonly data: Buffer; readonly dueMs: number }[] = [];
   #queuedBytes = 0;
   #lastDueMs = 0;
   #hasEnded = false;
   #timer: NodeJS.Timeout | null = null;
 
-  constructor(from: Socket, into: Socket, { held, quality }: { quality: Quality; held: Held }) {
+  constructor(from: Socket, into: Socket, { held, windowBytes }: Link, quality: Quality) {
+    this.#windowBytes = windowBytes;
     this.#from = from;
     this.#into = into;
     this.#held = held;
@@ -74,7 +76,7 @@ class Pipe {
       this.#queuedBytes -= head.data.length;
       if (!this.#into.destroyed) this.#into.write(head.data);
     }
-    if (this.#queuedBytes < QUEUED_BYTES_MAX) this.#from.resume();
+    if (this.#queuedBytes < this.#windowBytes) this.#from.resume();
     // A close is treated like data: it neither overtakes earlier bytes nor crosses a cut.
     if (this.#hasEnded && this.#queue.length === 0) this.#into.destroySoon();
   }
@@ -92,7 +94,7 @@ class Pipe {
     this.#lastDueMs = Math.max(this.#lastDueMs, performance.now() + delayMs) + takesMs;
     this.#queue.push({ data, dueMs: this.#lastDueMs });
     this.#queuedBytes += data.length;
-    if (this.#queuedBytes >= QUEUED_BYTES_MAX) this.#from.pause();
+    if (this.#queuedBytes >= this.#windowBytes) this.#from.pause();
     this.flush();
   }
 }
@@ -100,11 +102,13 @@ class Pipe {
 /** A proxy to one address. Each direction can be cut, delayed or throttled, and connections can be broken. */
 export class Link {
   readonly held: Held = { cut: 0, slow: 0 };
+  readonly windowBytes: number;
   readonly #target: string;
   readonly #connections = new Set<Readonly<Record<Direction, Pipe>>>();
   readonly #quality: Record<Direction, Quality> = { there: CLEAR, back: CLEAR };
 
-  constructor(target: string) {
+  constructor(target: string, windowBytes = QUEUED_BYTES_MAX) {
+    this.windowBytes = windowBytes;
     this.#target = target;
   }
 
@@ -140,8 +144,8 @@ export class Link {
       socket.on("error", () => {});
     }
     const pipes = {
-      there: new Pipe(inner, outer, { quality: this.#quality.there, held: this.held }),
-      back: new Pipe(outer, inner, { quality: this.#quality.back, held: this.held }),
+      there: new Pipe(inner, outer, this, this.#quality.there),
+      back: new Pipe(outer, inner, this, this.#quality.back),
     };
     this.#connections.add(pipes);
     let open = 2;
