@@ -26,7 +26,7 @@ interface Parent {
  * @throws the errors of `startNode`.
  */
 export async function runNode(options: StartOptions, parts: NodeParts = {}, parent?: Parent): Promise<never> {
-  tuneCollector(memoryBytesOf(options));
+  const collector = tuneCollector(memoryBytesOf(options));
   neverWaitForStandardError();
   // An uncaught error leaves the state unknown, so the process must exit, even during startup or shutdown (C6).
   const crash = new Promise<never>((_resolve, reject) => {
@@ -41,6 +41,7 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
     crash,
     ...abandoned,
   ]).catch((error: unknown) => {
+    collector.stop();
     throw withRemedy(error, options);
   });
   if (node === undefined) process.exit(0);
