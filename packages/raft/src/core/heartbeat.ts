@@ -13,7 +13,7 @@ import { leastDataDurable } from "./witness.js";
 /** Sends a heartbeat to every member. The responses also confirm leadership for any pending reads (R18). */
 export function broadcastHeartbeats(state: RaftState): void {
   state.heartbeatElapsedTicks = 0;
-  if (state.leaderReads.round !== null) state.leaderReads.round.askedAll = true;
+  for (const round of state.leaderReads.rounds) round.askedAll = true;
   sendHeartbeats(state, state.progress.keys());
 }
 

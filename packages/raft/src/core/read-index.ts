@@ -2,7 +2,7 @@ import { hasCommittedInTerm } from "./commit.js";
 import { validLease } from "./lease.js";
 import type { ReadIndexRequest, ReadIndexResponse } from "./messages.js";
 import { quorumReached } from "./quorum.js";
-import { askForRound, noteFastPeers } from "./read-round.js";
+import { askForRound, isSlow, mayStartRound, noteFastPeers } from "./read-round.js";
 import type { RemoteRead } from "./read-state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
@@ -48,12 +48,12 @@ export function handleReadIndexResponse(state: RaftState, message: ReadIndexResp
  * Advances pending reads, once per Ready. A follower asks the leader for a read index.
  *
  * A leader confirms its leadership with a round of heartbeats, which serves many reads at once. The leader finishes the
- * current round if a majority has answered, and then starts a new round for all waiting reads. A read never joins a
+ * rounds that a majority has answered, and then starts a new round for all waiting reads. A read never joins a
  * round that has already started (R18).
  */
 export function advanceReads(state: RaftState): void {
   if (state.role === "leader") {
-    confirmRound(state);
+    confirmRounds(state);
     grantByLease(state);
     startRound(state);
   } else if (state.leader !== null && state.followerReads.waiting.length > 0) {
@@ -83,38 +83,42 @@ function startRound(state: RaftState): void {
   const { leaderReads } = state;
   const { waiting, waitingForMajority, waitingRemote } = leaderReads;
   const count = waiting.length + waitingForMajority.length + waitingRemote.size;
-  if (leaderReads.round !== null || count === 0) return;
+  if (count === 0 || !mayStartRound(state)) return;
   // Until the leader commits an entry of its term, its commit index may lag behind acknowledged writes (R18).
   if (!hasCommittedInTerm(state)) return;
   leaderReads.lastRound += 1;
-  leaderReads.round = {
+  leaderReads.rounds.push({
     number: leaderReads.lastRound,
     readIndex: state.commitIndex,
     local: waitingForMajority.length === 0 ? waiting : [...waiting, ...waitingForMajority],
     remote: [...waitingRemote.values()],
+    startTick: state.ticks,
     askedAll: false,
-    ticks: 0,
-  };
+  });
   leaderReads.waiting = [];
   leaderReads.waitingForMajority = [];
   waitingRemote.clear();
   askForRound(state);
   // A single voter is its own majority.
-  confirmRound(state);
+  confirmRounds(state);
 }
 
-function confirmRound(state: RaftState): void {
+function confirmRounds(state: RaftState): void {
   const { leaderReads, options, progress } = state;
-  const { round } = leaderReads;
-  if (round === null) return;
+  const { rounds } = leaderReads;
+  if (rounds.length === 0) return;
   const confirmed = quorumReached(state.log.configuration, (voter) =>
     voter === options.id ? Infinity : (progress.get(voter)?.readRoundAcked ?? 0),
   );
-  if (confirmed < round.number) return;
-  leaderReads.round = null;
-  if (round.askedAll) noteFastPeers(state, round.number);
-  for (const readId of round.local) grantLocal(state, readId, round.readIndex, null);
-  for (const read of round.remote) grantRemote(state, read, round.readIndex);
+  // An answer to a later round confirms the earlier ones too, because it was asked for after their reads had arrived.
+  for (let round = rounds[0]; round !== undefined; round = rounds[0]) {
+    if (confirmed < round.number) return;
+    rounds.shift();
+    leaderReads.isSlow = isSlow(state, round);
+    if (round.askedAll) noteFastPeers(state, round.number);
+    for (const readId of round.local) grantLocal(state, readId, round.readIndex, null);
+    for (const read of round.remote) grantRemote(state, read, round.readIndex);
+  }
 }
 
 function grantLocal(state: RaftState, readId: number, index: LogIndex, leaseEndMicros: number | null): void {

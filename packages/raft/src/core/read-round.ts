@@ -1,10 +1,23 @@
 import { broadcastHeartbeats, sendHeartbeats } from "./heartbeat.js";
 import { quorumReached } from "./quorum.js";
+import type { ReadRound } from "./read-state.js";
 import type { RaftState } from "./state.js";
 import type { ServerId } from "./types.js";
 
-/** If a round sent to only some members is still unconfirmed after this many ticks, it is sent to all members. */
-const BROADCAST_AFTER_TICKS = 2;
+/** A round that is unconfirmed for this long is slow, and is sent to all members. */
+const SLOW_TICKS = 2;
+const ROUNDS_PER_TICK = 4;
+const ROUNDS_MAX = 128;
+
+export const isSlow = ({ ticks }: RaftState, { startTick }: ReadRound): boolean =>
+  ticks - startTick >= SLOW_TICKS;
+
+/** Waiting for a fast round gathers reads and saves messages. Waiting for a slow one would add half a round trip. */
+export function mayStartRound({ leaderReads, ticks }: RaftState): boolean {
+  const { rounds } = leaderReads;
+  if (rounds.length === 0) return true;
+  return leaderReads.isSlow && rounds.length < ROUNDS_MAX && rounds.at(-ROUNDS_PER_TICK)?.startTick !== ticks;
+}
 
 /**
  * Sends the round of heartbeats that confirms leadership for pending reads. Rounds are the main cost of reads under
@@ -28,10 +41,8 @@ export function noteFastPeers(state: RaftState, round: number): void {
 }
 
 export function tickRound(state: RaftState): void {
-  const { round } = state.leaderReads;
-  if (round === null || round.askedAll) return;
-  round.ticks += 1;
-  if (round.ticks >= BROADCAST_AFTER_TICKS) broadcastHeartbeats(state);
+  const round = state.leaderReads.rounds.find(({ askedAll }) => !askedAll);
+  if (round !== undefined && isSlow(state, round)) broadcastHeartbeats(state);
 }
 
 /** Called when a member disconnects. If it was a fast member, the leader goes back to broadcasting rounds. */
@@ -39,7 +50,7 @@ export function forgetFastPeer(state: RaftState, peer: ServerId): void {
   const { leaderReads } = state;
   if (leaderReads.fastPeers?.includes(peer) !== true) return;
   leaderReads.fastPeers = null;
-  if (leaderReads.round?.askedAll === false) broadcastHeartbeats(state);
+  if (leaderReads.rounds.at(-1)?.askedAll === false) broadcastHeartbeats(state);
 }
 
 function isQuorum({ log, options }: RaftState, fastPeers: readonly ServerId[]): boolean {

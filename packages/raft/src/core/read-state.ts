@@ -7,20 +7,24 @@ export interface RemoteRead {
   readonly bootEpoch: number;
 }
 
+export interface ReadRound {
+  readonly number: number;
+  readonly readIndex: LogIndex;
+  readonly local: readonly number[];
+  readonly remote: readonly RemoteRead[];
+  readonly startTick: number;
+  /** Whether the round was sent to all members, and not just to `fastPeers`. */
+  askedAll: boolean;
+}
+
 /** The leader's pending reads. One round of heartbeats confirms leadership for all reads that waited for it (R18). */
 export interface LeaderReads {
   /** The latest round number in this term, or 0. */
   lastRound: number;
-  /** The round that awaits confirmation, or null. */
-  round: {
-    readonly number: number;
-    readonly readIndex: LogIndex;
-    readonly local: readonly number[];
-    readonly remote: readonly RemoteRead[];
-    /** Whether the round was sent to all members, and not just to `fastPeers`. */
-    askedAll: boolean;
-    ticks: number;
-  } | null;
+  /** The rounds that await confirmation, oldest first. */
+  rounds: ReadRound[];
+  /** Whether the last round took so long that the next ones may overlap. */
+  isSlow: boolean;
   /** The members that answered the last broadcast round first, or null. Later rounds go only to these members. */
   fastPeers: readonly ServerId[] | null;
   /** Local reads that wait for the next round. */

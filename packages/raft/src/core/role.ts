@@ -53,11 +53,11 @@ export function leaveRole(state: RaftState): void {
 function rejectLeaderReads(state: RaftState): void {
   const { leaderReads, outbox } = state;
   const waiting = [
-    ...(leaderReads.round?.local ?? []),
+    ...leaderReads.rounds.flatMap(({ local }) => local),
     ...leaderReads.waiting,
     ...leaderReads.waitingForMajority,
   ];
-  leaderReads.round = null;
+  leaderReads.rounds = [];
   leaderReads.waiting = [];
   leaderReads.waitingForMajority = [];
   // Followers' requests are simply dropped. Each follower fails or repeats its own reads.

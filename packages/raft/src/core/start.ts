@@ -56,7 +56,8 @@ export function startState<P extends Proposal>(options: RaftOptions, restart: Ra
     dataDurableIndex: logIndex(0),
     leaderReads: {
       lastRound: 0,
-      round: null,
+      rounds: [],
+      isSlow: false,
       fastPeers: null,
       waiting: [],
       waitingForMajority: [],

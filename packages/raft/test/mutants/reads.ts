@@ -20,13 +20,21 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "  if (confirmed < round.number) return;",
     "  if (confirmed < 0) return;",
   ]),
+  readIndex("R18", "the answer to one round confirms those that overlap it", [
+    "    number: leaderReads.lastRound,",
+    "    number: leaderReads.rounds[0]?.number ?? leaderReads.lastRound,",
+  ]),
+  readIndex("R18", "a round has the read index of one that it overlaps", [
+    "readIndex: state.commitIndex,",
+    "readIndex: leaderReads.rounds[0]?.readIndex ?? state.commitIndex,",
+  ]),
   heartbeat("R18", "any heartbeat's answer confirms the newest round", [
     "if (message.readRound > progress.readRoundAcked) progress.readRoundAcked = message.readRound;",
     "progress.readRoundAcked = state.leaderReads.lastRound;",
   ]),
   readIndex("R18", "a read that came later is granted with the round before", [
     "  const { leaderReads } = state;\n  const { waiting, waitingForMajority, waitingRemote } = leaderReads;",
-    "  const { leaderReads } = state;\n  if (leaderReads.round !== null && leaderReads.waiting.length > 0) {\n    leaderReads.round = { ...leaderReads.round, local: [...leaderReads.round.local, ...leaderReads.waiting] };\n    leaderReads.waiting = [];\n  }\n  const { waiting, waitingForMajority, waitingRemote } = leaderReads;",
+    "  const { leaderReads } = state;\n  const last = leaderReads.rounds.pop();\n  if (last !== undefined) {\n    leaderReads.rounds.push({ ...last, local: [...last.local, ...leaderReads.waiting] });\n    leaderReads.waiting = [];\n  }\n  const { waiting, waitingForMajority, waitingRemote } = leaderReads;",
   ]),
   readIndex(
     "R18",
@@ -38,7 +46,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "  followerReads.waiting = [];\n  followerReads.lastRound = 0;",
   ]),
   role("R18", "a round of an earlier leadership is confirmed in a later one", [
-    "  leaderReads.round = null;\n  leaderReads.waiting = [];",
+    "  leaderReads.rounds = [];\n  leaderReads.waiting = [];",
     "  leaderReads.waiting = [];",
   ]),
   readIndexTested(
