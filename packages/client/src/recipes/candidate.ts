@@ -32,6 +32,8 @@ class Candidate {
   readonly #cancelled: AbortSignal;
   readonly #outageWarning: OutageWarning;
   #lease: Lease | null = null;
+  /** The revision of the last write or event that this candidate has seen. */
+  #revision = 0;
   /** The error that currently prevents reading the queue, or null. */
   lastFailure: RaftKvError | null = null;
 
@@ -113,6 +115,7 @@ class Candidate {
       .then(put(key, value, { lease }))
       .else(get(key))
       .commit({ signal: AbortSignal.any([this.#cancelled, lease.signal]) });
+    this.#revision = revision;
     const [found] = results;
     if (succeeded || found?.kind !== "get" || found.kv === null) return { key, token: revision, lease };
     return { key, token: found.kv.createRevision, lease };
@@ -126,7 +129,10 @@ class Candidate {
       this.#outageWarning.passed();
       if (before === null) return;
       const watch = this.#client.watch(before, { fromRevision: revision + 1, noPut: true, signal });
-      for await (const _gone of watch) break;
+      for await (const gone of watch) {
+        this.#revision = gone.revision;
+        break;
+      }
       signal.throwIfAborted();
     }
   }
@@ -137,7 +143,10 @@ class Candidate {
     signal: AbortSignal,
   ): Promise<{ readonly before: string | null; readonly revision: number }> {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
-    const { entries, revision } = await this.#candidacy.queue.entries(query);
+    const { queue } = this.#candidacy;
+    // Nobody can join ahead of this entry, so a view that is recent enough needs no confirmation by a majority (C22).
+    const local = await queue.entries({ ...query, consistency: "serializable" });
+    const { entries, revision } = local.revision >= this.#revision ? local : await queue.entries(query);
     const at = entries.findIndex((entry) => entry.key === key);
     // Check the lease's remaining time too. If this process stalled after the read, the lease may have expired and
     // another candidate may hold the lock, before any timer has reported the loss.

@@ -76,6 +76,14 @@ export const MUTANTS: readonly Mutant[] = [
     tests: ["recipes/several-waiters"],
   },
   {
+    rule: "C22",
+    says: "a candidate believes a view from before it joined",
+    file: "recipes/candidate.ts",
+    original: "local.revision >= this.#revision",
+    replacement: "local.revision >= 0 * this.#revision",
+    tests: ["recipes/locks"],
+  },
+  {
     rule: "F5",
     says: "a waiter takes the lock as soon as the one before it has left the queue",
     file: "recipes/candidate.ts",

@@ -104,7 +104,7 @@ export function addRunCommand(parser: Argv, run: (arguments_: RunArguments) => v
         .option("released", {
           type: "boolean",
           default: false,
-          describe: "the queue also has producers and workers of 0.3.0, built from git's history",
+          describe: "the queue and the locks also have clients of 0.3.0, built from git's history",
         })
         .option("seed", {
           type: "string",

@@ -25,7 +25,12 @@ export const lock: Workload = {
   about: "locks with fencing tokens: each holder has a larger one, late ones are refused",
   async start(stage) {
     const holders = new Map<string, Lock>();
-    for (let at = 0; at < PROCESSES; at += 1) process(stage, await stage.load.client(), holders);
+    for (let at = 0; at < PROCESSES; at += 1)
+      process(
+        stage,
+        await stage.load.client({}, undefined, at % 2 === 1 ? stage.released : undefined),
+        holders,
+      );
   },
   judge(history) {
     const options = { expires: true };
