@@ -47,7 +47,9 @@ describeInBrowser("the past in the console", () => {
       for (const value of ["0", MARKUP]) await bad.put(key, value);
     }
     await good.put("prices/c", "12");
-    const prices = async () => (await good.getRange({ prefix: "prices/" })).entries.map((kv) => kv.text());
+    for (let job = 0; job < 10; job++) await bad.namespace("prices/0/").queue("q").add(job);
+    const prices = async () =>
+      (await good.getRange({ start: "prices/a", end: "prices/d" })).entries.map((kv) => kv.text());
     const page = await openPage(urlOf(cluster, "#/keys?prefix=prices/"));
     await page.getByRole("link", { name: "Revert changes" }).click();
     await page.getByLabel("Since").fill(new Date(Date.now() - 600_000).toUTCString());

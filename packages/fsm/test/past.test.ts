@@ -133,6 +133,19 @@ describe("The past in the state machine", () => {
     expect(log.store.get(bytes("a"))?.lease).to.equal(due);
   });
 
+  it("F17: reverts a run whose key expired after the check, but not one that a client deleted", async () => {
+    await raise(9);
+    await write(txn([], [put("a", "1"), put("b", "1")]));
+    const expiring = ["a", "b"].map((key) => ({ ...put(key, "2"), extra: { ...PLAIN_PUT, ttlMs: 100 } }));
+    const revision = await write(txn([], expiring));
+    await write(del("b"));
+    await write({ kind: "expire", keys: [bytes("a")] }, { stampMs: 200 });
+    expect(await undo(revision, ["a"])).to.equal("changed");
+    const changes = ["a", "b"].map((key) => ({ key: bytes(key), revision, last: revision }));
+    await write({ kind: "undo", changes, isPartial: true });
+    expect(["a", "b"].map(valueOf)).to.deep.equal(["1", null]);
+  });
+
   it("F15: skips a key with a lease in either version, and the keys of streams", async () => {
     const lease = await log.grantLease();
     await write(putWith("a", "1", { lease }));

@@ -29,11 +29,6 @@ export function parseLastMoment(option: string, escaped: string): Date {
   return new Date(parsePastMoment(option, escaped).getTime() + lastMsOf(escaped));
 }
 
-/** Returns whether the text is only a time of day, and one that has not come yet today. */
-export function meansYesterday(escaped: string, nowMs = Date.now()): boolean {
-  return momentOf(`today ${unescapeText(escaped).trim()}`, nowMs) > nowMs + AHEAD_MS_MAX;
-}
-
 export function isTimeAgo(escaped: string): boolean {
   return agoMsOf(unescapeText(escaped)) !== null;
 }

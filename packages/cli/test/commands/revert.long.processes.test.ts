@@ -108,6 +108,7 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     wanted.set("shop/k/mended", "new");
     const second = revert("shop/", "--by", "bad");
     expect(await second.ended(), second.output().slice(-500)).to.equal(0);
+    expect(second.output()).to.contain("also wrote after the period");
     stop.abort();
     await writing;
 

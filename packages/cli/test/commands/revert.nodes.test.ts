@@ -1,5 +1,7 @@
+import { once } from "node:events";
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
+import { Layout } from "@raftkv/client/queue-layout";
 import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
@@ -94,6 +96,57 @@ describe("taking back a bad release (F17)", () => {
     expect(await contents("app/")).to.equal(before.replace(" plain=1", ""));
   });
 
+  it("knows every key of a queue, and takes no overwritten key for a lock", async () => {
+    const lease = await bad.lease({ ttlSeconds: 600 });
+    const folders = Object.values(new Layout("q", "all/")).filter(
+      (one): one is string => typeof one === "string" && one.endsWith("/"),
+    );
+    const likeLock = `all/z/${lease.id.toString(16)}`;
+    await good.put(likeLock, "old");
+    for (const key of [...folders, likeLock]) await bad.put(key, "", { lease });
+    const { skipped } = await good.revert(
+      { prefix: "all/" },
+      { since: new Date(0), by: "bad", dryRun: true },
+    );
+    expect(skipped.map(({ reason }) => reason)).to.deep.equal([...folders.map(() => "queue"), "lease"]);
+  });
+
+  it("deletes a key whose good value would have expired", async () => {
+    const ttl = { ttlSeconds: 0.3 };
+    await Promise.all([good.put("flash/a", "1", ttl), good.put("flash/b", "1", ttl)]);
+    await bad.put("flash/a", "0");
+    await until("the time is over", async () => (await good.history("flash/b")).entries[0]?.deletes === 1);
+    const line = "kv revert flash/a --since 10m --by bad";
+    expect((await shell(`${line} --dry-run`)).out).to.match(/^flash.a +0 +\(no key\)$/m);
+    expect([(await shell(line)).code, await contents("flash/")]).to.deep.equal([0, ""]);
+  });
+
+  it("includes the change whose time is given, and warns of writes on either side of the period", async () => {
+    await bad.put("cut/a", "1");
+    const timeOf = async (key: string) => Number((await good.history(key)).entries[0]?.time);
+    await until(
+      "time has passed",
+      async () => (await good.put("probe", ""), (await timeOf("probe")) > (await timeOf("cut/a"))),
+    );
+    const { revision } = await bad.put("cut/b", "1");
+    await bad.put("cut/c", "1");
+    const line = `kv revert cut/ --prefix --since ${await timeOf("cut/b")} --to-revision ${revision}`;
+    for (const by of ["", "--by bad"])
+      expect((await shell(`${line} ${by}`)).err).to.match(
+        /bad, .* just before the period.*\n.*bad, .* after the period/,
+      );
+    expect(await contents("cut/")).to.equal("a=1 c=1");
+    expect((await shell("kv revert cut/ --prefix --since 10m")).err).not.to.contain("warning");
+  });
+
+  it("takes a revert back without the operator's other writes", async () => {
+    await bad.put("own/a", "1");
+    const line = printed("to undo this", await shell("kv revert own/ --prefix --since 10m"));
+    await must("kv put own/b 2");
+    await shell(line.replace(/--to-revision \d+/, ""));
+    expect(await contents("own/")).to.equal("a=1 b=2");
+  });
+
   it("reverts large values in several steps, and shows where they differ", async () => {
     const value = (end: string): string => "é".repeat(450_000) + end;
     for (let at = 0; at < 12; at++) {
@@ -110,16 +163,23 @@ describe("taking back a bad release (F17)", () => {
     expect([restored, revisions.length]).to.deep.equal([12, 6]);
   });
 
-  it("undoes revisions from the newest backwards, but not past the same value from somebody else", async () => {
+  it("undoes revisions from the newest backwards, but not past a later write of the same value", async () => {
     await good.put("back", "a");
     const revisions = [];
-    for (const value of ["b", "a", "b", null, "c", "c"])
+    for (const value of ["b", "a", "b", null, "c"])
       revisions.unshift((await (value === null ? bad.delete("back") : bad.put("back", value))).revision);
     for (const revision of revisions) await must(`kv undo ${revision}`);
     expect(await contents("back")).to.equal("=a");
     const { revision } = await bad.put("back", "d");
     await good.put("back", "d");
     expect((await shell(`kv undo ${revision}`)).code).to.equal(5);
+    const first = await bad.put("back", "paid");
+    await bad.put("back", "paid");
+    expect((await shell(`kv undo ${first.revision}`)).err)
+      .to.contain("--from-revision")
+      .and.contain("UNDO_CONFLICT");
+    await must(`kv undo ${(await bad.put("back", "wrong")).revision}`);
+    expect((await shell(`kv undo ${first.revision} back`)).code).to.equal(5);
     expect((await must("kv history back --by good --limit 2")).match(/put ./g)).to.deep.equal([
       "put d",
       "put a",
@@ -147,6 +207,8 @@ describe("taking back a bad release (F17)", () => {
     ]);
     for (const rest of ["f/ --all", "f/ --json", "f/lock/"])
       expect(await must(`kv history ${rest} --prefix --deleted`)).to.contain("f/lock/");
+    await good.put("f/20260131094107", "");
+    expect((await shell("kv history f/ --prefix --deleted")).out).to.equal("");
     expect(await json("kv history f/ --prefix")).to.have.keys("entries", "more", "isComplete");
   });
 
@@ -169,6 +231,17 @@ describe("taking back a bad release (F17)", () => {
       { ...counts, waiting: 0 },
       large,
     ]);
+  });
+
+  it("says when a purge's way back could repeat jobs", async () => {
+    const queue = good.queue("busy");
+    await queue.add(1);
+    const worker = queue.work(({ signal }) => once(signal, "abort"), { onError: () => {} });
+    await until("the job runs", async () => (await queue.counts()).active === 1);
+    expect((await shell("queue purge busy --all --yes")).err).to.match(
+      /only once.*\nwarning: workers are running/,
+    );
+    await worker.close();
   });
 
   it("refuses a period that begins before the history", async () => {

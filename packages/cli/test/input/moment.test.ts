@@ -1,5 +1,6 @@
+import { meansYesterday } from "@raftkv/node/internal/moment";
 import { expect } from "chai";
-import { meansYesterday, parseMoment, shownMoment } from "../../dist/input/moment.js";
+import { parseMoment, shownMoment } from "../../dist/input/moment.js";
 
 const NOW = Date.parse("2026-03-29T10:00:00Z");
 
@@ -74,6 +75,8 @@ describe("a time as people type it", () => {
   it("is recognized if only the turn to yesterday keeps it from the future", () => {
     const texts = ["13:00", "11:00Z", "11:00", "yesterday 13:00", "10m", "2026-03-28 13:00"];
     expect(texts.filter((text) => meansYesterday(text, NOW))).to.deep.equal(["13:00", "11:00Z"]);
+    for (const text of ["[13:00:07]", "about 13:00", "at 13:00"])
+      expect(meansYesterday(text, NOW), text).to.equal(true);
   });
 
   it("is printed in a form that means the same", () => {

@@ -214,7 +214,8 @@ export async function revert(
     by: authorOf(options),
     runs: { keepsUndos: toSwitch("keepUndos", options.keepUndos) },
   };
-  const span = await spanOf(context, options);
+  // People give the time of the first bad change, so that millisecond belongs to the period.
+  const span = await spanOf(context, options, 1);
   const query = {
     ...selection,
     revision: 0,
@@ -228,7 +229,10 @@ export async function revert(
     const key = ownKey(context, change.key, asText);
     const read = (revision: number) =>
       valueAt(ownKey(context, change.key, false), { ...requestOptionsOf(options), revision });
-    const [from, to] = await Promise.all([read(change.last ?? change.revision), read(change.revision - 1)]);
+    const [from, to] = await Promise.all([
+      read(change.last ?? change.revision),
+      change.verdict === "expired" ? null : read(change.revision - 1),
+    ]);
     preview.push({ key, from, to });
     bytes += (from?.length ?? 0) + (to?.length ?? 0);
     if (bytes >= PREVIEW_BYTES_MAX) break;
@@ -251,12 +255,13 @@ function ifOld<Page>(ask: () => Promise<Page>): (error: unknown) => Promise<Page
 async function spanOf(
   context: PastContext,
   options: UndeleteOptions,
+  earlierMs = 0,
 ): Promise<Pick<UndoQuery, "fromRevision" | "toRevision">> {
   const { since, until } = options;
   if (since !== undefined && until !== undefined && toTimeMs("until", until) < toTimeMs("since", since))
     throw invalid('"until" is before "since"');
-  const first = since === undefined ? null : await momentOf(context, "since", since, options);
-  if (first !== null && lacksChanges(first)) throw tooEarly(first);
+  const first = since === undefined ? null : await momentOf(context, "since", since, options, earlierMs);
+  if (first !== null && lacksChanges(first)) throw tooEarly(first, earlierMs);
   const last = until === undefined ? null : await momentOf(context, "until", until, options);
   if (last !== null && lacksChanges(last)) throw tooEarly(last);
   return { fromRevision: first === null ? 0 : first.revision + 1, toRevision: last?.revision ?? 0 };
@@ -294,8 +299,9 @@ function momentOf(
   name: string,
   time: Date,
   options: RequestOptions,
+  earlierMs = 0,
 ): Promise<Moment> {
-  return submit(revisionAtCall(toTimeMs(name, time)), options) as Promise<Moment>;
+  return submit(revisionAtCall(Math.max(0, toTimeMs(name, time) - earlierMs)), options) as Promise<Moment>;
 }
 
 /** A time before the cluster's first change is too early to read at, but no change since then is missing. */
@@ -303,11 +309,11 @@ export function lacksChanges({ isTooEarly, revision }: Moment): boolean {
   return isTooEarly && revision > FIRST_REVISION;
 }
 
-export function tooEarly({ nextMs, revision }: Moment): RaftKvError {
+export function tooEarly({ nextMs, revision }: Moment, marginMs = 0): RaftKvError {
   const begins =
     nextMs === null
       ? "no change in the history has a time yet: name a revision"
-      : `the history's times begin at ${new Date(nextMs).toISOString()}: name that time or a later one`;
+      : `the history's times begin at ${new Date(nextMs + marginMs).toISOString()}: name that time or a later one`;
   const older = revision > FIRST_REVISION ? ", or take older data from a backup" : "";
   return new RaftKvError("COMPACTED", begins + older, { floor: revision + 1 });
 }

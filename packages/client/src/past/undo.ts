@@ -17,7 +17,7 @@ const STEP_VALUE_BYTES_MAX = 4 * 1024 * 1024;
 const STEP_KEY_BYTES_MAX = 256 * 1024;
 /** Matches the keys of a queue in any namespace, as docs/reference/queues.md describes them. */
 const QUEUE_KEY =
-  /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|rate|result)\//;
+  /queues\/[^/]+\/v1\/(?:claim|claimed|claimer|control|cron|dead|delay|due|job|payload|progress|quota|rate|result)\//;
 
 /**
  * Why an undo leaves a key alone: it has changed since, its time to live is over, it has or had a lease, it belongs to
@@ -109,7 +109,7 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
       if (verdict === "done") unchanged += 1;
       // A restored job could run twice, or beside its own later state (F15).
       else if (isOfQueue) skipped.push({ key, reason: "queue" });
-      else if (verdict === "restore") wanted.push(change);
+      else if (verdict === "restore" || (verdict === "expired" && isRevert(query))) wanted.push(change);
       else skipped.push({ key, reason: verdict });
     }
     onProgress?.({ checked, total: null, done });

@@ -18,12 +18,12 @@ export function Revert({
   const { error, isBusy, run } = useAction();
   const [asked, ask] = useState<(Result<"period"> & { by: string }) | null>(null);
   const check = onSubmit(({ by = "", since = "", until = "" }) =>
-    run(async () =>
-      ask({
-        ...(await call("period", { since, until: until.trim(), zone: zone(Date.now()) })),
-        by: by.trim(),
-      }),
-    ),
+    run(async () => {
+      const period = ({ sinceMs = Date.now(), untilMs = Date.now() }) =>
+        call("period", { since, until: until.trim(), sinceZone: zone(sinceMs), untilZone: zone(untilMs) });
+      // The second call has the zones of those times, which differ from today's after a change of daylight saving.
+      ask({ ...(await period(await period({}))), by: by.trim() });
+    }),
   );
   return (
     <Panel title="Revert changes">
@@ -38,7 +38,8 @@ export function Revert({
               </span>
             </>
           )}{" "}
-          to what it was before the changes of a period. Later changes stay. Times are in UTC
+          to what it was before the changes of a period. Later changes, locks, queues and streams stay. Times
+          are in UTC
           {zone(Date.now())} unless they name a zone.
         </p>
         <label>

@@ -1,6 +1,6 @@
 import type { SkipReason } from "@raftkv/client/internal";
 import { lacksChanges, readHistory, runUndo, tooEarly } from "@raftkv/client/internal";
-import { AHEAD_MS_MAX, agoMsOf, lastMsOf, momentOf } from "@raftkv/node/internal/moment";
+import { AHEAD_MS_MAX, agoMsOf, lastMsOf, meansYesterday, momentOf } from "@raftkv/node/internal/moment";
 import { prefixRange, singleKey } from "@raftkv/protocol";
 import type { RevisionSummary, UndoQuery } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
@@ -52,7 +52,13 @@ async function takeBack(visitor: Visitor, query: UndoQuery, writes: number) {
   const page = await visitor.read(needs, ({ isWanted, machine, viewer }) =>
     machine.past.checkUndo(query, viewer, isWanted),
   );
-  const { keys, rest, restored, skipped, unchanged } = await runUndo(
+  const {
+    keys,
+    rest,
+    restored,
+    skipped: all,
+    unchanged,
+  } = await runUndo(
     {
       check: () => Promise.resolve({ ...page, next: null }),
       write: (command) => visitor.write(command, "undo"),
@@ -61,8 +67,12 @@ async function takeBack(visitor: Visitor, query: UndoQuery, writes: number) {
     query,
     { isPartial: true, isDryRun: writes === 0, onProgress: null },
   );
+  // A busy queue would bury the keys that a revert leaves wrong.
+  const skipped = all.filter(
+    ({ reason }) => query.revision !== 0 || (reason !== "queue" && reason !== "stream"),
+  );
   const preview = [];
-  for (const { key, last, revision } of rest.slice(0, KEYS_SHOWN)) {
+  for (const { key, last, revision, verdict } of rest.slice(0, KEYS_SHOWN)) {
     const valueAt = async (at: number) => {
       const found = await visitor.read(singleKey(key), ({ store }) => store.get(key, { revision: at }));
       return (
@@ -71,7 +81,7 @@ async function takeBack(visitor: Visitor, query: UndoQuery, writes: number) {
     };
     preview.push({
       key: byteString(key),
-      values: [await valueAt(last ?? revision), await valueAt(revision - 1)],
+      values: [await valueAt(last ?? revision), verdict === "expired" ? null : await valueAt(revision - 1)],
     });
   }
   return {
@@ -112,26 +122,29 @@ const undoKey = defineCall({
     takeBack(visitor, { range: singleKey(key), ...ofRevision(revision) }, writes),
 });
 
-/** Turns two typed times into revisions, so that a revert writes what its check has shown. `zone` is the browser's. */
+/** Turns two typed times into revisions, so that a revert writes what its check has shown. The zones are the browser's. */
 const period = defineCall({
   kind: "read",
-  takes: { since: "text", until: "text", zone: "text" },
-  async run(visitor, { since, until, zone }) {
-    const parse = (text: string): number => {
+  takes: { since: "text", until: "text", sinceZone: "text", untilZone: "text" },
+  async run(visitor, { since, sinceZone, until, untilZone }) {
+    const parse = (text: string, zone: string): number => {
       const timeMs = text.length > TIME_CHARACTERS_MAX ? Number.NaN : momentOf(text, Date.now(), zone);
-      if (timeMs <= Date.now() + AHEAD_MS_MAX) return timeMs;
+      if (timeMs <= Date.now() + AHEAD_MS_MAX && !meansYesterday(text, Date.now(), zone)) return timeMs;
       throw new Refusal(
         "INVALID_ARGUMENT",
         `"${text}" is not a past time, such as 10m, 09:41 or 2026-01-31 09:41`,
       );
     };
-    const [sinceMs, untilMs] = [parse(since), until === "" ? null : parse(until) + lastMsOf(until)];
+    const [sinceMs, untilMs] = [
+      parse(since, sinceZone),
+      until === "" ? null : parse(until, untilZone) + lastMsOf(until),
+    ];
     if (untilMs !== null && untilMs < sinceMs)
       throw new Refusal("INVALID_ARGUMENT", "the period ends before it begins");
     const at = (timeMs: number) =>
       visitor.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
-    const [first, last] = [await at(sinceMs), await at(untilMs ?? Infinity)];
-    if (lacksChanges(first)) throw new Refusal("COMPACTED", tooEarly(first).message);
+    const [first, last] = [await at(sinceMs - 1), await at(untilMs ?? Infinity)];
+    if (lacksChanges(first)) throw new Refusal("COMPACTED", tooEarly(first, 1).message);
     const span = {
       fromRevision: first.revision + 1,
       toRevision: last.revision,

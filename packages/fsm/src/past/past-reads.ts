@@ -119,13 +119,14 @@ export class PastReads {
       const changes: CheckedChange[] = [];
       let [keyBytes, valueBytes, visited] = [0, 0, 0];
       let isAbandoned = false;
+      const undoer = query.runs && /^undo:(.+)/.exec(query.by ?? "")?.[1];
       const search: Search = {
         past,
         toRevision: revision,
         isSelected: (change) =>
           change.modRevision <= revision &&
-          isBy(this.#meaning(past, change, viewer).author, query.by) &&
-          !(query.runs?.keepsUndos === true && isOfUndo(past.stampOf(change))),
+          isBy(this.#meaning(past, change, viewer).author, undoer ?? query.by) &&
+          (isOfUndo(past.stampOf(change)) ? query.runs?.keepsUndos !== true : undoer === undefined),
         async back(from, to) {
           visited += 1;
           await past.pause();
@@ -145,7 +146,8 @@ export class PastReads {
         if (isAbandoned) return { revision, changes, next: key };
         if (run === null) continue;
         const { bytes, verdict } = judge({ key, ...run }, past, state, state.logTimeMs);
-        const isDenied = verdict === "restore" && rights.toUndo(key) !== null;
+        const writes = verdict === "restore" || (verdict === "expired" && run.last !== undefined);
+        const isDenied = writes && rights.toUndo(key) !== null;
         changes.push({ key, ...run, verdict: isDenied ? "denied" : verdict, bytes });
         keyBytes += key.length;
         valueBytes += bytes;

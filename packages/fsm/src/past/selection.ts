@@ -55,21 +55,15 @@ export async function lastRun(latest: Version, { back, isSelected, past }: Searc
   return isOverwritten ? { revision: first } : { revision: first, last: last.modRevision };
 }
 
-/**
- * Extends a change to the key's last one, if an undo has returned the key to it, or if its author has only repeated it.
- * The undo of a repetition writes nothing, so a repetition would otherwise stay in the way for good.
- */
+/** Extends a change to the key's last one, if that is an undo which has returned the key to it. */
 export async function runFrom(own: Version, { back, past }: Search): Promise<Run> {
-  const [revision, author] = [own.modRevision, past.stampOf(own)];
+  const revision = own.modRevision;
   const last = past.lastChange(past.keyOf(own), past.revision);
-  if (last === null || last.modRevision === revision) return { revision };
-  for (let change: Version | null = last; change !== null && isSameState(past, own, change);) {
-    const stamp = past.stampOf(change);
-    if (change.modRevision === revision || isOfUndo(stamp)) return { revision, last: last.modRevision };
-    if (author === null || stamp?.client !== author.client || stamp.user !== author.user) break;
-    change = await back(change, change.modRevision - 1);
-  }
-  return { revision };
+  if (last === null || !isOfUndo(past.stampOf(last)) || !isSameState(past, own, last)) return { revision };
+  let next: Version | null = last;
+  while (next !== null && next.previous > revision) next = await back(next, next.previous);
+  // If the next write repeated the value, the undo has returned to that write, which may be a good one.
+  return next === null || isSameState(past, own, next) ? { revision } : { revision, last: last.modRevision };
 }
 
 function isSameState(past: Past, one: Version, other: Version): boolean {

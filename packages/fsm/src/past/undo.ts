@@ -9,6 +9,7 @@ import { wrongRoute } from "../state/catalog-change.js";
 import { dueTimeOf, isDueMark } from "../state/lease-numbers.js";
 import type { MachineState } from "../state/machine-state.js";
 import { hasChunkShape } from "../stream/chunk.js";
+import { isOfExpiry } from "./stamps.js";
 
 /** One undo restores values of at most this size, unless it has only one key. */
 const UNDO_BYTES_MAX = 4 * 1024 * 1024;
@@ -44,7 +45,9 @@ export function judge(change: KeyChange, past: Past, state: MachineState, logTim
       ? wanted === null
       : now.lease === wanted?.lease && compareBytes(valueOf(now), wanted.value) === 0;
   if (isDone) return only("done");
-  if (last.modRevision !== expected) return only("changed");
+  // An expiry protects nothing, even if it comes between the check and the write (F17).
+  const hasExpired = last.previous === change.last && isOfExpiry(past.stampOf(last));
+  if (last.modRevision !== expected && !hasExpired) return only("changed");
   if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return only("stream");
   if (isLeased(now) || isLeased(before)) return only("lease");
   const dueMs = dueTimeOf(before?.lease ?? 0);
@@ -79,7 +82,10 @@ export async function loadUndo(
     readBytes += one.bytes;
     if ((bytes > UNDO_BYTES_MAX || readBytes > READ_BYTES_MAX) && changes.length > 1)
       return refused("TOO_LARGE", { undoBytesMax: UNDO_BYTES_MAX });
-    judged.push(one);
+    // The key would be gone without the run of changes, so it is deleted.
+    judged.push(
+      one.verdict === "expired" && change.last !== undefined ? { ...one, verdict: "restore" } : one,
+    );
     await past.pause(true);
   }
   return judged;

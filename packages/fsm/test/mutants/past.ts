@@ -31,8 +31,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "known.revision += 0;",
   ]),
   inUndo("F14", "an undo reverses a later deletion", [
-    "if (last.modRevision !== expected)",
-    "if (last.modRevision !== expected && now !== null)",
+    "expected && !hasExpired",
+    "expected && !hasExpired && now !== null",
   ]),
   inUndo("F14", "an undo reverts the floor's own revision", [
     "revision <= past.floor",

@@ -99,6 +99,11 @@ export function momentOf(pasted: string, nowMs: number, localZone?: string): num
   return daysAgo(isYesterday ? 1 : 0);
 }
 
+/** Returns whether the text is only a time of day, and one that has not come yet today. */
+export function meansYesterday(pasted: string, nowMs: number, localZone?: string): boolean {
+  return momentOf(`today ${bare(pasted)}`, nowMs, localZone) > nowMs + AHEAD_MS_MAX;
+}
+
 function clockOf(hour = "0", rest = "", half = ""): string {
   if (half !== "" && (Number(hour) < 1 || Number(hour) > 12)) return "invalid";
   const hours = half === "" ? Number(hour) : (Number(hour) % 12) + (/^p/i.test(half) ? 12 : 0);

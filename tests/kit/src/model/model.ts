@@ -47,6 +47,7 @@ export class Model {
   alarms: readonly Alarm[] = [];
   /** The keys as of each revision that changed one, oldest first. */
   readonly #past: { readonly revision: number; readonly keys: ModelKeys }[] = [];
+  readonly #expiryRevisions = new Set<number>();
   /** The chosen ids of the leases that have a handle. */
   readonly #ids = new Map<number, bigint>();
   settings: Settings = DEFAULT_SETTINGS;
@@ -141,6 +142,8 @@ export class Model {
       const result = this.#carryOut(command, envelope.session, this.#world(keys, streams, chunksMax));
       this.#checkLeaseKeys(keys);
       if (this.keys.changed) this.#past.push({ revision: ++this.revision, keys: this.keys });
+      if (this.keys.changed && (command.kind === "expire" || command.kind === "clock"))
+        this.#expiryRevisions.add(this.revision);
       return result;
     } catch (error) {
       this.keys = keys;
@@ -200,7 +203,12 @@ export class Model {
       }
       case "undo": {
         this.#checkRoutes(command.changes.map(({ key }) => rangeOfKey(key)));
-        const verdicts = undo(command, world, (key) => this.#lastChange(key));
+        const verdicts = undo(
+          command,
+          world,
+          (key) => this.#lastChange(key),
+          (at) => this.#expiryRevisions.has(at),
+        );
         return { kind: "undo", revision: now(), verdicts };
       }
       case "revisionRaise":

@@ -8,13 +8,19 @@ export function undo(
   { changes, isPartial }: Undo,
   world: World,
   lastChange: (key: Uint8Array) => number,
+  isExpiry: (revision: number) => boolean,
 ): UndoVerdict[] {
-  const verdicts = changes.map((change) => undoVerdict(change, world, lastChange(change.key)));
+  const checked = changes.map((change) =>
+    undoVerdict(change, world, lastChange(change.key), isExpiry(lastChange(change.key))),
+  );
+  const verdicts = checked.map((verdict, at) =>
+    verdict === "expired" && changes[at]?.last !== undefined ? "restore" : verdict,
+  );
   if (!isPartial && verdicts.some((verdict) => verdict !== "restore" && verdict !== "done")) return verdicts;
   for (const [at, { key, revision }] of changes.entries()) {
     if (verdicts[at] !== "restore") continue;
     const wanted = world.keysAt(revision - 1).get(key);
-    if (wanted === null) world.keys.delete(key);
+    if (wanted === null || checked[at] === "expired") world.keys.delete(key);
     else world.keys.put(key, wanted.value, wanted.lease, world.revision);
   }
   return verdicts;
@@ -24,12 +30,15 @@ export function undoVerdict(
   { key, last, revision }: KeyChange,
   world: Pick<World, "elapsedMs" | "floor" | "keys" | "keysAt" | "streams">,
   lastChange: number,
+  isExpiry: boolean,
 ): UndoVerdict {
   if (revision <= world.floor) return "compacted";
   if (lastChange < revision) return "changed";
   const [now, wanted] = [world.keys.get(key), world.keysAt(revision - 1).get(key)];
   if (stateOf(now) === stateOf(wanted)) return "done";
-  if (lastChange !== (last ?? revision)) return "changed";
+  const hasExpired =
+    isExpiry && last !== undefined && world.keysAt(lastChange - 1).get(key)?.modRevision === last;
+  if (lastChange !== (last ?? revision) && !hasExpired) return "changed";
   if (parseChunkKey(key) !== null || world.streams.owns(key)) return "stream";
   if ([now, wanted].some((kv) => kv !== null && kv.lease !== 0 && !isDue(kv.lease))) return "lease";
   if (wanted === null || !isDue(wanted.lease) || wanted.lease - DUE > world.elapsedMs) return "restore";

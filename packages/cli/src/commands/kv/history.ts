@@ -116,7 +116,11 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
         client.history<Uint8Array>(keys, { ...since, ...by, toRevision, limit, deleted: argv.deleted, fold });
       let found = await read(!argv.json && !argv.all && !isOneKey);
       // Somebody who names only the keys of a queue or lock wants to see them.
-      if (found.hasFolded && found.entries.length === 0 && argv.key) found = await read(false);
+      if (found.hasFolded && found.entries.length === 0 && argv.key) {
+        const all = await read(false);
+        const hasJobs = all.entries.some((entry) => Buffer.concat(entry.keys).includes("queues/"));
+        if (!hasJobs || argv.key.includes("queues")) found = all;
+      }
       const texts: string[] = [];
       for (const entry of argv.json ? [] : found.entries)
         texts.push(

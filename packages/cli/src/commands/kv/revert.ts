@@ -8,11 +8,11 @@ import { findEndpoints } from "../../connect/endpoints.js";
 import { shownBytes } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keyRangeOf } from "../../input/key-arguments.js";
-import { isTimeAgo } from "../../input/moment.js";
+import { isTimeAgo, shownMoment } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, sayTable } from "../../output/output.js";
-import { shortened } from "./history.js";
+import { authorText, shortened } from "./history.js";
 import { rangeOptions } from "./options.js";
 import { RevertNote } from "./revert-note.js";
 import type { Begun, Span } from "./revert-note.js";
@@ -31,6 +31,10 @@ type Preview = RevertResult<Uint8Array>["preview"];
 
 /** Long values are shown from this many bytes before their first difference. */
 const CONTEXT_BYTES = 20;
+/** A write this shortly before the period may belong to the same accident. */
+const NEAR_MS = 300_000;
+/** The search for later writes looks past this many of the revert's own. */
+const OWN_REVISIONS_MAX = 200;
 
 function revisionsOf({ fromRevision, since, toRevision, until }: RevertArguments): Span {
   if ((since === undefined) === (fromRevision === undefined))
@@ -78,6 +82,34 @@ function jsonOf({ from, key, to }: Preview[number]): object {
   };
 }
 
+/** A period that cuts a release in two leaves bad values, or even restores them. */
+async function* writesAround(
+  client: Client,
+  keys: ReturnType<typeof keyRangeOf>,
+  { since, toRevision, by }: Span & { readonly by: string | undefined },
+  ownName: string,
+): AsyncGenerator<string> {
+  const near = {
+    ...(by !== undefined && { by }),
+    ...(since && { since: new Date(Math.max(0, +since - NEAR_MS)) }),
+    fold: true,
+  };
+  const writes = async (page: { limit: number; toRevision?: number }) =>
+    (await client.history(keys, { ...near, ...page })).entries.filter(
+      ({ author }) => author?.kind === "client" || author?.kind === "hidden",
+    );
+  // The history may begin within the period.
+  const start = since && (await client.revisionAt(new Date(+since - 1)).catch(() => undefined));
+  const [before] = start === undefined ? [] : await writes({ limit: 1, toRevision: start });
+  if (before?.time)
+    yield `${authorText(before.author)} also wrote just before the period, at ${shownMoment(before.time)}: if that was bad too, revert with an earlier --since`;
+  if (toRevision === undefined) return;
+  const newest = await writes({ limit: by === undefined ? OWN_REVISIONS_MAX : 1 });
+  const after = newest.find(({ author, revision }) => revision > toRevision && author?.client !== ownName);
+  if (after !== undefined)
+    yield `${authorText(after.author)} also wrote after the period: if that is the bad release, stop it and revert again`;
+}
+
 async function revert(context: Context, argv: RevertArguments): Promise<ExitCode> {
   const keys = keyRangeOf(argv);
   const { by, ...times } = selectionOf(argv);
@@ -95,16 +127,17 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
   let note = null as RevertNote | null;
   let interrupted = null as Begun | null;
   let preview: Preview = [];
+  let revision = 0;
 
   const send = async (client: Client, options: UndoOptions) => {
     const cluster = findEndpoints(argv.endpoints, context.env, context.cwd).map(({ address }) => address);
     const typed = [argv.since, argv.until, argv.fromRevision, argv.toRevision];
     note = new RevertNote(context, { subject: [cluster, keys, by], typed });
     interrupted = note.read(span);
-    if (interrupted !== null) tell("this continues an interrupted revert, and selects the same changes");
     span = interrupted?.span ?? span;
+    if (interrupted !== null) tell(`this continues an interrupted revert: ${fixedLine()}`);
     sayTimes(context, span);
-    const { revision } = await client.getRange(keys, { limit: 1, keysOnly: true });
+    ({ revision } = await client.getRange(keys, { limit: 1, keysOnly: true }));
     if (span.until === undefined && span.toRevision === undefined) span = { ...span, toRevision: revision };
     let isNoted = argv.dryRun || interrupted !== null;
     const onProgress: UndoOptions["onProgress"] = (now) => {
@@ -121,24 +154,19 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
       onProgress,
     });
     ({ preview } = result);
-    if (by !== undefined && result.skipped.some(({ reason }) => reason === "changed")) {
-      const [newest] = (await client.history(keys, { by, limit: 1, fold: true })).entries;
-      if (
-        newest !== undefined &&
-        newest.revision > (span.toRevision ?? Infinity) &&
-        newest.author?.client !== ownName
-      )
-        tell("warning: this author still writes: if that is the bad release, stop it and revert again");
-    }
+    for await (const line of writesAround(client, keys, { ...span, by }, ownName)) tell(`warning: ${line}`);
     return result;
   };
-  const result = await run(context, argv, send, fixedLine);
+  const result = await run(context, argv, send, fixedLine).catch((error: { code?: string }) => {
+    if (error.code === "COMPACTED" || error.code === "NOT_UPGRADED") note?.remove();
+    throw error;
+  });
   if (!argv.dryRun) note?.remove();
   if (!argv.json && (result.rest?.length ?? 0) > 0) tell(`to select the same changes again: ${fixedLine()}`);
 
   const [fromRevision, toRevision] = [
     interrupted === null ? result.revisions[0] : interrupted.revision + 1,
-    result.revisions.at(-1),
+    result.revisions.at(-1) ?? revision,
   ];
   if (!argv.json && preview.length > 0) {
     await sayTable(
@@ -150,8 +178,8 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
       tell(`and ${counted(result.restored - preview.length, "more key")}`);
     tell(`to do exactly this: ${fixedLine()}`);
   }
-  if (!argv.json && fromRevision !== undefined && toRevision !== undefined) {
-    const own = flagsOf({ fromRevision, toRevision }, ownName);
+  if (!argv.json && !argv.dryRun && fromRevision !== undefined && fromRevision <= toRevision) {
+    const own = flagsOf({ fromRevision, toRevision }, `undo:${ownName}`);
     tell(`to undo this: ${lineOnKeys(context, argv, "revert", own)}`);
   }
   const hints = [
@@ -173,7 +201,7 @@ export function revertCommand(parser: Argv, chosen: Chosen): Argv {
     "take back all changes of a period, such as a bad release's",
     (command) =>
       revertOptions(rangeOptions(command, STEP_TIMEOUT))
-        .option("since", textOption("the changes after this time: 10m, 09:41"))
+        .option("since", textOption("the changes from this time on: 10m, 09:41"))
         .option("until", textOption("only changes up to this time"))
         .option("by", textOption("only changes by this user, client name or address"))
         .option("from-revision", textOption("the first revision, in place of --since"))

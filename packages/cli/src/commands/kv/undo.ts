@@ -1,4 +1,5 @@
 import type { Client, SkipReason, UndoOptions, UndoResult } from "@raftkv/client";
+import { meansYesterday } from "@raftkv/node/internal/moment";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
@@ -10,7 +11,7 @@ import { shownBytes, textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
-import { meansYesterday, parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
+import { parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
@@ -133,7 +134,7 @@ export async function report(
     for (const { key, reason } of listed)
       await sayChunk(
         context,
-        `${isConflict ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`,
+        `${isConflict && own?.stops({ key, reason }) !== false ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`,
       );
     const named = restored === 0 ? "" : ` (${someKeys(keys, restored, argv.keyEncoding)})`;
     const parts = [
@@ -163,6 +164,8 @@ async function undo(
   const revision = wholeNumber("REVISION", argv.revision, 1);
   const keys = range(argv);
   const result = await run(context, argv, (client, options) => client.undo(revision, { ...options, keys }));
+  if (!argv.json && !argv.partial && result.skipped.some(({ reason }) => reason === "changed"))
+    context.err.write(`\`kv revert KEY --from-revision ${revision}\` takes back a key's later changes too\n`);
   return report(
     context,
     argv,
@@ -179,7 +182,7 @@ export function selectionOf(argv: UndeleteArguments): { since?: Date; until?: Da
     if (text === undefined) continue;
     const moment = name === "since" ? parsePastMoment("--since", text) : parseLastMoment("--until", text);
     // A time that was meant in another zone could otherwise take back a whole day's changes.
-    if (meansYesterday(text))
+    if (meansYesterday(textArgument(`--${name}`, text), Date.now()))
       throw usageError(
         `--${name} ${text} has not come yet today: add a zone or a date, or write "yesterday ${text}"`,
       );

@@ -93,16 +93,24 @@ export async function purge(
   if (argv.all && argv.done) throw usageError("give at most one of --all and --done");
   const which = argv.all ? "all" : argv.done ? "done" : "dead";
   const removed = await withQueue(context, argv, async (queue, hint, client) => {
-    if (argv.yes) {
-      const wayBack = argv.json ? null : await unpurgeLine(context, argv, client, which);
-      const count = await queue.purge(which);
-      if (count > 0 && wayBack !== null) context.err.write(`to bring the jobs back: ${wayBack}\n`);
-      if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
-      return count;
-    }
     const counts = await queue.status();
     const states =
       which === "all" ? [...STATES, ...(counts.done > 0 ? (["done"] as const) : [])] : ([which] as const);
+    if (argv.yes) {
+      // The line comes first, because a purge can fail half way.
+      if (!argv.json && states.some((state) => counts[state] > 0)) {
+        context.err.write(
+          `run this only once to bring the jobs back: ${await unpurgeLine(context, argv, client, which)}\n`,
+        );
+        if (argv.all && counts.active + (counts.paused ? 0 : counts.workers) > 0)
+          context.err.write(
+            "warning: workers are running, and that command would repeat the jobs that they finish during the purge\n",
+          );
+      }
+      const count = await queue.purge(which);
+      if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
+      return count;
+    }
     const jobs = states.map((state) => `${counts[state]} ${state}`).join(", ");
     throw new CliError(
       "NOT_CONFIRMED",

@@ -8,7 +8,7 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "encodeInto(call.command, forwardedEnvelope({ user: call.user, client: typeof call.client === 'number' && call.client > 4 ? call.client - 1 : call.client }),",
   ]),
   mutant("F14", "an undo reverses a later change", "fsm/src/past/undo.ts", [
-    '  if (last.modRevision !== expected) return only("changed");\n',
+    '  if (last.modRevision !== expected && !hasExpired) return only("changed");\n',
     "",
   ]),
   mutant("F14", "the client writes the rest of an undo that has a conflict", "client/src/past/undo.ts", [
@@ -48,12 +48,12 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "this.client += 0",
   ]),
   mutant("F17", "an undo steps over any other undo", "fsm/src/past/selection.ts", [
-    "change !== null && isSameState(past, own, change)",
-    "change !== null",
+    " || !isSameState(past, own, last)",
+    "",
   ]),
   mutant("F17", "a revert selects the undos that it should keep", "fsm/src/past/past-reads.ts", [
-    "query.runs?.keepsUndos === true",
-    "query.runs?.keepsUndos === false",
+    "query.runs?.keepsUndos !== true",
+    "query.runs?.keepsUndos !== false",
   ]),
   mutant("A10", "a user sees the names of others", "fsm/src/past/stamps.ts", [
     "if (!maySee && viewer.isOwner !== true)",

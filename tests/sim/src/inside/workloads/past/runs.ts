@@ -1,7 +1,6 @@
 // The model of F17. It goes forwards through a key's changes, where the state machine searches backwards.
 import { stateOf } from "@raftkv/kit/model";
 import type { KeyChange } from "@raftkv/protocol";
-import { agrees } from "../../ledger/agrees.js";
 import type { Ledger } from "../../ledger/ledger.js";
 import type { Stamped } from "../../ledger/stamps.js";
 
@@ -30,6 +29,10 @@ export function isUndo({ step }: Stamped): boolean {
   return step.command?.kind === "undo";
 }
 
+export function isExpiry(one: Stamped | undefined): boolean {
+  return one?.author?.kind === "expiry" || one?.author?.kind === "leaseExpiry";
+}
+
 function leaveSame(key: Uint8Array, one: Stamped, other: Stamped): boolean {
   return stateOf(one.step.keys.get(key)) === stateOf(other.step.keys.get(key));
 }
@@ -50,7 +53,7 @@ export function runOfRevert(
         ...then,
         undone: then.undone || (changes.slice(origin + 1, at).find(isSelected)?.step.revision ?? 0),
       });
-    } else if (one.author?.kind === "expiry" || one.author?.kind === "leaseExpiry") after.push(now);
+    } else if (isExpiry(one)) after.push(now);
     else after.push({ ...CLEAN, overwritten: now.inForce || now.undone || now.overwritten });
   }
   const { inForce, overwritten, undone } = after.at(-1) ?? CLEAN;
@@ -60,11 +63,7 @@ export function runOfRevert(
 }
 
 export function runOfUndo(key: Uint8Array, own: Stamped, later: readonly Stamped[]): Run {
-  const isInForce = later.reduce(
-    (was, one) =>
-      leaveSame(key, own, one) && (isUndo(one) || (was && !isUndo(own) && agrees(own.author, one.author))),
-    true,
-  );
-  const last = later.at(-1)?.step.revision;
-  return { revision: own.step.revision, ...(isInForce && last !== undefined && { last }) };
+  const [next, last] = [later[0], later.at(-1)];
+  const isInForce = next && last && !leaveSame(key, own, next) && isUndo(last) && leaveSame(key, own, last);
+  return { revision: own.step.revision, ...(isInForce && { last: last.step.revision }) };
 }

@@ -7,7 +7,7 @@ import type { Step } from "../../ledger/ledger.js";
 import { seenBy } from "../../ledger/stamps.js";
 import type { Stamped } from "../../ledger/stamps.js";
 import { lacksChanges, placesOf } from "./reads.js";
-import { changesOf, isUndo, runOfRevert, runOfUndo } from "./runs.js";
+import { changesOf, isExpiry, isUndo, runOfRevert, runOfUndo } from "./runs.js";
 import type { Run } from "./runs.js";
 import {
   AUTHORS,
@@ -138,7 +138,9 @@ export function revert(scene: Scene, actor: Actor): Promise<void> {
     isBy(seenBy(viewerOf(actor), one.author), filter.by) && !(filter.keepUndos === true && isUndo(one));
   const mean = (from: Step): Meaning => {
     const at = (revision: number) => [{ revision, isTooEarly: false }];
-    const afters = filter.since ? placesOf(scene, since, from) : at(fromRevision - 1);
+    const afters = filter.since
+      ? placesOf(scene, new Date(Math.max(0, +since - 1)), from)
+      : at(fromRevision - 1);
     const ends = filter.until ? placesOf(scene, until, from) : filter.toRevision ? at(toRevision) : [];
     // A key's runs change only when the key does.
     const known = new Map<string, Run[]>();
@@ -236,12 +238,11 @@ async function takeBack(
     claims.byRevision.set(revision, claim);
     if (step.index > examiner.known.index) examiner.known = step;
     for (const { key } of step.changes) {
-      const reverted = ledger.stamps.lastChange(key, revision - 1)?.step.revision ?? 0;
       const sent =
         step.command?.kind === "undo"
           ? step.command.changes.find((one) => textOf(one.key) === textOf(key))
           : undefined;
-      const run = `${sent?.revision} to ${reverted}`;
+      const run = `${sent?.revision} to ${sent?.last ?? sent?.revision}`;
       demand(options.get(textOf(key))?.selected.has(run) === true, `reverses revisions ${run}`);
       written.push(textOf(key));
     }
@@ -289,8 +290,16 @@ function optionsOf(
       }
     for (const run of runs.values()) {
       const world = { ...state, keysAt: (at: number) => model.keysAt(at) };
-      const lastChange = stamps.lastChange(key, state.revision)?.step.revision ?? 0;
-      const verdict = run.revision === 0 ? "none" : undoVerdict({ key, ...run }, world, lastChange);
+      const last = stamps.lastChange(key, state.revision);
+      const verdict =
+        run.revision === 0
+          ? "none"
+          : undoVerdict({ key, ...run }, world, last?.step.revision ?? 0, isExpiry(last));
+      // The write of a run deletes such a key, and only the check of an undo skips it.
+      if (verdict === "expired" && run.last !== undefined && name !== QUEUE_KEY) {
+        verdicts.add("restore");
+        if (meaning.tolerated !== undefined) continue;
+      }
       if (name === QUEUE_KEY && verdict === "done" && meaning.tolerated !== undefined) verdicts.add("none");
       else verdicts.add(name === QUEUE_KEY && verdict !== "none" && verdict !== "done" ? "queue" : verdict);
     }
