@@ -10,7 +10,7 @@ const LATE_MS_MAX = 20;
 /** A lock request that gives up waits half a second for its lease to be revoked. */
 const LEAVING_MS = 500;
 /** These calls have a deadline for each page or attempt, or run the caller's code. */
-const UNTIMED = new Set(["getRange", "history", "stm", "undelete", "undo", "withLock"]);
+const UNTIMED = new Set(["getRange", "history", "revert", "stm", "undelete", "undo", "withLock"]);
 /** In this share of the seeds, the client library gets the address of a load balancer and no other (C13). */
 const ONE_ADDRESS_SHARE = 0.25;
 
