@@ -2,6 +2,8 @@ import { AHEAD_MS_MAX, agoMsOf, lastMsOf, momentOf } from "@raftkv/node/internal
 import { usageError } from "../base/errors.js";
 import { unescapeText } from "./arguments.js";
 
+export { meansYesterday } from "@raftkv/node/internal/moment";
+
 /**
  * Parses a point in time and returns Unix milliseconds. It accepts a relative time (`10m`), a date, a time of day or
  * both (local unless there is a zone), Unix seconds after `@`, or Unix milliseconds as printed by `--json`.

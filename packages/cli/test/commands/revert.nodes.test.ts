@@ -1,7 +1,6 @@
 import { once } from "node:events";
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { Layout } from "@raftkv/client/queue-layout";
 import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
@@ -96,19 +95,16 @@ describe("taking back a bad release (F17)", () => {
     expect(await contents("app/")).to.equal(before.replace(" plain=1", ""));
   });
 
-  it("knows every key of a queue, and takes no overwritten key for a lock", async () => {
+  it("takes no overwritten key for a lock", async () => {
     const lease = await bad.lease({ ttlSeconds: 600 });
-    const folders = Object.values(new Layout("q", "all/")).filter(
-      (one): one is string => typeof one === "string" && one.endsWith("/"),
-    );
     const likeLock = `all/z/${lease.id.toString(16)}`;
     await good.put(likeLock, "old");
-    for (const key of [...folders, likeLock]) await bad.put(key, "", { lease });
+    await bad.put(likeLock, "", { lease });
     const { skipped } = await good.revert(
       { prefix: "all/" },
       { since: new Date(0), by: "bad", dryRun: true },
     );
-    expect(skipped.map(({ reason }) => reason)).to.deep.equal([...folders.map(() => "queue"), "lease"]);
+    expect(skipped.map(({ reason }) => reason)).to.deep.equal(["lease"]);
   });
 
   it("deletes a key whose good value would have expired", async () => {

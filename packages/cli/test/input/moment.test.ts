@@ -1,6 +1,5 @@
-import { meansYesterday } from "@raftkv/node/internal/moment";
 import { expect } from "chai";
-import { parseMoment, shownMoment } from "../../dist/input/moment.js";
+import { meansYesterday, parseMoment, shownMoment } from "../../dist/input/moment.js";
 
 const NOW = Date.parse("2026-03-29T10:00:00Z");
 

@@ -1,5 +1,4 @@
 import type { Client, SkipReason, UndoOptions, UndoResult } from "@raftkv/client";
-import { meansYesterday } from "@raftkv/node/internal/moment";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";
@@ -11,7 +10,7 @@ import { shownBytes, textArgument } from "../../input/byte-text.js";
 import type { Encoding } from "../../input/byte-text.js";
 import { keysOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
-import { parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
+import { meansYesterday, parseLastMoment, parsePastMoment, shownMoment } from "../../input/moment.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { flagOption, textOption } from "../../input/shared-options.js";
 import { bytesFields, say, sayChunk, sayJson } from "../../output/output.js";
