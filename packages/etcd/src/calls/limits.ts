@@ -13,6 +13,11 @@ const DEPTH_MAX = 256;
 /** The services enforce much lower limits on user names, passwords and URLs. */
 const TEXT_BYTES_MAX = 64 * 1024;
 
+const CONNECTION_WINDOW_BYTES_MIN = 4 * 1024 * 1024;
+const CONNECTION_WINDOW_BYTES_MAX = 16 * 1024 * 1024;
+/** The connections with wide stream windows may overshoot by this share of `maxPartialBytes` together. */
+const WIDE_SHARE = 1 / 4;
+
 export interface FieldLimits {
   /** The limit for all byte fields except values. It is the key limit plus 1, as a range end may be a key plus "\0". */
   readonly keyBytes: number;
@@ -28,6 +33,8 @@ export interface ServerLimits {
   readonly messageBytes: number;
   /** The total size of the long messages that a connection may receive at once. See `LongMessages`. */
   readonly longMessagesBytes: number;
+  /** The number of connections that may have a `WideWindow` at once. */
+  readonly wideConnections: number;
   /** A connection's requests are not dispatched while this many bytes of finished responses are unread. */
   readonly backlogBytes: number;
   readonly allCalls: number;
@@ -36,6 +43,11 @@ export interface ServerLimits {
 }
 
 export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
+  const longMessagesBytes = Math.floor(options.maxInflightBytes / 2);
+  const connectionWindowBytes = Math.min(
+    Math.max(CONNECTION_WINDOW_BYTES_MIN, longMessagesBytes, options.http2WindowBytes),
+    CONNECTION_WINDOW_BYTES_MAX,
+  );
   return {
     fields: {
       keyBytes: options.maxKeyBytes + 1,
@@ -46,12 +58,14 @@ export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
       streams: options.grpcConnectionCalls,
       headerBytes: options.http2HeaderBytes,
       windowBytes: options.http2WindowBytes,
+      connectionWindowBytes,
       controlFrames: options.http2ControlFrames,
       handshakeMs: options.handshakeTimeoutMs,
     },
     decode: { depth: DEPTH_MAX, parts: options.grpcMessageParts },
     messageBytes: options.etcdRequestBytes + OVERHEAD_BYTES,
-    longMessagesBytes: options.maxInflightBytes / 2,
+    longMessagesBytes,
+    wideConnections: Math.floor((WIDE_SHARE * options.maxPartialBytes) / connectionWindowBytes),
     backlogBytes: options.maxUnreadBytes / 8,
     allCalls: options.grpcAllCalls,
     silenceMs: options.clientSilenceMs,

@@ -91,6 +91,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     while (this.#hasMessage(received) && this.mayDispatch()) {
       const bytes = received.view().subarray(0, this.#wantedBytes);
       received.drop(bytes.length);
+      if (this.#isLong) this.connection.longMessageArrived();
       this.#leaveLong();
       if (this.method.kind !== "duplex") this.#received = null;
       else this.connection.worked(MESSAGE_WORK_BYTES);

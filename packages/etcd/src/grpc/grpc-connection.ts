@@ -15,6 +15,7 @@ import type { Streams } from "../http2/streams.js";
 import { GrpcCall } from "./grpc-call.js";
 import { LongMessages } from "./long-messages.js";
 import { trailersOf } from "./response-headers.js";
+import { WideWindow } from "./wide-window.js";
 import { CALL_WORK_BYTES } from "../calls/served-call.js";
 import { CANCELED, ServedConnection } from "../calls/served-connection.js";
 import type { Shared } from "../calls/served-connection.js";
@@ -36,6 +37,7 @@ export interface GrpcConnectionOptions {
   readonly jsonRoute: (url: string) => ServedRoute | undefined | null;
   /** If not null, every call fails with this status. */
   readonly refusal: Status | null;
+  readonly widePermits: { free: number };
   readonly onDirty: (connection: GrpcConnection) => void;
 }
 
@@ -45,6 +47,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly longMessages: LongMessages;
   readonly #options: GrpcConnectionOptions;
   readonly #http2: Http2Connection;
+  readonly #wide: WideWindow;
   readonly #mayBeBrowser: boolean;
   /** The non-gRPC requests, each mapped to its gateway call if it has one. */
   readonly #exchanges = new Map<Http2Exchange, GatewayCall | null>();
@@ -60,6 +63,9 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.#http2 = new Http2Connection(socket, limits.http2, options.shared.streams, this);
     this.streams = this.#http2.streams;
     this.longMessages = new LongMessages(limits.longMessagesBytes);
+    const wideBytes = Math.min(limits.messageBytes, limits.longMessagesBytes);
+    this.#wide = new WideWindow(this.streams, wideBytes, options.widePermits);
+    socket.once("close", () => this.#wide.close());
   }
 
   get unsentBytes(): number {
@@ -104,7 +110,13 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
 
   buffered(grownBytes: number): void {
     this.#keptBytes += grownBytes;
-    if (grownBytes > 0) this.host.received(grownBytes);
+    if (grownBytes <= 0) return;
+    if (this.#isCrowded) this.#wide.narrow();
+    this.host.received(grownBytes);
+  }
+
+  longMessageArrived(): void {
+    if (!this.#isCrowded) this.#wide.use(this.#http2.lastReadAtMs);
   }
 
   bodyReceived(bytes: number, workBytes: number): void {
@@ -125,6 +137,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
 
   override look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     super.look(nowMs, wasAsleep, silenceMs);
+    this.#wide.look(nowMs, this.#isCrowded);
     const why = this.#http2.look(nowMs, wasAsleep, silenceMs);
     if (why !== null) this.drop(why);
   }
@@ -182,6 +195,10 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.shared.onBug(error);
   }
 
+  get #isCrowded(): boolean {
+    return this.longMessages.hasWaiting || this.#keptBytes > this.shared.limits.longMessagesBytes;
+  }
+
   #refuse(stream: Stream, status: Status): null {
     this.worked(CALL_WORK_BYTES);
     this.streams.end(stream, trailersOf(status, false));
@@ -190,6 +207,8 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
 
   #notGrpc(stream: Stream, head: RequestHead): StreamListener {
     this.worked(CALL_WORK_BYTES);
+    // Only its window bounds the body of a request that has not begun.
+    this.#wide.narrow();
     const served = this.#options.jsonRoute(head.path);
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       const { refusal } = this.#options;

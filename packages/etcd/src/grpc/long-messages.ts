@@ -18,6 +18,10 @@ export class LongMessages {
     this.#bytesMax = bytesMax;
   }
 
+  get hasWaiting(): boolean {
+    return this.#waiting.size > 0;
+  }
+
   /** Returns whether the message may be received now. If not, `onRoom` is called later. The call is idempotent. */
   admits(receiver: LongReceiver, bytes: number): boolean {
     if (this.#admitted.has(receiver)) return true;

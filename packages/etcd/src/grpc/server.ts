@@ -37,6 +37,7 @@ export interface EtcdServerOptions {
 export class EtcdServer implements ProtocolHandler {
   readonly #options: EtcdServerOptions;
   readonly #shared: Shared;
+  readonly #widePermits: { free: number };
   readonly #byPath = new Map<string, ServedRoute>();
   readonly #byJsonPath = new Map<string, ServedRoute>();
   readonly #connections = new Map<Socket, ServedConnection>();
@@ -51,6 +52,7 @@ export class EtcdServer implements ProtocolHandler {
       onBug: (error) =>
         options.logger.error({ error: (error as Error).stack }, `an etcd API call failed: ${String(error)}`),
     };
+    this.#widePermits = { free: this.#shared.limits.wideConnections };
     for (const route of options.routes) {
       const served = new ServedRoute(route);
       this.#byPath.set(route.method.path, served);
@@ -74,6 +76,7 @@ export class EtcdServer implements ProtocolHandler {
       shared: this.#shared,
       host,
       routes: this.#byPath,
+      widePermits: this.#widePermits,
       refusal: refusal === null ? null : { code: STATUS.unauthenticated, message: refusal },
       onDirty: (dirty) => this.#flushSoon(dirty),
       jsonRoute: (url) => this.#jsonRoute(url),

@@ -22,8 +22,6 @@ import type { Stream, StreamListener } from "./stream.js";
 import { Streams } from "./streams.js";
 import type { StreamCount } from "./streams.js";
 
-/** The stream windows already bound memory, so the connection window only needs to be large enough not to stall. */
-const CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024;
 /**
  * Reading pauses when this much output is unsent. Flow control does not cover headers and acknowledgements, so a client
  * that sends frames but never reads could otherwise make the output grow without limit.
@@ -40,6 +38,8 @@ export interface Http2Limits {
   readonly headerBytes: number;
   /** The initial receive window of each stream. */
   readonly windowBytes: number;
+  /** The receive window of the connection, which is renewed as data arrives. */
+  readonly connectionWindowBytes: number;
   readonly controlFrames: number;
   /** How long the client may take to send its first SETTINGS, or to close the connection after our last frame. */
   readonly handshakeMs: number;
@@ -123,13 +123,13 @@ export class Http2Connection {
 
   /** `head` holds the bytes already read from the socket, starting with the preface. */
   start(head: Buffer): void {
-    const { headerBytes, streams, windowBytes } = this.#limits;
+    const { connectionWindowBytes, headerBytes, streams, windowBytes } = this.#limits;
     this.#writer.settings([
       [SETTING.maxConcurrentStreams, streams],
       [SETTING.initialWindowSize, windowBytes],
       [SETTING.maxHeaderListSize, headerBytes],
     ]);
-    this.#writer.word(FRAME.windowUpdate, 0, CONNECTION_WINDOW_BYTES - FIRST_WINDOW_BYTES);
+    this.#writer.word(FRAME.windowUpdate, 0, connectionWindowBytes - FIRST_WINDOW_BYTES);
     this.#socket.on("data", (chunk: Buffer) => {
       this.lastReadAtMs = performance.now();
       this.#pingedAtMs = null;
@@ -237,7 +237,7 @@ export class Http2Connection {
 
   #data(frame: Frame): void {
     this.#receivedBytes += frame.to - frame.from;
-    if (2 * this.#receivedBytes >= CONNECTION_WINDOW_BYTES) {
+    if (8 * this.#receivedBytes >= this.#limits.connectionWindowBytes) {
       this.#writer.word(FRAME.windowUpdate, 0, this.#receivedBytes);
       this.#receivedBytes = 0;
     }

@@ -1,8 +1,9 @@
 import { ByNumber } from "@raftkv/protocol";
+import { performance } from "@raftkv/protocol/timers";
 import type { ControlBudget } from "./control-budget.js";
 import { ConnectionError, ERROR } from "./errors.js";
 import type { FrameWriter } from "./frame-writer.js";
-import { FIRST_WINDOW_BYTES, FLAG, FRAME, stripPadding } from "./frames.js";
+import { FIRST_WINDOW_BYTES, FLAG, FRAME, SETTING, stripPadding } from "./frames.js";
 import type { Frame } from "./frames.js";
 import type { HeaderField } from "./header-field.js";
 import { areTrailers, requestHeadOf } from "./request-head.js";
@@ -34,6 +35,9 @@ export class Streams {
   lastId = 0;
   /** True after GOAWAY has been sent. New streams are then refused. */
   isDraining = false;
+  /** The time that the client took to acknowledge our first SETTINGS, or 0 until it has. */
+  roundTripMs = 0;
+  readonly #openedAtMs = performance.now();
   readonly #options: StreamsOptions;
   readonly #writer: FrameWriter;
   readonly #open = new ByNumber<Stream>();
@@ -46,16 +50,25 @@ export class Streams {
    * still assume the protocol's default window, which can be larger than ours.
    */
   #windowSlackBytes: number;
+  /** The receive window of a new stream. */
+  #windowBytes: number;
+  #unacknowledgedSettings = 1;
+  #isNarrowing = false;
 
   constructor(options: StreamsOptions) {
     this.#options = options;
     this.#writer = options.writer;
+    this.#windowBytes = options.windowBytes;
     this.#windowSlackBytes = Math.max(0, FIRST_WINDOW_BYTES - options.windowBytes);
     this.sender = new Sender(options.writer, options.budget, (stream) => this.#responseSent(stream));
   }
 
   get size(): number {
     return this.#open.size;
+  }
+
+  get isWide(): boolean {
+    return this.#windowBytes > this.#options.windowBytes;
   }
 
   respond(stream: Stream, headers: Buffer): void {
@@ -85,8 +98,35 @@ export class Streams {
     stream.receiveWindow = bytes;
   }
 
+  /** Raises the initial window of all streams, unless it is that large already. Returns whether it did. */
+  widen(bytes: number): boolean {
+    if (bytes <= this.#windowBytes) return false;
+    this.#announceWindow(bytes);
+    this.#setWindow(bytes);
+    return true;
+  }
+
+  /** Returns to the usual window. The client may use the wide one until it acknowledges that (RFC 9113, 6.9.3). */
+  narrow(): void {
+    this.#isNarrowing = true;
+    this.#announceWindow(this.#options.windowBytes);
+  }
+
   settingsAcknowledged(): void {
+    if (this.#unacknowledgedSettings === 0) return;
+    this.#unacknowledgedSettings -= 1;
     this.#windowSlackBytes = 0;
+    this.roundTripMs ||= performance.now() - this.#openedAtMs;
+    if (!this.#isNarrowing || this.#unacknowledgedSettings > 0) return;
+    this.#isNarrowing = false;
+    this.#setWindow(this.#options.windowBytes);
+    for (const stream of this.#roster.all()) {
+      if (stream.hasRequestEnded) continue;
+      // A listener grants what it needs whenever data arrives.
+      this.#deliver(stream, NOTHING, 0, 0, false);
+      // With a negative window, a client could hold back even the empty frame that ends its request.
+      this.grant(stream, 1);
+    }
   }
 
   setSendWindow(bytes: number): void {
@@ -108,7 +148,7 @@ export class Streams {
     else if (this.isDraining || this.#open.size >= this.#options.streamsMax)
       this.#refuse(id, ERROR.refusedStream);
     else {
-      const stream = new Stream(id, head, this.#options.windowBytes);
+      const stream = new Stream(id, head, this.#windowBytes);
       stream.hasRequestEnded = isEnd;
       this.#open.set(id, stream);
       this.#roster.add(stream);
@@ -151,6 +191,17 @@ export class Streams {
 
   closeAll(): void {
     for (const stream of this.#roster.all()) this.#close(stream);
+  }
+
+  #announceWindow(bytes: number): void {
+    this.#unacknowledgedSettings += 1;
+    this.#writer.settings([[SETTING.initialWindowSize, bytes]]);
+  }
+
+  /** A new initial window also moves the windows of the open streams (RFC 9113, 6.9.2). */
+  #setWindow(bytes: number): void {
+    for (const stream of this.#roster.all()) stream.receiveWindow += bytes - this.#windowBytes;
+    this.#windowBytes = bytes;
   }
 
   #onTrailers(id: number, areValid: boolean): void {

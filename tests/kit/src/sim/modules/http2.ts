@@ -1,5 +1,5 @@
 // Stands in for the client of node:http2, as far as `GrpcClient` uses it. The server's side is raftkv's own code.
-// Flow control is left out: this client opens its windows fully, and its requests are far smaller than the server's.
+// This client opens its own windows fully, and obeys the server's.
 import { EventEmitter } from "node:events";
 import { Socket } from "../system/socket.js";
 
@@ -12,6 +12,7 @@ const HEAD_BYTES = 9;
 const FRAME_BYTES_MAX = 16_384;
 const INITIAL_WINDOW_SIZE = 4;
 const WINDOW_BYTES = 2 ** 30;
+const FIRST_WINDOW_BYTES = 65_535;
 const EMPTY = Buffer.alloc(0);
 
 type Headers = Readonly<Record<string, string>>;
@@ -21,6 +22,10 @@ class Session extends EventEmitter {
   /** True once the server has sent GOAWAY. */
   closed = false;
   readonly streams = new Map<number, Stream>();
+  streamWindow = FIRST_WINDOW_BYTES;
+  window = FIRST_WINDOW_BYTES;
+  /** The streams with data to send. */
+  readonly sending = new Set<Stream>();
   readonly #socket: Socket;
   #unsent: Buffer[] = [PREFACE];
   #nextId = 1;
@@ -57,6 +62,12 @@ class Session extends EventEmitter {
     this.#unsent.push(word(payload.length * 256 + type), Buffer.of(flags), word(streamId), payload);
   }
 
+  /** The streams take turns frame by frame, as those of real clients do. */
+  sendData(): void {
+    for (let ready = [...this.sending]; ready.length > 0;)
+      ready = ready.filter((stream) => stream.sendFrame());
+  }
+
   destroy(error = new Error("the connection has closed")): void {
     this.destroyed = true;
     this.#socket.destroy();
@@ -83,10 +94,16 @@ class Session extends EventEmitter {
       else this.streams.get(id)?.received(type, flags, payload);
       at = end;
     }
+    this.sendData();
   }
 
   #control(type: number, flags: number, payload: Buffer): void {
-    if (type === FRAME.settings && flags !== FLAG.ack) this.send(type, FLAG.ack, 0);
+    if (type === FRAME.settings && flags !== FLAG.ack) {
+      for (let at = 0; at < payload.length; at += 6)
+        if (payload.readUInt16BE(at) === INITIAL_WINDOW_SIZE)
+          this.streamWindow = payload.readUInt32BE(at + 2);
+      this.send(type, FLAG.ack, 0);
+    } else if (type === FRAME.windowUpdate) this.window += payload.readUInt32BE(0);
     else if (type === FRAME.ping) this.send(type, FLAG.ack, 0, payload);
     else if (type === FRAME.goAway) {
       this.closed = true;
@@ -102,6 +119,9 @@ class Stream extends EventEmitter {
   readonly #session: Session;
   readonly #id: number;
   readonly #chunks: Buffer[] = [];
+  #unsent: Buffer = EMPTY;
+  /** The window updates received, less the bytes sent. */
+  #credit = 0;
   #hasResponse = false;
   #isFinished = false;
   #wake = (): void => undefined;
@@ -113,12 +133,38 @@ class Stream extends EventEmitter {
   }
 
   write(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; at += FRAME_BYTES_MAX)
-      this.#session.send(FRAME.data, 0, this.#id, bytes.subarray(at, at + FRAME_BYTES_MAX));
+    this.#unsent = Buffer.concat([this.#unsent, bytes]);
+    this.#session.sending.add(this);
+    this.sendFrame();
+    if (this.#unsent.length > 0) process.nextTick(() => this.#session.sendData());
+  }
+
+  /** Returns whether a frame could be sent. */
+  sendFrame(): boolean {
+    const session = this.#session;
+    const bytes = Math.min(
+      this.#unsent.length,
+      FRAME_BYTES_MAX,
+      session.window,
+      session.streamWindow + this.#credit,
+    );
+    if (bytes <= 0) return false;
+    const isLast = bytes === this.#unsent.length;
+    session.send(
+      FRAME.data,
+      isLast && !this.writable ? FLAG.endStream : 0,
+      this.#id,
+      this.#unsent.subarray(0, bytes),
+    );
+    this.#unsent = this.#unsent.subarray(bytes);
+    this.#credit -= bytes;
+    session.window -= bytes;
+    if (isLast) session.sending.delete(this);
+    return true;
   }
 
   end(): void {
-    if (this.writable) this.#session.send(FRAME.data, FLAG.endStream, this.#id);
+    if (this.writable && this.#unsent.length === 0) this.#session.send(FRAME.data, FLAG.endStream, this.#id);
     this.writable = false;
   }
 
@@ -136,12 +182,14 @@ class Stream extends EventEmitter {
     this.#isFinished = true;
     this.writable = false;
     this.#session.streams.delete(this.#id);
+    this.#session.sending.delete(this);
     if (error !== undefined) this.emit("error", error);
     this.#wake();
   }
 
   received(type: number, flags: number, payload: Buffer): void {
     if (type === FRAME.data) this.#chunks.push(payload);
+    else if (type === FRAME.windowUpdate) this.#credit += payload.readUInt32BE(0);
     else if (type === FRAME.headers) {
       this.emit(this.#hasResponse ? "trailers" : "response", decodeHeaders(payload));
       this.#hasResponse = true;

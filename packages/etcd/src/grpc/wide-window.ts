@@ -1,0 +1,55 @@
+import type { Streams } from "../http2/streams.js";
+
+/** A nearer client loses little by waiting for a window. */
+const FAR_MS = 5;
+/** A connection that has sent no long message for this time leaves its permit to others. */
+const UNUSED_MS = 60_000;
+
+/**
+ * Saves a far client the round trip in which a long message waits for its window. After one such message, the
+ * connection's streams start with a window that fits any message, until its requests pile up.
+ *
+ * The client learns of the narrowing before it gets more of the connection's window, so it overshoots by at most that
+ * window. The server has only as many permits as it has memory for such overshoots (E5).
+ */
+export class WideWindow {
+  readonly #streams: Streams;
+  readonly #bytes: number;
+  readonly #permits: { free: number };
+  #state: "narrow" | "wide" | "draining" | "closed" = "narrow";
+  #usedAtMs = 0;
+
+  constructor(streams: Streams, bytes: number, permits: { free: number }) {
+    this.#streams = streams;
+    this.#bytes = bytes;
+    this.#permits = permits;
+  }
+
+  /** Call this when a long message has arrived and none waits for room. */
+  use(nowMs: number): void {
+    this.#usedAtMs = nowMs;
+    if (this.#state !== "narrow" || this.#permits.free === 0 || this.#streams.roundTripMs < FAR_MS) return;
+    if (!this.#streams.widen(this.#bytes)) return;
+    this.#permits.free -= 1;
+    this.#state = "wide";
+  }
+
+  narrow(): void {
+    if (this.#state !== "wide") return;
+    this.#state = "draining";
+    this.#streams.narrow();
+  }
+
+  /** The permit covers the overshoot, so it is returned only when that has been dispatched. */
+  look(nowMs: number, isCrowded: boolean): void {
+    if (nowMs - this.#usedAtMs > UNUSED_MS) this.narrow();
+    if (this.#state !== "draining" || this.#streams.isWide || isCrowded) return;
+    this.#permits.free += 1;
+    this.#state = "narrow";
+  }
+
+  close(): void {
+    if (this.#state === "wide" || this.#state === "draining") this.#permits.free += 1;
+    this.#state = "closed";
+  }
+}

@@ -1,0 +1,95 @@
+import { expect } from "chai";
+import type * as Etcd from "@raftkv/etcd";
+import { pause, simulate } from "@raftkv/kit/sim";
+import type { SimulatedCluster } from "@raftkv/kit/sim";
+
+const TRIP_MS = 40;
+const MIB = 1024 * 1024;
+const LONG_BYTES = 100_000;
+/** This node has memory for one connection with wide windows. */
+const ONE_PERMIT = { nodes: 1, settings: { maxPartialBytes: "16MiB" } };
+
+/** Puts a round trip between all machines, and connects a client to the leader. */
+async function farClient(cluster: SimulatedCluster) {
+  const { GrpcClient, KV } = cluster.product.etcd as typeof Etcd;
+  const { network } = cluster.world;
+  const machines = [...network.machines.values()];
+  const leader = (await cluster.leader()).name;
+  network.heal();
+  network.windowBytes = 64 * MIB;
+  network.bytesPerMs = 10 * MIB;
+  for (const from of machines)
+    for (const to of machines)
+      if (from !== to) network.impair({ from, to, lane: null, delayMs: TRIP_MS / 2 });
+  const client = new GrpcClient(`http://${cluster.endpoint(leader)}`);
+  /** Resolves to the number of round trips that the put took. */
+  const put = async (bytes: number): Promise<number> => {
+    const fromMs = cluster.world.nowMs;
+    await client.call(KV.Put, { key: Buffer.from("key"), value: Buffer.alloc(bytes) });
+    return (cluster.world.nowMs - fromMs) / TRIP_MS;
+  };
+  const twoLongPuts = async (): Promise<number[]> =>
+    [await put(LONG_BYTES), await put(LONG_BYTES)].map(Math.floor);
+  await put(1);
+  return { client, leader, put, twoLongPuts };
+}
+
+describe("etcd's API over long links", () => {
+  it("takes a megabyte in one round trip after the connection's first long message", () =>
+    simulate(ONE_PERMIT, async (cluster) => {
+      const { put } = await farClient(cluster);
+      expect(Math.floor(await put(LONG_BYTES))).to.equal(2);
+      for (let left = 5; left > 0; left -= 1) expect(Math.floor(await put(1e6))).to.equal(1);
+    }));
+
+  it("gives wide windows to few connections, and passes on those of a closed or idle one (E5)", () =>
+    simulate(ONE_PERMIT, async (cluster) => {
+      const [first, second, third] = [
+        await farClient(cluster),
+        await farClient(cluster),
+        await farClient(cluster),
+      ];
+      expect(await first.twoLongPuts()).to.deep.equal([2, 1]);
+      expect(await second.twoLongPuts()).to.deep.equal([2, 2]);
+      first.client.close();
+      expect(await second.twoLongPuts()).to.deep.equal([2, 1]);
+      await pause(80_000);
+      expect(await third.twoLongPuts()).to.deep.equal([2, 1]);
+      expect(await second.twoLongPuts()).to.deep.equal([2, 2]);
+    }));
+
+  it("narrows the windows for a burst that exceeds the node's memory, and completes it (E5)", () =>
+    simulate(ONE_PERMIT, async (cluster) => {
+      const { put, twoLongPuts } = await farClient(cluster);
+      expect(await twoLongPuts()).to.deep.equal([2, 1]);
+      await Promise.all(Array.from({ length: 28 }, () => put(1e6)));
+      await pause(10_000);
+      expect((await twoLongPuts())[1]).to.equal(1);
+    }));
+
+  it("answers 256 putters after one round trip to the leader and one to a follower", () =>
+    simulate({}, async (cluster) => {
+      const { put } = await farClient(cluster);
+      const putter = async (_: unknown, at: number): Promise<number> => {
+        await pause(at / 4);
+        return (await put(256)) + (await put(256)) + (await put(256));
+      };
+      const trips = await Promise.all(Array.from({ length: 256 }, putter));
+      console.log(Math.max(...trips) / 3, trips.reduce((a, b) => a + b) / 768);
+      expect(Math.max(...trips) / 3).to.be.below(2.5);
+    }));
+
+  it("sends a restarted follower megabytes in each round trip", () =>
+    simulate({}, async (cluster) => {
+      const { leader, put } = await farClient(cluster);
+      const follower = cluster.others(leader)[0] as string;
+      cluster.kill(follower);
+      await Promise.all(Array.from({ length: 1024 }, () => put(24 * 1024)));
+      const { revision } = await cluster.status(leader);
+      const fromMs = cluster.world.nowMs;
+      cluster.launch(follower);
+      while ((await cluster.status(follower).catch(() => null))?.revision !== revision) await pause(5);
+      console.log((cluster.world.nowMs - fromMs) / TRIP_MS);
+      expect((cluster.world.nowMs - fromMs) / TRIP_MS).to.be.below(20);
+    }));
+});
