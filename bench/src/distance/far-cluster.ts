@@ -77,10 +77,9 @@ export class FarCluster {
   untilCurrent(name: Name, revision = 0): Promise<void> {
     const isCurrent = async (): Promise<boolean> => {
       this.servers.requireAlive();
-      const path = revision === 0 ? "kv/range" : "maintenance/status";
-      const response = await fetch(`http://${this.#listens("client", name)}/v3/${path}`, {
+      const response = await fetch(`http://${this.#listens("client", name)}/v3/kv/range`, {
         method: "POST",
-        body: JSON.stringify(revision === 0 ? { key: btoa("any") } : {}),
+        body: JSON.stringify({ key: btoa("any"), serializable: revision > 0 }),
         signal: AbortSignal.timeout(2_000),
       });
       const { header } = (await response.json()) as { header?: { revision?: string } };
@@ -88,7 +87,7 @@ export class FarCluster {
     };
     return waitFor(`${name}'s start`, isCurrent, {
       limitMs: LIMIT_MS,
-      everyMs: 50,
+      everyMs: 100,
       signal: this.layout.signal,
     });
   }

@@ -68,7 +68,7 @@ describe("etcd's API over long links", () => {
     }));
 
   it("answers 256 putters after one round trip to the leader and one to a follower", () =>
-    simulate({}, async (cluster) => {
+    simulate({settings:{batchWaitMs:Number(process.env["BW"]??5)}}, async (cluster) => {
       const { put } = await farClient(cluster);
       const putter = async (_: unknown, at: number): Promise<number> => {
         await pause(at / 4);
@@ -80,7 +80,7 @@ describe("etcd's API over long links", () => {
     }));
 
   it("sends a restarted follower megabytes in each round trip", () =>
-    simulate({}, async (cluster) => {
+    simulate({ settings: { walSegmentBytes: "4MiB" } }, async (cluster) => {
       const { leader, put } = await farClient(cluster);
       const follower = cluster.others(leader)[0] as string;
       cluster.kill(follower);

@@ -1,7 +1,11 @@
+import { performance } from "@raftkv/protocol/timers";
 import { pauseAfterTurn } from "../pace/pause.js";
 
 /** Heavy senders are paused once all sockets together deliver this much in one turn (about 0.5 ms of work). */
 const TURN_BYTES = 512 * 1024;
+/** After `REST_MS` without a full turn, one turn may deliver this much, so a lone large value is not paused halfway. */
+const BURST_BYTES = 1536 * 1024;
+const REST_MS = 20;
 /** A socket that delivers at most this many bytes in a turn is never paused. */
 const SMALL_BYTES = 32 * 1024;
 /** The size of one read from a socket whose client sends at full speed. */
@@ -22,6 +26,8 @@ export interface ThrottledSocket {
 export class SocketThrottle {
   #turn = 1;
   #bytes = 0;
+  #bytesMax = TURN_BYTES;
+  #fullAtMs = performance.now();
   #held: ThrottledSocket[] = [];
   #isScheduled = false;
 
@@ -34,14 +40,17 @@ export class SocketThrottle {
     socket.turnBytes += bytes;
     if (!this.#isScheduled) {
       this.#isScheduled = true;
+      if (performance.now() - this.#fullAtMs >= REST_MS) this.#bytesMax = BURST_BYTES;
       pauseAfterTurn(() => this.#next());
     }
-    if (this.#bytes <= TURN_BYTES || socket.turnBytes <= SMALL_BYTES) return;
+    if (this.#bytes <= this.#bytesMax || socket.turnBytes <= SMALL_BYTES) return;
     this.#held.push(socket);
     socket.hold(true);
   }
 
   #next(): void {
+    if (this.#bytes > TURN_BYTES || this.#held.length > 0) this.#fullAtMs = performance.now();
+    this.#bytesMax = TURN_BYTES;
     this.#turn += 1;
     this.#bytes = 0;
     this.#isScheduled = false;
