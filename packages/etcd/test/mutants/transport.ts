@@ -43,10 +43,15 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
     ],
   ]),
   ...mutants("E5", "distance", [
-["any number of connections get wide windows","grpc/wide-window.ts","this.#permits.free -= 1;",""],
-["the windows stay wide while requests pile up","grpc/wide-window.ts","this.#streams.narrow();",""],
-["a stream gets no more window after the narrowing","http2/streams.ts","stream.receiveWindow += bytes - this.#windowBytes;","void stream;"],
-]),
+    ["any number of connections get wide windows", "grpc/wide-window.ts", "this.#permits.free -= 1;", ""],
+    ["the windows stay wide while requests pile up", "grpc/wide-window.ts", "this.#streams.narrow();", ""],
+    [
+      "a stream gets no more window after the narrowing",
+      "http2/streams.ts",
+      "stream.receiveWindow += bytes - this.#windowBytes;",
+      "void stream;",
+    ],
+  ]),
   ...mutants("E6", "door", [
     [
       "gRPC serves a client without a certificate",

@@ -68,14 +68,13 @@ describe("etcd's API over long links", () => {
     }));
 
   it("answers 256 putters after one round trip to the leader and one to a follower", () =>
-    simulate({settings:{batchWaitMs:Number(process.env["BW"]??5)}}, async (cluster) => {
+    simulate({}, async (cluster) => {
       const { put } = await farClient(cluster);
       const putter = async (_: unknown, at: number): Promise<number> => {
         await pause(at / 4);
         return (await put(256)) + (await put(256)) + (await put(256));
       };
       const trips = await Promise.all(Array.from({ length: 256 }, putter));
-      console.log(Math.max(...trips) / 3, trips.reduce((a, b) => a + b) / 768);
       expect(Math.max(...trips) / 3).to.be.below(2.5);
     }));
 
@@ -89,7 +88,7 @@ describe("etcd's API over long links", () => {
       const fromMs = cluster.world.nowMs;
       cluster.launch(follower);
       while ((await cluster.status(follower).catch(() => null))?.revision !== revision) await pause(5);
-      console.log((cluster.world.nowMs - fromMs) / TRIP_MS);
-      expect((cluster.world.nowMs - fromMs) / TRIP_MS).to.be.below(20);
+      // The 24 MiB are three windows. The rest is the start, the handshakes and the probe.
+      expect((cluster.world.nowMs - fromMs) / TRIP_MS).to.be.below(16);
     }));
 });

@@ -24,12 +24,18 @@ export interface ThrottledSocket {
  * megabytes from each socket before moving on, so a few hundred fast clients could make one turn take seconds (C5).
  */
 export class SocketThrottle {
+  readonly #nowMs: () => number;
   #turn = 1;
   #bytes = 0;
   #bytesMax = TURN_BYTES;
-  #fullAtMs = performance.now();
+  #fullAtMs: number;
   #held: ThrottledSocket[] = [];
   #isScheduled = false;
+
+  constructor(nowMs = (): number => performance.now()) {
+    this.#nowMs = nowMs;
+    this.#fullAtMs = nowMs();
+  }
 
   received(socket: ThrottledSocket, bytes: number): void {
     this.#bytes += bytes;
@@ -40,7 +46,7 @@ export class SocketThrottle {
     socket.turnBytes += bytes;
     if (!this.#isScheduled) {
       this.#isScheduled = true;
-      if (performance.now() - this.#fullAtMs >= REST_MS) this.#bytesMax = BURST_BYTES;
+      if (this.#nowMs() - this.#fullAtMs >= REST_MS) this.#bytesMax = BURST_BYTES;
       pauseAfterTurn(() => this.#next());
     }
     if (this.#bytes <= this.#bytesMax || socket.turnBytes <= SMALL_BYTES) return;
@@ -49,7 +55,7 @@ export class SocketThrottle {
   }
 
   #next(): void {
-    if (this.#bytes > TURN_BYTES || this.#held.length > 0) this.#fullAtMs = performance.now();
+    if (this.#bytes > TURN_BYTES || this.#held.length > 0) this.#fullAtMs = this.#nowMs();
     this.#bytesMax = TURN_BYTES;
     this.#turn += 1;
     this.#bytes = 0;

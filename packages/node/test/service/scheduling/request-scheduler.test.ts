@@ -115,8 +115,24 @@ describe("the share of a busy client (C5, C7)", () => {
 });
 
 describe("the socket throttle (C5)", () => {
+  it("lets a large value through after a rest, but not one after the other", async () => {
+    let nowMs = 0;
+    const throttle = new SocketThrottle(() => nowMs);
+    const holds: boolean[] = [];
+    const socket: ThrottledSocket = { turn: 0, turnBytes: 0, hold: (isHeld) => void holds.push(isHeld) };
+    nowMs = 40;
+    throttle.received(socket, 1e6);
+    expect(holds).to.deep.equal([]);
+    throttle.received(socket, 1e6);
+    expect(holds).to.deep.equal([true]);
+    while (holds.length < 2) await new Promise((resolve) => setImmediate(resolve));
+    throttle.received(socket, 1e6);
+    expect(holds).to.deep.equal([true, false, true]);
+    while (holds.length < 4) await new Promise((resolve) => setImmediate(resolve));
+  });
+
   it("holds those who send most until the next turns, never those who send little", async () => {
-    const throttle = new SocketThrottle();
+    const throttle = new SocketThrottle(() => 0);
     const held = new Set<ThrottledSocket>();
     const socket = (): ThrottledSocket => {
       const one: ThrottledSocket = {
