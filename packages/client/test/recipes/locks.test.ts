@@ -148,18 +148,18 @@ describe("waiting for a lock", () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
-    let [stale, grants]: [WireReply | null, number] = [null, 0];
+    let [stale, joins]: [WireReply | null, number] = [null, 0];
     leader.script = (request, node, origin) => (stale = serve(request, node, origin));
     await client.getRange({ prefix: "job/" });
     leader.script = (request, node, origin) => {
-      if (request.op === Op.leaseGrant) grants += 1;
+      if (request.op === Op.txn) joins += 1;
       if (request.op !== Op.range || stale === null) return serve(request, node, origin);
       const reply = (stale as unknown as unknown[]).with(0, request.requestId) as unknown as WireReply;
       stale = null;
       return reply;
     };
     await client.lock("job");
-    expect([stale, grants]).to.deep.equal([null, 1]);
+    expect([stale, joins]).to.deep.equal([null, 1]);
   });
 
   it("leaves nothing behind at its signal, which may be that of the whole process", async () => {

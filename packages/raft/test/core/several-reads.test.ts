@@ -53,6 +53,22 @@ describe("several reads at a leader (R18, R19)", () => {
     expect(grants(a)).to.deep.equal([1, 2, 3, 4].map((readId) => [readId, 1]));
   });
 
+  it("rounds overlap only after a slow one, and an answer confirms no round after its own", () => {
+    const cluster = ledByA();
+    const a = cluster.get("a");
+    const answer = (round: number): number[] => {
+      while (cluster.deliver((message) => "readRound" in message && message.readRound === round));
+      return a.grants.map(({ readId }) => readId);
+    };
+    for (const readId of [1, 2]) a.step(read(readId));
+    expect(answer(2)).to.deep.equal([]);
+    cluster.tick("a", 2);
+    expect(answer(1)).to.deep.equal([1]);
+    for (const readId of [3, 4]) a.step(read(readId));
+    expect(answer(3)).to.deep.equal([1, 2, 3]);
+    expect(answer(4)).to.deep.equal([1, 2, 3, 4]);
+  });
+
   it("a lease grants all the plain ones at once, and none of the others", () => {
     const cluster = new Cluster(NAMES, { configuration: { ...configurationOf(NAMES), lease: LEASE } });
     cluster.outwaitPromises();

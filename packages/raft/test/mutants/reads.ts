@@ -20,7 +20,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "  if (confirmed < round.number) return;",
     "  if (confirmed < 0) return;",
   ]),
-  readIndex("R18", "the answer to one round confirms those that overlap it", [
+  readIndexTested("R18", "the answer to one round confirms those that overlap it", [
     "    number: leaderReads.lastRound,",
     "    number: leaderReads.rounds[0]?.number ?? leaderReads.lastRound,",
   ]),
