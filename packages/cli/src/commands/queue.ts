@@ -137,5 +137,15 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .example("$0 queue purge mail --yes", "remove the dead jobs"),
       chosen.runs(purge),
     )
+    .command(
+      "unpurge <name> <from> [to]",
+      "bring back the jobs that a purge has removed",
+      (command) =>
+        named(command)
+          .positional("from", { type: "string", demandOption: true, describe: "the purge's first revision" })
+          .positional("to", { type: "string", describe: "its last revision" })
+          .example("$0 queue unpurge mail 8812 8815", "as the purge has printed it"),
+      chosen.runs(async (context, argv) => (await import("./queue/unpurge.js")).unpurge(context, argv)),
+    )
     .demandCommand(1, "queue needs a command, such as list, status, jobs, add, retry or pause");
 }

@@ -48,6 +48,10 @@ export class JobImport {
     this.#warn = warn;
   }
 
+  get leftOutJobs(): number {
+    return this.#taken.count + this.#withoutData.count;
+  }
+
   /** Resolves with false if the entry is no part of a job, and must be written as it is. */
   async add(entry: ExportEntry): Promise<boolean> {
     const key = entry.key.toString("latin1");

@@ -193,8 +193,8 @@ export class Leases {
     const leases = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= dueMs);
     if (isAlone) await this.refuseOtherRenewals([...this.#copies]);
     // A source that is only slow with a large read still answers this.
-    if (this.#source.silentMs > PASS_MS.max)
-      this.#ping ??= Promise.allSettled([this.#source.revision()]).then(() => (this.#ping = null));
+    if (this.#source.silentMs > PASS_MS.max && this.#ping === null)
+      this.#ping = Promise.allSettled([this.#source.revision()]).then(() => (this.#ping = null));
     if (leases.length === 0 || this.#source.silentMs > VOUCHES_MS) return;
     const term = await this.#term();
     for (const [, copied] of leases) copied.renewed = null;

@@ -1,4 +1,3 @@
-import { once } from "node:events";
 import { connect, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
@@ -229,15 +228,23 @@ describe("taking back a bad release (F17)", () => {
     ]);
   });
 
-  it("says when a purge's way back could repeat jobs", async () => {
+  it("brings back no job that has finished, during the purge or after an earlier return", async () => {
     const queue = good.queue("busy");
-    await queue.add(1);
-    const worker = queue.work(({ signal }) => once(signal, "abort"), { onError: () => {} });
-    await until("the job runs", async () => (await queue.counts()).active === 1);
-    expect((await shell("queue purge busy --all --yes")).err).to.match(
-      /only once.*\nwarning: workers are running/,
-    );
+    const ids = Array.from({ length: 500 }, (_, at) => at);
+    await Promise.all(ids.map((at) => queue.add(at, { keepMs: at % 9 === 0 ? 600_000 : 0 })));
+    const worker = queue.work(async ({ data }, tx) => void tx.increment(`effects/${String(data)}`), {
+      onError: () => {},
+    });
+    await queue.add("keeps the purge from being empty", { delayMs: 600_000 });
+    const wayBack = printed("jobs back", await shell("queue purge busy --all --yes"));
+    await shell(wayBack);
+    await until("all have run", async () => (await good.count({ prefix: "effects/" })) === ids.length);
+    expect(String((await shell(wayBack)).out)).to.equal("0 jobs brought back\n");
     await worker.close();
+    expect(await queue.counts()).to.deep.equal({ waiting: 0, delayed: 1, active: 0, dead: 0 });
+    expect(
+      (await good.getRange({ prefix: "effects/" })).entries.filter((kv) => kv.text() !== "1"),
+    ).to.deep.equal([]);
   });
 
   it("refuses a period that begins before the history", async () => {

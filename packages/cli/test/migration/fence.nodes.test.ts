@@ -14,7 +14,8 @@ const OTHERS: Record<string, readonly [key: string, write: (client: Client) => P
 };
 
 describe("Fence (E8)", () => {
-  let [client, endpoint] = [null as unknown as Client, ""];
+  let client: Client;
+  let endpoint: string;
   before(async () => {
     const nodes = await startCluster({ nodes: 1, parts: { protocols: [etcdApi] } });
     [client, endpoint] = [await nodes.connect(), nodes.endpoint("n1")];

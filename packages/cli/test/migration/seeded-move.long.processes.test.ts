@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { KV, Lease } from "@raftkv/etcd";
-import { Random, closeWithTest, seeds, until } from "@raftkv/kit";
+import { Random, closeWithTest, seed, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { needsEtcd, startMove } from "./move.js";
 import type { Side } from "./side.js";
@@ -113,13 +113,12 @@ async function moveAndReturn(random: Random, isEarly: boolean): Promise<void> {
 
 describe("a move from a real etcd and back, while either side or the import restarts (E8)", () => {
   needsEtcd();
-  const count = Number(process.env["RAFTKV_SEEDS"] ?? 1);
 
   it("ends with equal keys, values, order and expiry", async () => {
-    for (const seed of seeds(count)) await moveAndReturn(new Random(seed), false);
+    await moveAndReturn(new Random(seed()), false);
   });
 
   it("reverses no write of a program that has switched early", async () => {
-    for (const seed of seeds(count)) await moveAndReturn(new Random(seed), true);
+    await moveAndReturn(new Random(seed()), true);
   });
 });

@@ -5,6 +5,7 @@ import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { dataInput } from "../../connect/login.js";
+import { suggested } from "../../connect/suggestion.js";
 import { parseLongDuration } from "../../input/duration.js";
 import { counted, wholeNumber } from "../../input/numbers.js";
 import { readText } from "../../input/standard-input.js";
@@ -22,7 +23,6 @@ import {
   withQueue,
 } from "./access.js";
 import type { QueueArguments, Texts } from "./access.js";
-import { unpurgeLine } from "./unpurge-line.js";
 
 async function dataOf(context: Context, argv: QueueArguments & Texts<"data">): Promise<unknown> {
   const given = argv.data === undefined ? "-" : nonEmptyText("DATA", argv.data);
@@ -97,17 +97,26 @@ export async function purge(
     const states =
       which === "all" ? [...STATES, ...(counts.done > 0 ? (["done"] as const) : [])] : ([which] as const);
     if (argv.yes) {
-      // The line comes first, because a purge can fail half way.
-      if (!argv.json && states.some((state) => counts[state] > 0)) {
-        context.err.write(
-          `run this only once to bring the jobs back: ${await unpurgeLine(context, argv, client, which)}\n`,
+      const revision = async (): Promise<number> =>
+        (await client.getRange({ prefix: `queues/${queue.name}/v1/dead/` }, { limit: 1, keysOnly: true }))
+          .revision;
+      const from = (await revision()) + 1;
+      const showWayBack = (...to: number[]): void => {
+        const namespace =
+          argv.namespace === undefined ? [] : ["--namespace", nonEmptyText("--namespace", argv.namespace)];
+        const line = suggested(
+          context,
+          argv,
+          ["queue", "unpurge", ...namespace],
+          [queue.name, from, ...to].map(String),
         );
-        if (argv.all && counts.active + (counts.paused ? 0 : counts.workers) > 0)
-          context.err.write(
-            "warning: workers are running, and that command would repeat the jobs that they finish during the purge\n",
-          );
-      }
-      const count = await queue.purge(which);
+        if (!argv.json) context.err.write(`to bring the jobs back: ${line}\n`);
+      };
+      const count = await queue.purge(which).catch((error: unknown) => {
+        showWayBack();
+        throw error;
+      });
+      if (count > 0) await revision().then(showWayBack, () => showWayBack());
       if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
       return count;
     }
