@@ -21,12 +21,17 @@ export interface FoundPage {
   readonly lastKey: Uint8Array | null;
 }
 
+/** This internal option sends a serializable read to the leader, which has applied every write that it has answered. */
+export const AT_LEADER = Symbol("at the leader");
+
 /** Reads one page of a range, and resolves with a `FoundPage`. */
 export class RangeCall implements Call {
+  readonly #isAtLeader: boolean;
   readonly #page: RangePage;
   readonly #asText: boolean;
 
-  constructor(page: RangePage, asText: boolean) {
+  constructor(page: RangePage, asText: boolean, isAtLeader = false) {
+    this.#isAtLeader = isAtLeader;
     this.#page = page;
     this.#asText = asText;
   }
@@ -42,7 +47,7 @@ export class RangeCall implements Call {
    */
   get route(): Route {
     const { linearizable, revision } = this.#page;
-    if (!linearizable) return "serializable";
+    if (!linearizable) return this.#isAtLeader ? "write" : "serializable";
     return revision === 0 ? "range" : "linearizable";
   }
 

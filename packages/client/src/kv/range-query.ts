@@ -3,7 +3,7 @@ import type { KeyRange } from "@raftkv/protocol";
 import { delay, performance } from "@raftkv/protocol/timers";
 import { backoffMs } from "../base/backoff.js";
 import type { Bytes } from "../base/bytes.js";
-import { RangeCall } from "../calls/range-call.js";
+import { AT_LEADER, RangeCall } from "../calls/range-call.js";
 import type { FoundPage } from "../calls/range-call.js";
 import { checkKeysAndOptions, ownRange, refuseSingleKey, toKeyRange } from "../model/key-range.js";
 import type { Range } from "../model/key-range.js";
@@ -91,7 +91,11 @@ export class RangeReader {
     let rest: KeyRange | null = range;
     while (rest !== null) {
       const limit = left === 0 || (pageSize > 0 && pageSize < left) ? pageSize : left;
-      const call = new RangeCall({ ...selection, range: rest, limit, linearizable, revision }, asText);
+      const call = new RangeCall(
+        { ...selection, range: rest, limit, linearizable, revision },
+        asText,
+        AT_LEADER in Object(options),
+      );
       const found: FoundPage = await (rest === range
         ? this.#page(call, timeoutMs, signal)
         : this.#nextPage(call, timeoutMs, signal));

@@ -10,7 +10,9 @@ import { leaveLine, isLeaseGone, isTransient, pause } from "./waiting-line.js";
 import type { LineEntry, WaitingLine } from "./waiting-line.js";
 import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
+import { AT_LEADER } from "../calls/range-call.js";
 
+const UNCONFIRMED = { consistency: "serializable", [AT_LEADER]: true } as const;
 const TTL_SECONDS = 10;
 /** How long a departing candidate waits for its lease to be revoked. Revocation continues in the background. */
 const LEAVE_MS = 500;
@@ -145,7 +147,7 @@ class Candidate {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
     const { queue } = this.#candidacy;
     // Nobody can join ahead of this entry, so a view that is recent enough needs no confirmation by a majority (C22).
-    const local = await queue.entries({ ...query, consistency: "serializable" });
+    const local = await queue.entries({ ...query, ...UNCONFIRMED });
     const { entries, revision } = local.revision >= this.#revision ? local : await queue.entries(query);
     const at = entries.findIndex((entry) => entry.key === key);
     // Check the lease's remaining time too. If this process stalled after the read, the lease may have expired and

@@ -46,12 +46,15 @@ describe("members that are 40 ms apart", () => {
       expect(median(await Promise.all(Array.from({ length: 200 }, get)))).to.be.within(1, 1.15);
     }));
 
-  it("take and release a free lock in three round trips (C22)", () =>
+  it("take and release a free lock in three round trips, whichever member the client was given (C22)", () =>
     simulate({}, async (cluster) => {
-      const { client, trips } = await apart(cluster);
-      const counts = [];
-      while (counts.length < 5) counts.push(await trips(() => client.withLock("lock", () => {})));
-      expect(Math.floor(median(counts))).to.equal(3);
+      const { trips } = await apart(cluster);
+      for (const endpoint of cluster.endpoints) {
+        const client = (await cluster.connect({ endpoints: [endpoint] })).namespace("app/");
+        const counts = [];
+        while (counts.length < 5) counts.push(await trips(() => client.withLock("lock", () => {})));
+        expect(Math.floor(median(counts))).to.equal(3);
+      }
     }));
 
   it("hand a lock along a line in order, in one round trip each (C22)", () =>

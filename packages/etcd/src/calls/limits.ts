@@ -45,7 +45,12 @@ export interface ServerLimits {
 export function serverLimits(options: ResolvedNodeOptions): ServerLimits {
   const longMessagesBytes = Math.floor(options.maxInflightBytes / 2);
   const connectionWindowBytes = Math.min(
-    Math.max(CONNECTION_WINDOW_BYTES_MIN, longMessagesBytes, options.http2WindowBytes),
+    Math.max(
+      CONNECTION_WINDOW_BYTES_MIN,
+      longMessagesBytes,
+      2 * options.etcdRequestBytes,
+      8 * options.http2WindowBytes,
+    ),
     CONNECTION_WINDOW_BYTES_MAX,
   );
   return {

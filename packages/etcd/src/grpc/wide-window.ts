@@ -18,6 +18,7 @@ export class WideWindow {
   readonly #permits: { free: number };
   #state: "narrow" | "wide" | "draining" | "closed" = "narrow";
   #usedAtMs = 0;
+  #unansweredSinceMs = Infinity;
 
   constructor(streams: Streams, bytes: number, permits: { free: number }) {
     this.#streams = streams;
@@ -46,6 +47,15 @@ export class WideWindow {
     if (this.#state !== "draining" || this.#streams.isWide || isCrowded) return;
     this.#permits.free += 1;
     this.#state = "narrow";
+  }
+
+  /** Returns whether the client has ignored the narrowing for too long (RFC 9113, 6.5.3). */
+  isIgnored(nowMs: number, silenceMs: number): boolean {
+    this.#unansweredSinceMs =
+      this.#state === "draining" && this.#streams.isWide
+        ? Math.min(this.#unansweredSinceMs, nowMs)
+        : Infinity;
+    return nowMs - this.#unansweredSinceMs > silenceMs;
   }
 
   close(): void {
