@@ -78,6 +78,9 @@ class Converter {
     extent.add(line, isScalar(node) ? node.source.length : 0);
     let tree: Tree;
     if (isScalar(node)) {
+      // YAML takes a no-break space for a letter, so one in place of a space would silently change the paths.
+      if (node.type === "PLAIN" && /^(?:-|\w[\w.-]*:)?\u00a0/.test(node.source))
+        throw badLine(this.#lineAt(node.range[0]), PASTED);
       const hasRest = node.anchor !== undefined || /^\S/.test(node.comment ?? "");
       if (node.type === "PLAIN" && node.source === "" && hasRest) this.#warn(looksEmptied(line));
       const isLiteral = node.type === "PLAIN" && node.tag === undefined && JSON_LITERAL.test(node.source);
@@ -110,8 +113,6 @@ class Converter {
       const [name, tree] = [this.tree(key, line, depth), this.tree(value, line, depth)];
       if (!("text" in name))
         throw badLine(line, "has a name that is not text: put a template's {{ }} in quotes");
-      // YAML takes a no-break space for a letter, so one in the indentation would silently change the paths.
-      if (name.text.startsWith("\u00a0")) throw badLine(line, PASTED);
       if (name.text === "<<" && isScalar(key) && key.type === "PLAIN") merged.push(tree);
       else addMember(members, name.text, tree);
     }

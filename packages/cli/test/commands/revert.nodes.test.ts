@@ -175,6 +175,10 @@ describe("taking back a bad release (F17)", () => {
       .and.contain("UNDO_CONFLICT");
     await must(`kv undo ${(await bad.put("back", "wrong")).revision}`);
     expect((await shell(`kv undo ${first.revision} back`)).code).to.equal(5);
+    const flag = await bad.put("flag", "on");
+    for (const value of ["off", "on"]) await good.put("flag", value);
+    await must(`kv undo ${(await bad.put("flag", "wrong")).revision}`);
+    expect((await shell(`kv undo ${flag.revision}`)).code).to.equal(5);
     expect((await must("kv history back --by good --limit 2")).match(/put ./g)).to.deep.equal([
       "put d",
       "put a",

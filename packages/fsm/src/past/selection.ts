@@ -4,6 +4,9 @@ import type { Past, Version } from "@raftkv/store";
 import { isOfLock } from "./bookkeeping.js";
 import { isOfExpiry, isOfUndo } from "./stamps.js";
 
+/** An undo looks past this many later changes of a key. Only a revert goes further. */
+const LATER_MAX = 1_024;
+
 export type Run = Omit<KeyChange, "key">;
 
 /** A search walks from a key's latest version back to the first revision of the query. */
@@ -60,10 +63,28 @@ export async function runFrom(own: Version, { back, past }: Search): Promise<Run
   const revision = own.modRevision;
   const last = past.lastChange(past.keyOf(own), past.revision);
   if (last === null || !isOfUndo(past.stampOf(last)) || !isSameState(past, own, last)) return { revision };
-  let next: Version | null = last;
-  while (next !== null && next.previous > revision) next = await back(next, next.previous);
-  // If the next write repeated the value, the undo has returned to that write, which may be a good one.
-  return next === null || isSameState(past, own, next) ? { revision } : { revision, last: last.modRevision };
+  const later: number[] = [];
+  for (
+    let next: Version | null = last;
+    next?.modRevision !== revision;
+    next = await back(next, next.previous)
+  )
+    if (next === null || later.push(next.modRevision) > LATER_MAX) return { revision };
+  // An undo returns to the nearest equal state, which may be a later and good write of the same value.
+  let inForce = [revision];
+  for (const at of later.reverse()) {
+    const change = await back(last, at);
+    if (change === null) return { revision };
+    const older = isOfUndo(past.stampOf(change)) ? inForce.slice(0, -1) : [];
+    for (let other: Version | null = change; older.length > 0; older.pop()) {
+      other = await back(other, older.at(-1) ?? 0);
+      if (other === null) return { revision };
+      if (isSameState(past, other, change)) break;
+    }
+    if (older.length > 0) inForce = older;
+    else inForce.push(at);
+  }
+  return inForce.length === 1 && later.length > 0 ? { revision, last: last.modRevision } : { revision };
 }
 
 function isSameState(past: Past, one: Version, other: Version): boolean {

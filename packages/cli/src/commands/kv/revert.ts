@@ -154,7 +154,13 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
       onProgress,
     });
     ({ preview } = result);
-    for await (const line of writesAround(client, keys, { ...span, by }, ownName)) tell(`warning: ${line}`);
+    if (by?.startsWith("undo:") === true) return result;
+    try {
+      for await (const line of writesAround(client, keys, { ...span, by }, ownName)) tell(`warning: ${line}`);
+    } catch (error) {
+      // The revert is done, so its result must still be shown.
+      tell(`warning: the writes before and after the period could not be read: ${(error as Error).message}`);
+    }
     return result;
   };
   const result = await run(context, argv, send, fixedLine).catch((error: { code?: string }) => {

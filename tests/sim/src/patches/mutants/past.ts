@@ -48,8 +48,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "this.client += 0",
   ]),
   mutant("F17", "an undo steps over any other undo", "fsm/src/past/selection.ts", [
-    " || !isSameState(past, own, last)",
-    "",
+    " || !isSameState(past, own, last)) return { revision };",
+    ") return { revision };\n  if (last.modRevision > revision) return { revision, last: last.modRevision };",
   ]),
   mutant("F17", "a revert selects the undos that it should keep", "fsm/src/past/past-reads.ts", [
     "query.runs?.keepsUndos !== true",

@@ -63,7 +63,14 @@ export function runOfRevert(
 }
 
 export function runOfUndo(key: Uint8Array, own: Stamped, later: readonly Stamped[]): Run {
-  const [next, last] = [later[0], later.at(-1)];
-  const isInForce = next && last && !leaveSame(key, own, next) && isUndo(last) && leaveSame(key, own, last);
+  let standing = [own];
+  for (const change of later) {
+    const back = isUndo(change)
+      ? standing.slice(0, -1).findLastIndex((one) => leaveSame(key, one, change))
+      : -1;
+    standing = back === -1 ? [...standing, change] : standing.slice(0, back + 1);
+  }
+  const last = later.at(-1);
+  const isInForce = last !== undefined && standing.length === 1;
   return { revision: own.step.revision, ...(isInForce && { last: last.step.revision }) };
 }
