@@ -149,7 +149,7 @@ describe("the commands through one address of a follower, when no advertised add
         "queue list",
         "queue show q",
         "queue retry q --all",
-        "queue purge q --yes",
+        "queue purge q --all --yes",
         "queue unpurge q 2",
       ],
       ["queue add q 1 --id j --delay 1h", "queue status q", "queue jobs q", "queue get q j"],

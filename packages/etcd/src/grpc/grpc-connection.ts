@@ -140,7 +140,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.#wide.look(nowMs, this.#isCrowded);
     const why = this.#http2.look(nowMs, wasAsleep, silenceMs);
     if (why !== null) this.drop(why);
-    else if (this.#wide.isIgnored(nowMs, silenceMs) && !wasAsleep && !this.isHeld)
+    else if (this.#wide.isIgnored(nowMs, silenceMs, !wasAsleep && !this.isHeld))
       this.drop("it did not acknowledge the settings");
   }
 

@@ -50,9 +50,9 @@ export class WideWindow {
   }
 
   /** Returns whether the client has ignored the narrowing for too long (RFC 9113, 6.5.3). */
-  isIgnored(nowMs: number, silenceMs: number): boolean {
+  isIgnored(nowMs: number, silenceMs: number, isReading: boolean): boolean {
     this.#unansweredSinceMs =
-      this.#state === "draining" && this.#streams.isWide
+      isReading && this.#state === "draining" && this.#streams.isWide
         ? Math.min(this.#unansweredSinceMs, nowMs)
         : Infinity;
     return nowMs - this.#unansweredSinceMs > silenceMs;

@@ -112,8 +112,8 @@ export async function purge(
         );
         if (!argv.json) context.err.write(`to bring the jobs back: ${line}\n`);
       };
-      const count = await queue.purge(which).catch((error: unknown) => {
-        showWayBack();
+      const count = await queue.purge(which).catch(async (error: unknown) => {
+        await revision().then(showWayBack, () => showWayBack());
         throw error;
       });
       if (count > 0) await revision().then(showWayBack, () => showWayBack());

@@ -1,8 +1,9 @@
 // A purge is taken back by an import and not by an undo, because an import writes each job whole, and leaves out one
 // whose id has been taken again (C15, F15).
 import type { Client, WatchEvent } from "@raftkv/client";
-import { Layout } from "@raftkv/client/queue-layout";
+import { Layout, decodeJob } from "@raftkv/client/queue-layout";
 import type { Context } from "../../base/context.js";
+import { CliError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { withClient } from "../../connect/cluster-request.js";
@@ -22,36 +23,53 @@ export async function unpurge(
   argv: QueueArguments & { from: string; to: string | undefined },
 ): Promise<ExitCode> {
   const namespace = argv.namespace === undefined ? "" : nonEmptyText("--namespace", argv.namespace);
-  const { dead, delay, due, payload, result } = new Layout(nonEmptyText("NAME", argv.name), namespace);
+  const { dead, delay, due, job, payload, result } = new Layout(nonEmptyText("NAME", argv.name), namespace);
   const prefix = due.slice(0, -"due/".length);
   const [from, to] = [
     wholeNumber("FROM", argv.from, 2),
     argv.to === undefined ? 0 : wholeNumber("TO", argv.to, 1),
   ];
   const report = throttled((line) => void context.err.write(`${line}\n`));
-  let restored = 0;
+  let [restored, hasPurge] = [0, false];
   await withClient(context, argv, async (client, timeoutMs) => {
     const batches = new KeyBatches(client, {});
     const jobs = new JobImport(batches, (text) => context.err.write(`warning: ${text}\n`));
-    const span = spanOf({ prefix: Buffer.from(prefix) });
-    const lifetimes = await Lifetimes.read(client, span, { asked: from - 1, timeoutMs, warn: () => {} });
-    for await (const events of deletionsIn(client, prefix, from, to)) {
-      const isJob = ({ key }: WatchEvent<string>): boolean =>
-        [dead, due, result].some((kind) => key.startsWith(kind));
-      const arePurged = await Promise.all(
-        events.map(async (event) => isJob(event) && isPurged(client, event)),
+    const lifetimesOf = (keys: string, asked: number): Promise<Lifetimes> =>
+      Lifetimes.read(client, spanOf({ prefix: Buffer.from(keys) }), { asked, timeoutMs, warn: () => {} });
+    const lifetimes = await lifetimesOf(prefix, from - 1);
+    const lastChange = async (key: string, toRevision = 0) =>
+      (await client.history(key, { toRevision, limit: 1 })).entries[0];
+    // A job must not run again that has come back before, or whose id has been used since.
+    const isStillPurged = async ({ key, previous, revision }: WatchEvent<string>): Promise<boolean> => {
+      if (!previous || ![dead, due, result].some((kind) => key.startsWith(kind))) return false;
+      const { id } = decodeJob(previous.value);
+      const keys = id === null || key.startsWith(result) ? [key] : [key, job + id];
+      return (await Promise.all(keys.map((one) => lastChange(one)))).every(
+        (last) => (last?.revision ?? 0) <= revision,
       );
+    };
+    for await (const events of deletionsIn(client, prefix, from, to)) {
+      const { key: first, revision } = events[0] as WatchEvent<string>;
+      // Workers finish jobs during a purge too.
+      if ((await lastChange(first, revision))?.author?.client?.startsWith("raftkv-cli ") !== true) continue;
+      hasPurge = true;
+      const arePurged = await Promise.all(events.map(isStillPurged));
       for (const [at, { key: name, previous }] of events.entries()) {
         if (!previous || !(arePurged[at] || name.startsWith(payload) || name.startsWith(delay))) continue;
         const [key, value] = [Buffer.from(name), Buffer.from(previous.value)];
-        const ttlMs = lifetimes.remainingMs({ key, lease: 0, modRevision: 0 });
-        // These keys must expire, and one that was written during the purge has no known time.
-        if (ttlMs === 0 && (name.startsWith(result) || name.startsWith(delay))) continue;
+        const known = previous.modRevision < from ? lifetimes : await lifetimesOf(name, revision - 1);
+        const ttlMs = known.remainingMs({ key, lease: 0, modRevision: 0 });
         const entry = { kind: "entry", key, value, ttlMs, line: 0, isRepeated: false } as const;
         if (!(await jobs.add(entry)) && arePurged[at]) await batches.add(ifAbsent([key], [entry]));
         if (arePurged[at]) report(`${counted((restored += 1), "job")} so far`);
       }
     }
+    if (!hasPurge)
+      throw new CliError(
+        "JOB_NOT_FOUND",
+        EXIT.negative,
+        "these revisions show no purge of that queue: check its name and --namespace, and run this as the same user or as root",
+      );
     await jobs.end();
     restored -= jobs.leftOutJobs;
   });
@@ -74,10 +92,4 @@ async function* deletionsIn(
       yield events.toSorted((one, other) => (one.key < other.key ? -1 : 1));
     if (events.some(({ revision }) => revision >= last.revision)) return;
   }
-}
-
-/** A job that a worker has finished, during the purge or after an earlier return, must not run again. */
-async function isPurged(client: Client, { key, revision }: WatchEvent<string>): Promise<boolean> {
-  const [last] = (await client.history(key, { limit: 1 })).entries;
-  return last?.revision === revision && last.author?.client?.startsWith("raftkv-cli ") === true;
 }
