@@ -1,7 +1,7 @@
 // This is the part of ./internal that loads neither the store nor the server, for commands and embedding services.
 export { NEW_CLUSTER_VARIABLE } from "./settings/new-cluster.js";
 export { changedSettings, openConfigFile } from "./settings/config-file.js";
-export { loadBetween } from "@raftkv/protocol/internal";
+export { loadBetween, opNamesOf } from "@raftkv/protocol/internal";
 export type { ClientLoad } from "@raftkv/protocol/internal";
 export { findingLine, findingsOf } from "./service/findings.js";
 export type { Finding } from "./service/findings.js";

@@ -1,3 +1,4 @@
+import { opNamesOf } from "@raftkv/node/internal/light";
 import { bucketsBetween, bucketsTogether, quantile } from "./metrics-text.js";
 import type { Buckets } from "./metrics-text.js";
 import type { NodeSample } from "./sample.js";
@@ -53,34 +54,8 @@ export interface ClusterFigures {
   readonly nodes: readonly NodeFigures[];
 }
 
-const WRITES = [
-  "put",
-  "delete",
-  "txn",
-  "increment",
-  "undo",
-  "append",
-  "streamChange",
-  "leaseGrant",
-  "leaseRevoke",
-  "leaseKeepAlive",
-  "compact",
-  "catalogChange",
-];
-const READS = [
-  "get",
-  "range",
-  "leaseTimeToLive",
-  "leaseList",
-  "catalog",
-  "streamInfo",
-  "streamList",
-  "expiryList",
-  "keyTimeToLive",
-  "history",
-  "revisionAt",
-  "undoCheck",
-];
+const WRITES = opNamesOf("write");
+const READS = opNamesOf("read");
 const ANSWERS = "raftkv_client_answers_total";
 /** The requests of etcd's API, the console and any further protocol. */
 const SERVED = "raftkv_service_requests_total";

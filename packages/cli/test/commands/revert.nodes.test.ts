@@ -236,7 +236,7 @@ describe("taking back a bad release (F17)", () => {
     const queue = good.queue("busy");
     const ids = Array.from({ length: 500 }, (_, at) => at);
     await Promise.all(ids.map((at) => queue.add(at, { keepMs: at % 9 === 0 ? 600_000 : 0 })));
-    const worker = queue.work(async ({ data }, tx) => void tx.increment(`effects/${String(data)}`), {
+    const worker = queue.work(async ({ data }, tx) => tx.increment(`effects/${String(data)}`), {
       onError: () => {},
     });
     await queue.add("keeps the purge from being empty", { delayMs: 600_000 });
@@ -244,7 +244,7 @@ describe("taking back a bad release (F17)", () => {
     expect((await shell(wayBack.replace("busy", "bussy"))).code).to.equal(1);
     await shell(wayBack);
     await until("all have run", async () => (await good.count({ prefix: "effects/" })) === ids.length);
-    expect(String((await shell(wayBack)).out)).to.equal("0 jobs brought back\n");
+    expect((await shell(wayBack)).out).to.equal("0 jobs brought back\n");
     await worker.close();
     expect(await queue.counts()).to.deep.equal({ waiting: 0, delayed: 1, active: 0, dead: 0 });
     expect(

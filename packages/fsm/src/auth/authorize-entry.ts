@@ -2,6 +2,7 @@
 import type { TxnOp } from "@raftkv/protocol/model";
 import type { Command } from "../command/command.js";
 import type { CommandReader } from "../command/command-codec.js";
+import { COMMAND_KINDS } from "../command/command-kinds.js";
 import { PERMISSIONS_FORMAT } from "../command/log-format.js";
 import { readPut } from "../command/operation-codec.js";
 import { refused } from "../command/result.js";
@@ -18,21 +19,8 @@ export interface LeasesToCheck {
   readonly rights: Rights;
 }
 
-/** The commands that need no user. `sessionOpen` accesses no data, and only the leader proposes the others. */
-const WITHOUT_USER: ReadonlySet<Command["kind"]> = new Set([
-  "clock",
-  "settingsChange",
-  "hashCheck",
-  "hashPart",
-  "streamUpkeep",
-  "expire",
-  "calendar",
-  "expiryResume",
-  "sessionOpen",
-]);
-
 export function needsUser({ kind }: Command): boolean {
-  return !WITHOUT_USER.has(kind);
+  return COMMAND_KINDS[kind].needsUser;
 }
 
 /**

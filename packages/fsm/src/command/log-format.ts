@@ -1,5 +1,6 @@
 import type { TxnOp } from "@raftkv/protocol/model";
 import type { Command } from "./command.js";
+import { COMMAND_KINDS } from "./command-kinds.js";
 import { NewerFormatError } from "../errors.js";
 
 /**
@@ -21,8 +22,6 @@ import { NewerFormatError } from "../errors.js";
  * - 9: kind 28 (`backupNote`), the state piece `backup`, and the changes described at `REVERT_FORMAT`.
  */
 export const LOG_FORMAT = 9;
-/** Lets the cluster remember its backup. */
-const BACKUP_FORMAT = 9;
 /** Lets an undo take back several changes of a key, and marks the stamps of undos (F17). */
 export const REVERT_FORMAT = 9;
 /** Lets a cluster that continues another one's data number its leases from a base of its own. */
@@ -53,30 +52,12 @@ export function formatOf(command: Command): number {
       return command.isLarge === true ? STREAMS_FORMAT : LOG_FORMAT_BASE;
     case "leaseGrant":
       return command.chosen === undefined ? LOG_FORMAT_BASE : STREAMS_FORMAT;
-    case "increment":
-    case "append":
-    case "streamChange":
-    case "streamUpkeep":
-    case "expire":
-    case "revisionRaise":
-    case "alarm":
-      return STREAMS_FORMAT;
     case "authChange":
       return "permission" in command.change && command.change.permission.access === "append"
         ? PERMISSIONS_FORMAT
         : STREAMS_FORMAT;
-    case "calendar":
-    case "expiryResume":
-    case "historyLimit":
-      return CALENDAR_FORMAT;
-    case "backupNote":
-      return BACKUP_FORMAT;
     case "undo":
       return command.changes.some(({ last }) => last !== undefined) ? REVERT_FORMAT : STAMPS_FORMAT;
-    case "hashCheck":
-      return 2;
-    case "hashPart":
-      return 5;
     case "settingsChange":
       // An entry that raises `logFormat` is tagged with the new format, so a member that is too old stops at it.
       return Math.max(
@@ -86,7 +67,7 @@ export function formatOf(command: Command): number {
         command.settings.leaseBase === undefined ? LOG_FORMAT_BASE : LEASE_BASE_FORMAT,
       );
     default:
-      return LOG_FORMAT_BASE;
+      return COMMAND_KINDS[command.kind].format;
   }
 }
 

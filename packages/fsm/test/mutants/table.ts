@@ -36,9 +36,9 @@ export const MUTANTS: readonly Mutant[] = [
     "      this.settings = { ...DEFAULT_SETTINGS, ...readSettings(reader, logFormat) };",
     "      readSettings(reader, logFormat);",
   ]),
-  mutant("F1", "what older members do not know carries a format that they do", "command/log-format.ts", [
-    '    case "hashCheck":\n      return 2;',
-    '    case "hashCheck":\n      return LOG_FORMAT_BASE;',
+  mutant("F1", "what older members do not know carries a format that they do", "command/command-kinds.ts", [
+    "hashCheck: { format: 2",
+    "hashCheck: { format: 1",
   ]),
   mutant(
     "F1",

@@ -1,4 +1,5 @@
 import type { ClientRef, Command } from "@raftkv/fsm";
+import { COMMAND_KINDS } from "@raftkv/fsm/internal";
 import { readableData } from "../group/serving.js";
 import type { ServingGroup } from "../group/serving.js";
 
@@ -25,17 +26,6 @@ export function clientOf(
   serving: ServingGroup | null,
   withoutData: ClientRef = 0,
 ): ClientRef {
-  switch (kind) {
-    case "put":
-    case "delete":
-    case "txn":
-    case "increment":
-    case "append":
-    case "streamChange":
-    case "leaseRevoke":
-    case "undo":
-      return label === undefined ? 0 : (readableData(serving)?.machine.past.clientOf(label) ?? withoutData);
-    default:
-      return 0;
-  }
+  if (label === undefined || !COMMAND_KINDS[kind].hasAuthor) return 0;
+  return readableData(serving)?.machine.past.clientOf(label) ?? withoutData;
 }

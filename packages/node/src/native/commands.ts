@@ -21,6 +21,7 @@ import type {
   TxnRequest,
   UndoRequest,
 } from "@raftkv/protocol";
+import { OP_KINDS } from "@raftkv/protocol/internal";
 
 export type WriteRequest =
   | PutRequest
@@ -114,26 +115,8 @@ export function missingSessionMessage(request: WriteRequest): string | null {
     : null;
 }
 
-const WRITES: Readonly<Partial<Record<Op, true>> & Record<WriteRequest["op"], true>> = {
-  [Op.put]: true,
-  [Op.delete]: true,
-  [Op.txn]: true,
-  [Op.increment]: true,
-  [Op.append]: true,
-  [Op.streamChange]: true,
-  [Op.revisionRaise]: true,
-  [Op.leaseGrant]: true,
-  [Op.leaseRevoke]: true,
-  [Op.leaseKeepAlive]: true,
-  [Op.sessionOpen]: true,
-  [Op.sessionClose]: true,
-  [Op.sessionKeepAlive]: true,
-  [Op.undo]: true,
-  [Op.compact]: true,
-  [Op.catalogChange]: true,
-};
-
 /** Tells the writes from the reads in a client's load. Requests about logins, members and watches count as reads. */
 export function isWrite(request: ClientRequest): boolean {
-  return request.op === Op.txn ? !isReadOnly(request) : WRITES[request.op] === true;
+  const kind = OP_KINDS[request.op];
+  return request.op === Op.txn ? !isReadOnly(request) : kind === "write" || kind === "controlWrite";
 }
