@@ -1,3 +1,4 @@
+import { mutantsIn } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 import { QUEUE_MUTANTS } from "./queue.js";
 
@@ -307,5 +308,19 @@ export const MUTANTS: readonly Mutant[] = [
     replacement: 'refusal.code === "LOGIN_FAILED"',
     tests: ["auth/logins"],
   },
+  mutantsIn("mirror/mirror.ts", "models/mirror")("F6", "reach() skips a put at the very next revision", [
+    "minModRevision: this.#revision + 1",
+    "minModRevision: this.#revision + 2",
+  ]),
+  mutantsIn("requests/session.ts", "models/session")(
+    "F3",
+    "replies out of order break the list of open writes",
+    ["else later.earlier = earlier;", "else if (earlier === null) later.earlier = earlier;"],
+  ),
+  mutantsIn("reading/chunk-source.ts", "models/chunk-source")(
+    "C11",
+    "a lagging node gives an earlier stream's records",
+    ["revision >= view.revision", "revision >= 0"],
+  ),
   ...QUEUE_MUTANTS,
 ];

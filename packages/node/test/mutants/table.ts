@@ -173,4 +173,9 @@ export const MUTANTS: readonly Mutant[] = [
     "others?.delete(watcher) === true && others.size === 0",
     "others?.delete(watcher) === true",
   ]),
+  mutantsIn("group/healing/damage-note.ts", "group/healing/damage-note")(
+    "S12",
+    "a healed store counts as damaged after a crash",
+    ['note["generation"] !== generation', "generation < 0"],
+  ),
 ];
