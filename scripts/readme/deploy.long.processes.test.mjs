@@ -11,7 +11,6 @@ import { CHECKOUT, withMachine } from "./machine.mjs";
 const BLOCKS = {
   "Start a cluster": ["start", "use"],
   "Connect an application": ["user", "program"],
-  "Without `raftkv setup`": ["notRun"],
 };
 
 const PROGRAMS = {

@@ -5,7 +5,7 @@ interface Example {
   readonly about: string;
 }
 
-/** A placeholder that marks the position of the examples in the help text. */
+/** A placeholder that marks the position of an example in the help text. */
 const PLACE = "\u{e000}";
 
 /** Prints each example of a help text on one line, ready to paste. yargs itself would wrap long commands. */
@@ -15,16 +15,18 @@ export class Examples {
   takeFrom(parser: Argv): void {
     const show = (parser.example as (command: string, about: string) => Argv).bind(parser);
     const take = (command: string, about: string): Argv => {
-      if (this.#examples.length === 0) show(PLACE, "");
+      show(PLACE, "");
       this.#examples.push({ command: command.replaceAll("$0", "raftkv"), about });
       return parser;
     };
     parser.example = take as Argv["example"];
   }
 
-  /** Replaces the placeholder in `help` with the examples, laid out for a width of `columns`. */
+  /** Replaces the placeholders in `help` with the examples, laid out for a width of `columns`. */
   putInto(help: string, columns: number): string {
-    return help.replace(new RegExp(` *${PLACE} *`), () => exampleText(this.#examples, columns));
+    // yargs drops a command's examples when it enters a subcommand, so only the last ones have placeholders.
+    const shown = this.#examples.slice(1 - help.split(PLACE).length);
+    return help.replace(new RegExp(` *${PLACE}(?:\\s*${PLACE})* *`), () => exampleText(shown, columns));
   }
 }
 

@@ -20,6 +20,14 @@ describe("a time of several units", () => {
   });
 });
 
+describe("the help of a subcommand", () => {
+  it("has its own examples, and not those of its parent", async () => {
+    expect(String((await raftkv(["setup", "renew", "--help"])).out))
+      .to.contain("raftkv setup renew n1")
+      .and.not.to.contain("three machines");
+  });
+});
+
 describe("a first attempt that goes wrong", () => {
   const clusters: LocalNodes[] = [];
 
