@@ -83,7 +83,7 @@ describe("the configuration file", () => {
   it("of docs/reference/settings.md is one", () => {
     const docs = readFileSync(new URL("../../../../docs/reference/settings.md", import.meta.url), "utf8");
     const example = docs.split("```yaml\n")[1]?.split("```")[0] ?? "";
-    expect(parse(example)).to.include({ name: "n1", start: "auto", maxValueBytes: 2 * 1024 * 1024 });
+    expect(parse(example)).to.include({ name: "n1", auto: true, maxValueBytes: 2 * 1024 * 1024 });
   });
 
   const wrong: readonly (readonly [string, RegExp])[] = [
