@@ -58,8 +58,9 @@ export const space: Workload = {
  * Does the two things that the manual leaves to the operator when a member has lost its log: deleting the data that it
  * has set aside, and adding space if the only majority that could replace it has a member that was left behind.
  */
-async function tendLosses({ cluster }: Stage): Promise<void> {
-  await pause(LOSSES_MS);
+async function tendLosses(stage: Stage, afterMs = LOSSES_MS): Promise<void> {
+  const { cluster } = stage;
+  await pause(afterMs);
   const statuses = await cluster.statuses().catch(() => null);
   const isLost =
     statuses !== null && statuses.filter(({ clusterId }) => clusterId !== null).length < cluster.names.length;
@@ -67,6 +68,8 @@ async function tendLosses({ cluster }: Stage): Promise<void> {
     for (const path of disk.paths()) if (SET_ASIDE.test(path)) disk.remove(path);
     if (isLost && statuses.some((one) => one.name === name && one.diskFull)) disk.capacityBytes = ROOMY_BYTES;
   }
+  // A member whose snapshot does not fit reports a full disk only towards the end of each attempt.
+  if (isLost) await tendLosses(stage, 2_000);
 }
 
 /** Writes either new keys or the history of a few, until a write is refused for lack of space. */
