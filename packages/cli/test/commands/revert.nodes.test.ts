@@ -242,7 +242,7 @@ describe("taking back a bad release (F17)", () => {
     await queue.add("keeps the purge from being empty", { delayMs: 600_000 });
     const wayBack = printed("jobs back", await shell("queue purge busy --all --yes"));
     expect((await shell(wayBack.replace("busy", "bussy"))).code).to.equal(1);
-    await shell(wayBack);
+    await Promise.all([shell(wayBack), shell(wayBack)]);
     await until("all have run", async () => (await good.count({ prefix: "effects/" })) === ids.length);
     expect((await shell(wayBack)).out).to.equal("0 jobs brought back\n");
     await worker.close();

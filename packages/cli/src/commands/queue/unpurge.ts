@@ -1,6 +1,6 @@
 // A purge is taken back by an import and not by an undo, because an import writes each job whole, and leaves out one
 // whose id has been taken again (C15, F15).
-import type { Client, WatchEvent } from "@raftkv/client";
+import type { Client, Lock, WatchEvent } from "@raftkv/client";
 import { Layout, decodeJob } from "@raftkv/client/queue-layout";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
@@ -31,7 +31,7 @@ export async function unpurge(
   ];
   const report = throttled((line) => void context.err.write(`${line}\n`));
   let [restored, hasPurge] = [0, false];
-  await withClient(context, argv, async (client, timeoutMs) => {
+  const restore = async (client: Client, timeoutMs: number, lock: Lock): Promise<void> => {
     const batches = new KeyBatches(client, {});
     const jobs = new JobImport(batches, (text) => context.err.write(`warning: ${text}\n`));
     const lifetimesOf = (keys: string, asked: number): Promise<Lifetimes> =>
@@ -50,10 +50,12 @@ export async function unpurge(
     };
     for await (const events of deletionsIn(client, prefix, from, to)) {
       const { key: first, revision } = events[0] as WatchEvent<string>;
+      if (first.startsWith(`${lock.name}/`)) continue;
       // Workers finish jobs during a purge too.
       if ((await lastChange(first, revision))?.author?.client?.startsWith("raftkv-cli ") !== true) continue;
       hasPurge = true;
       const arePurged = await Promise.all(events.map(isStillPurged));
+      lock.signal.throwIfAborted();
       for (const [at, { key: name, previous }] of events.entries()) {
         if (!previous || !(arePurged[at] || name.startsWith(payload) || name.startsWith(delay))) continue;
         const [key, value] = [Buffer.from(name), Buffer.from(previous.value)];
@@ -72,7 +74,11 @@ export async function unpurge(
       );
     await jobs.end();
     restored -= jobs.leftOutJobs;
-  });
+  };
+  // A second command could otherwise write a job again that has run since both checked it.
+  await withClient(context, argv, (client, timeoutMs) =>
+    client.withLock(`${prefix}unpurge`, (lock) => restore(client, timeoutMs, lock)),
+  );
   if (argv.json) sayJson(context, { restored });
   else say(context, `${counted(restored, "job")} brought back`);
   return EXIT.done;
