@@ -1,11 +1,11 @@
-import { compare, del, put, streamOfKey } from "@raftkv/client";
+import { compare, del, get, put, streamOfKey } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { toOperation, txn } from "@raftkv/client/internal";
 import { KV, STATUS, StatusError, Watch, leaseNumberOf } from "@raftkv/etcd";
 import { unlessTooOld } from "../export/chunks.js";
-import { KeyBatches } from "../export/key-batches.js";
+import { BATCH_KEYS, KeyBatches } from "../export/key-batches.js";
 import type { KeyChange } from "../export/key-batches.js";
-import { quoted } from "../export/naming.js";
+import { isRefusal, quoted } from "../export/naming.js";
 import { countKeys } from "./all-keys.js";
 import type { Change } from "./copy.js";
 import { RETRY_FOR_MS } from "./link.js";
@@ -15,6 +15,7 @@ import { Stop } from "./state.js";
 import type { ImportState } from "./state.js";
 
 const PIPELINE_SIZE = 16;
+const OPERATIONS_PER_KEY = 5;
 /** A put with this lease makes the cluster refuse its transaction, and the appender's later ones with it (F3). */
 const NO_SUCH_LEASE = 2 ** 51 - 1;
 
@@ -34,6 +35,7 @@ export class Fence {
   /** The revisions that were written since the last check, and the number of keys that they have added. */
   readonly #own = new Set<number>();
   #added = 0;
+  #keysMax: number | null = null;
 
   constructor(parts: { client: Client; target: Link; state: ImportState }, stopped: AbortSignal) {
     ({ client: this.#client, target: this.#target, state: this.#state } = parts);
@@ -51,6 +53,7 @@ export class Fence {
       await this.#check();
       const onRevision = (revision: number): void => void this.#own.add(revision);
       const batches = new KeyBatches(this.#client, {
+        keysMax: (this.#keysMax ??= await this.#keysInTransaction()),
         pipelineSize: PIPELINE_SIZE,
         batchTimeoutMs: RETRY_FOR_MS,
         onRevision,
@@ -69,6 +72,18 @@ export class Fence {
         await batches.close();
       }
     });
+  }
+
+  /** A cluster may allow fewer operations than a full batch has. Its refusal of a trial tells how many. */
+  async #keysInTransaction(): Promise<number> {
+    const reads = Array.from({ length: OPERATIONS_PER_KEY * BATCH_KEYS }, () => get(this.#target.range.key));
+    const trial = this.#client
+      .txn()
+      .else(...reads)
+      .commit({ timeoutMs: RETRY_FOR_MS });
+    const outcome: unknown = await trial.catch((error: unknown) => error);
+    const limit = isRefusal(outcome) && outcome.code === "TOO_LARGE" ? outcome.limit : null;
+    return Math.min(BATCH_KEYS, Math.floor((limit ?? Infinity) / OPERATIONS_PER_KEY));
   }
 
   async #check(): Promise<void> {

@@ -17,7 +17,11 @@ describe("Fence (E8)", () => {
   let client: Client;
   let endpoint: string;
   before(async () => {
-    const nodes = await startCluster({ nodes: 1, parts: { protocols: [etcdApi] } });
+    const nodes = await startCluster({
+      nodes: 1,
+      settings: { maxTxnOperations: 128 },
+      parts: { protocols: [etcdApi] },
+    });
     [client, endpoint] = [await nodes.connect(), nodes.endpoint("n1")];
   });
 
@@ -77,6 +81,21 @@ describe("Fence (E8)", () => {
         expect([await codeOf(write("p/later")), await copies()]).to.deep.equal(["OTHER_WRITER", []]);
       });
   }
+
+  it("keeps to the cluster's limit on a transaction's operations", async () => {
+    const { fence } = await begin();
+    for (const exists of [false, true])
+      await fence.write(
+        Array.from({ length: 100 }, (_, at) => ({
+          key: Buffer.from(`p/${at}`),
+          value: Buffer.from("copy"),
+          lease: 0,
+          exists,
+          group: 0,
+        })),
+      );
+    expect(await copies()).to.have.length(100);
+  });
 
   it("goes on beside writes to other keys and compactions", async () => {
     const { write } = await begin();
