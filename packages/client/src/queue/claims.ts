@@ -10,8 +10,8 @@ import type { Entry, Layout } from "./layout.js";
 
 export interface Claim {
   readonly key: string;
-  /** The name of the shift that wrote the claim. */
-  readonly shift: string;
+  /** The name of the epoch that wrote the claim. */
+  readonly epoch: string;
   readonly versions: readonly string[];
 }
 
@@ -20,7 +20,7 @@ type ClaimKey = Pick<KeyValue<string>, "key" | "value" | "createRevision">;
 /** The number of a claim by a worker of 0.3.0 stays below this. Any later worker's is a time in microseconds. */
 const SEQUENCE_MAX = 1e14;
 
-/** All claims of a queue, the shifts whose lease is alive, and the pause. */
+/** All claims of a queue, the epochs whose lease is alive, and the pause. */
 export class Claims {
   /** The revision at which the claims were read. */
   readonly revision: number;
@@ -29,8 +29,8 @@ export class Claims {
   readonly #byKey = new Map<string, Claim>();
   /** The claims that list each version, oldest first. */
   readonly #byVersion = new Map<string, readonly Claim[]>();
-  /** The worker of each live shift. A worker of 0.3.0 has left its name empty. */
-  readonly #liveShifts = new Map<string, string>();
+  /** The worker of each live epoch. A worker of 0.3.0 has left its name empty. */
+  readonly #liveEpochs = new Map<string, string>();
 
   constructor(layout: Layout, revision: number, keys: readonly ClaimKey[]) {
     this.#layout = layout;
@@ -49,21 +49,21 @@ export class Claims {
     return this.#byKey.values();
   }
 
-  isAlive(shift: string): boolean {
-    return this.#liveShifts.has(shift);
+  isAlive(epoch: string): boolean {
+    return this.#liveEpochs.has(epoch);
   }
 
   get workers(): number {
-    return this.#liveShifts.size;
+    return this.#liveEpochs.size;
   }
 
   /** The number of workers that know nothing of a pause. */
   get outdatedWorkers(): number {
-    return [...this.#liveShifts.values()].filter((worker) => worker === "").length;
+    return [...this.#liveEpochs.values()].filter((worker) => worker === "").length;
   }
 
-  workerOf(shift: string): string | null {
-    return this.#liveShifts.get(shift) || null;
+  workerOf(epoch: string): string | null {
+    return this.#liveEpochs.get(epoch) || null;
   }
 
   /** The answer is meaningful only while the version exists. */
@@ -76,8 +76,8 @@ export class Claims {
     return claim.versions.filter((version) => this.holderOf(version) === claim);
   }
 
-  heldByLiveShifts(): string[] {
-    return [...this.all()].flatMap((claim) => (this.isAlive(claim.shift) ? this.heldBy(claim) : []));
+  heldByLiveEpochs(): string[] {
+    return [...this.all()].flatMap((claim) => (this.isAlive(claim.epoch) ? this.heldBy(claim) : []));
   }
 
   /** Applies the change of any key. Returns the claim that it creates, or null. */
@@ -87,16 +87,16 @@ export class Claims {
       return kv === null ? this.#delete(key) : this.#add(key, kv);
     if (key === paused) this.isPaused = kv !== null;
     if (!key.startsWith(claimer)) return null;
-    if (kv === null) this.#liveShifts.delete(key.slice(claimer.length));
-    else this.#liveShifts.set(key.slice(claimer.length), asBuffer(kv.value).toString());
+    if (kv === null) this.#liveEpochs.delete(key.slice(claimer.length));
+    else this.#liveEpochs.set(key.slice(claimer.length), asBuffer(kv.value).toString());
     return null;
   }
 
   #add(key: string, kv: Omit<ClaimKey, "key">): Claim | null {
     // A claim whose reply was lost is written again, and keeps its age.
     if (this.#byKey.has(key)) return null;
-    const shift = key.slice(key.indexOf("/", this.#layout.claim.length - 1) + 1, key.lastIndexOf("/"));
-    const claim = { key, shift, versions: asBuffer(kv.value).toString().split("\n") };
+    const epoch = key.slice(key.indexOf("/", this.#layout.claim.length - 1) + 1, key.lastIndexOf("/"));
+    const claim = { key, epoch, versions: asBuffer(kv.value).toString().split("\n") };
     this.#byKey.set(key, claim);
     for (const version of claim.versions)
       this.#byVersion.set(version, this.#byVersion.get(version)?.concat(claim) ?? [claim]);

@@ -44,15 +44,15 @@ export interface QueueContext extends QueueReader {
   readonly client: QueueClient;
   readonly calendar: Calendar;
   readonly clock: ClusterClock;
-  /** The shifts that work on this queue through this client. They share a process, so they crash together. */
-  readonly shifts: Set<Isolation>;
+  /** The epochs that work on this queue through this client. They share a process, so they crash together. */
+  readonly epochs: Set<Isolation>;
   readonly stm: StmContext;
   readonly limits: () => Limits;
 }
 
 const QUEUES_MAX = 1_000;
 /** A client's handles of one queue share these, so that a program may call `client.queue` for every job. */
-const sharedByClient = new WeakMap<AbortSignal, Map<string, Pick<QueueContext, "clock" | "shifts">>>();
+const sharedByClient = new WeakMap<AbortSignal, Map<string, Pick<QueueContext, "clock" | "epochs">>>();
 const calendars = new WeakMap<AbortSignal, Calendar>();
 
 export function queueContext(
@@ -61,13 +61,13 @@ export function queueContext(
   name: string,
 ): QueueContext {
   const layout = new Layout(name);
-  const queues = sharedByClient.get(stm.closed) ?? new Map<string, Pick<QueueContext, "clock" | "shifts">>();
+  const queues = sharedByClient.get(stm.closed) ?? new Map<string, Pick<QueueContext, "clock" | "epochs">>();
   sharedByClient.set(stm.closed, queues);
   if (queues.size > QUEUES_MAX) queues.clear();
   const key = stm.prefix + layout.time;
   const shared = queues.get(key) ?? {
     clock: new ClusterClock(client.stream(layout.time)),
-    shifts: new Set(),
+    epochs: new Set(),
   };
   queues.set(key, shared);
   const calendar = calendars.get(stm.closed) ?? new Calendar();

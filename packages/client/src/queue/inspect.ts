@@ -98,7 +98,7 @@ export async function countJobs(
     Promise.all(
       countedRanges(reader.layout, nowMs).map(({ start, end }) => reader.client.count({ start, end }, then)),
     ),
-    readVersions(reader, claims.heldByLiveShifts(), then),
+    readVersions(reader, claims.heldByLiveEpochs(), then),
   ]);
   return sumCounts(counts, active, nowMs);
 }
@@ -184,7 +184,7 @@ async function firstReadyAtMs(
   for await (const { entries } of pages(client, range, { ...names, limit: NAMES_PAGE })) {
     const free = entries.flatMap(({ key, modRevision }) => {
       const name = key.slice(due.length);
-      return claims.isAlive(claims.holderOf(`${name} ${modRevision}`)?.shift ?? "") ? [] : [name];
+      return claims.isAlive(claims.holderOf(`${name} ${modRevision}`)?.epoch ?? "") ? [] : [name];
     });
     if (free.length === 0) continue;
     const delays = await client.getRange({ start: delay + free[0], end: `${delay}${free.at(-1)}\0` }, names);

@@ -107,7 +107,7 @@ export async function* readJobs(
   if (state === "active") {
     const claims = await Claims.read(reader, options);
     const then = { ...options, revision: claims.revision };
-    const versions = claims.heldByLiveShifts().filter((version) => version > after);
+    const versions = claims.heldByLiveEpochs().filter((version) => version > after);
     versions.sort();
     for (let at = 0; at < versions.length; at += PAGE) {
       const page = versions.slice(at, at + PAGE);
@@ -176,9 +176,9 @@ async function describeEntry(
   const [job, holder] = [decodeJob(value), claims.holderOf(version)];
   const id = job.id ?? name;
   const info = describe(id, job, await dataOf(reader, id, job, then));
-  if (holder !== null && claims.isAlive(holder.shift)) {
+  if (holder !== null && claims.isAlive(holder.epoch)) {
     const progress = parsed((await client.get(layout.progress + version, then))?.value);
-    const [worker, sinceMs] = [claims.workerOf(holder.shift), claimedAtMsOf(holder)];
+    const [worker, sinceMs] = [claims.workerOf(holder.epoch), claimedAtMsOf(holder)];
     return { ...info, state: "active", worker, sinceMs, progress };
   }
   if (dueMsOf(name) > nowMs || (await client.get(layout.delay + name, then)) !== null)

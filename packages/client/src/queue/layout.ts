@@ -20,7 +20,7 @@ const INLINE_BYTES_MAX = 1_024;
 const HEADER_BYTES_MAX = 600;
 
 /**
- * The key prefixes of one queue. An entry's name follows `due` and `delay`, and its version follows `progress`. A shift's
+ * The key prefixes of one queue. An entry's name follows `due` and `delay`, and its version follows `progress`. An epoch's
  * name follows `claim`, `claimed`, `claimer` and `quota`. A job's id follows `dead`, `job`, `payload` and `result`.
  */
 export class Layout {

@@ -16,11 +16,11 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "keepMs === undefined && scheduledAtMs",
     "keepMs !== 0 && scheduledAtMs",
   ]),
-  ofOrder("worker/holdings")("C17", "0.3.0 sees the claim on a reserved job", [
+  ofOrder("worker/claimed-jobs")("C17", "0.3.0 sees the claim on a reserved job", [
     "this.#claim(claimed, reserved",
     "this.#claim(claim || claimed, reserved",
   ]),
-  ofOrder("worker/shift")("C18", "a job whose claim came after the pause begins", [
+  ofOrder("worker/worker-epoch")("C18", "a job whose claim came after the pause begins", [
     "this.#isPaused || this.#deadline !== null",
     "this.#deadline !== null",
   ]),
@@ -32,7 +32,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "isFailure: false",
     "isFailure: true",
   ]),
-  ofAttempts("worker/shift")("C18", "the grace waits for a full disk", [
+  ofAttempts("worker/worker-epoch")("C18", "the grace waits for a full disk", [
     "this.#shared.lease.ttlMs);",
     "DEADLINE_MS_MAX);",
   ]),
@@ -57,7 +57,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "HOLD_MS_MAX = 5_000",
     "HOLD_MS_MAX = 0",
   ]),
-  ofOrder("worker/shift")("C20", "a worker takes permits for jobs that it may not claim", [
+  ofOrder("worker/worker-epoch")("C20", "a worker takes permits for jobs that it may not claim", [
     "this.#permits !== null && wanted > 0",
     "this.#permits !== null && wanted < 0",
   ]),

@@ -4,17 +4,17 @@ import { encodeJob } from "../../dist/queue/layout.js";
 import type { Entry } from "../../dist/queue/layout.js";
 import { hidePauses, showPauses, skipTime } from "../support/steady-clock.js";
 
-/** A shift that holds and runs every job that it takes, while it is in `held`. A job is given by its crashes, and has three attempts. */
+/** An epoch that holds and runs every job that it takes, while it is in `held`. A job is given by its crashes, and has three attempts. */
 function shift(held = new Set<Entry>()): (...crashes: number[]) => number[] {
-  const holdings = {
+  const claimedJobs = {
     has: (entry: Entry) => held.has(entry),
     get isEmpty() {
       return held.size === 0;
     },
   };
   const isolation = new Isolation(
-    { concurrency: 8, context: { shifts: new Set() } } as never,
-    holdings as never,
+    { concurrency: 8, context: { epochs: new Set() } } as never,
+    claimedJobs as never,
     held,
   );
   return (...crashes) => {

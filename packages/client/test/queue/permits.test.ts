@@ -4,7 +4,7 @@ import { Permits } from "../../dist/queue/worker/permits.js";
 
 const DAY_MS = 86_400_000;
 
-describe("the permits of a shift (C20)", () => {
+describe("the permits of an epoch (C20)", () => {
   it("are whole, in a window of at least 100 ms", () => {
     const given = [
       [5, 30 * DAY_MS],

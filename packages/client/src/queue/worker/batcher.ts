@@ -7,7 +7,7 @@ import { pause } from "../../recipes/waiting-line.js";
 import type { QueueContext } from "../context.js";
 import { isOutage } from "../failures.js";
 
-/** One operation of a shift, such as a claim or the end of a job. It must be safe to send twice. */
+/** One operation of an epoch, such as a claim or the end of a job. It must be safe to send twice. */
 export interface Step {
   readonly operation: Operation;
   /** The keys that another step might use too. Each maps to true if this step writes it. */
@@ -24,11 +24,11 @@ interface Pending {
 }
 
 interface Owner {
-  /** The shift's key under `claimer`. */
+  /** The epoch's key under `claimer`. */
   readonly key: string;
   readonly signal: AbortSignal;
   readonly report: (error: unknown) => void;
-  /** Ends the shift, which aborts `signal`. */
+  /** Ends the epoch, which aborts `signal`. */
   readonly abandon: (reason: unknown) => void;
 }
 
@@ -44,7 +44,7 @@ export function leaseEnded(): RaftKvError {
 
 /**
  * Commits the steps of one event-loop turn in as few transactions as possible, and retries them through an outage.
- * Every transaction checks that the shift's key under `claimer` still exists (C15).
+ * Every transaction checks that the epoch's key under `claimer` still exists (C15).
  */
 export class Batcher {
   readonly #context: QueueContext;
@@ -58,7 +58,7 @@ export class Batcher {
     this.#isAlive = compare(owner.key).version.greaterThan(0);
   }
 
-  /** Rejects if the cluster refuses this very step, if the step has become needless, or if the shift ends. */
+  /** Rejects if the cluster refuses this very step, if the step has become needless, or if the epoch ends. */
   commit(step: Step): Promise<OperationResult> {
     return new Promise((resolve, reject) => {
       this.#pending.push({ step, mayHaveBeenApplied: false, resolve, reject });

@@ -16,15 +16,15 @@ export interface WorkerConfig {
   readonly warnOfPostpone: () => void;
 }
 
-/** The things that the parts of one shift share. */
+/** The things that the parts of one epoch share. */
 export interface RunContext extends WorkerConfig {
   readonly batcher: Batcher;
   readonly lease: Lease;
   readonly renewals: Renewals;
-  /** Aborts when the shift ends. */
+  /** Aborts when the epoch ends. */
   readonly signal: AbortSignal;
-  /** Makes the shift look at its state again in the next turn of the event loop. */
+  /** Makes the epoch look at its state again in the next turn of the event loop. */
   readonly wake: () => void;
-  /** Ends the shift and lets its lease expire, which returns its jobs to the queue. */
+  /** Ends the epoch and lets its lease expire, which returns its jobs to the queue. */
   readonly abandon: (reason: unknown) => void;
 }

@@ -25,13 +25,13 @@ export class HeldJob {
   readonly stored: StoredJob;
   readonly id: string;
   readonly attempt: number;
-  readonly #shift: RunContext;
+  readonly #epoch: RunContext;
   readonly #key: string;
 
-  constructor(shift: RunContext, entry: Entry) {
-    this.#shift = shift;
+  constructor(epoch: RunContext, entry: Entry) {
+    this.#epoch = epoch;
     this.entry = entry;
-    this.#key = shift.context.layout.due + entry.name;
+    this.#key = epoch.context.layout.due + entry.name;
     this.stored = decodeJob(entry.value);
     this.id = this.stored.id ?? entry.name;
     this.attempt = this.stored.failed + 1;
@@ -42,13 +42,13 @@ export class HeldJob {
     const step = txn()
       .if(this.#isUnchanged())
       .then(...operations);
-    const result = await this.#shift.batcher.commit({ operation: toOperation(step) });
+    const result = await this.#epoch.batcher.commit({ operation: toOperation(step) });
     return result.kind === "txn" && result.succeeded ? result.results : null;
   }
 
   /** Resolves with null if the entry is gone. */
   async readPayload(): Promise<Uint8Array | null> {
-    const { context, signal } = this.#shift;
+    const { context, signal } = this.#epoch;
     const key = context.layout.payload + this.id;
     const readTogether = async () => (await this.ifUnchanged(get(key)))?.map(found)[0];
     // A value may be larger than a transaction's answer. It belongs to this job if the entry has outlasted the read.
@@ -67,7 +67,7 @@ export class HeldJob {
     { compares, operations }: ReturnType<Attempt["changes"]>,
     result: unknown,
   ): Promise<Ending> {
-    const { layout } = this.#shift.context;
+    const { layout } = this.#epoch.context;
     const { data, extras, id } = this.stored;
     const ownKeys = [this.#key];
     if (id !== null) ownKeys.push(layout.job + id);
@@ -89,7 +89,7 @@ export class HeldJob {
   }
 
   async bury(error: unknown): Promise<Ending> {
-    const { clock, layout } = this.#shift.context;
+    const { clock, layout } = this.#epoch.context;
     const diedAtMs = (await this.#readClock()) ? Math.floor(clock.earliestMs) : Date.now();
     const pointer = put(layout.job + this.id, "");
     return this.#move(layout.dead + this.id, { ...this.#failedWith(error), diedAtMs }, [pointer]);
@@ -118,7 +118,7 @@ export class HeldJob {
     const before = earlier === null ? "" : `; an earlier attempt failed with: ${earlier}`;
     const message = `the worker died or lost its lease during the last attempt${before}`;
     if ((await this.bury(message)) === "committed")
-      this.#shift.report(new Error(message), { id: this.id, attempt: this.attempt, isDead: true });
+      this.#epoch.report(new Error(message), { id: this.id, attempt: this.attempt, isDead: true });
   }
 
   get #backoffMs(): number {
@@ -133,14 +133,14 @@ export class HeldJob {
 
   #hasOwnId(operation: Operation): boolean {
     const { id, namespace, op } = operation as Partial<JobOperation>;
-    const { layout, stm } = this.#shift.context;
+    const { layout, stm } = this.#epoch.context;
     if (id !== this.id || namespace !== stm.prefix || op?.kind !== "txn") return false;
     return asBuffer(op.compares[0]?.range.start ?? NO_DATA).toString() === layout.job + id;
   }
 
   /** The handler has done its work, so a result that cannot be stored is dropped instead of causing another attempt. */
   #keep(returned: unknown, keepMs: number): Operation {
-    const { context, report } = this.#shift;
+    const { context, report } = this.#epoch;
     const { valueBytes } = context.limits();
     const done = { ...this.stored, id: this.id, diedAtMs: context.clock.shownMs };
     const store = (value: Uint8Array) =>
@@ -162,7 +162,7 @@ export class HeldJob {
 
   /** Moves the job to a later entry of its line. */
   async #later(job: StoredJob, delayMs: number): Promise<Ending> {
-    const { clock, layout } = this.#shift.context;
+    const { clock, layout } = this.#epoch.context;
     const hasTime = await this.#readClock();
     // A worker without the cluster's time only knows that the time 0 is due, so an expiring key holds the job back.
     const name = nameInLine(hasTime ? clock.nameAfter(delayMs) : clock.nameAt(0), job.extras);
@@ -182,7 +182,7 @@ export class HeldJob {
       ]);
     // If the cluster's limit for a value is too small, the data moves to a key of its own, and then the error is left
     // out. The remains of a damaged entry are dropped, because they must not overwrite an intact payload.
-    const payloadKey = this.#shift.context.layout.payload + this.id;
+    const payloadKey = this.#epoch.context.layout.payload + this.id;
     const apart = job.data.length === 0 || job.isDamaged === true ? [] : [put(payloadKey, job.data)];
     const extras = { ...job.extras, stack: undefined, trace: undefined };
     return store({})
@@ -192,7 +192,7 @@ export class HeldJob {
 
   /** Resolves with false if the cluster refuses the reading, for example because it has no room for another stream. */
   async #readClock(): Promise<boolean> {
-    const { context, report, signal } = this.#shift;
+    const { context, report, signal } = this.#epoch;
     try {
       await this.#outlastOutage(() => context.clock.refresh());
       return true;
@@ -210,7 +210,7 @@ export class HeldJob {
       } catch (error) {
         if (!isOutage(error)) throw error;
         await pause(tries, null);
-        this.#shift.signal.throwIfAborted();
+        this.#epoch.signal.throwIfAborted();
       }
     }
   }
@@ -232,7 +232,7 @@ export class HeldJob {
       .if(this.#isUnchanged(), ...reads)
       .then(...writes);
     const operation = toOperation(reads.length === 0 ? end : end.else(get(this.#key, { keysOnly: true })));
-    const result = await this.#shift.batcher.commit({ operation, keys });
+    const result = await this.#epoch.batcher.commit({ operation, keys });
     if (result.kind !== "txn" || result.succeeded) return "committed";
     return found(result.results[0])?.modRevision === this.entry.revision ? "conflict" : "gone";
   }

@@ -3,12 +3,12 @@
 // costs every claimed job an attempt, even one that has not begun, so jobs are kept apart by their claims.
 import { performance } from "@raftkv/protocol/timers";
 import type { Backlog } from "./backlog.js";
-import type { Holdings } from "./holdings.js";
+import type { ClaimedJobs } from "./claimed-jobs.js";
 import type { WorkerConfig } from "./config.js";
 import { decodeJob } from "../layout.js";
 import type { Entry } from "../layout.js";
 
-/** A shift claims nothing for this long, so that its jobs end, and again while a suspect runs alone. */
+/** An epoch claims nothing for this long, so that its jobs end, and again while a suspect runs alone. */
 const PATIENCE_MS = 30_000;
 /** The limit of a suspect that shares its worker with no job at all. */
 const ALONE = 0;
@@ -26,24 +26,24 @@ function hasSpareAttempt({ value }: Entry): boolean {
   return attempts - failed > 1;
 }
 
-/** Decides which of the due jobs a shift may claim beside those that it holds. */
+/** Decides which of the due jobs an epoch may claim beside those that it holds. */
 export class Isolation {
   readonly #concurrency: number;
   readonly #all: Set<Isolation>;
-  readonly #holdings: Holdings;
+  readonly #claimedJobs: ClaimedJobs;
   readonly #runs: ReadonlySet<unknown>;
   #suspects: Suspect[] = [];
-  /** The time since which the shift has claimed nothing for the sake of a suspect, or null. */
+  /** The time since which the epoch has claimed nothing for the sake of a suspect, or null. */
   #waitingSinceMs: number | null = null;
   #patienceMs = PATIENCE_MS;
   #aloneSinceMs = 0;
-  /** The jobs that have outlasted the patience. They may never end, so the shift goes on with its work until they do. */
+  /** The jobs that have outlasted the patience. They may never end, so the epoch goes on with its work until they do. */
   #slow: (() => boolean)[] = [];
 
-  constructor(config: WorkerConfig, holdings: Holdings, runs: ReadonlySet<unknown>) {
+  constructor(config: WorkerConfig, claimedJobs: ClaimedJobs, runs: ReadonlySet<unknown>) {
     this.#concurrency = config.concurrency;
-    this.#all = config.context.shifts.add(this);
-    this.#holdings = holdings;
+    this.#all = config.context.epochs.add(this);
+    this.#claimedJobs = claimedJobs;
     this.#runs = runs;
   }
 
@@ -60,10 +60,10 @@ export class Isolation {
     return length;
   }
 
-  /** Takes the jobs that the shift must claim at once out of the backlog. */
+  /** Takes the jobs that the epoch must claim at once out of the backlog. */
   take(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
-    this.#suspects = this.#suspects.filter(({ entry }) => this.#holdings.has(entry));
-    const lone = [...this.#all].find((shift) => shift.#holdsOneAlone);
+    this.#suspects = this.#suspects.filter(({ entry }) => this.#claimedJobs.has(entry));
+    const lone = [...this.#all].find((epoch) => epoch.#holdsOneAlone);
     if (lone !== undefined) {
       // The suspect may never end, or wait for another job. Jobs that would survive its crash therefore join it, and
       // much later those on their last attempt, which would otherwise starve.
@@ -79,7 +79,7 @@ export class Isolation {
       if (isClosed) return false;
       const limit = this.#limitOf(entry);
       if (limit === ALONE) {
-        const isQuiet = isFirst && [...this.#all].every((shift) => shift.#isIdle);
+        const isQuiet = isFirst && [...this.#all].every((epoch) => epoch.#isIdle);
         [isClosed, isWaiting] = [isQuiet || mayWait, !isQuiet && mayWait];
         if (!isQuiet) return false;
         [this.#patienceMs, this.#aloneSinceMs] = [PATIENCE_MS, performance.now()];
@@ -88,18 +88,18 @@ export class Isolation {
       isFirst = false;
       return true;
     };
-    // A random choice might miss the suspect that the shift is waiting for.
+    // A random choice might miss the suspect that the epoch is waiting for.
     const taken = backlog.take(this.#waitingSinceMs === null ? choice : { ...choice, among: 0 }, admits);
     this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? performance.now()) : null;
     return taken;
   }
 
   get #isIdle(): boolean {
-    return this.#holdings.isEmpty && this.#runs.size === 0;
+    return this.#claimedJobs.isEmpty && this.#runs.size === 0;
   }
 
   get #holdsOneAlone(): boolean {
-    return this.#suspects.some(({ entry, limit }) => limit === ALONE && this.#holdings.has(entry));
+    return this.#suspects.some(({ entry, limit }) => limit === ALONE && this.#claimedJobs.has(entry));
   }
 
   #roomBeside(limit: number): number {
@@ -109,8 +109,8 @@ export class Isolation {
   #mayWait(): boolean {
     if (this.#waitingSinceMs !== null && performance.now() - this.#waitingSinceMs > this.#patienceMs) {
       this.#patienceMs *= 2;
-      this.#slow = [...this.#all].flatMap((shift) =>
-        Array.from(shift.#runs, (run) => () => shift.#runs.has(run)),
+      this.#slow = [...this.#all].flatMap((epoch) =>
+        Array.from(epoch.#runs, (run) => () => epoch.#runs.has(run)),
       );
     }
     if (this.#slow.length > 0) this.#slow = this.#slow.filter((isRunning) => isRunning());

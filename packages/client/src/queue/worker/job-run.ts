@@ -27,7 +27,7 @@ const STUCK_MS = 10_000;
 export class JobRun implements Controls {
   /** Whether the handler has returned and will not run again. */
   isEnding = false;
-  readonly #shift: RunContext;
+  readonly #epoch: RunContext;
   readonly #job: HeldJob;
   /** The job's data, or the reason why it is not at hand. */
   #data: Uint8Array | { readonly error: unknown };
@@ -36,7 +36,7 @@ export class JobRun implements Controls {
   /** Whether the end of the job is on its way, or has been committed. */
   #isCommitting = false;
   #isGone = false;
-  /** Whether the job is no longer this run's to end, because it was removed or the shift is over. */
+  /** Whether the job is no longer this run's to end, because it was removed or the epoch is over. */
   #isVoid = false;
   /** Why the run does not wait for its handler any longer, and whether the attempt then counts. */
   #cut: { readonly reason: unknown; readonly isFailure: boolean } | null = null;
@@ -49,9 +49,9 @@ export class JobRun implements Controls {
   #message: JobAttemptMessage | null = null;
   #outcome: JobOutcome = "interrupted";
 
-  constructor(shift: RunContext, entry: Entry) {
-    this.#shift = shift;
-    this.#job = new HeldJob(shift, entry);
+  constructor(epoch: RunContext, entry: Entry) {
+    this.#epoch = epoch;
+    this.#job = new HeldJob(epoch, entry);
     const { id, stored } = this.#job;
     this.#data = stored.isDamaged === true ? { error: damagedJob(id) } : stored.data;
   }
@@ -77,14 +77,14 @@ export class JobRun implements Controls {
   }
 
   progress(value: unknown): void {
-    if (this.#stopWaiting !== null) (this.#progress ??= new Progress(this.#shift, this.#job)).set(value);
+    if (this.#stopWaiting !== null) (this.#progress ??= new Progress(this.#epoch, this.#job)).set(value);
   }
 
   /** Tells the handler that the job is no longer its own. Only a worker with a time limit lets go of the handler. */
   abort(reason: unknown): void {
     this.#isVoid = true;
     (this.#stop ??= new AbortController()).abort(reason);
-    if (this.#shift.timeLimitMs !== null) this.#stopWaiting?.(reason);
+    if (this.#epoch.timeLimitMs !== null) this.#stopWaiting?.(reason);
   }
 
   /** Aborts the handler and lets go of it. A commit that is on its way comes first, because it may end the job (C18). */
@@ -101,9 +101,9 @@ export class JobRun implements Controls {
     this.#deferral?.end();
     if (this.#isCommitting || this.#isVoid) return;
     this.abort(new RaftKvError("KEY_NOT_FOUND", "the job was removed"));
-    if (this.#stopWaiting === null || this.#shift.timeLimitMs !== null) return;
+    if (this.#stopWaiting === null || this.#epoch.timeLimitMs !== null) return;
     const message = `the job ${this.#job.id} was removed, but its handler has not returned and keeps its place: set timeLimitMs`;
-    const report = (): void => this.#shift.report(new RaftKvError("TIMEOUT", message), null);
+    const report = (): void => this.#epoch.report(new RaftKvError("TIMEOUT", message), null);
     this.#timer = setTimeout(report, STUCK_MS).unref();
   }
 
@@ -131,7 +131,7 @@ export class JobRun implements Controls {
       this.#leaveHandler();
     } catch (error) {
       this.#leaveHandler();
-      this.#shift.renewals.keepUp();
+      this.#epoch.renewals.keepUp();
       if (this.#message !== null) this.#message.error = error;
       if (!this.#isVoid) await (this.#cut?.isFailure === false ? this.giveBack() : this.#fail(error));
     }
@@ -140,7 +140,7 @@ export class JobRun implements Controls {
   }
 
   #begin(): void {
-    const { context, timeLimitMs } = this.#shift;
+    const { context, timeLimitMs } = this.#epoch;
     if (timeLimitMs !== null) {
       const late = () =>
         new RaftKvError("TIMEOUT", `the attempt has reached its time limit of ${timeLimitMs} ms`);
@@ -167,7 +167,7 @@ export class JobRun implements Controls {
   }
 
   #handle(data: Uint8Array): Promise<unknown> {
-    const { context, handler, renewals, schema, signal } = this.#shift;
+    const { context, handler, renewals, schema, signal } = this.#epoch;
     const call = (tx: Attempt): unknown => {
       this.#stop?.signal.throwIfAborted();
       this.#postponedMs = null;
@@ -187,11 +187,11 @@ export class JobRun implements Controls {
 
   /** Resolves with false if the handler must run again. */
   async #finish(tx: Attempt, result: unknown, giveWay: (() => Deferral) | null): Promise<boolean> {
-    this.#shift.renewals.keepUp();
+    this.#epoch.renewals.keepUp();
     // A handler that returns after the abort may have left its work undone.
     this.#stop?.signal.throwIfAborted();
     const [changes, delayMs] = [tx.changes(), this.#postponedMs];
-    if (delayMs !== null && result !== POSTPONED) this.#shift.warnOfPostpone();
+    if (delayMs !== null && result !== POSTPONED) this.#epoch.warnOfPostpone();
     if (delayMs !== null || changes.compares.length === 0) this.#markEnding();
     this.#isCommitting = true;
     try {
@@ -214,7 +214,7 @@ export class JobRun implements Controls {
   async #fail(error: unknown): Promise<void> {
     const { attempt, id, stored } = this.#job;
     const isDead = attempt >= stored.attempts || isPermanent(error);
-    this.#shift.report(error, { id, attempt, isDead });
+    this.#epoch.report(error, { id, attempt, isDead });
     const isStored = await this.#settle(() => (isDead ? this.#job.bury(error) : this.#job.fail(error)));
     if (isStored) this.#outcome = isDead ? "dead" : "failed";
   }
@@ -227,14 +227,14 @@ export class JobRun implements Controls {
       return (await end()) === "committed";
     } catch (error) {
       // Only the end of the lease can now return the job to the queue.
-      if (!this.#isGone) this.#shift.abandon(error);
+      if (!this.#isGone) this.#epoch.abandon(error);
       return false;
     }
   }
 
   #markEnding(): void {
     this.isEnding = true;
-    this.#shift.wake();
+    this.#epoch.wake();
   }
 
   /** The commit has failed, so whatever has happened in the meantime takes effect now. */

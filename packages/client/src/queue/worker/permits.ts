@@ -9,15 +9,15 @@ import type { Rate } from "../queue-options.js";
 const SPARE_MS = 60_000;
 /** A job whose permit has ended during its claim stays with its worker if another can be had within this time. */
 const HOLD_MS_MAX = 5_000;
-/** A shift looks this often for permits that others have given back. Those of a window no longer than this just end. */
+/** An epoch looks this often for permits that others have given back. Those of a window no longer than this just end. */
 const LOOK_MS = 1_000;
 /** The permits of a request with an unknown outcome are lost, so a request in a long window outlasts an outage. */
 const REQUEST_MS = 120_000;
 
 /**
- * A shift's share of a rate. Each window of the cluster's time has a counter, and the first `max` increments of it are
+ * An epoch's share of a rate. Each window of the cluster's time has a counter, and the first `max` increments of it are
  * permits. A handler uses one as it starts, and only within that window, so permits that an outage has delayed do not
- * add up with later ones. Whatever a shift has counted and has no job for, it takes off the counter again (C20).
+ * add up with later ones. Whatever an epoch has counted and has no job for, it takes off the counter again (C20).
  */
 export class Permits {
   readonly #context: QueueContext;
@@ -26,7 +26,7 @@ export class Permits {
   #left = 0;
   /** Whether the counter of the window has reached the limit. */
   #isExhausted = false;
-  /** The part of the window's counter that this shift has added and will not use. */
+  /** The part of the window's counter that this epoch has added and will not use. */
   #surplus = 0;
   #asksAhead = false;
   #request: Promise<void> | null = null;
@@ -52,7 +52,7 @@ export class Permits {
   }
 
   /**
-   * Returns the time until more permits may be had, or 0 if they may be asked for now. A shift that holds a job asks
+   * Returns the time until more permits may be had, or 0 if they may be asked for now. An epoch that holds a job asks
    * before the window begins. Otherwise workers with slow claims could take each other's permits for ever.
    */
   waitMs({ isHolding }: { readonly isHolding: boolean }): number {
@@ -64,7 +64,7 @@ export class Permits {
     if (next <= now) return 0;
     const lookMs =
       this.#isLong && this.#window === now ? Math.max(0, this.#lookAtMs - performance.now()) : Infinity;
-    // The reading may jump, so the shift looks again after one window at the latest.
+    // The reading may jump, so the epoch looks again after one window at the latest.
     return Math.min(lookMs, this.#rate.perMs, next * this.#rate.perMs - this.#context.clock.earliestMs + 1);
   }
 
@@ -140,7 +140,7 @@ export class Permits {
     this.#lateMs = [this.#lateMs[1], window < this.#windowAfter(0) ? performance.now() - sentMs : 0];
   }
 
-  /** An operator may set the queue's time back, and the shift must then not wait for the window that it had reached. */
+  /** An operator may set the queue's time back, and the epoch must then not wait for the window that it had reached. */
   #forgetAfterReset(): void {
     if (this.#context.clock.earliestMs >= this.#askedAtMs - HOLD_MS_MAX) return;
     [this.#window, this.#left, this.#isExhausted] = [-1, 0, false];

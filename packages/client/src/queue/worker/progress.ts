@@ -11,17 +11,17 @@ const EVERY_MS = 250;
 
 /** Stores the latest progress of one attempt. The key has the worker's lease, so a crash leaves nothing behind. */
 export class Progress {
-  readonly #shift: RunContext;
+  readonly #epoch: RunContext;
   readonly #job: HeldJob;
   readonly #key: string;
   readonly #closing = new AbortController();
   #unsent: string | null = null;
   #sending: Promise<void> | null = null;
 
-  constructor(shift: RunContext, job: HeldJob) {
-    this.#shift = shift;
+  constructor(epoch: RunContext, job: HeldJob) {
+    this.#epoch = epoch;
     this.#job = job;
-    this.#key = shift.context.layout.progress + job.entry.version;
+    this.#key = epoch.context.layout.progress + job.entry.version;
   }
 
   set(value: unknown): void {
@@ -37,11 +37,11 @@ export class Progress {
     this.#unsent = null;
     this.#closing.abort();
     await this.#sending;
-    await this.#shift.batcher.commit({ operation: del(this.#key) }).catch(() => {});
+    await this.#epoch.batcher.commit({ operation: del(this.#key) }).catch(() => {});
   }
 
   async #send(): Promise<void> {
-    const { lease, report, signal } = this.#shift;
+    const { lease, report, signal } = this.#epoch;
     for (let json = this.#unsent; json !== null; json = this.#unsent) {
       this.#unsent = null;
       await this.#job.ifUnchanged(put(this.#key, json, { lease })).catch((error: unknown) => {

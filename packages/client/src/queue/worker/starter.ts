@@ -9,15 +9,15 @@ const STARTING = { ms: 20, restTurns: 3 };
 /** With less than this share of the lease left, a handler that blocks for half of it would leave no time to renew it. */
 const LEASE_SHARE_MIN = 0.6;
 
-/** The handlers that are running. A handler that ignores its signal outlives its shift, and still counts. */
+/** The handlers that are running. A handler that ignores its signal outlives its epoch, and still counts. */
 export interface Running {
   readonly runs: Set<JobRun>;
   readonly onEnded: () => void;
 }
 
-/** Starts the handlers of the jobs that a shift has won, as soon as the concurrency, the lease and the rate allow. */
+/** Starts the handlers of the jobs that an epoch has won, as soon as the concurrency, the lease and the rate allow. */
 export class Starter {
-  readonly #shift: RunContext;
+  readonly #epoch: RunContext;
   readonly #running: Running;
   readonly #permits: Permits | null;
   /** The jobs that have been won, and wait for their handlers to start. */
@@ -28,8 +28,8 @@ export class Starter {
   /** Whether the renewal that the next handler has waited for has just succeeded. */
   #isRenewed = false;
 
-  constructor(shift: RunContext, running: Running, permits: Permits | null) {
-    this.#shift = shift;
+  constructor(epoch: RunContext, running: Running, permits: Permits | null) {
+    this.#epoch = epoch;
     this.#running = running;
     this.#permits = permits;
   }
@@ -40,7 +40,7 @@ export class Starter {
   }
 
   add(entry: Entry, isHeldBack: boolean): JobRun {
-    const run = new JobRun(this.#shift, entry);
+    const run = new JobRun(this.#epoch, entry);
     if (isHeldBack) void run.giveBack();
     else if (run.hasPayload) void this.#load(run);
     else this.#next.push(run);
@@ -53,7 +53,7 @@ export class Starter {
   }
 
   start(): void {
-    const { concurrency, lease, wake } = this.#shift;
+    const { concurrency, lease, wake } = this.#epoch;
     const endMs = performance.now() + STARTING.ms;
     if (this.#restTurns > 0) {
       this.#restTurns -= 1;
@@ -81,13 +81,13 @@ export class Starter {
     await run.loadPayload();
     this.#loading -= 1;
     this.#next.push(run);
-    this.#shift.wake();
+    this.#epoch.wake();
   }
 
   #awaitRenewal(): void {
-    this.#shift.renewals.whenRenewed(() => {
+    this.#epoch.renewals.whenRenewed(() => {
       this.#isRenewed = true;
-      this.#shift.wake();
+      this.#epoch.wake();
     });
   }
 

@@ -17,7 +17,7 @@ import { WORKER_OPTIONS, ifValid, toAmount, toRate, toTimerMs } from "../queue-o
 import type { JobHandler, WorkerCloseOptions, WorkerErrorListener, WorkerOptions } from "../queue-options.js";
 import type { WorkerConfig } from "./config.js";
 import type { JobRun } from "./job-run.js";
-import { RETRY_MS, Shift } from "./shift.js";
+import { RETRY_MS, WorkerEpoch } from "./worker-epoch.js";
 
 const TTL_SECONDS = 10;
 const CONCURRENCY_MAX = 1_000;
@@ -30,7 +30,7 @@ export class Worker {
   readonly #closing = new AbortController();
   readonly #runs = new Set<JobRun>();
   readonly #closed: Promise<void>;
-  #shift: Shift | null = null;
+  #epoch: WorkerEpoch | null = null;
   #onIdle: (() => void) | null = null;
   #isOutOfGrace = false;
 
@@ -85,7 +85,7 @@ export class Worker {
     tolerateUnknownFields("worker.close()", given, ["graceMs"]);
     const graceMs = ifValid("worker.close", given.graceMs, (ms) => toTimerMs("graceMs", ms, 0));
     this.#closing.abort();
-    this.#shift?.drain({ isOutOfGrace: false });
+    this.#epoch?.drain({ isOutOfGrace: false });
     if (graceMs !== undefined) {
       const timer = setTimeout(() => this.#endGrace(), graceMs);
       void this.#closed.then(() => clearTimeout(timer));
@@ -99,7 +99,7 @@ export class Worker {
 
   #endGrace(): void {
     this.#isOutOfGrace = true;
-    this.#shift?.drain({ isOutOfGrace: true });
+    this.#epoch?.drain({ isOutOfGrace: true });
     const reason = new RaftKvError("CLOSED", "the worker is closed, and its grace is over");
     for (const run of this.#runs) run.cutShort(reason, { isFailure: false });
   }
@@ -110,7 +110,7 @@ export class Worker {
     const forget = whenAborted(closed, () => this.#closing.abort());
     for (let failures = 0; !signal.aborted && !closed.aborted;) {
       try {
-        await this.#workShift(ttlSeconds);
+        await this.#workEpoch(ttlSeconds);
         failures = 0;
       } catch (error) {
         if (!signal.aborted) this.#config.report(error, null);
@@ -122,7 +122,7 @@ export class Worker {
     if (this.#runs.size > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
   }
 
-  async #workShift(ttlSeconds: number): Promise<void> {
+  async #workEpoch(ttlSeconds: number): Promise<void> {
     const { signal } = this.#closing;
     const { client, layout } = this.#config.context;
     const lease = await client.lease({ ttlSeconds, signal });
@@ -138,16 +138,16 @@ export class Worker {
       throw error;
     }
     const running = { runs: this.#runs, onEnded: () => this.#runEnded() };
-    const shift = new Shift(this.#config, name, lease, running);
-    this.#shift = shift;
-    if (signal.aborted) shift.drain({ isOutOfGrace: this.#isOutOfGrace });
-    await shift.ended;
-    // The shift holds no job any more, so it does no harm if the revocation fails.
-    if (shift.isDrained) await leaveLine(lease, {}).catch(() => {});
+    const epoch = new WorkerEpoch(this.#config, name, lease, running);
+    this.#epoch = epoch;
+    if (signal.aborted) epoch.drain({ isOutOfGrace: this.#isOutOfGrace });
+    await epoch.ended;
+    // The epoch holds no job any more, so it does no harm if the revocation fails.
+    if (epoch.isDrained) await leaveLine(lease, {}).catch(() => {});
   }
 
   #runEnded(): void {
-    this.#shift?.wake();
+    this.#epoch?.wake();
     if (this.#runs.size === 0) this.#onIdle?.();
   }
 }

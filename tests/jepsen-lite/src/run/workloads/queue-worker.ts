@@ -64,12 +64,12 @@ export function startWorker(client: Client, plan: WorkerPlan, onRun: (job: Job) 
     const entry = (await client.get(`${ROOT}job/${id}`))?.text() ?? id;
     const { entries } = await client.getRange({ start: CLAIMS, end: `${CLAIMERS}~` });
     // The oldest claim that lists the entry is the one that holds it.
-    const shift = entries
+    const epoch = entries
       .toSorted((one, other) => one.createRevision - other.createRevision)
       .find((kv) => kv.text().includes(entry))
       ?.key.split("/")
       .at(-2);
-    const claimer = entries.find(({ key }) => key === CLAIMERS + shift);
+    const claimer = entries.find(({ key }) => key === CLAIMERS + epoch);
     if (claimer !== undefined) client.revokeLease(claimer.lease).catch(() => {});
   };
   return client.queue<Orders>(QUEUE).work(

@@ -13,8 +13,11 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     ".if(this.#isUnchanged(), ...reads)",
     ".if(this.#isUnchanged())",
   ]),
-  mutant("C15", "the loser of a claim runs the job too", at("holdings"), ["key !== claim.key", "false"]),
-  mutant("C15", "a claim is deleted while it holds a job", at("holdings"), ["open: size + 1", "open: size"]),
+  mutant("C15", "the loser of a claim runs the job too", at("claimed-jobs"), ["key !== claim.key", "false"]),
+  mutant("C15", "a claim is deleted while it holds a job", at("claimed-jobs"), [
+    "open: size + 1",
+    "open: size",
+  ]),
   mutant("C15", "the attempt of a dead worker is not counted", at("held-job"), [
     "failed: this.attempt, crashes: crashes + 1",
     "crashes: crashes + 1",
@@ -23,16 +26,16 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "{ ...this.stored.extras, stack: stackOf(error) }",
     "{ stack: stackOf(error) }",
   ]),
-  mutant("C18", "a job that was claimed during a pause begins", at("shift"), [
+  mutant("C18", "a job that was claimed during a pause begins", at("worker-epoch"), [
     "this.#isPaused || this.#deadline !== null",
     "this.#deadline !== null",
   ]),
   mutant("C18", "a permanent error is retried", at("job-run"), [" || isPermanent(error)", ""]),
-  mutant("C19", "every worker adds a schedule's job", at("timetable"), [
+  mutant("C19", "every worker adds a schedule's job", at("schedule-runner"), [
     ".if(compare(key).modRevision.equals(modRevision))",
     "",
   ]),
-  mutant("C19", "the missed times are not counted", at("timetable"), [
+  mutant("C19", "the missed times are not counted", at("schedule-runner"), [
     "scheduledAtMs, missed }",
     "scheduledAtMs }",
   ]),
@@ -80,7 +83,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   // A loser's claim seldom outlives its worker while the winner's handler still runs.
   ...noticedBy(
     "packages/client/test/queue/faults.sim.test.ts",
-    mutant("C15", "a dead worker's claim returns a job that it had lost", at("shift"), [
+    mutant("C15", "a dead worker's claim returns a job that it had lost", at("worker-epoch"), [
       "claims.heldBy(claim)",
       "claim.versions",
     ]),
@@ -96,7 +99,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   // The workload's handlers seldom outlast both their lease and the return of their job.
   ...noticedBy(
     "packages/client/test/queue/queue.sim.test.ts",
-    mutant("C15", "a handler is not told that its lease is lost", at("shift"), [
+    mutant("C15", "a handler is not told that its lease is lost", at("worker-epoch"), [
       "for (const run of this.#running.runs) run.abort(reason);",
       "",
     ]),

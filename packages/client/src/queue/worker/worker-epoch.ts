@@ -15,19 +15,19 @@ import { Backlog } from "./backlog.js";
 import { Batcher, leaseEnded } from "./batcher.js";
 import type { RunContext, WorkerConfig } from "./config.js";
 import { HeldJob } from "./held-job.js";
-import { Holdings } from "./holdings.js";
+import { ClaimedJobs } from "./claimed-jobs.js";
 import { Isolation } from "./isolation.js";
 import { Permits } from "./permits.js";
 import { Starter } from "./starter.js";
 import type { Running } from "./starter.js";
-import { Timetable } from "./timetable.js";
+import { ScheduleRunner } from "./schedule-runner.js";
 
 export const RETRY_MS = { first: 50, last: 5_000 };
 /** The first read may lie behind the deleted keys of millions of jobs, which the node has to pass. */
 const READ_TIMEOUT_MS = 120_000;
 /** The next page is read while this many jobs are still in view, so that the handlers need not wait for it. */
 const READ_AHEAD = 256;
-/** While suspects keep the shift from claiming the due jobs, it looks this often whether that has changed. */
+/** While suspects keep the epoch from claiming the due jobs, it looks this often whether that has changed. */
 const PASSED_OVER_MS = 100;
 /** A further page behind this many suspects still fits into the backlog's window. */
 const PASSED_OVER_MAX = 3_072;
@@ -38,8 +38,8 @@ const CLAIM_BYTES_PER_ENTRY = 64;
 interface View {
   readonly claims: Claims;
   readonly backlog: Backlog;
-  readonly timetable: Timetable;
-  /** The claims of dead workers whose jobs this shift is returning to the queue. */
+  readonly scheduleRunner: ScheduleRunner;
+  /** The claims of dead workers whose jobs this epoch is returning to the queue. */
   readonly recovering: Set<Claim>;
 }
 
@@ -47,17 +47,17 @@ function notReturned(): RaftKvError {
   return new RaftKvError("TIMEOUT", "the closed worker could not return its jobs, so their attempts count");
 }
 
-/** The work that a worker does under one lease: it follows the queue, claims jobs and starts their handlers. */
-export class Shift {
+/** An epoch is the work that a worker does under one lease. It follows the queue, claims jobs and starts their handlers. */
+export class WorkerEpoch {
   /** Resolves when the lease is lost or given up, or when the jobs are finished after `drain`. */
   readonly ended: Promise<void>;
-  /** Whether the shift has ended with all its jobs finished, so that its lease can be revoked. */
+  /** Whether the epoch has ended with all its jobs finished, so that its lease can be revoked. */
   isDrained = false;
   readonly #shared: RunContext;
   readonly #name: string;
   readonly #running: Running;
   readonly #stop = new AbortController();
-  readonly #holdings: Holdings;
+  readonly #claimedJobs: ClaimedJobs;
   readonly #isolation: Isolation;
   readonly #permits: Permits | null;
   readonly #starter: Starter;
@@ -98,8 +98,8 @@ export class Shift {
     this.#running = running;
     this.#permits = config.rate === null ? null : new Permits(context, config.rate);
     this.#starter = new Starter(this.#shared, running, this.#permits);
-    this.#holdings = new Holdings(context, name, batcher, (...won) => this.#starter.add(...won));
-    this.#isolation = new Isolation(config, this.#holdings, running.runs);
+    this.#claimedJobs = new ClaimedJobs(context, name, batcher, (...won) => this.#starter.add(...won));
+    this.#isolation = new Isolation(config, this.#claimedJobs, running.runs);
     this.ended = new Promise((resolve) => signal.addEventListener("abort", () => resolve()));
     lease.signal.addEventListener("abort", () => this.#abandon(lease.signal.reason));
     if (lease.signal.aborted) this.#abandon(lease.signal.reason);
@@ -133,7 +133,7 @@ export class Shift {
     // The watch shows a pause before any claim that was made during it (C18).
     if (this.#isPaused || this.#deadline !== null) this.#starter.giveBack();
     else this.#starter.start();
-    if (this.#isDraining && this.#holdings.isEmpty && this.#running.runs.size === 0)
+    if (this.#isDraining && this.#claimedJobs.isEmpty && this.#running.runs.size === 0)
       return void this.#finish();
     const restMs = this.#restUntilMs - performance.now();
     if (restMs > 0) this.#wakeIn(restMs);
@@ -144,17 +144,17 @@ export class Shift {
   #attend(view: View): void {
     if (this.#mayHaveOrphans && !this.#isDraining) this.#recoverOrphans(view);
     if (this.#isPaused || this.#isDraining) return void this.#permitted(0);
-    const { backlog, timetable } = view;
+    const { backlog, scheduleRunner } = view;
     const nowMs = this.#shared.context.clock.earliestMs;
-    timetable.addDueJobs(nowMs);
-    const nextDueMs = Math.min(timetable.nextDueMs, backlog.nextDueMs(nowMs));
+    scheduleRunner.addDueJobs(nowMs);
+    const nextDueMs = Math.min(scheduleRunner.nextDueMs, backlog.nextDueMs(nowMs));
     if (nextDueMs !== Infinity) this.#awaitDue(nextDueMs - nowMs);
     this.#claimDue(backlog, nowMs);
   }
 
   #claimDue(backlog: Backlog, nowMs: number): void {
     const { concurrency, context, signal } = this.#shared;
-    const { contention, undecided } = this.#holdings;
+    const { contention, undecided } = this.#claimedJobs;
     let room = concurrency - undecided - this.#starter.pending;
     for (const run of this.#running.runs) if (!run.isEnding) room -= 1;
     const fitting = Math.max(1, Math.floor(context.limits().valueBytes / CLAIM_BYTES_PER_ENTRY));
@@ -174,7 +174,7 @@ export class Shift {
     };
     let wanted = Math.min(places, due);
     if (this.#permits !== null && wanted > 0) {
-      // A permit for a job that the shift may not claim would be lost to all workers.
+      // A permit for a job that the epoch may not claim would be lost to all workers.
       wanted = this.#isolation.count(backlog, { count: wanted, due, nowMs });
       if (wanted === 0) passOver();
     }
@@ -195,7 +195,7 @@ export class Shift {
   /** Returns how many of `wanted` further jobs the rate allows now, and asks for permits or gives them back. */
   #permitted(wanted: number): number {
     if (this.#permits === null) return wanted;
-    const held = this.#holdings.undecided + this.#starter.pending;
+    const held = this.#claimedJobs.undecided + this.#starter.pending;
     const returning = this.#permits.giveBack(held + wanted);
     if (returning !== null) this.#await(returning);
     const spare = this.#permits.available - held;
@@ -218,7 +218,7 @@ export class Shift {
 
   async #claim(entries: readonly Entry[]): Promise<void> {
     try {
-      await this.#holdings.claim(entries, () => this.#isDraining);
+      await this.#claimedJobs.claim(entries, () => this.#isDraining);
       this.#failures = 0;
       this.wake();
     } catch (error) {
@@ -230,7 +230,7 @@ export class Shift {
     const { claims, recovering } = view;
     this.#mayHaveOrphans = false;
     for (const claim of claims.all())
-      if (!claims.isAlive(claim.shift) && !recovering.has(claim)) this.#await(this.#recover(view, claim));
+      if (!claims.isAlive(claim.epoch) && !recovering.has(claim)) this.#await(this.#recover(view, claim));
   }
 
   /** Returns the jobs of a dead worker's claim to the queue, and then deletes the claim. */
@@ -274,22 +274,22 @@ export class Shift {
     }
   }
 
-  /** Reads the claims, and tells the holdings what has happened since the last watch ended. */
+  /** Reads the claims, and tells the claimed jobs what has happened since the last watch ended. */
   async #readView(): Promise<View> {
     const { context, signal } = this.#shared;
     const claims = await Claims.read(context, { signal, timeoutMs: READ_TIMEOUT_MS });
     const then = { signal, revision: claims.revision };
-    const timetable = await Timetable.read(this.#shared, then);
-    const own = this.#holdings.entries();
+    const scheduleRunner = await ScheduleRunner.read(this.#shared, then);
+    const own = this.#claimedJobs.entries();
     const versions = own.map(({ version }) => version);
     const left = await readVersions(context, versions, then);
     const names = new Set(left.map(({ name }) => name));
-    for (const { name } of own) if (!names.has(name)) this.#holdings.changed(name, claims.revision);
+    for (const { name } of own) if (!names.has(name)) this.#claimedJobs.changed(name, claims.revision);
     // A promotion may have begun while no watch was running.
-    for (const name of names) this.#holdings.delayed(name, claims.revision);
-    for (const claim of claims.all()) this.#holdings.claimed(claim);
+    for (const name of names) this.#claimedJobs.delayed(name, claims.revision);
+    for (const claim of claims.all()) this.#claimedJobs.claimed(claim);
     this.#notePause(claims);
-    return { claims, backlog: new Backlog(context, claims), timetable, recovering: new Set() };
+    return { claims, backlog: new Backlog(context, claims), scheduleRunner, recovering: new Set() };
   }
 
   /** A worker of 0.3.0 that starts during a pause takes jobs, and only the newer workers can tell (C18). */
@@ -299,21 +299,21 @@ export class Shift {
     [this.#isPaused, this.#isPauseIgnored] = [claims.isPaused, isIgnored];
   }
 
-  #apply({ backlog, claims, timetable }: View, events: readonly WatchEvent<string>[]): void {
+  #apply({ backlog, claims, scheduleRunner }: View, events: readonly WatchEvent<string>[]): void {
     const { claimer, cron, delay, due } = this.#shared.context.layout;
     for (const { key, kv, revision } of events) {
       if (key.startsWith(due)) {
-        this.#holdings.changed(key.slice(due.length), revision);
+        this.#claimedJobs.changed(key.slice(due.length), revision);
         continue;
       }
-      if (kv !== null && key.startsWith(delay)) this.#holdings.delayed(key.slice(delay.length), revision);
-      if (key.startsWith(cron)) timetable.apply(key, kv);
+      if (kv !== null && key.startsWith(delay)) this.#claimedJobs.delayed(key.slice(delay.length), revision);
+      if (key.startsWith(cron)) scheduleRunner.apply(key, kv);
       this.#mayHaveOrphans ||= kv === null && key.startsWith(claimer);
       const claim = claims.apply(key, kv);
       if (claim === null) continue;
-      // An import brings the claims of shifts that this cluster has never seen.
-      this.#mayHaveOrphans ||= !claims.isAlive(claim.shift);
-      this.#holdings.claimed(claim);
+      // An import brings the claims of epochs that this cluster has never seen.
+      this.#mayHaveOrphans ||= !claims.isAlive(claim.epoch);
+      this.#claimedJobs.claimed(claim);
       backlog.claimed(claim);
     }
     backlog.apply(events);
@@ -347,7 +347,7 @@ export class Shift {
   async #finish(): Promise<void> {
     this.isDrained = true;
     // In an outage, the end of the lease ends this wait.
-    await Promise.all([this.#holdings.deleteSpent(), this.#permits?.close()]);
+    await Promise.all([this.#claimedJobs.deleteSpent(), this.#permits?.close()]);
     this.#end(new RaftKvError("CLOSED", "the worker is closed"));
   }
 

@@ -34,15 +34,15 @@ interface Holding {
 }
 
 /**
- * The claims of one shift, and the entries that they list. The watch alone decides whether an entry is won, lost or
+ * The claims of one epoch, and the entries that they list. The watch alone decides whether an entry is won, lost or
  * gone, so it does not matter when the reply to a claim arrives, or whether it does.
  */
-export class Holdings {
+export class ClaimedJobs {
   readonly contention = new Contention();
   /** The number of entries that are claimed, but not yet known to be won or lost. */
   undecided = 0;
   readonly #context: QueueContext;
-  readonly #shift: string;
+  readonly #epoch: string;
   readonly #batcher: Batcher;
   readonly #onWon: OnWon;
   readonly #byName = new Map<string, Holding>();
@@ -52,9 +52,9 @@ export class Holdings {
   /** A claim's number is its time in microseconds, which tells since when its jobs are active. */
   #sequence = 0;
 
-  constructor(context: QueueContext, shift: string, batcher: Batcher, onWon: OnWon) {
+  constructor(context: QueueContext, epoch: string, batcher: Batcher, onWon: OnWon) {
     this.#context = context;
-    this.#shift = shift;
+    this.#epoch = epoch;
     this.#batcher = batcher;
     this.#onWon = onWon;
   }
@@ -72,7 +72,7 @@ export class Holdings {
     return Array.from(this.#byName.values(), ({ entry }) => entry);
   }
 
-  /** Rejects if the cluster refuses the claim. An earlier copy may have been applied, so the shift must then end. */
+  /** Rejects if the cluster refuses the claim. An earlier copy may have been applied, so the epoch must then end. */
   async claim(candidates: readonly Entry[], isDraining: () => boolean): Promise<void> {
     // A read can put an entry back into the backlog while the entry's claim is on its way.
     const entries = candidates.filter(({ name }) => !this.#byName.has(name));
@@ -86,7 +86,7 @@ export class Holdings {
   async #claim(prefix: string, entries: readonly Entry[], isDraining: () => boolean): Promise<void> {
     if (entries.length === 0) return;
     this.#sequence = Math.max(this.#sequence + 1, this.#context.clock.shownMs * 1000);
-    const [key, size] = [`${prefix}${this.#shift}/${this.#sequence}`, entries.length];
+    const [key, size] = [`${prefix}${this.#epoch}/${this.#sequence}`, entries.length];
     const claim = { key, size, sentMs: performance.now(), open: size + 1 };
     this.#open.add(key);
     this.undecided += size;
@@ -103,10 +103,10 @@ export class Holdings {
     this.#settle(claim);
   }
 
-  /** Must be called for every claim of any shift, oldest first. */
-  claimed({ key, shift, versions }: Claim): void {
+  /** Must be called for every claim of any epoch, oldest first. */
+  claimed({ key, epoch, versions }: Claim): void {
     // A late copy of a claim may arrive after the claim has been deleted.
-    if (shift === this.#shift && !this.#open.has(key)) this.#spent.add(key);
+    if (epoch === this.#epoch && !this.#open.has(key)) this.#spent.add(key);
     if (this.undecided === 0) return;
     const nowMs = performance.now();
     for (const version of versions) {
@@ -133,7 +133,7 @@ export class Holdings {
     if (holding !== undefined && revision > holding.entry.revision) holding.isHeldBack = true;
   }
 
-  /** Does not wait out an outage. The next call tries again, or the other workers do when this shift has ended. */
+  /** Does not wait out an outage. The next call tries again, or the other workers do when this epoch has ended. */
   async deleteSpent(): Promise<void> {
     const remove = (key: string): Promise<unknown> => {
       this.#spent.delete(key);

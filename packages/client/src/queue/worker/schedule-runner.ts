@@ -21,13 +21,13 @@ const BATCH = 128;
 interface Timed {
   readonly kv: KeyValue<string>;
   readonly expression: string;
-  /** The cluster's time at which this shift has to act. It is Infinity from then until the watch shows the outcome. */
+  /** The cluster's time at which this epoch has to act. It is Infinity from then until the watch shows the outcome. */
   dueMs: number;
 }
 
-/** A shift's view of the schedules. Every shift tries to add a job that is due, and one of them succeeds (C19). */
-export class Timetable {
-  readonly #shift: RunContext;
+/** An epoch's view of the schedules. Every epoch tries to add a job that is due, and one of them succeeds (C19). */
+export class ScheduleRunner {
+  readonly #epoch: RunContext;
   /** A long catch-up must not hold up the client's declarations or its other queues. */
   readonly #calendar = new Calendar();
   readonly #byKey = new Map<string, Timed>();
@@ -36,18 +36,18 @@ export class Timetable {
   #nextDueMs = Infinity;
   #isAdding = false;
 
-  constructor(shift: RunContext) {
-    this.#shift = shift;
+  constructor(epoch: RunContext) {
+    this.#epoch = epoch;
   }
 
-  static async read(shift: RunContext, options: GetOptions): Promise<Timetable> {
-    const [{ client, layout }, timetable] = [shift.context, new Timetable(shift)];
+  static async read(epoch: RunContext, options: GetOptions): Promise<ScheduleRunner> {
+    const [{ client, layout }, scheduleRunner] = [epoch.context, new ScheduleRunner(epoch)];
     for await (const { entries } of pages(client, prefixed(layout.cron), { ...options, limit: 4 * BATCH }))
-      for (const kv of entries) timetable.apply(kv.key, kv);
-    return timetable;
+      for (const kv of entries) scheduleRunner.apply(kv.key, kv);
+    return scheduleRunner;
   }
 
-  /** The shift need not call `addDueJobs` before this time. The end of a batch wakes it anyway. */
+  /** The epoch need not call `addDueJobs` before this time. The end of a batch wakes it anyway. */
   get nextDueMs(): number {
     return this.#isAdding ? Infinity : this.#nextDueMs;
   }
@@ -68,7 +68,7 @@ export class Timetable {
     this.#isAdding = true;
     void Promise.all(batch.map((timed) => this.#fire(timed, nowMs))).finally(() => {
       this.#isAdding = false;
-      this.#shift.wake();
+      this.#epoch.wake();
     });
   }
 
@@ -90,7 +90,7 @@ export class Timetable {
   }
 
   async #fire(timed: Timed, nowMs: number): Promise<void> {
-    const { context, report, signal } = this.#shift;
+    const { context, report, signal } = this.#epoch;
     timed.dueMs = Infinity;
     try {
       await this.#addJob(timed, nowMs);
@@ -108,7 +108,7 @@ export class Timetable {
 
   async #addJob(timed: Timed, nowMs: number): Promise<void> {
     const { key, modRevision, value } = timed.kv;
-    const { batcher, context } = this.#shift;
+    const { batcher, context } = this.#epoch;
     const schedule = decodeSchedule(value);
     const [job, scheduledAtMs] = [decodeJob(schedule.job), schedule.nextAtMs ?? 0];
     const { overlap = true, ...extras } = job.extras ?? {};
@@ -116,9 +116,9 @@ export class Timetable {
       const waitMs = Math.max(LOOK.msMin, (nowMs - scheduledAtMs) * LOOK.share);
       return this.#actAt(timed, nowMs + Math.min(waitMs, RETRY_MS));
     }
-    // The wait for the calendar can be long, so the shift may have ended, and more times may have passed.
+    // The wait for the calendar can be long, so the epoch may have ended, and more times may have passed.
     const { missed, nextAtMs } = await missedOf(this.#calendar, schedule, () => {
-      this.#shift.signal.throwIfAborted();
+      this.#epoch.signal.throwIfAborted();
       return Math.max(nowMs, context.clock.earliestMs);
     });
     const { id: lastId, writes } = jobWrites(context, {
@@ -134,7 +134,7 @@ export class Timetable {
 
   /** The key under `job` is empty for a dead job, and is gone when the job is done or removed. */
   async #isUnfinished(id: string | undefined): Promise<boolean> {
-    const { client, layout } = this.#shift.context;
+    const { client, layout } = this.#epoch.context;
     return id !== undefined && Boolean((await client.get(layout.job + id))?.text());
   }
 }
