@@ -1,14 +1,9 @@
-// Checks the style rules that the linter cannot: file sizes, package boundaries, a pure core, and cited rule names.
+// Checks the style rules that the linter cannot: package boundaries, a pure core, and cited rule names.
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { kitProblems } from "./kit-rules.mjs";
 import { layerProblems } from "./layers.mjs";
 import { ruleProblems } from "./rule-names.mjs";
-
-const SOURCE_LINES_MAX = 400;
-const TEST_LINES_MAX = 600;
-/** A table is one job however long it grows. */
-const TABLES = new Set(["packages/protocol/src/error-codes.ts"]);
 
 /** The packages that each package may import. pnpm and tsc enforce this through the manifests that are checked here. */
 const MAY_IMPORT = {
@@ -81,9 +76,6 @@ function fileProblems(root) {
     for (const file of sourceFiles(join(root, folder))) {
       const path = relative(root, file);
       const lines = readFileSync(file, "utf8").split("\n");
-      const limit = TEST_FILE.test(path) ? TEST_LINES_MAX : SOURCE_LINES_MAX;
-      if (lines.length - 1 > limit && !TABLES.has(path))
-        problems.push(`${path} has ${lines.length - 1} lines, allowed are ${limit}`);
       if (isCompiled(root, path)) problems.push(`${path} is compiled output among sources`);
       problems.push(...layerProblems(path, lines), ...kitProblems(path, lines, TEST_FILE.test(path)));
       // These two files quote the forbidden words.

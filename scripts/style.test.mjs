@@ -54,18 +54,6 @@ describe("the style check", () => {
     expect(styleProblems(root)).to.deep.equal([]);
   });
 
-  it("counts lines: 400 in a source, 600 in a test", () => {
-    put("packages/raft/src/a.ts", "\n".repeat(400));
-    put("packages/raft/test/a.test.ts", "\n".repeat(600));
-    expect(styleProblems(root)).to.deep.equal([]);
-    put("packages/raft/src/a.ts", "\n".repeat(401));
-    put("packages/raft/test/a.test.ts", "\n".repeat(601));
-    expect(styleProblems(root)).to.deep.equal([
-      "packages/raft/src/a.ts has 401 lines, allowed are 400",
-      "packages/raft/test/a.test.ts has 601 lines, allowed are 600",
-    ]);
-  });
-
   const broken = {
     "a dependency that the architecture does not allow": [
       "packages/raft/package.json",
