@@ -3,7 +3,7 @@ import type { ServerResponse } from "node:http";
 import { bodiesOf } from "@raftkv/node/internal";
 import type { Limits } from "@raftkv/protocol";
 import { Refusal } from "./replies.js";
-import type { Visitor } from "./visitor.js";
+import type { ConsoleUser } from "./console-user.js";
 
 /** JSON spells a control character with six bytes. */
 const BYTES_PER_BYTE = 6;
@@ -26,7 +26,7 @@ export interface Call<Takes extends Fields = Fields, Result = unknown> {
   /** An `open` call needs no login, and a `write` is refused while the console is read-only. */
   readonly kind: "open" | "read" | "write";
   readonly takes: Takes;
-  run(visitor: Visitor, given: { readonly [Name in keyof Takes]: Received[Takes[Name]] }): Promise<Result>;
+  run(user: ConsoleUser, given: { readonly [Name in keyof Takes]: Received[Takes[Name]] }): Promise<Result>;
 }
 
 export type ArgumentsOf<Of extends Call> = { readonly [Name in keyof Of["takes"]]: Sent[Of["takes"][Name]] };
@@ -46,7 +46,7 @@ export function byteString(bytes: Uint8Array): string {
 /** Reads and checks the body of a request. @throws {Refusal} INVALID_ARGUMENT, TOO_LARGE or OVERLOADED. */
 export async function argumentsOf(
   { kind, takes }: Call,
-  { sender, service }: Visitor,
+  { sender, service }: ConsoleUser,
   response: ServerResponse,
 ): Promise<Parameters<Call["run"]>[1]> {
   const { limits } = service;

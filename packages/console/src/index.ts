@@ -8,7 +8,7 @@ import { CALLS } from "./calls/calls.js";
 import { checkCall, checkHost, modeOf } from "./guard.js";
 import { PageFiles } from "./page-files.js";
 import { Refusal, sendJson, sendRefusal } from "./replies.js";
-import { Visitor } from "./visitor.js";
+import { ConsoleUser } from "./console-user.js";
 
 const FOLDER = "/console/";
 const CALLS_FOLDER = `${FOLDER}api/`;
@@ -55,12 +55,12 @@ async function serveCall(
   if (!Object.hasOwn(CALLS, name))
     throw new Refusal("NOT_FOUND", "this node has no such call: reload the page, which may be out of date");
   const call = CALLS[name as keyof typeof CALLS] as Call;
-  const visitor = await Visitor.of(service, request, response);
-  if (call.kind !== "open") visitor.admit();
+  const user = await ConsoleUser.of(service, request, response);
+  if (call.kind !== "open") user.admit();
   if (call.kind === "write" && modeOf(service) !== "on")
     throw new Refusal("READ_ONLY", "this console is read-only: start the node with --console on");
-  budget.enter(visitor.isAdmitted ? "admitted" : "strangers", visitor.sender, response);
-  const result = await call.run(visitor, await argumentsOf(call, visitor, response));
+  budget.enter(user.isAdmitted ? "admitted" : "strangers", user.sender, response);
+  const result = await call.run(user, await argumentsOf(call, user, response));
   if (call.kind === "read") budget.checkUnread();
   sendJson(response, 200, result);
 }

@@ -3,7 +3,7 @@ import { chunkRange, parseChunkKey, prefixRange, singleKey } from "@raftkv/proto
 import type { KeyRange } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
 import { byteString } from "./call.js";
-import type { View } from "./visitor.js";
+import type { View } from "./console-user.js";
 
 /** One call scans for about this long, and then returns a cursor. No step of browsing depends on the number of keys. */
 const STEP_MS = 40;

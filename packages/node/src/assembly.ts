@@ -15,7 +15,7 @@ import { ClientTraffic } from "./metrics/client-traffic.js";
 import { createMetrics } from "./metrics/metrics.js";
 import { idleSpaceCheckMs } from "./settings/quiet.js";
 import type { Ticker } from "./pace/ticker.js";
-import { Formation } from "./peer/formation.js";
+import { Formation } from "./peer/formation/formation.js";
 import { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
 import { writeAsMember } from "./service/forward/member-write.js";

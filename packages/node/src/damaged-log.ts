@@ -9,7 +9,7 @@ import { beginMoveAside, finishMoveAside, isMovingAside } from "./data-dir/move-
 import { readQuarantine } from "./data-dir/quarantine.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { createLogger } from "./log-lines/logger.js";
-import { identityOf } from "./peer/member-lists.js";
+import { identityOf } from "./peer/formation/member-lists.js";
 import { othersHaveMajority } from "./peer/roll-call.js";
 import type { NodeParts } from "./running-node.js";
 import type { NodeOptions } from "./settings/options.js";

@@ -19,7 +19,7 @@ import type { CombinedHandler } from "./net/protocol-handler.js";
 import { RequestBodies } from "./net/request-bodies.js";
 import { LiveCertificates } from "./net/tls/live-certificates.js";
 import { KeptBytes } from "./pace/kept-bytes.js";
-import { memberAddresses } from "./peer/member-lists.js";
+import { memberAddresses } from "./peer/formation/member-lists.js";
 import type { PeerTransport } from "./peer/transport.js";
 import type { NodeParts } from "./running-node.js";
 import { FindingsLog } from "./service/findings-log.js";
@@ -213,11 +213,11 @@ export class Frontend {
   }
 
   membersChanged(): void {
-    this.native.tellMembers(memberAddresses(this.#frontend.formation));
+    this.native.reportMembers(memberAddresses(this.#frontend.formation));
   }
 
   leaderChanged(leader: LeaderHint | null, leads: boolean): void {
-    this.native.tellLeader(leader);
+    this.native.reportLeader(leader);
     if (!leads) this.admission.leadershipLost(leader);
     this.forwarding.forwarder.leaderChanged(leader);
     for (const protocol of this.#protocols) protocol.leaderChanged?.();

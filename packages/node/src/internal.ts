@@ -8,7 +8,7 @@ export { Destination } from "./backup/destination.js";
 export { openLocation } from "./backup/location/open-location.js";
 export { RetryingLocation } from "./backup/location/retrying.js";
 export { isCopyFor } from "./backup/promise/record.js";
-export { demandEmpty } from "./offline/restore.js";
+export { requireEmptyDataDir } from "./offline/restore.js";
 export { catalogOf, choose, revisionAfter } from "./backup/replay/catalog.js";
 export type { ClusterBackup, Point } from "./backup/replay/catalog.js";
 export { changesIn } from "./backup/replay/changes.js";

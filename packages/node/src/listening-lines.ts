@@ -13,7 +13,7 @@ export interface Bound {
 }
 
 /** Logs the node's addresses, and warns if an advertised address is unreachable from other machines. */
-export function tellOfListening(
+export function reportListening(
   options: Addresses,
   bound: Bound,
   { members, name, serverId }: Pick<NodeRecord, "members" | "name" | "serverId">,

@@ -13,7 +13,7 @@ import { warnOfRaisedLimit } from "./group/inflight-bytes.js";
 import { FIRST_GROUP, openGroup } from "./group/open-group.js";
 import type { Serving } from "./group/serving.js";
 import { handOver } from "./hand-over.js";
-import { tellOfListening } from "./listening-lines.js";
+import { reportListening } from "./listening-lines.js";
 import type { Logger } from "./log-lines/logger.js";
 import type { Ticker } from "./pace/ticker.js";
 import type { NodeParts, RunningNode } from "./running-node.js";
@@ -93,7 +93,7 @@ export class Node implements RunningNode {
     const peer = await this.#transport.listen();
     const client = await this.#frontend.listen();
     warnOfRaisedLimit(this.#options, this.#logger);
-    tellOfListening(this.#options, { client, peer }, this.#formation.record, this.#logger);
+    reportListening(this.#options, { client, peer }, this.#formation.record, this.#logger);
     if (this.#formation.formed) this.#formed();
     else {
       this.#formation.start(listensFirst);

@@ -1,10 +1,10 @@
 import { join } from "node:path";
 import { LogWriter } from "raft-ts";
-import { remarksOnName } from "./settings/given-path.js";
-import { demandMounted, markMounts, remarksOnMounts } from "./data-dir/mount-marker.js";
+import { warningsAboutName } from "./settings/given-path.js";
+import { demandMounted, markMounts, warningsAboutMounts } from "./data-dir/mount-marker.js";
 import { FIRST_GROUP } from "./group/open-group.js";
 import { checkDataDirectory, createDirectory, opensAsWitness } from "./data-dir/identity.js";
-import { demandNoUnfinishedRestore, demandRestorable, remarksOnRestored } from "./data-dir/restored.js";
+import { requireNoUnfinishedRestore, requireRestorable, warningsAboutRestored } from "./data-dir/restored.js";
 import { segmentBytes } from "./settings/limits.js";
 import { createLogger } from "./log-lines/logger.js";
 import type { LogContext } from "./log-lines/logger.js";
@@ -19,7 +19,7 @@ import type { NodeOptions } from "./settings/options.js";
 import type { NodeParts } from "./running-node.js";
 import { tryAddresses } from "./net/try-addresses.js";
 import { logWalEvent } from "./log-lines/wal-events.js";
-import { demandWritable } from "./data-dir/writable-directory.js";
+import { requireWritable } from "./data-dir/writable-directory.js";
 
 /**
  * Starts a node: locks its directory, recovers its log and listens. It serves requests once its cluster has formed.
@@ -35,7 +35,7 @@ export async function startNode(
   const listensFirst = options.auto === true || mayHaveCluster;
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
   demandMounted(options.dataDir);
-  demandWritable(options.dataDir);
+  requireWritable(options.dataDir);
   await finishRetiring(options, parts);
   try {
     return await open(options, parts, listensFirst);
@@ -46,9 +46,9 @@ export async function startNode(
 }
 
 async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolean): Promise<Node> {
-  demandNoUnfinishedRestore(options.dataDir);
+  requireNoUnfinishedRestore(options.dataDir);
   checkDataDirectory(options);
-  demandRestorable(options);
+  requireRestorable(options);
   await tryAddresses(options);
   createDirectory(options.dataDir);
   const timings = new Timings();
@@ -100,9 +100,9 @@ function prepareDirectory(options: NodeOptions): readonly string[] {
   // --init or --join, so the warning is left out for "resume". With --auto, starting empty is intended.
   const mayStartEmpty = start !== "resume" && auto !== true;
   return [
-    ...remarksOnRestored(options),
-    ...remarksOnName(dataDir),
-    ...remarksOnMounts(dataDir),
+    ...warningsAboutRestored(options),
+    ...warningsAboutName(dataDir),
+    ...warningsAboutMounts(dataDir),
     ...(mayStartEmpty ? unmarked : []),
   ];
 }

@@ -4,7 +4,7 @@ import type { HostPort } from "@raftkv/node";
 import { expect } from "chai";
 import { pino } from "pino";
 import { listen } from "../dist/net/listen.js";
-import { tellOfListening } from "../dist/listening-lines.js";
+import { reportListening } from "../dist/listening-lines.js";
 
 function at(host: string, port: number): HostPort {
   const address = parseHostPort(`${host}:${port}`);
@@ -32,7 +32,7 @@ function linesOf({ listen: given, bound, advertise = given, other = "10.0.0.2" }
   };
   const members = [{ name: "n2", serverId: null, peer: `${other}:7502`, client: null, witness: false }];
   const record = { members, name: "n1", serverId: "1" };
-  tellOfListening(options, { client: at(bound, 7401), peer: at(bound, 7501) }, record, logger);
+  reportListening(options, { client: at(bound, 7401), peer: at(bound, 7501) }, record, logger);
   return lines;
 }
 

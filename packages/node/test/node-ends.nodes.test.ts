@@ -2,7 +2,7 @@ import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import type { Node } from "../dist/node.js";
-import { Formation } from "../dist/peer/formation.js";
+import { Formation } from "../dist/peer/formation/formation.js";
 
 describe("a node that has begun to end", () => {
   const real = Object.getOwnPropertyDescriptors(Formation.prototype);

@@ -182,7 +182,7 @@ export abstract class ReadableStore {
       },
       range: async (query) => withArray(await rangeList(query)),
       rangeList,
-      release: this.parts.pins.hold(revision),
+      release: this.parts.pins.pin(revision),
     };
   }
 

@@ -19,7 +19,7 @@ import type { KeyArguments } from "../input/key-arguments.js";
 import { counted } from "../input/numbers.js";
 import { toEtcdOptions } from "../migration/options.js";
 import type { ToEtcdArguments } from "../migration/options.js";
-import { demandReader } from "../output/reader-gone.js";
+import { requireReader } from "../output/reader-gone.js";
 import { sayChunk } from "../output/output.js";
 import { ProgressBar } from "../output/progress-bar.js";
 import { spanOf } from "../export/chunks.js";
@@ -52,7 +52,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   }
   if (argv.replace || (argv.toCacert ?? argv.toCert ?? argv.toKey ?? argv.toUser) !== undefined)
     throw usageError("--replace and the options that begin with --to- require --to-etcd");
-  demandReader(context);
+  requireReader(context);
   const { clusterSource, snapshotSource } = await import("../export/export-source.js");
   if (snapshot !== undefined)
     return withStoreOf(context, { ...argv, location: snapshot }, point || null, async (replay) => {

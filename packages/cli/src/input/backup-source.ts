@@ -171,7 +171,7 @@ export function holdsBackup(path: string, { orNothing = false } = {}): boolean {
 }
 
 /** Keeps an earlier cluster from being taken for the last moment, because it may have been given up for a reason. */
-export function demandLatest({ backup, unfinished }: OpenBackup): void {
+export function requireLatest({ backup, unfinished }: OpenBackup): void {
   if (unfinished === null) return;
   const advice = `--cluster ${backup.clusterId} takes the one before it`;
   throw new CliError("BACKUP_GAP", EXIT.negative, `${unfinished}. ${advice}`);
@@ -222,7 +222,7 @@ export function withSnapshotOf<T>(
     });
   return withScratch(async (path) => {
     const fetched = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
-      demandLatest(opened);
+      requireLatest(opened);
       const { backup, clusters, isGuess, node } = opened;
       const former = clusters.find(({ clusterId }) => clusterId === argv.own?.clusterId);
       if (isGuess && former !== undefined && backup.fromMs > former.fromMs)

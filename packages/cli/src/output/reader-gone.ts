@@ -54,7 +54,7 @@ function readerGone(): void {
 const NEEDS_READER = new WeakSet<Output["out"]>();
 
 /** Makes a closed pipe an error, for a command whose output is of use only if it is complete. */
-export function demandReader({ out }: Output): void {
+export function requireReader({ out }: Output): void {
   NEEDS_READER.add(out);
 }
 

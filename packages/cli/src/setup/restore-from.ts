@@ -1,7 +1,7 @@
 import { setTimeout as pause } from "node:timers/promises";
 import type { Context } from "../base/context.js";
 import { usageError } from "../base/errors.js";
-import { demandLatest, withBackup } from "../input/backup-source.js";
+import { requireLatest, withBackup } from "../input/backup-source.js";
 import type { BackupArguments } from "../input/backup-source.js";
 import { shownMoment } from "../input/moment.js";
 import { shellWord } from "../output/shell-word.js";
@@ -25,7 +25,7 @@ export async function restoreArguments(
 ): Promise<string> {
   let { cluster } = argv;
   const timeMs = await withBackup(context, argv, { doing: "reading", point: null }, async (opened) => {
-    demandLatest(opened);
+    requireLatest(opened);
     const { backup, clusters, isGuess, work } = opened;
     if (isGuess && clusters.length > 1) {
       // New machines cannot tell their cluster from a copy of it (B15).

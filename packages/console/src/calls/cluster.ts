@@ -8,9 +8,9 @@ const overviews = new WeakMap<Service, Overview>();
 const cluster = defineCall({
   kind: "read",
   takes: { since: "count" },
-  run(visitor, { since }) {
-    const { service } = visitor;
-    if (service.options.statusAccess === "root") visitor.admit("root");
+  run(user, { since }) {
+    const { service } = user;
+    if (service.options.statusAccess === "root") user.admit("root");
     const overview = overviews.get(service) ?? new Overview(service);
     overviews.set(service, overview);
     return overview.since(since);

@@ -3,7 +3,7 @@ import { dueTimeOf } from "@raftkv/fsm";
 import { prefixRange, shownLease } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Scan } from "../scan.js";
-import type { View } from "../visitor.js";
+import type { View } from "../console-user.js";
 
 const SLASH = 0x2f;
 const ROWS_MAX = 200;
@@ -20,8 +20,8 @@ export type Row =
 const browse = defineCall({
   kind: "read",
   takes: { prefix: "place", from: "place", limit: "count" },
-  run: (visitor, { from, limit, prefix }) =>
-    visitor.read("login", async (view) => {
+  run: (user, { from, limit, prefix }) =>
+    user.read("login", async (view) => {
       const scan = new Scan(view, { prefix, from, batch: BATCH.browsing });
       const [may, rows] = [rightsUnder(view, prefix), [] as Row[]];
       for await (const entries of scan.batches()) {
@@ -47,8 +47,8 @@ const browse = defineCall({
 const search = defineCall({
   kind: "read",
   takes: { prefix: "place", from: "place", limit: "count", text: "text" },
-  run: (visitor, { from, limit, prefix, text }) =>
-    visitor.read("login", async (view) => {
+  run: (user, { from, limit, prefix, text }) =>
+    user.read("login", async (view) => {
       const scan = new Scan(view, { prefix, from, batch: BATCH.scanning });
       const wanted = text.normalize().toLowerCase();
       const decoder = new TextDecoder();
@@ -70,8 +70,8 @@ const search = defineCall({
 const count = defineCall({
   kind: "read",
   takes: { prefix: "place", from: "place", revision: "count" },
-  run: (visitor, given) =>
-    visitor.read("login", async (view) => {
+  run: (user, given) =>
+    user.read("login", async (view) => {
       const scan = new Scan(view, { ...given, batch: BATCH.scanning });
       let keys = 0;
       for await (const entries of scan.batches()) keys += entries.length;
@@ -82,8 +82,8 @@ const count = defineCall({
 const exportPage = defineCall({
   kind: "read",
   takes: { prefix: "place", from: "place", revision: "count" },
-  run: (visitor, given) =>
-    visitor.read("login", async (view) => {
+  run: (user, given) =>
+    user.read("login", async (view) => {
       const scan = new Scan(view, { ...given, batch: BATCH.scanning, withValues: true });
       // The applied log time is a little behind the leader's, so an imported key lives a little longer, never shorter.
       const elapsedMs = view.machine.logTimeMs + view.machine.calendar.skippedMs;

@@ -2,7 +2,7 @@ import { TTL_MS_MAX, keyTimeToLiveRequest, prefixRange, shownLease, singleKey } 
 import type { Compare, KeyTimeToLiveReply, TxnOp } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
-import type { Visitor } from "../visitor.js";
+import type { ConsoleUser } from "../console-user.js";
 import { stampOf } from "./past.js";
 
 const VERSIONS_PAGE = 20;
@@ -13,8 +13,8 @@ const ASK_MS = 1_000;
 const get = defineCall({
   kind: "read",
   takes: { key: "key", revision: "count", known: "count" },
-  async run(visitor, { key, known, revision }) {
-    const { found, mayWrite } = await visitor.read(singleKey(key), (view) => ({
+  async run(user, { key, known, revision }) {
+    const { found, mayWrite } = await user.read(singleKey(key), (view) => ({
       found: view.store.get(key, revision === 0 ? {} : { revision }),
       mayWrite: view.rights.writable.has(key),
     }));
@@ -28,7 +28,7 @@ const get = defineCall({
       version,
       lease: shownLease(lease),
       expires,
-      remainingMs: expires && revision === 0 ? await remainingOf(visitor, key) : null,
+      remainingMs: expires && revision === 0 ? await remainingOf(user, key) : null,
     };
     return { mayWrite, entry };
   },
@@ -38,8 +38,8 @@ const get = defineCall({
 const versions = defineCall({
   kind: "read",
   takes: { key: "key", revision: "count" },
-  run: (visitor, { key, revision }) =>
-    visitor.read(singleKey(key), async ({ machine, store, viewer }) => {
+  run: (user, { key, revision }) =>
+    user.read(singleKey(key), async ({ machine, store, viewer }) => {
       const toRevision = revision === 0 ? 0 : Math.max(revision, store.compactionFloor);
       const query = {
         range: singleKey(key),
@@ -69,32 +69,32 @@ const versions = defineCall({
 const put = defineCall({
   kind: "write",
   takes: { key: "key", value: "value", modRevision: "count", ttlMs: "count" },
-  async run(visitor, { key, modRevision, ttlMs, value }) {
+  async run(user, { key, modRevision, ttlMs, value }) {
     if (ttlMs > TTL_MS_MAX) throw new Refusal("INVALID_ARGUMENT", "a time to live is at most ten years");
-    const current = await visitor.read(singleKey(key), ({ store }) => store.get(key));
+    const current = await user.read(singleKey(key), ({ store }) => store.get(key));
     if ((current?.modRevision ?? 0) !== modRevision) return { isDone: false };
     const keepLease = current !== null && current.lease !== 0;
     const extra = { ttlMs: keepLease ? 0 : ttlMs, keepValue: false, keepLease, anyKey: false };
     const plain = { kind: "put", key, value, lease: 0, wantPrevious: false } as const;
-    return commit(visitor, isAt(key, modRevision), keepLease || ttlMs > 0 ? { ...plain, extra } : plain);
+    return commit(user, isAt(key, modRevision), keepLease || ttlMs > 0 ? { ...plain, extra } : plain);
   },
 });
 
 const remove = defineCall({
   kind: "write",
   takes: { key: "key", modRevision: "count" },
-  run: (visitor, { key, modRevision }) =>
-    commit(visitor, isAt(key, modRevision), { kind: "delete", range: singleKey(key), wantPrevious: false }),
+  run: (user, { key, modRevision }) =>
+    commit(user, isAt(key, modRevision), { kind: "delete", range: singleKey(key), wantPrevious: false }),
 });
 
 /** Deletes the keys under a prefix, unless one has been written after `revision`, at which the page counted them. */
 const removePrefix = defineCall({
   kind: "write",
   takes: { prefix: "key", revision: "count" },
-  async run(visitor, { prefix, revision }) {
+  async run(user, { prefix, revision }) {
     const range = prefixRange(prefix);
     const isUnchanged: Compare = { range, target: "mod", relation: "<", operand: revision + 1 };
-    return commit(visitor, isUnchanged, { kind: "delete", range, wantPrevious: false });
+    return commit(user, isUnchanged, { kind: "delete", range, wantPrevious: false });
   },
 });
 
@@ -102,13 +102,13 @@ function isAt(key: Uint8Array, modRevision: number): Compare {
   return { range: singleKey(key), target: "mod", relation: "=", operand: modRevision };
 }
 
-async function commit(visitor: Visitor, compare: Compare, op: TxnOp): Promise<{ isDone: boolean }> {
-  return { isDone: await visitor.commit(compare, [op]) };
+async function commit(user: ConsoleUser, compare: Compare, op: TxnOp): Promise<{ isDone: boolean }> {
+  return { isDone: await user.commit(compare, [op]) };
 }
 
 /** Only the leader knows the time that is left (F5). A leader of an earlier version does not tell it. */
-async function remainingOf(visitor: Visitor, key: Uint8Array): Promise<number | null> {
-  const asked = visitor.askLeader<KeyTimeToLiveReply>(keyTimeToLiveRequest(0, ASK_MS, key));
+async function remainingOf(user: ConsoleUser, key: Uint8Array): Promise<number | null> {
+  const asked = user.askLeader<KeyTimeToLiveReply>(keyTimeToLiveRequest(0, ASK_MS, key));
   return asked.then(({ remainingMs }) => remainingMs).catch(() => null);
 }
 

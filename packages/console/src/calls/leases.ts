@@ -3,7 +3,7 @@ import { leaseTimeToLiveRequest, prefixRange } from "@raftkv/protocol";
 import type { LeaseTimeToLiveReply } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/store";
 import { byteString, defineCall } from "../call.js";
-import type { View } from "../visitor.js";
+import type { View } from "../console-user.js";
 
 const PAGE = 25;
 const KEYS_SHOWN = 4;
@@ -20,8 +20,8 @@ const ENTRY = /^([^]+)\/0*([1-9a-f][0-9a-f]*)$/;
 const leases = defineCall({
   kind: "read",
   takes: { from: "count" },
-  async run(visitor, { from }) {
-    const page = await visitor.read("login", async ({ machine, rights, store }) => {
+  async run(user, { from }) {
+    const page = await user.read("login", async ({ machine, rights, store }) => {
       const rest = machine.leasesFrom(from, PAGE + 1);
       const rows = [];
       for (const { lease, ttlMs } of rest.slice(0, PAGE)) {
@@ -41,7 +41,7 @@ const leases = defineCall({
     // Only the leader knows the time that is left (F5), and a lease may have expired before it answers.
     const remaining = await Promise.all(
       page.rows.map(({ lease }) =>
-        visitor
+        user
           .askLeader<LeaseTimeToLiveReply>(leaseTimeToLiveRequest(0, ASK_MS, lease, false))
           .catch(() => null),
       ),
@@ -57,8 +57,8 @@ const leases = defineCall({
 const locks = defineCall({
   kind: "read",
   takes: { from: "count" },
-  run: (visitor, { from }) =>
-    visitor.read("login", async (view) => {
+  run: (user, { from }) =>
+    user.read("login", async (view) => {
       const { names, next } = await lockNames(view, from);
       const lines = [];
       for (const name of [...names].sort()) lines.push(await lineOf(view, name));

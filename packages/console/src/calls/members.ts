@@ -3,7 +3,7 @@ import { leaderTransferRequest, memberChangeRequest, memberListRequest } from "@
 import type { AuthQuery, AuthView, MemberListReply } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
-import type { Visitor } from "../visitor.js";
+import type { ConsoleUser } from "../console-user.js";
 
 const ASK_MS = 1_000;
 
@@ -11,18 +11,18 @@ const ASK_MS = 1_000;
 const members = defineCall({
   kind: "read",
   takes: {},
-  run: (visitor) =>
-    visitor.askLeader<MemberListReply>(memberListRequest(0, ASK_MS, false)).then(
+  run: (user) =>
+    user.askLeader<MemberListReply>(memberListRequest(0, ASK_MS, false)).then(
       (reply) => reply.members,
-      () => visitor.service.members(),
+      () => user.service.members(),
     ),
 });
 
 const transferLeadership = defineCall({
   kind: "write",
   takes: { name: "text" },
-  async run(visitor, { name }) {
-    await visitor.askLeader(leaderTransferRequest(0, 0, memberName(name)));
+  async run(user, { name }) {
+    await user.askLeader(leaderTransferRequest(0, 0, memberName(name)));
     return {};
   },
 });
@@ -30,8 +30,8 @@ const transferLeadership = defineCall({
 const promote = defineCall({
   kind: "write",
   takes: { name: "text" },
-  async run(visitor, { name }) {
-    await visitor.askLeader(
+  async run(user, { name }) {
+    await user.askLeader(
       memberChangeRequest(0, 0, { kind: "promote", name: memberName(name), force: false }),
     );
     return {};
@@ -42,9 +42,9 @@ const promote = defineCall({
 const users = defineCall({
   kind: "read",
   takes: {},
-  async run(visitor) {
-    const own = await visitor.read("login", ({ machine, rights }) =>
-      rights.isRoot ? null : machine.users.numbered(visitor.login.numberIn(machine.users)),
+  async run(user) {
+    const own = await user.read("login", ({ machine, rights }) =>
+      rights.isRoot ? null : machine.users.numbered(user.login.numberIn(machine.users)),
     );
     const text = (stored: string): string => Buffer.from(stored, "latin1").toString();
     const queries: AuthQuery[] =
@@ -54,7 +54,7 @@ const users = defineCall({
             { kind: "user", name: text(own.name) },
             ...own.roles.map((role) => ({ kind: "role" as const, name: text(role) })),
           ];
-    const views = await Promise.all(queries.map((query) => ask(visitor, query)));
+    const views = await Promise.all(queries.map((query) => ask(user, query)));
     const roles = views
       .flatMap((view) => view.roles)
       .map(({ name, permissions }) => ({
@@ -65,12 +65,12 @@ const users = defineCall({
           end: end === null ? null : byteString(end),
         })),
       }));
-    return { enabled: visitor.service.auth.enabled, users: views.flatMap((view) => view.users), roles };
+    return { enabled: user.service.auth.enabled, users: views.flatMap((view) => view.users), roles };
   },
 });
 
-async function ask(visitor: Visitor, query: AuthQuery): Promise<AuthView> {
-  const view = await visitor.connection.queryAuth(query);
+async function ask(user: ConsoleUser, query: AuthQuery): Promise<AuthView> {
+  const view = await user.connection.queryAuth(query);
   if ("code" in view) throw Refusal.of(view);
   return view;
 }

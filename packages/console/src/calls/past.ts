@@ -5,7 +5,7 @@ import { prefixRange, singleKey } from "@raftkv/protocol";
 import type { RevisionSummary, UndoQuery } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
-import type { Visitor } from "../visitor.js";
+import type { ConsoleUser } from "../console-user.js";
 
 export interface Skipped {
   readonly key: string;
@@ -25,12 +25,12 @@ export function stampOf({ author, isTimeApproximate, timeMs }: RevisionSummary) 
 const deletions = defineCall({
   kind: "read",
   takes: { prefix: "place", revision: "count" },
-  async run(visitor, { prefix, revision }) {
+  async run(user, { prefix, revision }) {
     const range = prefixRange(prefix);
     // Somebody who has opened a queue's own folder wants to see its keys.
     const filter = { by: null, isFolded: !prefix.includes("queues/") };
     const { hasFolded = false, revisions } = await readHistory(
-      (query) => visitor.read(range, ({ machine, viewer }) => machine.past.history(query, viewer)),
+      (query) => user.read(range, ({ machine, viewer }) => machine.past.history(query, viewer)),
       { range, fromRevision: 0, toRevision: revision, limit: DELETIONS_PAGE + 1, isDeleted: true, filter },
     );
     const rows = revisions.slice(0, DELETIONS_PAGE).map((summary) => ({
@@ -47,9 +47,9 @@ const deletions = defineCall({
  * Checks or reverts one page of keys, so that the page can show progress. It skips what it must, because the user has
  * seen those keys in the check.
  */
-async function takeBack(visitor: Visitor, query: UndoQuery, writes: number) {
+async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
   const needs = query.revision === 0 ? query.range : "login";
-  const page = await visitor.read(needs, ({ isWanted, machine, viewer }) =>
+  const page = await user.read(needs, ({ isWanted, machine, viewer }) =>
     machine.past.checkUndo(query, viewer, isWanted),
   );
   const {
@@ -61,8 +61,8 @@ async function takeBack(visitor: Visitor, query: UndoQuery, writes: number) {
   } = await runUndo(
     {
       check: () => Promise.resolve({ ...page, next: null }),
-      write: (command) => visitor.write(command, "undo"),
-      limits: () => visitor.service.limits,
+      write: (command) => user.write(command, "undo"),
+      limits: () => user.service.limits,
     },
     query,
     { isPartial: true, isDryRun: writes === 0, onProgress: null },
@@ -74,7 +74,7 @@ async function takeBack(visitor: Visitor, query: UndoQuery, writes: number) {
   const preview = [];
   for (const { key, last, revision, verdict } of rest.slice(0, KEYS_SHOWN)) {
     const valueAt = async (at: number) => {
-      const found = await visitor.read(singleKey(key), ({ store }) => store.get(key, { revision: at }));
+      const found = await user.read(singleKey(key), ({ store }) => store.get(key, { revision: at }));
       return (
         found && { start: byteString(found.value.subarray(0, PREVIEW_BYTES)), bytes: found.value.length }
       );
@@ -111,22 +111,22 @@ function ofRevision(revision: number): Omit<UndoQuery, "range"> {
 const undo = defineCall({
   kind: "write",
   takes: { revision: "count", from: "place", writes: "count" },
-  run: (visitor, { from, revision, writes }) =>
-    takeBack(visitor, { range: { start: from, end: null }, ...ofRevision(revision) }, writes),
+  run: (user, { from, revision, writes }) =>
+    takeBack(user, { range: { start: from, end: null }, ...ofRevision(revision) }, writes),
 });
 
 const undoKey = defineCall({
   kind: "write",
   takes: { revision: "count", key: "key", writes: "count" },
-  run: (visitor, { key, revision, writes }) =>
-    takeBack(visitor, { range: singleKey(key), ...ofRevision(revision) }, writes),
+  run: (user, { key, revision, writes }) =>
+    takeBack(user, { range: singleKey(key), ...ofRevision(revision) }, writes),
 });
 
 /** Turns two typed times into revisions, so that a revert writes what its check has shown. The zones are the browser's. */
 const period = defineCall({
   kind: "read",
   takes: { since: "text", until: "text", sinceZone: "text", untilZone: "text" },
-  async run(visitor, { since, sinceZone, until, untilZone }) {
+  async run(user, { since, sinceZone, until, untilZone }) {
     const parse = (text: string, zone: string): number => {
       const timeMs = text.length > TIME_CHARACTERS_MAX ? Number.NaN : momentOf(text, Date.now(), zone);
       if (timeMs <= Date.now() + AHEAD_MS_MAX && !meansYesterday(text, Date.now(), zone)) return timeMs;
@@ -142,7 +142,7 @@ const period = defineCall({
     if (untilMs !== null && untilMs < sinceMs)
       throw new Refusal("INVALID_ARGUMENT", "the period ends before it begins");
     const at = (timeMs: number) =>
-      visitor.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
+      user.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
     const [first, last] = [await at(sinceMs - 1), await at(untilMs ?? Infinity)];
     if (lacksChanges(first)) throw new Refusal("COMPACTED", tooEarly(first, 1).message);
     const span = {
@@ -165,14 +165,10 @@ const revert = defineCall({
     from: "place",
     writes: "count",
   },
-  run(visitor, { by, from, fromRevision, keepsUndos, prefix, toRevision, writes }) {
+  run(user, { by, from, fromRevision, keepsUndos, prefix, toRevision, writes }) {
     const range = { start: from.compare(prefix) > 0 ? from : prefix, end: prefixRange(prefix).end };
     const span = { revision: 0, fromRevision: Math.max(1, fromRevision), toRevision };
-    return takeBack(
-      visitor,
-      { range, ...span, by: by || null, runs: { keepsUndos: keepsUndos > 0 } },
-      writes,
-    );
+    return takeBack(user, { range, ...span, by: by || null, runs: { keepsUndos: keepsUndos > 0 } }, writes);
   },
 });
 

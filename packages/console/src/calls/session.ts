@@ -34,12 +34,12 @@ const session = defineCall({
 const login = defineCall({
   kind: "open",
   takes: { user: "text", password: "text" },
-  async run(visitor, { password, user }) {
-    const result = await visitor.service.auth.login(
-      visitor.login,
-      user,
+  async run(user, { password, user: name }) {
+    const result = await user.service.auth.login(
+      user.login,
+      name,
       Buffer.from(password),
-      () => visitor.isWaiting,
+      () => user.isWaiting,
     );
     if ("code" in result) throw Refusal.of(result);
     return { ticket: result.ticket };

@@ -5,7 +5,7 @@ import type { KeyValue } from "@raftkv/store";
 import { byteString, defineCall } from "../call.js";
 import { Refusal } from "../replies.js";
 import { Scan } from "../scan.js";
-import type { View } from "../visitor.js";
+import type { View } from "../console-user.js";
 
 const PAGE = 50;
 const PREVIEW_BYTES = 200;
@@ -29,8 +29,8 @@ export interface RecordsPage {
 const streams = defineCall({
   kind: "read",
   takes: { prefix: "place", after: "place" },
-  run: (visitor, { after, prefix }) =>
-    visitor.read("login", ({ machine, rights }) => {
+  run: (user, { after, prefix }) =>
+    user.read("login", ({ machine, rights }) => {
       // The empty records of a work queue's time stream only tell its clients the time.
       const isShown = (name: Uint8Array): boolean =>
         rights.toReadStream(name) === null && queueOfTimeStream(byteString(name)) === null;
@@ -51,8 +51,8 @@ const streams = defineCall({
 const records = defineCall({
   kind: "read",
   takes: { name: "key", before: "count", known: "text" },
-  run: (visitor, { before, known, name }) =>
-    visitor.read(chunkRange(name), async (view): Promise<RecordsPage> => {
+  run: (user, { before, known, name }) =>
+    user.read(chunkRange(name), async (view): Promise<RecordsPage> => {
       const stream = view.machine.streams.info(name);
       if (stream === null) return { stream, state: "", records: [] };
       const state = `${stream.id} ${stream.first} ${before === 0 ? stream.next : Math.min(before, stream.next)}`;
@@ -71,8 +71,8 @@ const records = defineCall({
 const record = defineCall({
   kind: "read",
   takes: { name: "key", seq: "count" },
-  async run(visitor, { name, seq }) {
-    const found = await visitor.read(chunkRange(name), (view) => recordAt(view, name, seq));
+  async run(user, { name, seq }) {
+    const found = await user.read(chunkRange(name), (view) => recordAt(view, name, seq));
     if (found === null)
       throw new Refusal("NOT_FOUND", `record ${seq} has been trimmed, or does not exist yet`);
     const headers = found.headers.map(([key, value]) => [byteString(key), byteString(value)] as const);
@@ -84,8 +84,8 @@ const record = defineCall({
 const findConsumers = defineCall({
   kind: "read",
   takes: { stream: "count", prefix: "place", from: "place" },
-  run: (visitor, { from, prefix, stream }) =>
-    visitor.read("login", async (view) => {
+  run: (user, { from, prefix, stream }) =>
+    user.read("login", async (view) => {
       const scan = new Scan(view, { prefix, from, batch: 256, withValues: true });
       const keys: string[] = [];
       let searched = 0;
@@ -102,9 +102,9 @@ const findConsumers = defineCall({
 const lag = defineCall({
   kind: "read",
   takes: { name: "key", key: "key" },
-  async run(visitor, { key, name }) {
-    const position = positionIn(await visitor.read(singleKey(key), ({ store }) => store.get(key)));
-    return visitor.read(chunkRange(name), async (view) => {
+  async run(user, { key, name }) {
+    const position = positionIn(await user.read(singleKey(key), ({ store }) => store.get(key)));
+    return user.read(chunkRange(name), async (view) => {
       const stream = view.machine.streams.info(name);
       if (position === null || stream === null) return null;
       const from = resumeOf(position, stream);

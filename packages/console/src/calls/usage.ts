@@ -15,10 +15,8 @@ const SPAN_MS = { min: 1_000, max: 30_000 };
 const folderSizes = defineCall({
   kind: "read",
   takes: { prefix: "place" },
-  run: (visitor, { prefix }): Promise<WireUsage> =>
-    visitor.read("root", ({ isWanted, store }) =>
-      store.usage({ prefix, sampleBytes: SAMPLE_BYTES, isWanted }),
-    ),
+  run: (user, { prefix }): Promise<WireUsage> =>
+    user.read("root", ({ isWanted, store }) => store.usage({ prefix, sampleBytes: SAMPLE_BYTES, isWanted })),
 });
 
 interface Sample {
@@ -32,9 +30,9 @@ const samples = new WeakMap<Service, { readonly before: Sample | null; readonly 
 const clients = defineCall({
   kind: "read",
   takes: {},
-  async run(visitor) {
-    visitor.admit("root");
-    const [{ service }, atMs] = [visitor, performance.now()];
+  async run(user) {
+    user.admit("root");
+    const [{ service }, atMs] = [user, performance.now()];
     let pair = samples.get(service);
     if (pair === undefined || atMs - pair.now.atMs >= SPAN_MS.min) {
       const before = pair !== undefined && atMs - pair.now.atMs <= SPAN_MS.max ? pair.now : null;

@@ -68,7 +68,10 @@ export function demandMounted(dataDir: string, tables: MountTables = readMountTa
 }
 
 /** Returns a warning if the data was found under a mount point whose disk is not mounted. Such data may be outdated. */
-export function remarksOnMounts(dataDir: string, tables: MountTables = readMountTables()): readonly string[] {
+export function warningsAboutMounts(
+  dataDir: string,
+  tables: MountTables = readMountTables(),
+): readonly string[] {
   const missing = missingMount([...logOnlyPaths(dataDir), ...pathsUpFrom(dataDir)], tables);
   return missing === null ? [] : [visible(`the data in ${dataDir} may be an old copy, since ${missing}`)];
 }

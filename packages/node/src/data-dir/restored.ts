@@ -11,7 +11,7 @@ import type { NodeRecord } from "./identity.js";
 export const restoringOf = (dataDir: string): string => join(dataDir, "restoring");
 
 /** @throws {DataDirectoryError} UNFINISHED if the node would start empty although a restore was meant to fill it. */
-export function demandNoUnfinishedRestore(dataDir: string): void {
+export function requireNoUnfinishedRestore(dataDir: string): void {
   if (!existsSync(restoringOf(dataDir))) return;
   if (hasOrigin(existsSync(recordPath(dataDir)) ? readRecord(dataDir) : null)) return;
   throw new DataDirectoryError(
@@ -33,7 +33,7 @@ function justRestored(dataDir: string): NodeRecord | null {
 }
 
 /** @throws {ConfigurationError} if `--cluster-id` would make the restored node wait for ever. */
-export function demandRestorable({ clusterId, dataDir }: NodeOptions): void {
+export function requireRestorable({ clusterId, dataDir }: NodeOptions): void {
   const record = justRestored(dataDir);
   if (record === null || clusterId === undefined || clusterId === clusterIdOf(record)) return;
   throw new ConfigurationError(
@@ -44,7 +44,7 @@ export function demandRestorable({ clusterId, dataDir }: NodeOptions): void {
 }
 
 /** Returns a warning if the restore was told of other members than the settings list. */
-export function remarksOnRestored({ dataDir, initialCluster }: NodeOptions): string[] {
+export function warningsAboutRestored({ dataDir, initialCluster }: NodeOptions): string[] {
   const members = justRestored(dataDir)?.members.map(({ name }) => name) ?? null;
   const omitted = initialCluster.map(({ name }) => name).filter((name) => members?.includes(name) === false);
   if (members === null || omitted.length === 0) return [];

@@ -23,7 +23,7 @@ const READ_AND_WRITE = constants.R_OK | constants.W_OK | constants.X_OK;
  * @returns `dataDir` or its nearest existing ancestor.
  * @throws {ConfigurationError} if this user cannot write there. Errors from a full or failing disk are rethrown.
  */
-export function demandWritable(dataDir: string, setting = "--data-dir"): string {
+export function requireWritable(dataDir: string, setting = "--data-dir"): string {
   let at = dataDir;
   while (!existsSync(at)) at = dirname(at);
   const demand = (what: string, act: () => void, mayBeMissing: boolean): void => {

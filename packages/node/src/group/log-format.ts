@@ -27,7 +27,7 @@ export function formatOfAll(
  * Checks the log format of all unapplied entries, so that an unknown format fails the startup and not a later apply.
  * @throws {NewerFormatError} if a newer version proposed one of the entries.
  */
-export async function demandKnownFormats(
+export async function requireKnownFormats(
   log: LogWriter,
   group: GroupId,
   range: { readonly from: LogIndex; readonly to: LogIndex },

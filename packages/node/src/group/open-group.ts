@@ -11,7 +11,7 @@ import { Group } from "./group.js";
 import type { GroupHost } from "./group-host.js";
 import { openReplica } from "./healing/open-replica.js";
 import { RunMark } from "./healing/run-mark.js";
-import { demandKnownFormats } from "./log-format.js";
+import { requireKnownFormats } from "./log-format.js";
 import { paceOf, raftOptions, skippedTicks } from "./raft-options.js";
 import type { GroupData } from "./replica/group-data.js";
 import { durable, recover } from "./replica/recovery.js";
@@ -101,7 +101,7 @@ async function recoverReplica(host: GroupHost, replica: Replica): Promise<RaftRe
   const { appliedIndex } = replica;
   const restart = await recover(id, log, record, appliedIndex, (server) => places.logFormatOf(server));
   const unapplied = { from: logIndex(appliedIndex + 1), to: restart.entries.to };
-  await demandKnownFormats(log, id, unapplied, host.logFormat);
+  await requireKnownFormats(log, id, unapplied, host.logFormat);
   if (replica.damage !== null) return { ...restart, isStoreDamaged: true };
   const lastIndex = restart.entries.to - 1;
   logger.info(

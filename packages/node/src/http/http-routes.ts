@@ -3,7 +3,7 @@ import type { Registry } from "prom-client";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import type { Authority } from "../auth/authority.js";
 import { httpLogin, httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../auth/http-guard.js";
-import { whyNotFormed, whyRefused } from "../peer/why-not-formed.js";
+import { whyNotFormed, whyRefused } from "../peer/formation/why-not-formed.js";
 import type { CombinedHandler } from "../net/protocol-handler.js";
 import { WITHOUT_MAJORITY } from "../group/members/automatic-changes.js";
 import { whyReceiving } from "../group/serving.js";
@@ -12,7 +12,7 @@ import type { RequestRefusal } from "../base/refusals.js";
 import type { NodeService } from "../service/node-service.js";
 import { codeOf, forAnybody, nodeStatus, reportsDamage } from "../service/status.js";
 import type { StatusSource } from "../service/status.js";
-import { foreignWarning } from "../peer/foreign-members.js";
+import { foreignWarning } from "../peer/formation/foreign-members.js";
 import { Reached } from "./reached.js";
 import type { ReachedSource } from "./reached.js";
 import { guardAgainstPages } from "./browsers.js";
@@ -90,7 +90,7 @@ async function answer(
       const failure = failureOf(options);
       const warning = foreignWarning(options.formation.foreign.all);
       const added = { ...protocols.health(url.searchParams), ...(warning === null ? {} : { warning }) };
-      const refusal = options.formation.standing.of(options.formation.record);
+      const refusal = options.formation.refusals.of(options.formation.record);
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
       // A node that waits for its replacement must keep answering the leader, so a liveness probe must not restart it.
       else if (refusal?.isWaiting === true)

@@ -1,4 +1,4 @@
-import type { Formation } from "../peer/formation.js";
+import type { Formation } from "../peer/formation/formation.js";
 import type { PeerTransport } from "../peer/transport.js";
 import type { Service } from "../service/service.js";
 

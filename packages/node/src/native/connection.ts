@@ -170,11 +170,11 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       this.drop("it does not read its replies");
   }
 
-  tellLeader(leader: LeaderHint | null): void {
+  reportLeader(leader: LeaderHint | null): void {
     if (this.#greeted && !this.#closed) this.#send(encodeLeaderNotice(leader));
   }
 
-  tellMembers(notice: PackedFrame): void {
+  reportMembers(notice: PackedFrame): void {
     if (this.#greeted && !this.#closed) this.#send(notice);
   }
 

@@ -105,14 +105,14 @@ export class NativeListener implements UpgradeHandler {
     }
   }
 
-  tellLeader(leader: LeaderHint | null): void {
+  reportLeader(leader: LeaderHint | null): void {
     this.#relays.leaderChanged();
-    for (const connection of this.#greeted) connection.tellLeader(leader);
+    for (const connection of this.#greeted) connection.reportLeader(leader);
   }
 
-  tellMembers(members: readonly MemberAddress[]): void {
+  reportMembers(members: readonly MemberAddress[]): void {
     const notice = encodeMembersNotice(members);
-    for (const connection of this.#greeted) connection.tellMembers(notice);
+    for (const connection of this.#greeted) connection.reportMembers(notice);
   }
 
   flush(): void {

@@ -3,14 +3,18 @@ import { join } from "node:path";
 import { fileSystemSpace } from "@raftkv/store";
 import { Destination } from "../backup/destination.js";
 import { openConfigFile } from "../settings/config-file.js";
-import { remarksOnName } from "../settings/given-path.js";
-import { demandMounted, remarksOnMounts } from "../data-dir/mount-marker.js";
+import { warningsAboutName } from "../settings/given-path.js";
+import { demandMounted, warningsAboutMounts } from "../data-dir/mount-marker.js";
 import type { FileSystemSpace } from "../data-dir/disk-space.js";
 import { ListenError } from "../base/errors.js";
 import { formatHostPort } from "../settings/host-port.js";
 import type { HostPort } from "../settings/host-port.js";
 import { checkDataDirectory, readRecord } from "../data-dir/identity.js";
-import { demandNoUnfinishedRestore, demandRestorable, remarksOnRestored } from "../data-dir/restored.js";
+import {
+  requireNoUnfinishedRestore,
+  requireRestorable,
+  warningsAboutRestored,
+} from "../data-dir/restored.js";
 import { hasHadCluster } from "../data-dir/cluster-file.js";
 import { KNOBS } from "../settings/knobs/knobs.js";
 import { readNodeOptions } from "../settings/options.js";
@@ -20,10 +24,10 @@ import { SETTINGS } from "../settings/setting-table.js";
 import { Settings, environmentNameOf } from "../settings/settings.js";
 import type { Environment, RawNodeOptions } from "../settings/settings.js";
 import { SETTING_NAMES, warnOfUnknown } from "../settings/unknown-settings.js";
-import { readCertificates, remarksOn } from "../settings/certificates.js";
+import { readCertificates, warningsAbout } from "../settings/certificates.js";
 import type { CertificateFiles } from "../settings/certificates.js";
 import { tryAddress } from "../net/try-addresses.js";
-import { demandWritable } from "../data-dir/writable-directory.js";
+import { requireWritable } from "../data-dir/writable-directory.js";
 
 const OPTIONS = [...Object.keys(SETTINGS), ...Object.keys(KNOBS)] as (
   | keyof typeof SETTINGS
@@ -63,23 +67,23 @@ export async function checkStart(
   const settings = new Settings(raw, environment, openConfigFile(raw.config, environment["RAFTKV_CONFIG"]));
   const options = readNodeOptions(settings);
   demandMounted(options.dataDir);
-  const existing = demandWritable(options.dataDir, settings.nameOf("dataDir"));
-  demandNoUnfinishedRestore(options.dataDir);
+  const existing = requireWritable(options.dataDir, settings.nameOf("dataDir"));
+  requireNoUnfinishedRestore(options.dataDir);
   checkDataDirectory(options);
-  demandRestorable(options);
+  requireRestorable(options);
   const quarantine = readQuarantine(options.dataDir);
   if (quarantine !== null) throw quarantine;
   const resumes = existsSync(join(options.dataDir, "node.json"));
   const remarks = [
     ...unknownVariables(environment),
-    ...remarksOnRestored(options),
+    ...warningsAboutRestored(options),
     ...(resumes || !hasHadCluster(options)
       ? []
       : [
           `${options.clusterFile} shows that this node has had a cluster, so it waits for that one and forms none`,
         ]),
-    ...remarksOnName(options.dataDir),
-    ...remarksOnMounts(options.dataDir),
+    ...warningsAboutName(options.dataDir),
+    ...warningsAboutMounts(options.dataDir),
     ...(await spaceRemarks(options, existing, statfsOf)),
     ...(await addressRemarks(options.listenClient)),
     ...(await addressRemarks(options.listenPeer)),
@@ -136,7 +140,7 @@ async function backupRemarks(
 }
 
 function certificateRemarks(files: CertificateFiles | null, advertised: HostPort): readonly string[] {
-  return files === null ? [] : remarksOn(files, readCertificates(files), advertised.host);
+  return files === null ? [] : warningsAbout(files, readCertificates(files), advertised.host);
 }
 
 /** An unknown variable is only a warning, because Kubernetes sets `RAFTKV_` variables of its own. */

@@ -49,7 +49,7 @@ export async function forceNewCluster(
   dataDir: string,
   decide: (survivor: Survivor) => boolean,
 ): Promise<ForcedCluster | null> {
-  demandOwner(dataDir);
+  requireOwner(dataDir);
   const log = await LogWriter.open({ dir: join(dataDir, "wal"), enableMemtable: false });
   try {
     const record = openRecordOf(dataDir);
@@ -65,7 +65,7 @@ export async function forceNewCluster(
 }
 
 /** Checks that the current user owns the log. The node could not read a log segment created by another user. */
-export function demandOwner(dataDir: string): void {
+export function requireOwner(dataDir: string): void {
   // Check the owner of `wal`, because the data directory itself may be a volume owned by another user.
   const log = statOf(join(dataDir, "wal"));
   if (log === null) {

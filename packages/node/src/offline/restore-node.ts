@@ -11,7 +11,7 @@ import type { NodeRecord } from "../data-dir/identity.js";
 import { demandMounted } from "../data-dir/mount-marker.js";
 import { BEFORE_RESTORE, moveContents } from "../data-dir/move-aside.js";
 import { hasOrigin, restoringOf } from "../data-dir/restored.js";
-import { demandWritable } from "../data-dir/writable-directory.js";
+import { requireWritable } from "../data-dir/writable-directory.js";
 import { FIRST_GROUP } from "../group/open-group.js";
 import { formatHostPort } from "../settings/host-port.js";
 import { MEMBERS_ALLOWED, parseMembers } from "../settings/options.js";
@@ -42,7 +42,7 @@ export function formerClusterOf(options: NodeOptions): string | null {
 /** Spares the operator a replay that would be refused at its end. @throws {WalLockedError} if the node is running. */
 export async function requireStopped({ dataDir }: Pick<NodeOptions, "dataDir">): Promise<void> {
   demandMounted(dataDir);
-  demandWritable(dataDir);
+  requireWritable(dataDir);
   const log = join(dataDir, "wal");
   // Root must not create a lock file that the node's user cannot open.
   if (existsSync(join(log, "LOCK"))) await (await nodeFileSystem.lock(log)).release();
@@ -92,7 +92,7 @@ export async function restoreNode(
 ): Promise<RestoredNode> {
   const { dataDir, name } = options;
   demandMounted(dataDir);
-  const existing = demandWritable(dataDir);
+  const existing = requireWritable(dataDir);
   const old = recordIn(dataDir);
   if (old !== null && old.name !== name)
     throw new ConfigurationError("--name", name, `"${old.name}", whose data ${dataDir} holds`);

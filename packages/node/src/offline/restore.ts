@@ -20,7 +20,7 @@ import { createDirectory, newRecord, saveRecord } from "../data-dir/identity.js"
 import type { InitialMember } from "../settings/options.js";
 import { ConfigurationError } from "../settings/settings.js";
 import { warnOfUnknown } from "../settings/unknown-settings.js";
-import { demandWritable } from "../data-dir/writable-directory.js";
+import { requireWritable } from "../data-dir/writable-directory.js";
 
 const READ_BYTES = 1024 * 1024;
 
@@ -102,8 +102,8 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   }
   for (const { dataDir } of targets) {
     demandMounted(resolve(dataDir));
-    demandWritable(resolve(dataDir));
-    await demandEmpty(dataDir);
+    requireWritable(resolve(dataDir));
+    await requireEmptyDataDir(dataDir);
   }
   const created: CreatedDirectory[] = [];
   const pending: Target[] = [];
@@ -148,7 +148,7 @@ async function namesIn(directory: string): Promise<readonly string[]> {
   return names.filter((name) => name !== "lost+found");
 }
 
-export async function demandEmpty(dataDir: string): Promise<void> {
+export async function requireEmptyDataDir(dataDir: string): Promise<void> {
   // A `wal` directory is allowed if it is empty, because it may be the mount point of a separate disk for the log.
   const log = join(dataDir, "wal");
   const isLogEmpty =

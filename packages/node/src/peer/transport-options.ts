@@ -3,7 +3,7 @@ import type { ServerId } from "raft-ts";
 import type { Logger } from "../log-lines/logger.js";
 import type { NodeOptions } from "../settings/options.js";
 import type { AcceptorOptions } from "./acceptor.js";
-import type { Formation } from "./formation.js";
+import type { Formation } from "./formation/formation.js";
 import type { ForwardEnds } from "./forward-lane.js";
 import type { WatermarksOptions } from "./watermarks.js";
 

@@ -10,7 +10,7 @@ import {
 import type { Lane, LogFloor, PackedFrame, PeerHello, PeerIdentity } from "@raftkv/protocol";
 import { Watermarks } from "./watermarks.js";
 import type { TransportOptions } from "./transport-options.js";
-import type { PeerRefusal } from "./formation.js";
+import type { PeerRefusal } from "./formation/formation.js";
 import { decodeRoomPing, encodeRoomPing } from "../base/room.js";
 import type { RoomReport } from "../base/room.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";
@@ -20,10 +20,10 @@ import { largestWriteBytes } from "../group/inflight-bytes.js";
 import type { NodeOptions } from "../settings/options.js";
 import { LiveCertificates } from "../net/tls/live-certificates.js";
 import { PeerAcceptor } from "./acceptor.js";
-import { clusterIn } from "./check-peer.js";
-import { foreignWarning } from "./foreign-members.js";
-import type { ForeignMember } from "./foreign-members.js";
-import { ListedStrangers } from "./listed-strangers.js";
+import { clusterIn } from "./formation/check-peer.js";
+import { foreignWarning } from "./formation/foreign-members.js";
+import type { ForeignMember } from "./formation/foreign-members.js";
+import { NonMemberProbe } from "./non-member-probe.js";
 import { ForwardLane } from "./forward-lane.js";
 import { MemberLane } from "./member-lane.js";
 import type { Dialling } from "./member-lane.js";
@@ -59,7 +59,7 @@ export class PeerTransport {
   readonly #acceptor: PeerAcceptor;
   readonly #links = new Map<string, Link>();
   readonly #watermarks: Watermarks;
-  readonly #strangers: ListedStrangers;
+  readonly #nonMembers: NonMemberProbe;
   #sentWatermark: LogFloor | null = null;
   #roomPing: Buffer | null = null;
   #sentAtMs = 0;
@@ -78,7 +78,7 @@ export class PeerTransport {
       onNotSaved: ({ message }) =>
         logger.debug({ error: message }, `floors.json was not written: ${message}`),
     });
-    this.#strangers = new ListedStrangers(this.#greeting, (...refusal) => this.#refusedBy(...refusal));
+    this.#nonMembers = new NonMemberProbe(this.#greeting, (...refusal) => this.#refusedBy(...refusal));
     this.#acceptor = new PeerAcceptor({
       listen: options.listenPeer,
       certificates: this.certificates,
@@ -147,7 +147,7 @@ export class PeerTransport {
     for (const member of wanted.values()) this.#link(member);
     if (!formation.formed) return;
     const { initialCluster } = this.#options.options;
-    this.#strangers.greet(initialCluster.filter(({ name }) => name !== record.name && !wanted.has(name)));
+    this.#nonMembers.greet(initialCluster.filter(({ name }) => name !== record.name && !wanted.has(name)));
     for (const member of wanted.values()) {
       const elsewhere = formation.elsewhere(member);
       for (const lane of LANES) this.#links.get(member.name)?.lanes[lane].alsoAt(elsewhere);
@@ -241,7 +241,7 @@ export class PeerTransport {
   leave(): void {
     this.#closed = true;
     this.#options.formation.callers.close();
-    this.#strangers.greet([]);
+    this.#nonMembers.greet([]);
     for (const { forward, lanes } of this.#links.values()) {
       forward.close();
       lanes.control.close();
@@ -350,7 +350,7 @@ export class PeerTransport {
       logger,
       meet: (peer, address) => this.#meet(peer, address)?.message ?? null,
       onRefused: (code, message) => {
-        formation.standing.refusedBy(member.name, { code, message });
+        formation.refusals.refusedBy(member.name, { code, message });
         this.#refusedBy(member.name, member.peer, message);
         if (code === "REMOVED") onRemoved();
       },

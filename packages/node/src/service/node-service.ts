@@ -8,7 +8,7 @@ import { NOT_SHOWN, overloaded } from "../base/refusals.js";
 import type { NodeStatus } from "./status.js";
 import type { Logger } from "../log-lines/logger.js";
 import type { RequestBodies } from "../net/request-bodies.js";
-import type { Formation } from "../peer/formation.js";
+import type { Formation } from "../peer/formation/formation.js";
 import type { Serving } from "../group/serving.js";
 import type { NodeOptions } from "../settings/options.js";
 import { VERSION } from "../base/version.js";

@@ -8,7 +8,7 @@ import type { Command, CommandResult } from "@raftkv/fsm";
 import { nodeFileSystem } from "raft-ts";
 import { checkedJson, parseCheckedJson } from "../data-dir/checked-json.js";
 import { replaceFileDurably, syncDirectory } from "../data-dir/durable-file.js";
-import { demandOwner } from "../offline/force-new-cluster.js";
+import { requireOwner } from "../offline/force-new-cluster.js";
 import { WriteCall } from "./forward/call.js";
 import type { Forwarder } from "./forward/forwarder.js";
 import type { Logger } from "../log-lines/logger.js";
@@ -31,7 +31,7 @@ export async function prepareRootReset(
   password: Uint8Array,
   cost: number = AUTH_KNOBS.passwordCost.default,
 ): Promise<void> {
-  demandOwner(dataDir);
+  requireOwner(dataDir);
   const fault = validatePassword(password);
   if (fault !== null) throw new RangeError(fault.message);
   const lock = await nodeFileSystem.lock(join(dataDir, "wal"));

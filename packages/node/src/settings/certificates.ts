@@ -71,7 +71,7 @@ export function readCertificates({ ca, cert, key, who }: CertificateFiles): Cert
 }
 
 /** Returns warnings about certificate problems that let the node start but make others refuse to connect. */
-export function remarksOn(
+export function warningsAbout(
   { cert, who }: CertificateFiles,
   { certificate }: Certificates,
   advertisedHost: string,

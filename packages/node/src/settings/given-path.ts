@@ -153,7 +153,7 @@ function otherSpellings(text: string, path: string, around: Surroundings): reado
 }
 
 /** Returns a warning if the name of a data directory in use looks like a mistake. */
-export function remarksOnName(dataDir: string): readonly string[] {
+export function warningsAboutName(dataDir: string): readonly string[] {
   const oddity = oddityIn(dataDir, [...ANYWHERE, RESOLVED]);
   if (oddity === null) return [];
   return [

@@ -15,7 +15,12 @@ import { join } from "node:path";
 import { planCluster } from "@raftkv/kit/cluster";
 import { exitCodeOf, startNode } from "@raftkv/node";
 import { expect } from "chai";
-import { demandMounted, markMounts, markerOf, remarksOnMounts } from "../../dist/data-dir/mount-marker.js";
+import {
+  demandMounted,
+  markMounts,
+  markerOf,
+  warningsAboutMounts,
+} from "../../dist/data-dir/mount-marker.js";
 import type { MountTables } from "../../dist/data-dir/mounts.js";
 import { asNobody } from "../support/as-nobody.js";
 
@@ -114,8 +119,8 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     markMounts(disk, tables([{ point: disk }]));
     writeFileSync(join(disk, "node.json"), "{}");
     demandMounted(disk, NOTHING);
-    expect(remarksOnMounts(disk, NOTHING).join()).to.contain("may be an old copy");
-    expect(remarksOnMounts(disk, tables([{ point: disk }]))).to.deep.equal([]);
+    expect(warningsAboutMounts(disk, NOTHING).join()).to.contain("may be an old copy");
+    expect(warningsAboutMounts(disk, tables([{ point: disk }]))).to.deep.equal([]);
   });
 
   it("is told of where no marker can be made, unless fstab will tell", () => {

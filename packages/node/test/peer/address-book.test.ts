@@ -1,6 +1,6 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import { expect } from "chai";
-import { AddressBook } from "../../dist/peer/address-book.js";
+import { AddressBook } from "../../dist/peer/formation/address-book.js";
 
 const member = (name: string, peer = `${name}:7501`): PeerMember => ({
   name,

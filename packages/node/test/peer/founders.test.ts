@@ -2,10 +2,15 @@ import type { PeerIdentity } from "@raftkv/protocol";
 import { expect } from "chai";
 import { clusterIdOf } from "../../dist/data-dir/identity.js";
 import type { NodeRecord } from "../../dist/data-dir/identity.js";
-import { checkPeer, otherCluster } from "../../dist/peer/check-peer.js";
-import type { Formation, PeerRefusal } from "../../dist/peer/formation.js";
-import { Founding, hasSameFounders } from "../../dist/peer/founding.js";
-import { hasMissedRemoval, lists, memberAddresses, withUncommitted } from "../../dist/peer/member-lists.js";
+import { checkPeer, otherCluster } from "../../dist/peer/formation/check-peer.js";
+import type { Formation, PeerRefusal } from "../../dist/peer/formation/formation.js";
+import { Founding, hasSameFounders } from "../../dist/peer/formation/founding.js";
+import {
+  hasMissedRemoval,
+  lists,
+  memberAddresses,
+  withUncommitted,
+} from "../../dist/peer/formation/member-lists.js";
 import { member, peer, record, three } from "../support/founders.js";
 
 const NAMES = ["n1", "n2", "n3"];

@@ -4,7 +4,7 @@ import { freePorts, parseNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { pino } from "pino";
 import { openRecord } from "../../dist/data-dir/identity.js";
-import { Formation } from "../../dist/peer/formation.js";
+import { Formation } from "../../dist/peer/formation/formation.js";
 import { PeerTransport } from "../../dist/peer/transport.js";
 import { WaitingNode } from "../support/waiting-node.js";
 

@@ -23,7 +23,7 @@ export class RevisionPins {
   }
 
   /** Pins `revision` until the returned function is called. */
-  hold(revision: number): () => void {
+  pin(revision: number): () => void {
     const pin = { revision };
     this.#pins.add(pin);
     this.#lowest = Math.min(this.#lowest, revision);
@@ -36,7 +36,7 @@ export class RevisionPins {
   }
 
   async during<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
-    const release = this.hold(revision);
+    const release = this.pin(revision);
     try {
       return await read();
     } finally {

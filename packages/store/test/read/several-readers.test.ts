@@ -31,7 +31,7 @@ describe("What several readers hold (S8)", () => {
     for (const revisions of orders([2, 4, 4, 6])) {
       for (const leaving of orders([0, 1, 2, 3])) {
         const pins = new RevisionPins();
-        const releases = revisions.map((revision) => pins.hold(revision));
+        const releases = revisions.map((revision) => pins.pin(revision));
         for (const [step, at] of leaving.entries()) {
           const held = leaving.slice(step).map((one) => revisions[one] ?? 0);
           expect(pins.lowest, `${held.join()} of ${revisions.join()}`).to.equal(Math.min(...held));

@@ -22,7 +22,7 @@ export interface World extends StreamWorld {
 
 /** Returns what was there, if the put asks for it. */
 export function put({ key, value, lease, wantPrevious, extra }: TxnPut, world: World): KeyValue | null {
-  const before = demandWritable(key, extra?.anyKey === true, world);
+  const before = requireWritable(key, extra?.anyKey === true, world);
   if (before === null && (extra?.keepValue === true || extra?.keepLease === true)) refuse("KEY_NOT_FOUND");
   if (lease !== 0 && !world.hasLease(lease)) refuse("LEASE_NOT_FOUND", { lease });
   const kept = extra?.keepLease === true ? (before?.lease ?? 0) : lease;
@@ -32,7 +32,7 @@ export function put({ key, value, lease, wantPrevious, extra }: TxnPut, world: W
 }
 
 export function increment({ key, by, ttlMs }: TxnIncrement, world: World): number {
-  const before = demandWritable(key, false, world);
+  const before = requireWritable(key, false, world);
   const text = before === null ? "0" : nameOf(before.value);
   if (!Number.isSafeInteger(Number(text)) || String(Number(text)) !== text) refuse("NOT_A_NUMBER");
   const sum = Number(BigInt(text) + BigInt(by));
@@ -54,7 +54,7 @@ function markOf(ttlMs: number, { elapsedMs }: World): number {
   return ttlMs === 0 ? 0 : DUE + elapsedMs + ttlMs;
 }
 
-function demandWritable(key: Uint8Array, anyKey: boolean, world: World): KeyValue | null {
+function requireWritable(key: Uint8Array, anyKey: boolean, world: World): KeyValue | null {
   world.streamsBefore.demandFree([key]);
   const before = world.keys.get(key);
   if (world.streamsBefore.wereUsed && !anyKey && before === null && parseChunkKey(key) !== null)

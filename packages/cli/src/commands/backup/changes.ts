@@ -4,7 +4,7 @@ import { CliError, usageError } from "../../base/errors.js";
 import { EXIT } from "../../base/exit-codes.js";
 import type { ExitCode } from "../../base/exit-codes.js";
 import { spanOf } from "../../export/chunks.js";
-import { demandLatest, withBackup } from "../../input/backup-source.js";
+import { requireLatest, withBackup } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { keyRangeOf } from "../../input/key-arguments.js";
 import type { KeyArguments } from "../../input/key-arguments.js";
@@ -31,7 +31,7 @@ export async function changes(context: Context, argv: ChangesArguments): Promise
   let count = 0;
   await withBackup(context, argv, { doing: "replaying", point: null }, async (opened) => {
     const { backup, clusters, folder, node, work } = opened;
-    demandLatest(opened);
+    requireLatest(opened);
     const fromMs = Math.max(query.sinceMs, backup.periods[0]?.from.timeMs ?? 0);
     context.err.write(`cluster ${backup.clusterId}, since ${shownMoment(new Date(fromMs))}\n`);
     const earlier = clusters.filter(

@@ -4,7 +4,7 @@ import type { ExitCode } from "../../base/exit-codes.js";
 import { readPointOf } from "../../connect/read-point.js";
 import type { ReadPointArguments } from "../../connect/read-point.js";
 import { unescapeText } from "../../input/arguments.js";
-import { demandLatest, reachedText, withBackup } from "../../input/backup-source.js";
+import { requireLatest, reachedText, withBackup } from "../../input/backup-source.js";
 import type { BackupArguments } from "../../input/backup-source.js";
 import { counted } from "../../input/numbers.js";
 import { say, sayJson } from "../../output/output.js";
@@ -29,7 +29,7 @@ export async function fetch(context: Context, argv: FetchArguments): Promise<Exi
     { doing: "replaying", point },
     async (opened) => {
       const { clusters, node, work } = opened;
-      demandLatest(opened);
+      requireLatest(opened);
       const done = await target.fill((write) =>
         node.fetchSnapshot(opened, work, (piece) => write(piece as Buffer)),
       );

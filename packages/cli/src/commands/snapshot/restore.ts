@@ -135,7 +135,7 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
     throw usageError(`--initial-cluster is "${initialCluster}", but must be ${MEMBERS_ALLOWED}`);
   const path = directoryArgument(context, "--data-dir", dataDir);
   const own = unescapeText(name);
-  if (isLocation(context, argv.file)) await (await import("@raftkv/node/internal")).demandEmpty(path);
+  if (isLocation(context, argv.file)) await (await import("@raftkv/node/internal")).requireEmptyDataDir(path);
   const targets = [{ name: own, dataDir: path }];
   const [peer = ""] = members
     .filter((member) => member.name === own)

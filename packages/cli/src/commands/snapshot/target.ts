@@ -7,7 +7,7 @@ import type { Context } from "../../base/context.js";
 import { removingAfterwards } from "../../base/ending-signals.js";
 import { usageError } from "../../base/errors.js";
 import { fileArgument } from "../../input/directory-argument.js";
-import { demandReader } from "../../output/reader-gone.js";
+import { requireReader } from "../../output/reader-gone.js";
 
 /** Where `snapshot save` writes. */
 export interface SnapshotTarget {
@@ -51,7 +51,7 @@ function standardOutput(context: Context): SnapshotTarget {
       "a snapshot is binary, and standard output is a terminal: pipe it, or name a file",
       "BAD_OUTPUT",
     );
-  demandReader(context);
+  requireReader(context);
   const write = (piece: Buffer): Promise<void> =>
     new Promise((resolve, reject) => out.write(piece, (error) => (error ? reject(error) : resolve())));
   return { path: "-", fill: (body) => body(write) };

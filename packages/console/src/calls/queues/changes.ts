@@ -23,7 +23,7 @@ import type { Compare, TxnOp } from "@raftkv/protocol";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { byteString, defineCall } from "../../call.js";
 import { Refusal } from "../../replies.js";
-import type { Visitor } from "../../visitor.js";
+import type { ConsoleUser } from "../../console-user.js";
 import { someJobs } from "./looks.js";
 import { QUEUE_NAME, readQueue, stateOf } from "./reader.js";
 import type { StoredQueue } from "./reader.js";
@@ -39,8 +39,8 @@ let order = 0;
 const changeJob = defineCall({
   kind: "write",
   takes: { ...CHANGE, id: "key" },
-  async run(visitor, given) {
-    const change = await readHeld(visitor, given, async (queue, holds) => {
+  async run(user, given) {
+    const change = await readHeld(user, given, async (queue, holds) => {
       const [id, state] = [given.id.toString(), stateOf(given.state)];
       // A job in the queue hides a done one with the same id.
       const job =
@@ -49,7 +49,7 @@ const changeJob = defineCall({
     });
     if (change === "damaged")
       throw new Refusal("INVALID_VALUE", "the stored job is damaged, so it cannot run again");
-    if (change === null || (await commitEach(visitor, [change])) === 0)
+    if (change === null || (await commitEach(user, [change])) === 0)
       throw new Refusal("JOB_NOT_FOUND", "this job has changed meanwhile, so it was left alone");
     return {};
   },
@@ -59,12 +59,12 @@ const changeJob = defineCall({
 const changeJobs = defineCall({
   kind: "write",
   takes: { ...CHANGE, nowMs: "count", after: "place" },
-  async run(visitor, given) {
+  async run(user, given) {
     const state = stateOf(given.state);
     // A claim leaves the entry's revision as it is, so the jobs that began after the user's look would be changed too.
     if (state === "active") throw new Refusal("INVALID_ARGUMENT", "running jobs are removed one by one");
-    const size = pageOf({ limits: () => visitor.service.limits });
-    const { changes, next } = await readHeld(visitor, given, async (queue, holds) => {
+    const size = pageOf({ limits: () => user.service.limits });
+    const { changes, next } = await readHeld(user, given, async (queue, holds) => {
       const page = await someJobs(queue, { ...given, state }, size);
       const found: ReturnType<typeof changeOf>[] = [];
       for (const job of page.jobs) {
@@ -76,8 +76,7 @@ const changeJobs = defineCall({
     });
     const all = changes.filter((change) => change !== null && change !== "damaged");
     let changed = 0;
-    for (let at = 0; at < all.length; at += size)
-      changed += await commitEach(visitor, all.slice(at, at + size));
+    for (let at = 0; at < all.length; at += size) changed += await commitEach(user, all.slice(at, at + size));
     return { changed, skipped: changes.length - changed, next };
   },
 });
@@ -85,7 +84,7 @@ const changeJobs = defineCall({
 const addJob = defineCall({
   kind: "write",
   takes: { ...QUEUE_NAME, data: "value", priority: "text", delayMs: "count" },
-  async run(visitor, given) {
+  async run(user, given) {
     const { data, delayMs } = given;
     const priority = PRIORITIES.find((one) => one === given.priority);
     if (priority === undefined) throw new Refusal("INVALID_ARGUMENT", "the priority is high, normal or low");
@@ -98,8 +97,8 @@ const addJob = defineCall({
         "the data has a number that JavaScript cannot hold exactly: write it as a string",
       );
     // This write changes nothing, but brings the time of an idle cluster's last entry up to date.
-    await commitEach(visitor, [del(new Layout(given.name.toString(), given.namespace.toString()).job).op]);
-    const { id, writes } = await readQueue(visitor, given, ({ layout, loggedMs }) => {
+    await commitEach(user, [del(new Layout(given.name.toString(), given.namespace.toString()).job).op]);
+    const { id, writes } = await readQueue(user, given, ({ layout, loggedMs }) => {
       // This node's clock may be wrong, and the time of the last entry is too early, so it counts as a stale reading (C15).
       const clock = { isFresh: false, nameAt, nameAfter: (ms: number) => nameAt(loggedMs + ms) };
       const extras = priority === "normal" ? undefined : { priority };
@@ -113,10 +112,10 @@ const addJob = defineCall({
         delayMs,
         extras,
       };
-      return Promise.resolve(jobWrites({ clock, layout, limits: () => visitor.service.limits }, job));
+      return Promise.resolve(jobWrites({ clock, layout, limits: () => user.service.limits }, job));
     });
     await commitEach(
-      visitor,
+      user,
       writes.map(({ op }) => op),
     );
     return { id: byteString(Buffer.from(id)) };
@@ -126,14 +125,14 @@ const addJob = defineCall({
 const setPause = defineCall({
   kind: "write",
   takes: { ...QUEUE_NAME, isPaused: "count" },
-  async run(visitor, given) {
-    const key = await readQueue(visitor, given, async (queue) => {
+  async run(user, given) {
+    const key = await readQueue(user, given, async (queue) => {
       const { outdatedWorkers } = await Claims.read(queue, {});
       // A worker of 0.3.0 would ignore the pause in silence (C18).
       if (given.isPaused > 0 && outdatedWorkers > 0) throw Refusal.of(pauseIgnored(outdatedWorkers));
       return queue.layout.paused;
     });
-    await commitEach(visitor, [given.isPaused > 0 ? put(key, "").op : del(key).op]);
+    await commitEach(user, [given.isPaused > 0 ? put(key, "").op : del(key).op]);
     return {};
   },
 });
@@ -141,9 +140,9 @@ const setPause = defineCall({
 const unschedule = defineCall({
   kind: "write",
   takes: { ...QUEUE_NAME, schedule: "key" },
-  async run(visitor, given) {
-    const prefix = await readQueue(visitor, given, ({ layout }) => Promise.resolve(layout.cron));
-    await commitEach(visitor, [del(prefix + given.schedule.toString()).op]);
+  async run(user, given) {
+    const prefix = await readQueue(user, given, ({ layout }) => Promise.resolve(layout.cron));
+    await commitEach(user, [del(prefix + given.schedule.toString()).op]);
     return {};
   },
 });
@@ -190,16 +189,16 @@ function changeOf(
 
 /** Reads the queue again if `read` has asked for holds. A job that no worker has claimed by then cannot begin (C21). */
 async function readHeld<T>(
-  visitor: Visitor,
+  user: ConsoleUser,
   given: Parameters<typeof readQueue>[1],
   read: (queue: StoredQueue, holds: TxnOp[]) => Promise<T>,
 ): Promise<T> {
   let holds: TxnOp[] = [];
-  const first = await readQueue(visitor, given, (queue) => read(queue, (holds = [])));
+  const first = await readQueue(user, given, (queue) => read(queue, (holds = [])));
   if (holds.length === 0) return first;
-  const size = pageOf({ limits: () => visitor.service.limits });
-  while (holds.length > 0) await commitEach(visitor, holds.splice(0, size));
-  return readQueue(visitor, given, (queue) => read(queue, []));
+  const size = pageOf({ limits: () => user.service.limits });
+  while (holds.length > 0) await commitEach(user, holds.splice(0, size));
+  return readQueue(user, given, (queue) => read(queue, []));
 }
 
 function hasInexactNumber(json: Buffer): boolean {
@@ -219,8 +218,8 @@ function nameAt(dueMs: number): string {
 }
 
 /** Commits operations together, and returns the number of nested transactions among them that succeeded. */
-async function commitEach(visitor: Visitor, then: readonly TxnOp[]): Promise<number> {
-  const { results } = await visitor.write({ kind: "txn", compares: [], then, else: [] }, "txn");
+async function commitEach(user: ConsoleUser, then: readonly TxnOp[]): Promise<number> {
+  const { results } = await user.write({ kind: "txn", compares: [], then, else: [] }, "txn");
   return results.filter((result) => result.kind === "txn" && result.succeeded).length;
 }
 

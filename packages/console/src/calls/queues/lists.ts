@@ -11,8 +11,8 @@ const QUEUE_KEY = /^queues\/([^/]+)\/v1\//;
 const queues = defineCall({
   kind: "read",
   takes: { namespace: "place", from: "place" },
-  run: (visitor, { from, namespace }) =>
-    visitor.read("login", async (view) => {
+  run: (user, { from, namespace }) =>
+    user.read("login", async (view) => {
       const scan = new Scan(view, {
         prefix: Buffer.concat([namespace, Buffer.from(QUEUES_PREFIX)]),
         from,
@@ -37,8 +37,8 @@ const queues = defineCall({
 const namespacedQueues = defineCall({
   kind: "read",
   takes: { after: "place" },
-  run: (visitor, { after }) =>
-    visitor.read("login", ({ machine, rights }) => {
+  run: (user, { after }) =>
+    user.read("login", ({ machine, rights }) => {
       const queueOf = (stream: Uint8Array) => queueOfTimeStream(byteString(stream));
       const { more, streams } = machine.streams.list({
         prefix: Buffer.alloc(0),

@@ -15,8 +15,8 @@ const STATE_OF_RANGE: Readonly<Record<string, JobState>> = { due: "waiting", dea
 const queueStatus = defineCall({
   kind: "read",
   takes: QUEUE_NAME,
-  run: (visitor, given) =>
-    readQueue(visitor, given, async (queue) => {
+  run: (user, given) =>
+    readQueue(user, given, async (queue) => {
       const { cutCounts, layout, mayWrite, nowMs, revision } = queue;
       const status = await readStatus(queue, nowMs, {});
       const cut = countedRanges(layout, nowMs).flatMap(({ kind, start }) =>
@@ -30,8 +30,8 @@ const queueStatus = defineCall({
 const queueSchedules = defineCall({
   kind: "read",
   takes: QUEUE_NAME,
-  run: (visitor, given) =>
-    readQueue(visitor, given, async (queue) => {
+  run: (user, given) =>
+    readQueue(user, given, async (queue) => {
       const schedules = [];
       for await (const { data, ...schedule } of listSchedules(queue, {})) {
         if (schedules.length === SCHEDULES_MAX) return { schedules, more: true };
@@ -44,8 +44,8 @@ const queueSchedules = defineCall({
 const jobs = defineCall({
   kind: "read",
   takes: { ...QUEUE_NAME, state: "text", after: "place" },
-  run: (visitor, given) =>
-    readQueue(visitor, given, async (queue) => {
+  run: (user, given) =>
+    readQueue(user, given, async (queue) => {
       const { nowMs, revision } = queue;
       const page = await someJobs(queue, { state: stateOf(given.state), nowMs, after: given.after }, PAGE);
       const shown = page.jobs.map((job) => shownJob(queue, job, PREVIEW_BYTES));
@@ -56,8 +56,8 @@ const jobs = defineCall({
 const job = defineCall({
   kind: "read",
   takes: { ...QUEUE_NAME, id: "key" },
-  run: (visitor, given) =>
-    readQueue(visitor, given, async (queue) => {
+  run: (user, given) =>
+    readQueue(user, given, async (queue) => {
       const { nowMs, revision, withoutPayloads } = queue;
       const found = await readJob(withoutPayloads, given.id.toString(), nowMs, {});
       if (found === null)

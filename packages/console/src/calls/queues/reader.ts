@@ -4,7 +4,7 @@ import type { JobState, QueueReader } from "@raftkv/client/internal";
 import { Layout, endOf } from "@raftkv/client/queue-layout";
 import type { KeyRange, KeyValue as StoredKey } from "@raftkv/protocol";
 import { Refusal } from "../../replies.js";
-import type { Visitor } from "../../visitor.js";
+import type { ConsoleUser } from "../../console-user.js";
 
 /** A count stops here, so that a long queue costs the node no more than a short one. */
 const COUNT_MAX = 10_000;
@@ -27,13 +27,13 @@ export interface StoredQueue extends QueueReader {
 }
 
 export function readQueue<Result>(
-  visitor: Visitor,
+  user: ConsoleUser,
   { name, namespace }: { readonly name: Buffer; readonly namespace: Buffer },
   run: (queue: StoredQueue) => Promise<Result>,
 ): Promise<Result> {
   const layout = new Layout(name.toString(), namespace.toString());
   const whole = rangeOf({ start: layout.claim, end: endOf(layout.result) });
-  return visitor.read(whole, async ({ isWanted, machine, rights, store }) => {
+  return user.read(whole, async ({ isWanted, machine, rights, store }) => {
     const held = store.hold(store.revision);
     const { revision } = held;
     const loggedMs = machine.calendar.originMs + machine.logTimeMs;

@@ -3,8 +3,8 @@ import { Bandwidth } from "../../group/snapshot/bandwidth.js";
 import { BackupError } from "../errors.js";
 import { indexOf } from "../format/names.js";
 import { markText } from "../format/periods.js";
-import { Lane } from "../ship/lane.js";
-import type { BackupFailure } from "../ship/lane.js";
+import { SerialTask } from "../ship/serial-task.js";
+import type { BackupFailure } from "../ship/serial-task.js";
 import type { BackupHost } from "../ship/host.js";
 import type { View } from "../ship/view.js";
 import { audit, findRivals, readBack } from "./inspect.js";
@@ -26,7 +26,7 @@ export const stateOf = (record: BackupRecord | null): string =>
 
 /** Decides when this member audits the backup, reads it back or looks for rivals, and records the results (B13, B15). */
 export class Inspector {
-  readonly lane: Lane;
+  readonly task: SerialTask;
   isStopping = false;
   readonly #host: BackupHost;
   /** The monotonic times before which each task is not repeated. */
@@ -40,14 +40,14 @@ export class Inspector {
 
   constructor(host: BackupHost) {
     this.#host = host;
-    this.lane = new Lane("checking the backup", host.logger, host.slowMs);
+    this.task = new SerialTask("checking the backup", host.logger, host.slowMs);
   }
 
   /** A failed verification counts until any member has made a successful one. */
   failure({ sinceMs, verifiedMs }: BackupRecord): BackupFailure | null {
     const { failure = null, seen } = this.#tried ?? {};
     const isOpen = seen?.sinceMs === sinceMs && seen.verifiedMs === verifiedMs;
-    return (isOpen ? failure : null) ?? (this.#host.serving.group.leads ? this.lane.failure : null);
+    return (isOpen ? failure : null) ?? (this.#host.serving.group.leads ? this.task.failure : null);
   }
 
   /** Makes an audit due at once. */
@@ -57,7 +57,7 @@ export class Inspector {
 
   /** Starts a task if one is due. `view` is null unless this member ships. */
   tick(nowMs: number, record: BackupRecord, view: View | null): void {
-    if (!this.lane.isFree(nowMs)) return;
+    if (!this.task.isFree(nowMs)) return;
     const { options, rareMs, slowMs } = this.#host;
     const next = this.#next;
     // A new promise does not wait for the pause after the last verification.
@@ -67,16 +67,16 @@ export class Inspector {
     const isStale = state !== this.#audited && (record.fromMs === 0 || nowMs >= next.reaudit);
     if (view !== null && (isStale || nowMs >= next.audit)) {
       [this.#audited, next.audit, next.reaudit] = [state, 0, nowMs + slowMs];
-      void this.lane.run(async () => void (await this.#audit(view.end?.index ?? 0, null)));
+      void this.task.run(async () => void (await this.#audit(view.end?.index ?? 0, null)));
     } else if (view !== null && nowMs >= next.rivals) {
-      void this.lane.run(() => this.#findRivals(record));
+      void this.task.run(() => this.#findRivals(record));
     } else if (nowMs >= next.verify) {
       const isDue = this.#mustVerify(record);
       next.verify = nowMs + (isDue ? Math.min(options.backupVerifyMs, rareMs) : options.backupEveryMs);
       if (isDue)
-        void this.lane
+        void this.task
           .run(() => this.#verify(record))
-          .then(() => (this.#tried = { failure: this.lane.failure, seen: record }));
+          .then(() => (this.#tried = { failure: this.task.failure, seen: record }));
     }
   }
 

@@ -7,8 +7,8 @@ import { damageIn } from "../promise/record.js";
 import { Recorder } from "../promise/recorder.js";
 import { Backlog } from "./backlog.js";
 import type { BackupHost } from "./host.js";
-import { Lane } from "./lane.js";
-import type { BackupFailure } from "./lane.js";
+import { SerialTask } from "./serial-task.js";
+import type { BackupFailure } from "./serial-task.js";
 import { fillsObject } from "./log-objects.js";
 import { oldestNeeded, prune } from "./prune.js";
 import { Shipper } from "./shipper.js";
@@ -46,8 +46,8 @@ export class Backup {
   readonly inspector: Inspector;
   readonly #host: BackupHost;
   readonly #backlog = new Backlog();
-  readonly #logLane: Lane;
-  readonly #snapshotLane: Lane;
+  readonly #logTask: SerialTask;
+  readonly #snapshotTask: SerialTask;
   #view: View | null = null;
   /** Null unless this member leads, and has found that the backup continues its history (B3). */
   #shipper: Shipper | null = null;
@@ -75,15 +75,19 @@ export class Backup {
     this.#host = host;
     this.recorder = new Recorder(host);
     this.inspector = new Inspector(host);
-    this.#logLane = new Lane(`the backup to ${options.backupTo}`, logger, options.backupEveryMs);
-    this.#snapshotLane = new Lane("taking and pruning the backup's snapshots", logger, this.#host.slowMs);
+    this.#logTask = new SerialTask(`the backup to ${options.backupTo}`, logger, options.backupEveryMs);
+    this.#snapshotTask = new SerialTask(
+      "taking and pruning the backup's snapshots",
+      logger,
+      this.#host.slowMs,
+    );
     // A node that has joined meanwhile may still have a request hanging, which counts as one of its two (B5).
-    void this.#snapshotLane.run(() => host.founded);
+    void this.#snapshotTask.run(() => host.founded);
   }
 
   get status(): BackupStatus {
     const { options, serving } = this.#host;
-    const { failure, running, startedMs } = this.#logLane;
+    const { failure, running, startedMs } = this.#logTask;
     const nowMs = performance.now();
     const isStuck = running !== null && nowMs - startedMs > this.#host.slowMs;
     const knownMs = serving.group.leads || failure !== null || isStuck ? nowMs : this.#last.look;
@@ -96,7 +100,7 @@ export class Backup {
       lagMs: Math.max(0, Math.round(knownMs - (this.#backlog.sinceMs ?? Infinity))),
       revision: this.#view?.end?.revision ?? null,
       timeMs: this.#view?.end?.timeMs ?? null,
-      failure: failure ?? (serving.group.leads ? this.#snapshotLane.failure : null) ?? loss ?? ofChecks,
+      failure: failure ?? (serving.group.leads ? this.#snapshotTask.failure : null) ?? loss ?? ofChecks,
     };
   }
 
@@ -114,10 +118,10 @@ export class Backup {
     this.#backlog.restorable(this.#view?.end?.index ?? 0);
     const shipper = this.#shipper;
     const isDeposed = shipper !== null && (!group.leads || shipper.term !== group.term);
-    if (this.#logLane.isFree(nowMs)) {
-      if (isDeposed) void this.#logLane.run(() => this.#resign());
+    if (this.#logTask.isFree(nowMs)) {
+      if (isDeposed) void this.#logTask.run(() => this.#resign());
       else if (group.leads) this.#lead(nowMs);
-      else if (this.#followerMustLook(nowMs)) void this.#logLane.run(() => this.#follow());
+      else if (this.#followerMustLook(nowMs)) void this.#logTask.run(() => this.#follow());
     }
     const view = shipper === null || isDeposed ? null : this.#view;
     this.recorder.tick(nowMs, view);
@@ -127,8 +131,8 @@ export class Backup {
     if (
       shipper !== null &&
       view !== null &&
-      this.#snapshotLane.isFree(nowMs) &&
-      this.inspector.lane.running === null
+      this.#snapshotTask.isFree(nowMs) &&
+      this.inspector.task.running === null
     )
       this.#tendSnapshots(shipper, view, nowMs);
     this.#inspect(nowMs, view);
@@ -137,7 +141,7 @@ export class Backup {
   /** Checks and snapshots take turns, so that a member has two requests at most (B5). */
   #inspect(nowMs: number, view: View | null): void {
     const { record } = this.recorder;
-    if (record !== null && this.#snapshotLane.running === null) this.inspector.tick(nowMs, record, view);
+    if (record !== null && this.#snapshotTask.running === null) this.inspector.tick(nowMs, record, view);
   }
 
   get #isOutdated(): boolean {
@@ -150,9 +154,9 @@ export class Backup {
     this.inspector.isStopping = true;
     if (!isClean || this.#shipper === null) return;
     const last = async (): Promise<void> => {
-      while (this.#logLane.running !== null) await this.#logLane.running;
-      if (this.#shipper !== null) await this.#logLane.run(() => this.#resign());
-      await this.#snapshotLane.running;
+      while (this.#logTask.running !== null) await this.#logTask.running;
+      if (this.#shipper !== null) await this.#logTask.run(() => this.#resign());
+      await this.#snapshotTask.running;
     };
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, STOP_MS);
@@ -163,7 +167,7 @@ export class Backup {
   #followerMustLook(nowMs: number): boolean {
     const sinceMs = nowMs - this.#last.look;
     if (this.#isHoldingLog) return sinceMs >= this.#host.options.backupEveryMs;
-    const isOpen = this.#backlog.sinceMs !== null || this.#logLane.failure !== null;
+    const isOpen = this.#backlog.sinceMs !== null || this.#logTask.failure !== null;
     return sinceMs >= (isOpen ? this.#host.slowMs : this.#host.rareMs);
   }
 
@@ -179,7 +183,7 @@ export class Backup {
     if (!serving.group.isCaughtUpLeader) return;
     const mustLook =
       this.#shipper === null ||
-      this.#logLane.failure !== null ||
+      this.#logTask.failure !== null ||
       this.#isOutdated ||
       nowMs - this.#last.look >= this.#host.slowMs;
     const shipped = this.#shipper?.shipped ?? Infinity;
@@ -188,7 +192,7 @@ export class Backup {
       serving.group.appliedIndex > shipped &&
       (nowMs - this.#last.ship >= periodMs || fillsObject(serving.log, shipped));
     if (!mustLook && !mustShip) return;
-    void this.#logLane.run(async () => {
+    void this.#logTask.run(async () => {
       if (mustLook && !(await this.#confirm())) return;
       await this.#ship();
     });
@@ -282,9 +286,9 @@ export class Backup {
     const isAgain = isDamaged && soundMs === last.soundMs && nowMs - last.atMs < last.pauseMs + 2 * rareMs;
     const isPaused = isAgain && nowMs - last.atMs < last.pauseMs;
     const why =
-      this.#logLane.failure === null && !isPaused ? shipper.whySnapshot(view, keepMs, soundIndex) : null;
+      this.#logTask.failure === null && !isPaused ? shipper.whySnapshot(view, keepMs, soundIndex) : null;
     // Pruning gets its turn after a failed snapshot, because it may make room for the next one.
-    const { failingSinceMs } = this.#snapshotLane;
+    const { failingSinceMs } = this.#snapshotTask;
     const mayPrune = (why === null || failingSinceMs !== null) && this.recorder.mayPrune(nowMs);
     // Only a success ends a failure. An attempt may read a whole snapshot, so the pauses between attempts double.
     const againMs = why === null && failingSinceMs !== null ? this.#last.prune - failingSinceMs : Infinity;
@@ -292,9 +296,9 @@ export class Backup {
     const agreedMs = mayPrune && nowMs - this.#last.prune >= pruneMs ? serving.group.time.agreedMs() : null;
     if (agreedMs !== null) {
       this.#last.prune = nowMs;
-      void this.#snapshotLane.run(() => this.#prune(agreedMs, keepMs));
+      void this.#snapshotTask.run(() => this.#prune(agreedMs, keepMs));
     } else if (why !== null)
-      void this.#snapshotLane.run(async () => {
+      void this.#snapshotTask.run(async () => {
         await this.#snapshot(shipper, why);
         const pauseMs = isAgain ? Math.min(2 * last.pauseMs, MEND_PERIODS_MAX * rareMs) : slowMs;
         if (isDamaged) this.#mended = { atMs: performance.now(), pauseMs, soundMs };
@@ -338,8 +342,8 @@ export class Backup {
   /** Members keep and ship only the entries after the newest snapshot, so those before it must be there first (B4). */
   async #shipUpTo(shipper: Shipper, index: number): Promise<void> {
     const isBehind = (): boolean => (shipper.shipped ?? index) < index;
-    while (isBehind() && this.#logLane.running !== null) await this.#logLane.running;
-    if (isBehind() && this.#shipper === shipper) await this.#logLane.run(() => this.#ship());
+    while (isBehind() && this.#logTask.running !== null) await this.#logTask.running;
+    if (isBehind() && this.#shipper === shipper) await this.#logTask.run(() => this.#ship());
     if (isBehind())
       throw new BackupError(
         "BACKUP_UNAVAILABLE",

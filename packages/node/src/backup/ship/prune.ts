@@ -17,7 +17,9 @@ export function oldestNeeded(snapshots: readonly Stored[], nowMs: number, keepMs
 
 /** @throws {BackupError} if the snapshot cannot take the place of those before it. */
 async function requireReadable(folder: Folder, snapshot: Stored): Promise<void> {
-  for await (const part of folder.snapshotFile(snapshot)) void part;
+  const parts = folder.snapshotFile(snapshot);
+  // Reading a part verifies it.
+  while ((await parts.next()).done !== true);
 }
 
 /**

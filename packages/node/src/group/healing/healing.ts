@@ -5,7 +5,7 @@ import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";
 import { performance } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
-import { ASKED, isRefusal } from "../snapshot/giver.js";
+import { HEALING_TERM, isRefusal } from "../snapshot/healing-sender.js";
 import type { Applies } from "../replica/applier.js";
 import { dataMembers } from "../replica/hash-reports.js";
 import type { Replica } from "../replica/replica.js";
@@ -134,7 +134,7 @@ export class Healing {
   }
 
   message(from: ServerId, message: SnapshotMessage): void {
-    if (message.term !== ASKED) return;
+    if (message.term !== HEALING_TERM) return;
     if (isRefusal(message)) this.#sources.lost(from);
     else if (message.kind === "begin" || message.kind === "chunk")
       this.#sources.heard(from, performance.now());

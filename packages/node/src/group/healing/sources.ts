@@ -1,5 +1,5 @@
 import type { ServerId } from "raft-ts";
-import { patienceMs } from "../snapshot/patience.js";
+import { senderTimeoutMs } from "../snapshot/sender-timeout.js";
 
 /** A member that has not started streaming within this time may be down, or too old to understand the request. */
 const ANSWER_MS = 2_000;
@@ -59,7 +59,7 @@ export class Sources {
   /** A stream that has started resumes over the next connection, so its sender gets some time to return. */
   disconnected(from: ServerId, nowMs: number): void {
     if (from !== this.#current) return;
-    const waitMs = patienceMs({ ranMs: nowMs - this.#askedMs, idleMs: this.#options.idleMs });
+    const waitMs = senderTimeoutMs({ ranMs: nowMs - this.#askedMs, idleMs: this.#options.idleMs });
     if (this.#hasStarted) this.#givenUpAtMs = Math.min(this.#givenUpAtMs, nowMs + waitMs);
     else this.lost(from);
   }

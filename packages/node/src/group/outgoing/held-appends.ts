@@ -42,7 +42,7 @@ export class HeldAppends {
   }
 
   /** Holds appends that end at `lastIndex`. If it returns false, the caller must send the held appends, then these. */
-  hold(peer: ServerId, wire: readonly WirePeerMessage[], bytes: number, lastIndex: LogIndex): boolean {
+  delay(peer: ServerId, wire: readonly WirePeerMessage[], bytes: number, lastIndex: LogIndex): boolean {
     if (this.#options.maxMs === 0) return false;
     let held = this.#held.get(peer);
     if ((held?.bytes ?? 0) + bytes > HELD_BYTES_MAX) return false;

@@ -121,7 +121,7 @@ export class Outgoing {
   }
 
   #sendOrHold({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
-    if (lane === "bulk" && mayWait && this.#held.hold(peer, wire, bytes, lastIndex)) return;
+    if (lane === "bulk" && mayWait && this.#held.delay(peer, wire, bytes, lastIndex)) return;
     // A control message may depend on the entries that are held for this peer, so send the entries first. Heartbeats
     // are the exception: a batch that contains only heartbeats has `mayWait` set, and the entries stay held.
     if (lane === "control" && !mayWait) this.#release(peer);

@@ -1,6 +1,6 @@
 import type { Logger } from "../../log-lines/logger.js";
 
-const TELL_MS = 10_000;
+const REPORT_EVERY_MS = 10_000;
 /** A shorter transfer is worth waiting for, and its rate says too little about the rest. */
 const LASTING_MS = 1_000;
 const MIB = 1024 * 1024;
@@ -11,18 +11,18 @@ export class Arrival {
   estimatedBytes = 0;
   readonly #logger: Logger;
   readonly #beganMs: number;
-  #toldMs: number;
+  #reportedMs: number;
   #bytes = 0;
 
   constructor(logger: Logger, nowMs: number) {
     this.#logger = logger;
-    this.#beganMs = this.#toldMs = nowMs;
+    this.#beganMs = this.#reportedMs = nowMs;
   }
 
   add(bytes: number, nowMs: number): void {
     this.#bytes += bytes;
-    if (nowMs - this.#toldMs < TELL_MS) return;
-    this.#toldMs = nowMs;
+    if (nowMs - this.#reportedMs < REPORT_EVERY_MS) return;
+    this.#reportedMs = nowMs;
     this.#logger.info({ bytes: this.#bytes }, `this node is ${this.textAt(nowMs)}`);
   }
 

@@ -20,7 +20,7 @@ import type { Replica } from "../replica/replica.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { Bandwidth } from "./bandwidth.js";
-import { ASKED, SnapshotGiver } from "./giver.js";
+import { HEALING_TERM, HealingSender } from "./healing-sender.js";
 import { LogHolds } from "./log-holds.js";
 import { SnapshotReceiver } from "./receiver.js";
 import { handOut } from "./save.js";
@@ -61,7 +61,7 @@ export class GroupSnapshots {
   readonly #bandwidth: Bandwidth;
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
-  readonly #giver: SnapshotGiver;
+  readonly #healingSender: HealingSender;
   readonly #holds: LogHolds;
   /** Whether the core has asked for a leader's snapshot that has not been installed or discarded yet. */
   #isAnnounced = false;
@@ -90,7 +90,7 @@ export class GroupSnapshots {
       announce,
       reported: (peer, ok) => step({ kind: "snapshotReported", peer, ok }),
     });
-    this.#giver = new SnapshotGiver({
+    this.#healingSender = new HealingSender({
       ...sending,
       self: options.self,
       logBase: () => raft.status().base,
@@ -101,21 +101,21 @@ export class GroupSnapshots {
       idleMs,
       directory: replica.directory,
       storeOptions: replica.storeOptions,
-      expects: (from, term) => term === ASKED || raft.expectsSnapshot(from, term),
+      expects: (from, term) => term === HEALING_TERM || raft.expectsSnapshot(from, term),
       hasRoom,
       cpuThrottle: options.cpuThrottle,
       isQuiet,
       send,
       onReceived: (received) => {
-        if (received.term !== ASKED) step({ kind: "snapshotReceived", ...received });
+        if (received.term !== HEALING_TERM) step({ kind: "snapshotReceived", ...received });
       },
       logger,
     });
   }
 
   get counts(): SnapshotCounts {
-    const sent = this.#sender.sent + this.#giver.sender.sent;
-    const sentBytes = this.#sender.sentBytes + this.#giver.sender.sentBytes;
+    const sent = this.#sender.sent + this.#healingSender.sender.sent;
+    const sentBytes = this.#sender.sentBytes + this.#healingSender.sender.sentBytes;
     const { received, receivedBytes } = this.#receiver;
     return { sent, sentBytes, received, receivedBytes };
   }
@@ -158,13 +158,13 @@ export class GroupSnapshots {
     const base = { ...this.#options.raft.status().base, index };
     this.#isAnnounced = false;
     this.#receiver.discard();
-    this.#receiver.begin({ kind: "receive", from, term: ASKED, base }, nowMs);
+    this.#receiver.begin({ kind: "receive", from, term: HEALING_TERM, base }, nowMs);
   }
 
   /** Stops all outgoing snapshots, because the store is damaged (S12). */
   storeDamaged(): void {
     this.#sender.stop();
-    this.#giver.sender.stop();
+    this.#healingSender.sender.stop();
   }
 
   coveredFor(peer: ServerId): LogIndex | null {
@@ -183,7 +183,7 @@ export class GroupSnapshots {
   message(from: ServerId, message: SnapshotMessage): void {
     const nowMs = performance.now();
     this.#sender.received(from, message, nowMs);
-    this.#giver.received(from, message, nowMs);
+    this.#healingSender.received(from, message, nowMs);
     this.#holds.received(from, message, nowMs);
     this.#receiver.message(from, message, nowMs);
   }
@@ -209,7 +209,7 @@ export class GroupSnapshots {
       // Stop the snapshots being sent to other members, because they were reading the store that has just been closed.
       // This member may have been elected meanwhile, and its core then waits for a report on each (R23).
       this.#sender.abandon();
-      this.#giver.sender.stop();
+      this.#healingSender.sender.stop();
       this.#isAnnounced = raft.status().incomingSnapshot !== null;
       invariant(
         replica.appliedIndex === base.index,
@@ -228,7 +228,7 @@ export class GroupSnapshots {
   tick(nowMs: number): void {
     this.#options.activity.tick(nowMs);
     this.#sender.tick(nowMs);
-    this.#giver.sender.tick(nowMs);
+    this.#healingSender.sender.tick(nowMs);
     this.#receiver.tick(nowMs);
     // A stream that has died must not make every member keep its log.
     this.#holds.tick(this.#receiver.isStalled(nowMs) ? null : this.#receiver.arriving, nowMs);
@@ -275,7 +275,7 @@ export class GroupSnapshots {
 
   async stop(): Promise<void> {
     this.#sender.stop();
-    this.#giver.sender.stop();
+    this.#healingSender.sender.stop();
     await this.#receiver.stop();
   }
 }

@@ -3,7 +3,7 @@ import type { ServerId } from "raft-ts";
 import { dataMembers } from "../replica/hash-reports.js";
 import type { ReceivedSnapshot, SnapshotReceiverOptions } from "./receiver.js";
 
-const TELL_EVERY_MS = 500;
+const REPORT_EVERY_MS = 500;
 
 export interface LogHoldsOptions extends Pick<SnapshotReceiverOptions, "idleMs" | "send"> {
   readonly self: ServerId;
@@ -21,7 +21,7 @@ export function isHold(message: SnapshotMessage): message is SnapshotMessage & {
 export class LogHolds {
   readonly #options: LogHoldsOptions;
   readonly #holds = new Map<ServerId, { readonly index: number; readonly heardMs: number }>();
-  #toldMs = -Infinity;
+  #reportedMs = -Infinity;
 
   constructor(options: LogHoldsOptions) {
     this.#options = options;
@@ -41,8 +41,8 @@ export class LogHolds {
     const { idleMs, self, send } = this.#options;
     for (const [member, { heardMs }] of this.#holds)
       if (nowMs - heardMs >= idleMs) this.#holds.delete(member);
-    if (arriving === null || nowMs - this.#toldMs < TELL_EVERY_MS) return;
-    this.#toldMs = nowMs;
+    if (arriving === null || nowMs - this.#reportedMs < REPORT_EVERY_MS) return;
+    this.#reportedMs = nowMs;
     const { base, from, term } = arriving;
     for (const member of new Set([from, ...dataMembers(base.configuration)]))
       if (member !== self) send(member, { kind: "ack", term, transfer: 0, next: base.index });

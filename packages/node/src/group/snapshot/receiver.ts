@@ -6,8 +6,8 @@ import { delay as pause, nextTurn } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { Arrival } from "./arrival.js";
-import { ASKED } from "./giver.js";
-import { patienceMs } from "./patience.js";
+import { HEALING_TERM } from "./healing-sender.js";
+import { senderTimeoutMs } from "./sender-timeout.js";
 import { saysQuiet, sizeIn } from "./sender.js";
 
 /** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
@@ -120,7 +120,7 @@ export class SnapshotReceiver {
 
   /** The base of a complete snapshot that this node requested to replace its damaged store, or null. */
   get given(): LogBase | null {
-    return this.#complete?.wanted.term === ASKED ? this.#complete.base : null;
+    return this.#complete?.wanted.term === HEALING_TERM ? this.#complete.base : null;
   }
 
   /** Whether chunks are queued for the disk or being written. */
@@ -131,7 +131,7 @@ export class SnapshotReceiver {
   /** The base of the leader's snapshot that is arriving, and the last announcement that it answers, or null. */
   get arriving(): ReceivedSnapshot | null {
     const incoming = this.#incoming;
-    if (incoming === null || incoming.wanted.term === ASKED) return null;
+    if (incoming === null || incoming.wanted.term === HEALING_TERM) return null;
     const { from, term } = this.#wanted ?? incoming.wanted;
     return { from, term, base: incoming.base };
   }
@@ -238,7 +238,8 @@ export class SnapshotReceiver {
     if (unfinished > 0 || isFinished) incoming.heardMs = nowMs;
     if (isFinished) this.#offer(incoming);
     if (outlivedMs === null || this.#incoming !== incoming) return;
-    const isSilent = nowMs - incoming.heardMs >= patienceMs({ ranMs: incoming.heardMs - beganMs, idleMs });
+    const isSilent =
+      nowMs - incoming.heardMs >= senderTimeoutMs({ ranMs: incoming.heardMs - beganMs, idleMs });
     if (this.#wanted === null ? nowMs - outlivedMs >= idleMs : isSilent) this.#drop();
   }
 
@@ -248,7 +249,7 @@ export class SnapshotReceiver {
     if (this.#lacksRoom) return;
     this.#fetchedMs = nowMs;
     const { transfer = 0, writer = null } = this.#incoming ?? {};
-    const next = term === ASKED && transfer === 0 ? base.index : (writer?.next ?? 0);
+    const next = term === HEALING_TERM && transfer === 0 ? base.index : (writer?.next ?? 0);
     this.#options.send(from, { kind: "fetch", term, transfer, next });
   }
 

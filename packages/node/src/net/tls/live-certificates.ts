@@ -7,7 +7,7 @@ import type { HostPort } from "../../settings/host-port.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { NodeOptions } from "../../settings/options.js";
 import type { CertificateEnd } from "../../settings/certificate-end.js";
-import { readCertificates, remarksOn } from "../../settings/certificates.js";
+import { readCertificates, warningsAbout } from "../../settings/certificates.js";
 import type { CertificateFiles, Certificates } from "../../settings/certificates.js";
 
 /** The `tls.connect` options for connecting to another member. */
@@ -115,7 +115,7 @@ export class LiveCertificates {
 
   /** Logs each new warning once, for example when the certificate expires while the node runs. */
   #logWarnings(): void {
-    const remarks = remarksOn(this.#files, this.#certificates, this.#advertisedHost);
+    const remarks = warningsAbout(this.#files, this.#certificates, this.#advertisedHost);
     for (const remark of remarks)
       if (!this.#warnings.includes(remark)) this.#logger.warn({ path: this.#files.cert.path }, remark);
     this.#warnings = remarks;

@@ -15,7 +15,7 @@ import { FIRST_GROUP } from "../../group/open-group.js";
 import type { Serving } from "../../group/serving.js";
 import { errorOf } from "../../group/time/clock-readings.js";
 import type { Logger } from "../../log-lines/logger.js";
-import type { Formation } from "../../peer/formation.js";
+import type { Formation } from "../../peer/formation/formation.js";
 import type { PeerTransport } from "../../peer/transport.js";
 import { forAnybody } from "../status.js";
 import type { NodeStatus } from "../status.js";

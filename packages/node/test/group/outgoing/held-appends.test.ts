@@ -17,7 +17,7 @@ function heldAppends(maxMs: number) {
     release: (peer) => void left.push(`${peer}: ${take(peer)}`),
   });
   const hold = (peer: string, name: string, { bytes = 10, lastIndex = 5 } = {}): boolean =>
-    held.hold(serverId(peer), [name as unknown as WirePeerMessage], bytes, logIndex(lastIndex));
+    held.delay(serverId(peer), [name as unknown as WirePeerMessage], bytes, logIndex(lastIndex));
   return { hold, left, take };
 }
 

@@ -7,7 +7,7 @@ import { groupId, logIndex, serverId, term } from "raft-ts";
 import type { LogBase } from "raft-ts";
 import { createLogger } from "../../../dist/log-lines/logger.js";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
-import { ASKED, SnapshotGiver } from "../../../dist/group/snapshot/giver.js";
+import { HEALING_TERM, HealingSender } from "../../../dist/group/snapshot/healing-sender.js";
 import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
 
 const TERM = term(7);
@@ -139,7 +139,7 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
 describe("a member that is asked for a snapshot (R26)", () => {
   it("opens one for repeated requests, another for a later index, and none that it lacks", () => {
     const told: string[] = [];
-    const giver = new SnapshotGiver({
+    const healingSender = new HealingSender({
       self: serverId("a"),
       logBase: () => baseAt(1),
       appliedIndex: () => logIndex(6),
@@ -147,7 +147,11 @@ describe("a member that is asked for a snapshot (R26)", () => {
       send: (_: unknown, { kind }: SnapshotBody) => told.push(kind),
     } as never);
     const answers = [5, 5, 4, 6, 7].map((next) => {
-      giver.received(serverId("b"), { kind: "fetch", group: groupId(1), term: ASKED, transfer: 0, next }, 0);
+      healingSender.received(
+        serverId("b"),
+        { kind: "fetch", group: groupId(1), term: HEALING_TERM, transfer: 0, next },
+        0,
+      );
       return told.splice(0).join();
     });
     expect(answers).to.deep.equal(["opens", "", "", "opens", "done"]);

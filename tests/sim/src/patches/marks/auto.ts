@@ -16,13 +16,13 @@ export const AUTO_MARKS: readonly Mark[] = [
   },
   {
     name: "an empty server is told why it is not replaced",
-    file: "node/src/peer/successors.ts",
+    file: "node/src/peer/formation/successors.ts",
     before: "const empty =",
     when: "why !== null",
   },
   {
     name: "a founder adopts the cluster that another one has formed",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/formation/formation.ts",
     before: "if (peer.auto !== undefined && hasSameFounders",
   },
   {

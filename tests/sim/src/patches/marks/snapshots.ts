@@ -100,7 +100,7 @@ export const SNAPSHOT_MARKS: readonly Mark[] = [
   },
   {
     name: "a member refuses a snapshot to a healing node",
-    file: "node/src/group/snapshot/giver.ts",
+    file: "node/src/group/snapshot/healing-sender.ts",
     before: 'this.#options.send(to, { kind: "done"',
   },
   { name: "a store heals", file: "node/src/group/healing/healing.ts", before: "const tookMs = Math.round(" },

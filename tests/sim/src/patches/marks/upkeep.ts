@@ -26,13 +26,13 @@ export const UPKEEP_MARKS: readonly Mark[] = [
   },
   {
     name: "a removed member that still runs is refused",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/formation/formation.ts",
     before: "return refusal;",
     when: 'refusal.code === "REMOVED"',
   },
   {
     name: "a member with a wiped disk is refused",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/formation/formation.ts",
     before: "return refusal;",
     when: 'refusal.code === "IDENTITY_CHANGED"',
   },

@@ -10,14 +10,14 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R31",
     says: "an empty node refuses the members of an existing cluster instead of joining it",
-    file: "node/src/peer/founding.ts",
+    file: "node/src/peer/formation/founding.ts",
     original: "if (!isEmpty || peer.clusterId === null",
     replacement: "if (isEmpty || peer.clusterId !== null",
   },
   {
     rule: "R31",
     says: "empty nodes form a cluster although one listed member has not answered",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/formation/formation.ts",
     original: "this.missing.length === 0",
     replacement: "this.missing.length <= (this.#founding === null ? 0 : 1)",
     tests: FORMING,
@@ -25,7 +25,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R31",
     says: "a founder that has given up adopts the cluster of any caller",
-    file: "node/src/peer/founding.ts",
+    file: "node/src/peer/formation/founding.ts",
     original: "return !this.hasGivenUp(record);",
     replacement: "return true;",
     tests: FORMING,
@@ -33,7 +33,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R31",
     says: "a node with --cluster-id helps to form a cluster",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/formation/formation.ts",
     original: "this.#options.clusterId ?? this.record.rejoins",
     replacement: "this.record.rejoins",
     tests: FORMING,
@@ -41,7 +41,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R31",
     says: "a node that refuses a cluster reports that cluster's promise to replace it",
-    file: "node/src/peer/standing.ts",
+    file: "node/src/peer/formation/peer-refusals.ts",
     original: "return refusedAtMs > sinceMs && this.#welcomedAtMs <= sinceMs;",
     replacement: "return false;",
     tests: FORMING,
@@ -49,7 +49,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R33",
     says: "a founder with --init forgets a caller that has fallen silent",
-    file: "node/src/peer/callers.ts",
+    file: "node/src/peer/formation/callers.ts",
     original: "if (!this.#remembers()) this.#names.clear();",
     replacement: "this.#names.clear();",
     tests: WHICH_CLUSTER,
@@ -57,7 +57,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R33",
     says: "a founder that was called confirms the others",
-    file: "node/src/peer/check-peer.ts",
+    file: "node/src/peer/formation/check-peer.ts",
     original: "callers.forbidFounding &&",
     replacement: "false &&",
     tests: WHICH_CLUSTER,
@@ -65,7 +65,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R33",
     says: "a node that lists only itself forms a cluster without listening",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/formation/formation.ts",
     original: "if (listensFirst) this.callers.listen();",
     replacement: "",
     tests: WHICH_CLUSTER,
@@ -73,7 +73,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R33",
     says: "founders with --init form a cluster while members call them",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/formation/formation.ts",
     original: "this.callers.called(peer, this.record.name);",
     replacement: "",
     tests: WHICH_CLUSTER,
@@ -81,14 +81,14 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R33",
     says: "an empty node ignores its --cluster-file",
-    file: "node/src/peer/formation.ts",
+    file: "node/src/peer/formation/formation.ts",
     original: "this.#hadCluster = hasHadCluster(options);",
     replacement: "this.#hadCluster = false;",
   },
   {
     rule: "R33",
     says: "a node with a --cluster-file helps others to form a cluster",
-    file: "node/src/peer/check-peer.ts",
+    file: "node/src/peer/formation/check-peer.ts",
     original: "if (lostCluster !== null && peer.clusterId === null)",
     replacement: "if (lostCluster === peer.name)",
     tests: WHICH_CLUSTER,
@@ -134,7 +134,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
   {
     rule: "R30",
     says: "/voting counts a learner as a voter",
-    file: "node/src/peer/roster.ts",
+    file: "node/src/peer/formation/roster.ts",
     original: "isVoter = configuration.voters.includes(own)",
     replacement: "isVoter = [...configuration.voters, ...configuration.learners].includes(own)",
     tests: REPLACEMENT,

@@ -18,7 +18,7 @@ const inRecord = mutantsIn("node/src/backup/promise/record.ts");
 const inRecorder = mutantsIn("node/src/backup/promise/recorder.ts");
 const inInspect = mutantsIn("node/src/backup/promise/inspect.ts");
 const inInspector = mutantsIn("node/src/backup/promise/inspector.ts");
-const inHold = mutantsIn("node/src/peer/founding-hold.ts");
+const inHold = mutantsIn("node/src/peer/formation/founding-hold.ts");
 
 export const BACKUP_MUTANTS: readonly Mutant[] = [
   inShipper("B1", "entries are shipped before they are applied", [
@@ -34,10 +34,11 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     "return this.#host.serving.group.leads ? Math.min(wanted, limit) : wanted;",
   ]),
   inUpload("B4", "a snapshot counts before the log up to it is stored", ["await whenLogged();", ""]),
-  mutantsIn("node/src/backup/ship/lane.ts")("B5", "a member gives up on a slow request, and makes another", [
-    "return this.running === null &&",
-    "return (this.running === null || nowMs - this.startedMs > 500) &&",
-  ]),
+  mutantsIn("node/src/backup/ship/serial-task.ts")(
+    "B5",
+    "a member gives up on a slow request, and makes another",
+    ["return this.running === null &&", "return (this.running === null || nowMs - this.startedMs > 500) &&"],
+  ),
   inPrune("B7", "pruning leaves only one snapshot", ["snapshots.slice(0, -1)", "snapshots"]),
   inReplay("B8", "a replay passes the wanted revision", [
     "Math.min(BATCH_ENTRIES, revisionMax - store.revision)",
@@ -154,7 +155,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "Math.max(compactable(wanted), this.#beforeTail(policy.logKeepSnapshotBytes))",
     ]),
     inBackup("B5", "a founder's hanging request is not counted", [
-      "void this.#snapshotLane.run(() => host.founded);",
+      "void this.#snapshotTask.run(() => host.founded);",
       "",
     ]),
     inBackup("B6", "a follower's lag stands still while its listing hangs", ["|| isStuck ?", "?"]),
@@ -187,14 +188,15 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       'catalogOf(destination.location, "recent");',
       'catalogOf(destination.location, "recent").catch(() => []);',
     ]),
-    mutantsIn("node/src/peer/check-peer.ts")("B10", "a held node confirms other founders", [
+    mutantsIn("node/src/peer/formation/check-peer.ts")("B10", "a held node confirms other founders", [
       "hold.reason !== null && peer.clusterId === null",
       "false",
     ]),
-    mutantsIn("node/src/peer/formation.ts")("B10", "a held node that lists only itself forms a cluster", [
-      "this.isJoining || this.hold.reason !== null",
-      "this.isJoining",
-    ]),
+    mutantsIn("node/src/peer/formation/formation.ts")(
+      "B10",
+      "a held node that lists only itself forms a cluster",
+      ["this.isJoining || this.hold.reason !== null", "this.isJoining"],
+    ),
     inHold("B11", "a silent member counts as empty", ["name !== own && !isHeard(name)", "false"]),
     inHold("B11", "a node restores although it has met a member of a cluster", [
       "[...this.#emptyMs.values()].includes(null)",

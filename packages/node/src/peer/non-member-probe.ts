@@ -1,51 +1,51 @@
 import { setTimeout } from "@raftkv/protocol/timers";
 import { formatHostPort } from "../settings/host-port.js";
 import type { InitialMember } from "../settings/options.js";
-import { ASK_LISTED_MS } from "./foreign-members.js";
+import { ASK_LISTED_MS } from "./formation/foreign-members.js";
 import { LaneConnection } from "./lane.js";
 import type { LaneOptions } from "./lane.js";
 
-type Asking = Pick<LaneOptions, "name" | "frameBytesMax" | "certificates" | "identity">;
+type Greeting = Pick<LaneOptions, "name" | "frameBytesMax" | "certificates" | "identity">;
 
 /**
  * Greets the nodes that `--initial-cluster` lists but the cluster does not have, because no lane would find out that
  * they serve as another cluster. Most are removed members, so an address that does not answer is not worth a warning.
  */
-export class ListedStrangers {
-  readonly #asking: Asking;
+export class NonMemberProbe {
+  readonly #greeting: Greeting;
   readonly #onRefused: (name: string, address: string, message: string) => void;
   readonly #connections = new Map<string, LaneConnection>();
 
-  constructor(asking: Asking, onRefused: (name: string, address: string, message: string) => void) {
-    this.#asking = asking;
+  constructor(greeting: Greeting, onRefused: (name: string, address: string, message: string) => void) {
+    this.#greeting = greeting;
     this.#onRefused = onRefused;
   }
 
   /** Greets exactly these nodes from now on. */
-  greet(strangers: readonly InitialMember[]): void {
+  greet(nodes: readonly InitialMember[]): void {
     for (const [name, connection] of this.#connections) {
-      if (strangers.some((stranger) => stranger.name === name)) continue;
+      if (nodes.some((node) => node.name === name)) continue;
       connection.close();
       this.#connections.delete(name);
     }
-    for (const stranger of strangers) if (!this.#connections.has(stranger.name)) this.#dial(stranger);
+    for (const node of nodes) if (!this.#connections.has(node.name)) this.#dial(node);
   }
 
-  #dial(stranger: InitialMember): void {
-    const address = formatHostPort(stranger);
+  #dial(node: InitialMember): void {
+    const address = formatHostPort(node);
     const connection = new LaneConnection({
-      ...this.#asking,
+      ...this.#greeting,
       lane: "snapshot",
-      peerName: stranger.name,
+      peerName: node.name,
       address,
       logger: { warn: () => undefined },
       meet: () => "it is no member",
-      onRefused: (_code, message) => this.#onRefused(stranger.name, address, message),
+      onRefused: (_code, message) => this.#onRefused(node.name, address, message),
       onUp: () => undefined,
       onDown: () => undefined,
       retryAfter: (dial) => setTimeout(dial, ASK_LISTED_MS),
     });
-    this.#connections.set(stranger.name, connection);
+    this.#connections.set(node.name, connection);
     connection.dial();
   }
 }

@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import type { MemberRecord } from "../data-dir/identity.js";
+import type { MemberRecord } from "../../data-dir/identity.js";
 import type { PeerRefusal } from "./formation.js";
 
 /** A refused address is dialled again within 1.5 s, so a server whose answer is older than this may be gone. */

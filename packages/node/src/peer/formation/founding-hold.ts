@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeRecord } from "../../data-dir/identity.js";
 
 /** A held node refuses the other founders, who call again within 1.5 s. Older news than this may be outdated. */
 const HEARD_MS = 5_000;

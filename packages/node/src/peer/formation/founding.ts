@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol";
-import { clusterIdOf } from "../data-dir/identity.js";
-import type { NodeRecord } from "../data-dir/identity.js";
+import { clusterIdOf } from "../../data-dir/identity.js";
+import type { NodeRecord } from "../../data-dir/identity.js";
 import type { PeerRefusal } from "./formation.js";
 import { lists } from "./member-lists.js";
 

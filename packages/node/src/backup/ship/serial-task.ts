@@ -6,8 +6,8 @@ export interface BackupFailure {
   readonly message: string;
 }
 
-/** Runs one task at a time, and remembers how the last one failed. A member has two lanes (B5). */
-export class Lane {
+/** Runs one task at a time, and remembers how the last one failed. A member has one for the log and one for snapshots (B5). */
+export class SerialTask {
   failure: BackupFailure | null = null;
   failingSinceMs: number | null = null;
   /** Is null while no task runs. It never rejects. */

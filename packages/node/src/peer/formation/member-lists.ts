@@ -1,8 +1,8 @@
 import type { MemberAddress, PeerIdentity } from "@raftkv/protocol";
-import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
-import { quietMsOf } from "../settings/quiet.js";
-import { formatHostPort } from "../settings/host-port.js";
-import type { NodeOptions } from "../settings/options.js";
+import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
+import { quietMsOf } from "../../settings/quiet.js";
+import { formatHostPort } from "../../settings/host-port.js";
+import type { NodeOptions } from "../../settings/options.js";
 
 export type Members = Pick<NodeRecord, "members" | "membersIndex">;
 

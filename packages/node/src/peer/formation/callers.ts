@@ -1,5 +1,5 @@
 import type { PeerIdentity } from "@raftkv/protocol";
-import { Periodic } from "../pace/periodic.js";
+import { Periodic } from "../../pace/periodic.js";
 
 /** The wait is counted in steps, so that it does not pass while the process stands still and hears nobody. */
 const STEP_MS = 250;

@@ -1,6 +1,6 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import type { Formation, PeerRefusal } from "./formation.js";
-import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeRecord } from "../../data-dir/identity.js";
 import { STILL_HELD } from "./founding-hold.js";
 import { lists } from "./member-lists.js";
 import { isEmptyWithAuto } from "./successors.js";

@@ -1,6 +1,6 @@
 import { afterLoss } from "./check-peer.js";
 import type { Formation } from "./formation.js";
-import type { Refused } from "./standing.js";
+import type { Refused } from "./peer-refusals.js";
 
 /** Members tell a node with --auto what happens next. For any other node, the remedy is added here. */
 export function whyRefused(formation: Formation, { code, message }: Refused): string {
@@ -12,8 +12,8 @@ export function whyRefused(formation: Formation, { code, message }: Refused): st
 
 /** Returns what a node without a cluster is waiting for, and what an operator can do about it. */
 export function whyNotFormed(formation: Formation): string {
-  const { callers, hold, isJoining, lostCluster, missing, record, standing, wantedClusterId } = formation;
-  const refusal = standing.of(record);
+  const { callers, hold, isJoining, lostCluster, missing, record, refusals, wantedClusterId } = formation;
+  const refusal = refusals.of(record);
   const { members, name } = record;
   if (hold.reason !== null && !hold.seesCluster && !formation.formed)
     return `this node has no data, and founds no empty cluster: ${hold.reason}`;

@@ -1,16 +1,16 @@
 import { LOG_FORMAT_BASE } from "@raftkv/fsm";
 import type { PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
-import type { Answered } from "../group/members/view.js";
-import { restoreCommand } from "../settings/backup-location.js";
-import { formatHostPort } from "../settings/host-port.js";
-import { clusterIdOf } from "../data-dir/identity.js";
-import type { MemberRecord, NodeRecord, RestoredFrom } from "../data-dir/identity.js";
-import type { NodeOptions } from "../settings/options.js";
-import { hasHadCluster } from "../data-dir/cluster-file.js";
+import type { Answered } from "../../group/members/view.js";
+import { restoreCommand } from "../../settings/backup-location.js";
+import { formatHostPort } from "../../settings/host-port.js";
+import { clusterIdOf } from "../../data-dir/identity.js";
+import type { MemberRecord, NodeRecord, RestoredFrom } from "../../data-dir/identity.js";
+import type { NodeOptions } from "../../settings/options.js";
+import { hasHadCluster } from "../../data-dir/cluster-file.js";
 import { Callers } from "./callers.js";
 import { NOT_THEIRS, checkPeer, otherCluster } from "./check-peer.js";
-import { quietMsOf } from "../settings/quiet.js";
+import { quietMsOf } from "../../settings/quiet.js";
 import { AddressBook } from "./address-book.js";
 import { ForeignMembers } from "./foreign-members.js";
 import { Founding, hasSameFounders } from "./founding.js";
@@ -191,7 +191,7 @@ export class Formation extends Roster {
    */
   meet(peer: PeerIdentity, address: string | null = null): PeerRefusal | null {
     if (hasMissedRemoval(this.record, peer)) this.#context.onRemoved();
-    if (this.members.some(({ name }) => name === peer.name)) this.standing.met(peer);
+    if (this.members.some(({ name }) => name === peer.name)) this.refusals.met(peer);
     if (!this.formed && peer.clusterId !== null && !lists(peer, this.record)) {
       // A cluster also greets the nodes that it has removed, and must not keep those from beginning anew.
       if (!peer.members.some(({ name }) => name === this.record.name)) return NOT_THEIRS;
@@ -205,12 +205,12 @@ export class Formation extends Roster {
     if (stranger === null) this.#adopt(peer, address);
     // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
     if (stranger === null && this.#founding?.metCluster(this.record, peer) === true) {
-      this.standing.welcomedCluster();
+      this.refusals.welcomedCluster();
       return null;
     }
     const refusal = stranger ?? this.#check(peer, address);
     if (refusal !== null) {
-      if (!this.formed && peer.clusterId !== null) this.standing.refusedCluster(refusal);
+      if (!this.formed && peer.clusterId !== null) this.refusals.refusedCluster(refusal);
       // The peer may have restarted with a different member list, which voids its earlier confirmation.
       if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
       return refusal;

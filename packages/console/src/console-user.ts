@@ -20,7 +20,7 @@ export interface View extends ServiceData {
 }
 
 /** The person behind one request. All requests go through the service with that person's login, like any client's. */
-export class Visitor {
+export class ConsoleUser {
   readonly service: Service;
   readonly login: Login;
   readonly #response: ServerResponse;
@@ -32,11 +32,15 @@ export class Visitor {
     this.#response = response;
   }
 
-  static async of(service: Service, request: IncomingMessage, response: ServerResponse): Promise<Visitor> {
+  static async of(
+    service: Service,
+    request: IncomingMessage,
+    response: ServerResponse,
+  ): Promise<ConsoleUser> {
     const base = service.auth.ofSocket(request.socket);
     const ticket = request.headers[TICKET_HEADER];
     const login = typeof ticket === "string" ? await service.auth.ofToken(base, ticket) : base;
-    return new Visitor(service, login ?? base.anonymous(), response);
+    return new ConsoleUser(service, login ?? base.anonymous(), response);
   }
 
   get isWaiting(): boolean {
@@ -49,7 +53,7 @@ export class Visitor {
     return users !== undefined && users.rightsOf(this.login.numberIn(users)) !== null;
   }
 
-  /** Identifies the visitor for fair shares: by the user if there is one, and otherwise by the address. */
+  /** Identifies the person for fair shares: by the account if there is one, and otherwise by the address. */
   get sender(): string {
     const number = this.login.numberIn(this.service.data()?.machine.users ?? null);
     return number === 0 ? this.login.address : `user ${number}`;

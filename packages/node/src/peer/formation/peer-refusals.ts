@@ -1,6 +1,6 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
-import type { NodeRecord } from "../data-dir/identity.js";
+import type { NodeRecord } from "../../data-dir/identity.js";
 import { STILL_HELD } from "./founding-hold.js";
 import type { FoundingHold } from "./founding-hold.js";
 
@@ -19,7 +19,7 @@ export interface Refused {
 }
 
 /** Remembers the other members' recent refusals of this node, so that its probes can report them. */
-export class Standing {
+export class PeerRefusals {
   readonly #isAuto: boolean;
   readonly #hold: FoundingHold;
   readonly #refusals = new Map<string, Omit<Refused, "isWaiting"> & { readonly atMs: number }>();

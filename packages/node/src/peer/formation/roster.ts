@@ -1,14 +1,14 @@
 import type { LeaderHint, PeerIdentity } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
 import type { Configuration, MemberEntry, Term } from "raft-ts";
-import { saveRecord } from "../data-dir/identity.js";
-import type { MemberRecord, NodeRecord } from "../data-dir/identity.js";
-import type { NodeOptions } from "../settings/options.js";
+import { saveRecord } from "../../data-dir/identity.js";
+import type { MemberRecord, NodeRecord } from "../../data-dir/identity.js";
+import type { NodeOptions } from "../../settings/options.js";
 import { FoundingHold } from "./founding-hold.js";
 import { isSame, withUncommitted } from "./member-lists.js";
 import type { Members } from "./member-lists.js";
 import { entriesOf, recordsOf, withKnownClients } from "./member-records.js";
-import { Standing } from "./standing.js";
+import { PeerRefusals } from "./peer-refusals.js";
 
 const NONE: Members = { members: [], membersIndex: 0 };
 
@@ -24,7 +24,7 @@ export interface RosterContext {
  */
 export class Roster {
   readonly hold = new FoundingHold();
-  readonly standing: Standing;
+  readonly refusals: PeerRefusals;
   /** Whether this server is a voter in the newest configuration that it knows to be committed. */
   isVoter = false;
   /** The number of voters, once the group is open and if this server is one of them. Otherwise 0. */
@@ -38,7 +38,7 @@ export class Roster {
   #removed: ReadonlySet<string> = new Set();
 
   constructor(options: NodeOptions, record: NodeRecord, context: RosterContext) {
-    this.standing = new Standing(options.auto === true, this.hold);
+    this.refusals = new PeerRefusals(options.auto === true, this.hold);
     this.#dataDir = options.dataDir;
     this.#context = context;
     this.#record = record;
@@ -147,7 +147,7 @@ export class Roster {
 
   protected save(record: NodeRecord): void {
     saveRecord(this.#dataDir, record);
-    if (record.clusterId !== this.#record.clusterId) this.standing.clear();
+    if (record.clusterId !== this.#record.clusterId) this.refusals.clear();
     this.#record = record;
   }
 }

@@ -8,14 +8,14 @@ import type { SnapshotSenderOptions } from "./sender.js";
  * Marks a transfer that a member requested in order to replace its damaged store. All messages of such a transfer carry
  * this term in place of a real one. It is 0 so that older versions ignore the messages.
  */
-export const ASKED = term(0);
+export const HEALING_TERM = term(0);
 
 /** Whether the message says that the member has no snapshot to offer. */
 export function isRefusal({ kind, transfer }: SnapshotMessage): boolean {
   return kind === "done" && transfer === 0;
 }
 
-export interface SnapshotGiverOptions extends Omit<SnapshotSenderOptions, "announce" | "reported"> {
+export interface HealingSenderOptions extends Omit<SnapshotSenderOptions, "announce" | "reported"> {
   readonly self: ServerId;
   readonly logBase: () => LogBase;
   /** Returns the store's applied index, or null while it is damaged or being replaced. */
@@ -26,11 +26,11 @@ export interface SnapshotGiverOptions extends Omit<SnapshotSenderOptions, "annou
  * Sends snapshots to members whose store is damaged. Followers may send them as well as the leader, because every store
  * holds only committed data (R26).
  */
-export class SnapshotGiver {
+export class HealingSender {
   readonly sender: SnapshotSender;
-  readonly #options: SnapshotGiverOptions;
+  readonly #options: HealingSenderOptions;
 
-  constructor(options: SnapshotGiverOptions) {
+  constructor(options: HealingSenderOptions) {
     this.#options = options;
     this.sender = new SnapshotSender({
       ...options,
@@ -43,7 +43,7 @@ export class SnapshotGiver {
   }
 
   received(from: ServerId, message: SnapshotMessage, nowMs: number): void {
-    if (message.term !== ASKED) return;
+    if (message.term !== HEALING_TERM) return;
     if (message.kind === "fetch" && !this.#accepts(from, message, nowMs)) this.#refuse(from);
     else if (!isRefusal(message)) this.sender.received(from, message, nowMs);
   }
@@ -59,13 +59,13 @@ export class SnapshotGiver {
     if (applied < base.index) return false;
     if (covered === null || covered < base.index)
       this.sender.announced(
-        [{ kind: "installSnapshot", from: self, to, term: ASKED, base, withData: true }],
+        [{ kind: "installSnapshot", from: self, to, term: HEALING_TERM, base, withData: true }],
         nowMs,
       );
     return true;
   }
 
   #refuse(to: ServerId): void {
-    this.#options.send(to, { kind: "done", term: ASKED, transfer: 0 });
+    this.#options.send(to, { kind: "done", term: HEALING_TERM, transfer: 0 });
   }
 }
