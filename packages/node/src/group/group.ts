@@ -29,6 +29,7 @@ import type { LeaderCalendar } from "./time/leader-calendar.js";
 import type { HistoryMonitor } from "./upkeep/history-monitor.js";
 import type { LogProposal } from "./writes/log-proposal.js";
 import { STOPPING, notLeader } from "../base/refusals.js";
+import { fromWire } from "./snapshot/wire.js";
 
 /**
  * The event loop of one Raft group. All events that arrive within one turn of Node's event loop are passed to the Raft
@@ -232,8 +233,9 @@ export class Group {
     else if ("sentMs" in message) this.time.received(from, message);
     else if ("round" in message) this.#parts.reads.surveyed(from, message);
     else {
-      this.data?.snapshots.message(from, message);
-      this.healing?.message(from, message);
+      const ofTransfer = fromWire(message);
+      this.data?.snapshots.message(from, ofTransfer);
+      this.healing?.message(from, ofTransfer);
     }
   }
 

@@ -117,8 +117,8 @@ export const MUTANTS: readonly Mutant[] = [
     "    this.#close(follower);\n    this.#followers.clear();",
   ]),
   receiver("R23", "a snapshot from an earlier term is kept although it does not reach the leader's base", [
-    "incoming !== null && incoming.base.index >= wanted.base.index",
-    "incoming !== null && incoming.base.index >= 0",
+    "incoming.base.index < wanted.base.index",
+    "incoming.base.index < 0",
   ]),
   deposed("R23", "a member that no longer leads opens a snapshot", [
     "      follower.isLeading = false;\n      if (follower.transfer === null) this.#followers.delete(peer);",
@@ -133,7 +133,7 @@ export const MUTANTS: readonly Mutant[] = [
     "this.#receiver.discard();",
   ]),
   transfers("R35", "a follower compacts the log that another's snapshot needs", [
-    "return this.#holds.lowest;",
+    "return this.#retention.lowest;",
     "return Infinity;",
   ]),
   mutantsIn("group/healing/sources.ts", "group/healing/sources")(

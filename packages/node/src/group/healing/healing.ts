@@ -1,11 +1,11 @@
 import { StoreCorruptError, levelFailure } from "@raftkv/store";
-import type { SnapshotMessage } from "@raftkv/protocol";
 import { logIndex } from "raft-ts";
 import type { LogBase, LogIndex, Raft, RaftEvent, ServerId } from "raft-ts";
 import { performance } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import type { GroupSnapshots } from "../snapshot/group-snapshots.js";
-import { HEALING_TERM, isRefusal } from "../snapshot/healing-sender.js";
+import { HEALING_TERM } from "../snapshot/wire.js";
+import type { TransferMessage } from "../snapshot/wire.js";
 import type { Applies } from "../replica/applier.js";
 import { dataMembers } from "../replica/hash-reports.js";
 import type { Replica } from "../replica/replica.js";
@@ -15,7 +15,7 @@ import { Sources } from "./sources.js";
 
 const REMIND_MS = 30_000;
 const NOTE_AGAIN_MS = 250;
-/** A store that was given up is recorded as damaged, and is told from those by this expectation. */
+/** A store that was deleted to make room is recorded like a damaged one, with this text as what was expected (W15). */
 const OUTDATED = "room for a snapshot beside this outdated store";
 
 export interface HealingOptions {
@@ -128,15 +128,15 @@ export class Healing {
     }
     this.#remind(nowMs);
     if (snapshots.awaitsLeader) return;
-    const { given } = snapshots;
-    if (given === null || given.index < this.#leastIndex()) this.#ask(nowMs);
-    else if (this.#options.raft.mayRestoreStore(given.index)) this.#install(given).catch(onFailed);
+    const base = snapshots.healingBase;
+    if (base === null || base.index < this.#leastIndex()) this.#ask(nowMs);
+    else if (this.#options.raft.mayRestoreStore(base.index)) this.#install(base).catch(onFailed);
   }
 
-  message(from: ServerId, message: SnapshotMessage): void {
+  message(from: ServerId, message: TransferMessage): void {
     if (message.term !== HEALING_TERM) return;
-    if (isRefusal(message)) this.#sources.lost(from);
-    else if (message.kind === "begin" || message.kind === "chunk")
+    if (message.kind === "declined") this.#sources.lost(from);
+    else if (message.kind === "begin" || message.kind === "size" || message.kind === "chunk")
       this.#sources.heard(from, performance.now());
   }
 
@@ -229,7 +229,7 @@ export class Healing {
     const { snapshots } = this.#options;
     // Do not switch to another sender while received chunks wait for the local disk. The delay is not the sender's
     // fault.
-    if (snapshots.isTakingIn) return;
+    if (snapshots.isWriting) return;
     const source = this.#sources.next(nowMs);
     if (source !== null) snapshots.ask(source, this.#leastIndex(), nowMs);
   }

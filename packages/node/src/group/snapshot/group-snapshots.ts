@@ -1,4 +1,4 @@
-import type { PackedFrame, SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
+import type { PackedFrame } from "@raftkv/protocol";
 import { encodeSnapshotMessage } from "@raftkv/protocol";
 import type { SnapshotAbout } from "@raftkv/store";
 import { invariant } from "raft-ts";
@@ -20,13 +20,15 @@ import type { Replica } from "../replica/replica.js";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { Bandwidth } from "./bandwidth.js";
-import { HEALING_TERM, HealingSender } from "./healing-sender.js";
-import { LogHolds } from "./log-holds.js";
+import { HealingSender } from "./healing-sender.js";
+import { LogRetention } from "./log-retention.js";
 import { SnapshotReceiver } from "./receiver.js";
 import { handOut } from "./save.js";
 import type { SaveWishes, TakePiece } from "./save.js";
 import { SnapshotSender } from "./sender.js";
 import { estimatedBytesOf } from "./size.js";
+import { HEALING_TERM, toWire } from "./wire.js";
+import type { SendMessage, TransferMessage } from "./wire.js";
 
 export interface GroupSnapshotsOptions {
   readonly group: GroupId;
@@ -62,7 +64,7 @@ export class GroupSnapshots {
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #healingSender: HealingSender;
-  readonly #holds: LogHolds;
+  readonly #retention: LogRetention;
   /** Whether the core has asked for a leader's snapshot that has not been installed or discarded yet. */
   #isAnnounced = false;
   #saving = 0;
@@ -72,8 +74,8 @@ export class GroupSnapshots {
     const { announce, bytesPerSecond, group, hasRoom, idleMs, logger, raft, replica, step } = options;
     const isQuiet = (): boolean => options.activity.isQuiet();
     this.#bandwidth = new Bandwidth(bytesPerSecond);
-    const send = (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody): void =>
-      options.sendBytes(to, encodeSnapshotMessage({ group, ...message }));
+    const send: SendMessage = (to, message) =>
+      options.sendBytes(to, encodeSnapshotMessage({ group, ...toWire(message) }));
     const sending = {
       bandwidth: this.#bandwidth,
       // Only the leader learns of the linearizable reads at every member.
@@ -96,7 +98,7 @@ export class GroupSnapshots {
       logBase: () => raft.status().base,
       appliedIndex: () => (replica.store === null ? null : replica.appliedIndex),
     });
-    this.#holds = new LogHolds({ self: options.self, idleMs, send });
+    this.#retention = new LogRetention({ self: options.self, idleMs, send });
     this.#receiver = new SnapshotReceiver({
       idleMs,
       directory: replica.directory,
@@ -137,8 +139,8 @@ export class GroupSnapshots {
     return isNeeded ? arrival.textAt(performance.now()) : null;
   }
 
-  get given(): LogBase | null {
-    return this.#receiver.given;
+  get healingBase(): LogBase | null {
+    return this.#receiver.healingBase;
   }
 
   get lacksRoom(): boolean {
@@ -149,8 +151,8 @@ export class GroupSnapshots {
     this.#receiver.retry();
   }
 
-  get isTakingIn(): boolean {
-    return this.#receiver.isTakingIn;
+  get isWriting(): boolean {
+    return this.#receiver.isWriting;
   }
 
   /** Discards any partial snapshot, and asks a member for a snapshot at `index` or later (R26). */
@@ -173,18 +175,18 @@ export class GroupSnapshots {
 
   /** The index after which a member that receives a snapshot from anybody needs the log, or Infinity (R35). */
   get heldIndex(): number {
-    return this.#holds.lowest;
+    return this.#retention.lowest;
   }
 
   announced(messages: readonly Message[]): void {
     this.#sender.announced(messages, performance.now());
   }
 
-  message(from: ServerId, message: SnapshotMessage): void {
+  message(from: ServerId, message: TransferMessage): void {
     const nowMs = performance.now();
     this.#sender.received(from, message, nowMs);
     this.#healingSender.received(from, message, nowMs);
-    this.#holds.received(from, message, nowMs);
+    this.#retention.received(from, message, nowMs);
     this.#receiver.message(from, message, nowMs);
   }
 
@@ -231,7 +233,7 @@ export class GroupSnapshots {
     this.#healingSender.sender.tick(nowMs);
     this.#receiver.tick(nowMs);
     // A stream that has died must not make every member keep its log.
-    this.#holds.tick(this.#receiver.isStalled(nowMs) ? null : this.#receiver.arriving, nowMs);
+    this.#retention.tick(this.#receiver.isStalled(nowMs) ? null : this.#receiver.arriving, nowMs);
   }
 
   /**

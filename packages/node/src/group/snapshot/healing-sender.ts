@@ -1,19 +1,8 @@
-import type { SnapshotMessage } from "@raftkv/protocol";
-import { logIndex, term } from "raft-ts";
 import type { LogBase, LogIndex, ServerId } from "raft-ts";
 import { SnapshotSender } from "./sender.js";
 import type { SnapshotSenderOptions } from "./sender.js";
-
-/**
- * Marks a transfer that a member requested in order to replace its damaged store. All messages of such a transfer carry
- * this term in place of a real one. It is 0 so that older versions ignore the messages.
- */
-export const HEALING_TERM = term(0);
-
-/** Whether the message says that the member has no snapshot to offer. */
-export function isRefusal({ kind, transfer }: SnapshotMessage): boolean {
-  return kind === "done" && transfer === 0;
-}
+import { HEALING_TERM, NO_STREAM } from "./wire.js";
+import type { TransferMessage } from "./wire.js";
 
 export interface HealingSenderOptions extends Omit<SnapshotSenderOptions, "announce" | "reported"> {
   readonly self: ServerId;
@@ -37,35 +26,37 @@ export class HealingSender {
       // Unlike a leader, this sender repeats no announcement, because the requesting member retries by itself.
       announce: () => undefined,
       reported: (peer, ok) => {
-        if (!ok) this.#refuse(peer);
+        if (!ok) this.#decline(peer);
       },
     });
   }
 
-  received(from: ServerId, message: SnapshotMessage, nowMs: number): void {
-    if (message.term !== HEALING_TERM) return;
-    if (message.kind === "fetch" && !this.#accepts(from, message, nowMs)) this.#refuse(from);
-    else if (!isRefusal(message)) this.sender.received(from, message, nowMs);
+  received(from: ServerId, message: TransferMessage, nowMs: number): void {
+    if (message.term !== HEALING_TERM || message.kind === "declined") return;
+    if (message.kind === "healRequest") this.#requested(from, message.leastIndex, nowMs);
+    else if (message.kind === "fetch" && !this.#isSendingTo(from)) this.#decline(from);
+    else this.sender.received(from, message, nowMs);
   }
 
-  #accepts(to: ServerId, { next, transfer }: SnapshotMessage & { kind: "fetch" }, nowMs: number): boolean {
+  #isSendingTo(member: ServerId): boolean {
+    return this.#options.appliedIndex() !== null && this.sender.coveredFor(member) !== null;
+  }
+
+  /** Treats the request as if the core had announced a snapshot, and the member had then fetched it. */
+  #requested(to: ServerId, leastIndex: LogIndex, nowMs: number): void {
     const { appliedIndex, logBase, self } = this.#options;
-    const covered = this.sender.coveredFor(to);
     const applied = appliedIndex();
-    if (applied === null) return false;
-    if (transfer !== 0) return covered !== null;
-    // In the first request, `next` is the lowest snapshot index that the member can use.
-    const base = { ...logBase(), index: logIndex(next) };
-    if (applied < base.index) return false;
-    if (covered === null || covered < base.index)
-      this.sender.announced(
-        [{ kind: "installSnapshot", from: self, to, term: HEALING_TERM, base, withData: true }],
-        nowMs,
-      );
-    return true;
+    if (applied === null || applied < leastIndex) return this.#decline(to);
+    const term = HEALING_TERM;
+    const covered = this.sender.coveredFor(to);
+    if (covered === null || covered < leastIndex) {
+      const base = { ...logBase(), index: leastIndex };
+      this.sender.announced([{ kind: "installSnapshot", from: self, to, term, base, withData: true }], nowMs);
+    }
+    this.sender.received(to, { kind: "fetch", term, transfer: NO_STREAM, next: 0 }, nowMs);
   }
 
-  #refuse(to: ServerId): void {
-    this.#options.send(to, { kind: "done", term: HEALING_TERM, transfer: 0 });
+  #decline(to: ServerId): void {
+    this.#options.send(to, { kind: "declined", term: HEALING_TERM });
   }
 }

@@ -1,4 +1,16 @@
-import type { SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
+// The receiving side of a snapshot transfer. It fetches the snapshot chunk by chunk into a new LevelDB next to the
+// current store, and passes through these states:
+//
+//   state       what happens                                          it ends when            next state
+//   idle        if a snapshot is wanted, its sender is asked for it   `begin` arrives         receiving
+//   receiving   chunks are written and acknowledged                   the last one is synced  durable
+//   durable     the snapshot waits for a leader to announce one       the core awaits one     offered
+//   offered     the core, or the healing, has the snapshot            `install` is called     idle
+//
+// A failed write, a full disk, a sender that is gone, and `discard` all lead back to idle.
+//
+// An election changes what is wanted, but not the state. The deposed leader's stream goes on, and stands in for the
+// snapshot that the next leader announces, provided that it reaches that one's index (R23).
 import { discardSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter, StoreOptions } from "@raftkv/store";
 import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
@@ -6,9 +18,9 @@ import { delay as pause, nextTurn } from "@raftkv/protocol/timers";
 import type { Logger } from "../../log-lines/logger.js";
 import type { CpuThrottle } from "../../pace/cpu-throttle.js";
 import { Arrival } from "./arrival.js";
-import { HEALING_TERM } from "./healing-sender.js";
 import { senderTimeoutMs } from "./sender-timeout.js";
-import { saysQuiet, sizeIn } from "./sender.js";
+import { HEALING_TERM, NO_STREAM } from "./wire.js";
+import type { SendMessage, TransferMessage } from "./wire.js";
 
 /** The fetch is repeated after this much silence, since the request or the chunks may have been lost. */
 const FETCH_AGAIN_MS = 500;
@@ -31,7 +43,7 @@ export interface SnapshotReceiverOptions {
   readonly cpuThrottle: CpuThrottle;
   /** Whether this member has no active clients of its own. */
   readonly isQuiet: () => boolean;
-  readonly send: (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody) => void;
+  readonly send: SendMessage;
   /** Called when a snapshot is complete, verified and durable next to the current store. */
   readonly onReceived: (received: ReceivedSnapshot) => void;
   readonly logger: Logger;
@@ -43,8 +55,10 @@ export interface ReceivedSnapshot {
   readonly base: LogBase;
 }
 
+/** A leader's announcement of a snapshot, or this member's own request for one. */
 type Wanted = Extract<SnapshotTask, { kind: "receive" }>;
 
+/** One stream of chunks from one sender. */
 interface Incoming {
   /** The announcement that began the stream, which names its sender. */
   readonly wanted: Wanted;
@@ -52,9 +66,11 @@ interface Incoming {
   readonly base: LogBase;
   /** Null until the new LevelDB has been created. */
   writer: SnapshotWriter | null;
+  /** The number of disk operations for this stream that have not started. */
   queued: number;
   /** The number of disk operations for this stream that are queued or running. */
   unfinished: number;
+  /** When the CPU throttle was last loosened. */
   hurriedMs: number;
   readonly arrival: Arrival;
   /** Whether the sender has said, since its last chunk, that no clients are active. */
@@ -62,35 +78,34 @@ interface Incoming {
   /** Whether the sender had said so of the chunk that is being written. */
   isChunkQuiet: boolean;
   readonly beganMs: number;
+  /** When the sender's silence began. Time spent waiting for the local disk does not count as silence. */
   heardMs: number;
-  /** Unlike `heardMs`, this stands still while the local disk does. */
-  takenMs: number;
-  /** When the last term ended that the stream has outlived, or null while it is in its first. */
-  outlivedMs: number | null;
-  /** Whether the snapshot is durable, and waits only for a leader to announce one. */
-  isFinished: boolean;
+  lastChunkMs: number;
+  /** When the core last stopped awaiting this snapshot, as it does at an election. It is null until then. */
+  releasedMs: number | null;
 }
 
-/**
- * The follower's side of a snapshot transfer. It fetches the announced snapshot chunk by chunk into a new LevelDB next
- * to the current store. All disk operations, including installations, run one at a time. A stream outlives its term,
- * and serves for the snapshot that the next leader announces, provided that it reaches that one's base (R23).
- */
+type State =
+  | { readonly name: "idle" }
+  | { readonly name: "receiving" | "durable"; readonly incoming: Incoming }
+  | { readonly name: "offered"; readonly incoming: Incoming; readonly offeredFor: Wanted };
+
+const IDLE: State = { name: "idle" };
+
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
+  #state: State = IDLE;
   #wanted: Wanted | null = null;
-  #incoming: Incoming | null = null;
-  /** The complete snapshot, until it is installed or discarded. */
-  #complete: (Incoming & { readonly offeredFor: Wanted }) | null = null;
   /**
    * Whether the received files must not be deleted. This is true during an installation and after a cancelled one,
    * because the log may already start at this snapshot (S10).
    */
   #mustKeepFiles = false;
-  #work: Promise<void> = Promise.resolve();
+  /** The end of the queue of disk operations. They run one at a time, installations included. */
+  #diskQueue: Promise<void> = Promise.resolve();
   #fetchedMs = 0;
   /** No fetch is sent before this time. */
-  #againMs = 0;
+  #retryAtMs = 0;
   #lacksRoom = false;
   #received = 0;
   #receivedBytes = 0;
@@ -111,7 +126,7 @@ export class SnapshotReceiver {
 
   /** Ends the wait that follows a lack of room. */
   retry(): void {
-    [this.#againMs, this.#lacksRoom] = [0, false];
+    [this.#retryAtMs, this.#lacksRoom] = [0, false];
   }
 
   get receivedBytes(): number {
@@ -119,12 +134,14 @@ export class SnapshotReceiver {
   }
 
   /** The base of a complete snapshot that this node requested to replace its damaged store, or null. */
-  get given(): LogBase | null {
-    return this.#complete?.wanted.term === HEALING_TERM ? this.#complete.base : null;
+  get healingBase(): LogBase | null {
+    if (this.#state.name !== "offered") return null;
+    const { base, wanted } = this.#state.incoming;
+    return wanted.term === HEALING_TERM ? base : null;
   }
 
   /** Whether chunks are queued for the disk or being written. */
-  get isTakingIn(): boolean {
+  get isWriting(): boolean {
     return (this.#incoming?.unfinished ?? 0) > 0;
   }
 
@@ -144,16 +161,14 @@ export class SnapshotReceiver {
   isStalled(nowMs: number): boolean {
     const incoming = this.#incoming;
     if (incoming === null || incoming.writer?.complete === true) return false;
-    return nowMs - incoming.takenMs >= this.#options.idleMs;
+    return nowMs - incoming.lastChunkMs >= this.#options.idleMs;
   }
 
   /** Starts fetching a snapshot, unless the one that is arriving will do. */
   begin(wanted: Wanted, nowMs: number): void {
     this.#wanted = wanted;
-    if (this.given !== null) this.#complete = null;
-    const incoming = this.#incoming;
-    if (incoming !== null && incoming.base.index >= wanted.base.index)
-      if (incoming.outlivedMs !== null || isSender(incoming.wanted, wanted.from, wanted.term)) return;
+    if (this.healingBase !== null) this.#state = IDLE;
+    if (this.#incoming !== null && canServe(this.#incoming, wanted)) return;
     this.#drop();
     this.#fetch(wanted, nowMs);
   }
@@ -162,28 +177,32 @@ export class SnapshotReceiver {
   release(nowMs: number): void {
     if (this.#incoming === null || this.arriving === null) return this.discard();
     this.#wanted = null;
-    this.#incoming.outlivedMs = nowMs;
+    this.#incoming.releasedMs = nowMs;
   }
 
   discard(): void {
     this.#wanted = null;
     this.#drop();
-    this.#complete = null;
+    this.#state = IDLE;
     void this.#queue(async () => {
       if (!this.#mustKeepFiles) await discardSnapshot(this.#options.directory);
     });
   }
 
-  message(from: ServerId, message: SnapshotMessage, nowMs: number): void {
+  message(from: ServerId, message: TransferMessage, nowMs: number): void {
     const source = this.#source();
     if (source === null || !isSender(source, from, message.term)) return;
-    if (message.kind === "chunk") this.#chunk(message, nowMs);
-    else if (message.kind === "begin" && source === this.#wanted) this.#begun(source, message, nowMs);
-    else if (saysQuiet(message) && this.#incoming !== null) this.#incoming.isSenderQuiet = true;
+    if (message.kind === "begin" && source === this.#wanted) return this.#begun(source, message, nowMs);
+    const incoming = this.#incoming;
+    if (incoming === null) return;
+    if (message.kind === "chunk") this.#chunk(incoming, message, nowMs);
+    else if (message.kind === "size") incoming.arrival.estimatedBytes = message.bytes;
+    else if (message.kind === "quiet") incoming.isSenderQuiet = true;
   }
 
   tick(nowMs: number): void {
-    if (this.#incoming !== null) this.#lookAfter(this.#incoming, nowMs);
+    if (this.#state.name === "durable") this.#offer(this.#state.incoming);
+    if (this.#incoming !== null) this.#dropIfAbandoned(this.#incoming, nowMs);
     const source = this.#source();
     if (source === null) return;
     // Do not fetch more while chunks are still queued for the disk.
@@ -197,18 +216,14 @@ export class SnapshotReceiver {
    */
   install(install: () => Promise<boolean>): Promise<boolean> {
     this.#wanted = null;
-    const whole = this.#complete;
-    this.#complete = null;
+    const state = this.#state;
+    if (state.name === "offered") this.#state = IDLE;
     return this.#queue(async () => {
       this.#mustKeepFiles = true;
       if (!(await install())) return false;
       this.#mustKeepFiles = false;
       this.#received += 1;
-      if (whole === null) return true;
-      const { offeredFor, transfer, wanted } = whole;
-      this.#options.send(wanted.from, { kind: "done", term: wanted.term, transfer });
-      if (offeredFor.term !== wanted.term)
-        this.#options.send(offeredFor.from, { kind: "done", term: offeredFor.term, transfer: 0 });
+      if (state.name === "offered") this.#reportInstalled(state.incoming, state.offeredFor);
       return true;
     });
   }
@@ -216,44 +231,55 @@ export class SnapshotReceiver {
   async stop(): Promise<void> {
     this.#wanted = null;
     this.#drop();
-    await this.#work;
+    await this.#diskQueue;
+  }
+
+  /** The stream that has begun and has not been offered yet, or null. */
+  get #incoming(): Incoming | null {
+    const state = this.#state;
+    return state.name === "receiving" || state.name === "durable" ? state.incoming : null;
   }
 
   /** Returns the announcement of the member whose chunks are accepted now, or null. */
   #source(): Wanted | null {
     const incoming = this.#incoming;
-    return incoming === null || incoming.outlivedMs === null ? this.#awaited() : incoming.wanted;
+    return incoming === null || incoming.releasedMs === null ? this.#awaited() : incoming.wanted;
   }
 
+  /** Returns what is wanted, unless the core has moved on since it said so. */
   #awaited(): Wanted | null {
     const wanted = this.#wanted;
     return wanted !== null && this.#options.expects(wanted.from, wanted.term) ? wanted : null;
   }
 
   /** Drops a stream from an earlier term if no leader has a use for it, or if its sender seems to be gone. */
-  #lookAfter(incoming: Incoming, nowMs: number): void {
-    const { beganMs, isFinished, outlivedMs, unfinished } = incoming;
+  #dropIfAbandoned(incoming: Incoming, nowMs: number): void {
+    if (incoming.unfinished > 0 || this.#state.name === "durable") incoming.heardMs = nowMs;
+    const { beganMs, heardMs, releasedMs } = incoming;
+    if (releasedMs === null) return;
     const { idleMs } = this.#options;
-    // The time that the local disk takes is not the sender's silence.
-    if (unfinished > 0 || isFinished) incoming.heardMs = nowMs;
-    if (isFinished) this.#offer(incoming);
-    if (outlivedMs === null || this.#incoming !== incoming) return;
-    const isSilent =
-      nowMs - incoming.heardMs >= senderTimeoutMs({ ranMs: incoming.heardMs - beganMs, idleMs });
-    if (this.#wanted === null ? nowMs - outlivedMs >= idleMs : isSilent) this.#drop();
+    const isUnwanted = nowMs - releasedMs >= idleMs;
+    const isSenderGone = nowMs - heardMs >= senderTimeoutMs({ ranMs: heardMs - beganMs, idleMs });
+    if (this.#wanted === null ? isUnwanted : isSenderGone) this.#drop();
   }
 
+  /** Asks for the rest of the stream, or for a new one. */
   #fetch({ base, from, term }: Wanted, nowMs: number): void {
-    this.#lacksRoom = nowMs < this.#againMs || !this.#options.hasRoom(0);
-    if (this.#lacksRoom && this.#incoming?.writer?.complete === false) this.#giveBack(nowMs);
-    if (this.#lacksRoom) return;
+    const { hasRoom, send } = this.#options;
+    const incoming = this.#incoming;
+    this.#lacksRoom = nowMs < this.#retryAtMs || !hasRoom(0);
+    if (this.#lacksRoom) {
+      if (incoming?.writer?.complete === false) this.#dropForRoom(nowMs);
+      return;
+    }
     this.#fetchedMs = nowMs;
-    const { transfer = 0, writer = null } = this.#incoming ?? {};
-    const next = term === HEALING_TERM && transfer === 0 ? base.index : (writer?.next ?? 0);
-    this.#options.send(from, { kind: "fetch", term, transfer, next });
+    if (incoming !== null)
+      send(from, { kind: "fetch", term, transfer: incoming.transfer, next: incoming.writer?.next ?? 0 });
+    else if (term === HEALING_TERM) send(from, { kind: "healRequest", term, leastIndex: base.index });
+    else send(from, { kind: "fetch", term, transfer: NO_STREAM, next: 0 });
   }
 
-  #begun(wanted: Wanted, message: SnapshotMessage & { kind: "begin" }, nowMs: number): void {
+  #begun(wanted: Wanted, message: TransferMessage & { kind: "begin" }, nowMs: number): void {
     if (message.base.index < wanted.base.index || this.#incoming?.transfer === message.transfer) return;
     this.#drop();
     const incoming: Incoming = {
@@ -269,39 +295,35 @@ export class SnapshotReceiver {
       isChunkQuiet: false,
       beganMs: nowMs,
       heardMs: nowMs,
-      takenMs: nowMs,
-      outlivedMs: null,
-      isFinished: false,
+      lastChunkMs: nowMs,
+      releasedMs: null,
     };
-    this.#incoming = incoming;
+    this.#state = { name: "receiving", incoming };
     this.#fetchedMs = nowMs;
     const { index } = message.base;
     this.#options.logger.info({ index }, `receiving a snapshot of index ${index}`);
-    this.#take(incoming, async () => {
+    this.#queueFor(incoming, async () => {
       const { directory, storeOptions } = this.#options;
       await discardSnapshot(directory);
-      const betweenTurns = (): Promise<void> => this.#giveWay(incoming) ?? nextTurn();
+      const betweenTurns = (): Promise<void> => this.#throttle(incoming) ?? nextTurn();
       incoming.writer = await receiveSnapshot(directory, { ...storeOptions, betweenTurns });
     });
   }
 
-  #chunk(message: SnapshotMessage & { kind: "chunk" }, nowMs: number): void {
-    const incoming = this.#incoming;
-    if (incoming === null) return;
-    incoming.arrival.estimatedBytes = sizeIn(message) ?? incoming.arrival.estimatedBytes;
+  #chunk(incoming: Incoming, message: TransferMessage & { kind: "chunk" }, nowMs: number): void {
     if (incoming.transfer !== message.transfer) return;
     const { isSenderQuiet } = incoming;
     incoming.isSenderQuiet = false;
     if (incoming.queued >= QUEUED_CHUNKS_MAX) return;
     this.#fetchedMs = nowMs;
-    incoming.heardMs = incoming.takenMs = nowMs;
-    this.#take(incoming, async () => {
+    incoming.heardMs = incoming.lastChunkMs = nowMs;
+    this.#queueFor(incoming, async () => {
       const { writer } = incoming;
       // Ignore a chunk that follows a lost one. `tick` repeats the fetch from the lost chunk on.
       if (writer === null || message.number > writer.next) return;
       // Acknowledge a duplicate too. It shows the sender that the link is slow, not dead.
       if (message.number < writer.next) return this.#acknowledge(incoming, writer);
-      if (!this.#options.hasRoom(message.bytes.length)) return this.#giveBack(nowMs);
+      if (!this.#options.hasRoom(message.bytes.length)) return this.#dropForRoom(nowMs);
       incoming.isChunkQuiet = isSenderQuiet;
       await writer.add(message.bytes);
       incoming.arrival.add(message.bytes.length, nowMs);
@@ -309,7 +331,7 @@ export class SnapshotReceiver {
         incoming.hurriedMs = nowMs;
         this.#options.cpuThrottle.hurry();
       }
-      await this.#giveWay(incoming);
+      await this.#throttle(incoming);
       this.#receivedBytes += message.bytes.length;
       if (this.#incoming !== incoming) return;
       this.#acknowledge(incoming, writer);
@@ -318,7 +340,7 @@ export class SnapshotReceiver {
   }
 
   /** Returns the pause that the throttle asks for, or null. */
-  #giveWay({ isChunkQuiet }: Incoming): Promise<void> | null {
+  #throttle({ isChunkQuiet }: Incoming): Promise<void> | null {
     // Without clients, the throttle would give way only to the sender and to the threads of this transfer.
     const pauseMs = isChunkQuiet && this.#options.isQuiet() ? 0 : this.#options.cpuThrottle.pauseMs();
     return pauseMs > 0 ? pause(pauseMs) : null;
@@ -334,7 +356,7 @@ export class SnapshotReceiver {
       await discardSnapshot(this.#options.directory);
       return;
     }
-    incoming.isFinished = true;
+    this.#state = { name: "durable", incoming };
     this.#offer(incoming);
   }
 
@@ -342,17 +364,23 @@ export class SnapshotReceiver {
   #offer(incoming: Incoming): void {
     const offeredFor = this.#awaited();
     if (offeredFor === null) return;
-    this.#incoming = null;
     this.#wanted = null;
-    this.#complete = { ...incoming, offeredFor };
+    this.#state = { name: "offered", incoming, offeredFor };
     this.#options.onReceived({ from: offeredFor.from, term: offeredFor.term, base: incoming.base });
+  }
+
+  #reportInstalled({ transfer, wanted }: Incoming, offeredFor: Wanted): void {
+    const { send } = this.#options;
+    send(wanted.from, { kind: "done", term: wanted.term, transfer });
+    if (offeredFor.term !== wanted.term)
+      send(offeredFor.from, { kind: "installedOther", term: offeredFor.term });
   }
 
   /**
    * Queues a disk operation for a stream. The operation is skipped if the stream has been dropped. If the operation
    * fails, the stream is dropped.
    */
-  #take(incoming: Incoming, step: () => Promise<void>): void {
+  #queueFor(incoming: Incoming, step: () => Promise<void>): void {
     incoming.queued += 1;
     incoming.unfinished += 1;
     void this.#queue(async () => {
@@ -370,29 +398,37 @@ export class SnapshotReceiver {
   }
 
   /** Discards a partial snapshot, which frees its space for other users of the disk (W12). */
-  #giveBack(nowMs: number): void {
-    this.#againMs = nowMs + ROOM_AGAIN_MS;
+  #dropForRoom(nowMs: number): void {
+    this.#retryAtMs = nowMs + ROOM_AGAIN_MS;
     this.#options.logger.warn({}, "a snapshot was thrown away: the disk has no room for the whole snapshot");
     this.#drop();
   }
 
+  /** Ends the incoming stream, if there is one, and deletes its files. */
   #drop(): void {
     const incoming = this.#incoming;
-    this.#incoming = null;
     if (incoming === null) return;
+    const isDurable = this.#state.name === "durable";
+    this.#state = IDLE;
     void this.#queue(async () => {
-      if (incoming.isFinished) await discardSnapshot(this.#options.directory);
+      if (isDurable) await discardSnapshot(this.#options.directory);
       await incoming.writer?.abort();
     });
   }
 
   #queue<Result>(step: () => Promise<Result>): Promise<Result> {
-    const done = this.#work.then(step);
+    const done = this.#diskQueue.then(step);
     const failed = (error: unknown): void =>
       this.#options.logger.warn({ error: (error as Error).message }, `snapshot: ${(error as Error).message}`);
-    this.#work = done.then(() => undefined, failed);
+    this.#diskQueue = done.then(() => undefined, failed);
     return done;
   }
+}
+
+/** Whether the stream reaches the wanted index, and is either the announcer's own or left over from an earlier term. */
+function canServe(incoming: Incoming, wanted: Wanted): boolean {
+  if (incoming.base.index < wanted.base.index) return false;
+  return incoming.releasedMs !== null || isSender(incoming.wanted, wanted.from, wanted.term);
 }
 
 function isSender(wanted: Wanted, from: ServerId, term: Term): boolean {

@@ -1,31 +1,13 @@
-import type { SnapshotBody, SnapshotMessage } from "@raftkv/protocol";
 import type { SnapshotReader } from "@raftkv/store";
 import { invariant, logIndex } from "raft-ts";
 import type { InstallSnapshot, LogBase, LogIndex, Message, ServerId } from "raft-ts";
 import type { Logger } from "../../log-lines/logger.js";
 import type { Bandwidth } from "./bandwidth.js";
-import { isHold } from "./log-holds.js";
 import { Transfer } from "./transfer.js";
+import type { SendMessage, TransferMessage } from "./wire.js";
 
 /** The announcement is repeated after this much silence, since the follower may have missed it or restarted. */
 const ANNOUNCE_AGAIN_MS = 500;
-
-/**
- * Precedes each chunk that is sent while no clients are active. It has the form of an acknowledgement, which earlier
- * releases ignore, whereas they close the connection on a new code or field. No transfer has the id 0.
- */
-const QUIET = { kind: "ack", transfer: 0, next: 0 } as const;
-
-/** The snapshot's approximate size travels as the number of an empty chunk, which earlier releases ignore likewise. */
-const SIZE = { kind: "chunk", transfer: 0, bytes: Buffer.alloc(0) } as const;
-
-export function sizeIn({ number, transfer }: SnapshotMessage & { kind: "chunk" }): number | null {
-  return transfer === SIZE.transfer ? number : null;
-}
-
-export function saysQuiet(message: SnapshotMessage): boolean {
-  return message.kind === QUIET.kind && message.transfer === QUIET.transfer && message.next === QUIET.next;
-}
 
 export interface SnapshotSenderOptions {
   readonly bandwidth: Bandwidth;
@@ -37,7 +19,7 @@ export interface SnapshotSenderOptions {
   /** Returns the term and configuration at a log index, as the base for a snapshot. */
   readonly baseAt: (index: LogIndex) => LogBase | null;
   readonly announce: (message: InstallSnapshot) => void;
-  readonly send: (to: ServerId, message: Omit<SnapshotMessage, "group" | "kind"> & SnapshotBody) => void;
+  readonly send: SendMessage;
   readonly reported: (peer: ServerId, ok: boolean) => void;
   readonly logger: Logger;
 }
@@ -103,19 +85,21 @@ export class SnapshotSender {
     }
   }
 
-  received(from: ServerId, message: SnapshotMessage, nowMs: number): void {
+  received(from: ServerId, message: TransferMessage, nowMs: number): void {
     const follower = this.#followers.get(from);
     if (follower === undefined) return;
-    const own = follower.transfer?.term === message.term ? follower.transfer : null;
-    const transfer = own?.id === message.transfer ? own : null;
-    if (transfer === null && (!follower.isLeading || follower.announced.term !== message.term)) return;
-    // A hold shows that another member's stream goes on. It must not keep this member's open for a stalled disk.
-    if (follower.transfer === null || !isHold(message)) follower.heardMs = nowMs;
+    const streamOfTerm = follower.transfer?.term === message.term ? follower.transfer : null;
+    const transfer = "transfer" in message && streamOfTerm?.id === message.transfer ? streamOfTerm : null;
+    const answersAnnouncement = follower.isLeading && follower.announced.term === message.term;
+    if (transfer === null && !answersAnnouncement) return;
+    // `keepLog` shows that the follower is busy with another member's stream. It is no sign of life for this member's
+    // own stream, which would then stay open for a follower whose disk has stalled.
+    if (follower.transfer === null || message.kind !== "keepLog") follower.heardMs = nowMs;
     switch (message.kind) {
       case "fetch":
         if (transfer !== null) transfer.resume(message.next, nowMs);
         // The follower may have repeated its fetch before it received this stream's `begin`, so reuse the stream.
-        else if (own?.isFresh === true) own.begin();
+        else if (streamOfTerm?.isFresh === true) streamOfTerm.begin();
         else void this.#open(follower, nowMs);
         return;
       case "ack":
@@ -123,8 +107,9 @@ export class SnapshotSender {
         return;
       case "done":
         if (transfer !== null) this.#done(follower, transfer);
-        // The follower has installed the stream of an earlier leader.
-        else if (message.transfer === 0) this.#end(follower, true);
+        return;
+      case "installedOther":
+        this.#end(follower, true);
         return;
       default:
         return;
@@ -184,7 +169,7 @@ export class SnapshotSender {
       follower.transfer.begin();
       const { term } = follower.transfer;
       const bytes = (await this.#options.estimatedBytes?.()) ?? null;
-      if (bytes !== null) this.#options.send(peer, { term, ...SIZE, number: Math.ceil(bytes) });
+      if (bytes !== null) this.#options.send(peer, { kind: "size", term, bytes: Math.ceil(bytes) });
     } catch (error) {
       this.#failed(follower, (error as Error).message);
     }
@@ -212,7 +197,7 @@ export class SnapshotSender {
       askedMs,
       send: (body) => {
         const { isQuiet, send } = this.#options;
-        if (body.kind === "chunk" && isQuiet()) send(announced.to, { term: announced.term, ...QUIET });
+        if (body.kind === "chunk" && isQuiet()) send(announced.to, { kind: "quiet", term: announced.term });
         send(announced.to, { term: announced.term, transfer: id, ...body });
       },
       onSent: (bytes) => (this.#sentBytes += bytes),

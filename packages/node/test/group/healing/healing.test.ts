@@ -25,7 +25,7 @@ describe("a damaged store (S12, R26)", () => {
       replica: { directory, damage, generation: 1, appliedIndex: 6, damaged: () => {} },
       applier: { appliedIndex: 7, suspend: async () => {} },
       snapshots: {
-        given: { index },
+        healingBase: { index },
         storeDamaged: () => {},
         ask: (_: unknown, least: number) => (taken = `asks for ${least}`),
         install: () => new Promise(() => (taken = `installs ${index}`)),

@@ -3,12 +3,13 @@ import { expect } from "chai";
 import { temporaryDirectory, until } from "@raftkv/kit";
 import type { SnapshotBody } from "@raftkv/protocol";
 import { Store } from "@raftkv/store";
-import { groupId, logIndex, serverId, term } from "raft-ts";
+import { logIndex, serverId, term } from "raft-ts";
 import type { LogBase } from "raft-ts";
 import { createLogger } from "../../../dist/log-lines/logger.js";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
-import { HEALING_TERM, HealingSender } from "../../../dist/group/snapshot/healing-sender.js";
+import { HealingSender } from "../../../dist/group/snapshot/healing-sender.js";
 import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
+import { HEALING_TERM, toWire } from "../../../dist/group/snapshot/wire.js";
 
 const TERM = term(7);
 const IDLE_MS = 10_000;
@@ -28,7 +29,7 @@ const baseAt = (index: number): LogBase => ({
   configuration: CONFIGURATION,
 });
 
-describe("snapshots on their way to several followers (S10, R23)", () => {
+describe("SnapshotSender with several followers (S10, R23)", () => {
   let root: string;
   let store: Store;
   let sender: SnapshotSender;
@@ -59,7 +60,7 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
       },
       baseAt,
       announce: () => undefined,
-      send: (to, { transfer }) => void transfers.set(to, transfer),
+      send: (to, message) => void transfers.set(to, toWire(message).transfer),
       reported: (peer, ok) => void reports.push(`${peer} ${ok ? "done" : "failed"}`),
       logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
     });
@@ -90,11 +91,11 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
 
   function says(peer: string, body: SnapshotBody, { nowMs = 0, about = peer } = {}): void {
     const transfer = transfers.get(about) ?? 0;
-    sender.received(serverId(peer), { group: groupId(1), term: TERM, transfer, ...body }, nowMs);
+    sender.received(serverId(peer), { term: TERM, transfer, ...body }, nowMs);
   }
   const covered = (): (number | null)[] => PEERS.map((peer) => sender.coveredFor(serverId(peer)));
 
-  it("end one by one, and the log is kept for each of the others from its own index on", () => {
+  it("ends only the stream that is done, and still reports the indexes of the others", () => {
     expect(covered()).to.deep.equal([1, 2, 3]);
     says("c", { kind: "done" }, { about: "b" });
     expect(reports, "of another one's stream").to.deep.equal([]);
@@ -108,7 +109,7 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
     expect(reports).to.deep.equal(["c done", "b done"]);
   });
 
-  it("are given up for all that are silent, and not for one between them that is heard", () => {
+  it("gives up on the silent followers, and keeps the one that answers", () => {
     says("c", { kind: "ack", next: 0 }, { nowMs: IDLE_MS - 1 });
     sender.tick(IDLE_MS);
     expect(reports).to.deep.equal(["b failed", "d failed"]);
@@ -118,7 +119,7 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
     ]);
   });
 
-  it("do not include one without data, as a witness gets it", () => {
+  it("ignores a witness's snapshot, which has no data", () => {
     const [from, to] = [serverId("a"), serverId("witness")];
     sender.announced(
       [{ kind: "installSnapshot", from, to, term: TERM, base: baseAt(1), withData: false }],
@@ -127,7 +128,7 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
     expect(sender.coveredFor(to)).to.equal(null);
   });
 
-  it("are all closed when the leadership ends", () => {
+  it("closes every stream when it stops", () => {
     sender.stop();
     expect([covered(), closed]).to.deep.equal([
       [null, null, null],
@@ -136,8 +137,8 @@ describe("snapshots on their way to several followers (S10, R23)", () => {
   });
 });
 
-describe("a member that is asked for a snapshot (R26)", () => {
-  it("opens one for repeated requests, another for a later index, and none that it lacks", () => {
+describe("HealingSender (R26)", () => {
+  it("opens one snapshot for repeated requests and another for a later index, and declines an index that it lacks", () => {
     const told: string[] = [];
     const healingSender = new HealingSender({
       self: serverId("a"),
@@ -146,14 +147,14 @@ describe("a member that is asked for a snapshot (R26)", () => {
       openSnapshot: () => new Promise(() => told.push("opens")),
       send: (_: unknown, { kind }: SnapshotBody) => told.push(kind),
     } as never);
-    const answers = [5, 5, 4, 6, 7].map((next) => {
+    const answers = [5, 5, 4, 6, 7].map((index) => {
       healingSender.received(
         serverId("b"),
-        { kind: "fetch", group: groupId(1), term: HEALING_TERM, transfer: 0, next },
+        { kind: "healRequest", term: HEALING_TERM, leastIndex: logIndex(index) },
         0,
       );
       return told.splice(0).join();
     });
-    expect(answers).to.deep.equal(["opens", "", "", "opens", "done"]);
+    expect(answers).to.deep.equal(["opens", "", "", "opens", "declined"]);
   });
 });

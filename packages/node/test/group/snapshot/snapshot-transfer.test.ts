@@ -14,6 +14,7 @@ import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";
 import type { ReceivedSnapshot } from "../../../dist/group/snapshot/receiver.js";
 import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
 import type { SnapshotSenderOptions } from "../../../dist/group/snapshot/sender.js";
+import { fromWire, toWire } from "../../../dist/group/snapshot/wire.js";
 
 const LEADER = serverId("leader");
 const FOLLOWER = serverId("follower");
@@ -93,7 +94,7 @@ class Link {
       },
       baseAt,
       announce: (message) => this.announcements.push(message),
-      send: (to, message) => this.carry(to, { group: GROUP, ...message }),
+      send: (to, message) => this.carry(to, { group: GROUP, ...toWire(message) }),
       reported: (peer, ok) => this.reports.push({ peer, ok }),
       logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
     } satisfies SnapshotSenderOptions;
@@ -133,7 +134,7 @@ class Link {
       hasRoom: (bytes) => this.hasRoom(bytes),
       cpuThrottle: this.cpuThrottle,
       isQuiet: () => this.isQuiet.receiver,
-      send: (to, message) => this.carry(to, { group: GROUP, ...message }),
+      send: (to, message) => this.carry(to, { group: GROUP, ...toWire(message) }),
       onReceived: (received) => this.received.push(received),
       logger: createLogger("silent", "n2", () => ({ group: 1, term: 1 })),
     });
@@ -144,8 +145,8 @@ class Link {
     if (arriving === null) return;
     this.carried.push(arriving);
     setImmediate(() => {
-      if (to === LEADER) this.sender.received(FOLLOWER, arriving, this.nowMs);
-      else this.receiver.message(LEADER, arriving, this.nowMs);
+      if (to === LEADER) this.sender.received(FOLLOWER, fromWire(arriving), this.nowMs);
+      else this.receiver.message(LEADER, fromWire(arriving), this.nowMs);
     });
   }
 
@@ -330,7 +331,7 @@ describe("a snapshot on its way (S10, R23)", () => {
       const arriving = link.nowMs < nextMs ? undefined : onLink.shift();
       if (arriving !== undefined) {
         nextMs = link.nowMs + 1_000;
-        link.receiver.message(LEADER, arriving, link.nowMs);
+        link.receiver.message(LEADER, fromWire(arriving), link.nowMs);
       }
       return link.received.length > 0;
     });

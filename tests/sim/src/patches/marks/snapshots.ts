@@ -37,8 +37,8 @@ export const SNAPSHOT_MARKS: readonly Mark[] = [
   {
     name: "a snapshot from an earlier term is offered to the core",
     file: "node/src/group/snapshot/receiver.ts",
-    before: "this.#complete = { ...incoming, offeredFor };",
-    when: "incoming.outlivedMs !== null",
+    before: 'this.#state = { name: "offered"',
+    when: "incoming.releasedMs !== null",
   },
   {
     name: "the audit of a snapshot spills",
@@ -101,7 +101,7 @@ export const SNAPSHOT_MARKS: readonly Mark[] = [
   {
     name: "a member refuses a snapshot to a healing node",
     file: "node/src/group/snapshot/healing-sender.ts",
-    before: 'this.#options.send(to, { kind: "done"',
+    before: 'this.#options.send(to, { kind: "declined"',
   },
   { name: "a store heals", file: "node/src/group/healing/healing.ts", before: "const tookMs = Math.round(" },
 ];

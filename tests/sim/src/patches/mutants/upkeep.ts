@@ -20,7 +20,7 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     rule: "R26",
     says: "a healed store is installed before the log has reached its index",
     file: "node/src/group/healing/healing.ts",
-    original: "else if (this.#options.raft.mayRestoreStore(given.index)) this.#install",
+    original: "else if (this.#options.raft.mayRestoreStore(base.index)) this.#install",
     replacement: "else this.#install",
   },
   {
