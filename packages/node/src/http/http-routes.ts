@@ -90,7 +90,7 @@ async function answer(
       const failure = failureOf(options);
       const warning = foreignWarning(options.formation.foreign.all);
       const added = { ...protocols.health(url.searchParams), ...(warning === null ? {} : { warning }) };
-      const refusal = options.formation.refusals.of(options.formation.record);
+      const { refusal } = options.formation;
       if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
       // A node that waits for its replacement must keep answering the leader, so a liveness probe must not restart it.
       else if (refusal?.isWaiting === true)

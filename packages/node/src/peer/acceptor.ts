@@ -21,7 +21,7 @@ import type { ClientOrigin, PackedFrame, PeerHello, PeerIdentity, PeerRefusalCod
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { Periodic } from "../pace/periodic.js";
 import { ConnectionGate, remoteOf } from "../net/connection-gate.js";
-import type { PeerRefusal } from "./formation/formation.js";
+import type { PeerRefusal } from "./formation/peer-refusals.js";
 import type { HostPort } from "../settings/host-port.js";
 import { createHttpServer } from "../net/http-server.js";
 import { listen } from "../net/listen.js";

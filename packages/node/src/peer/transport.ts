@@ -10,7 +10,7 @@ import {
 import type { Lane, LogFloor, PackedFrame, PeerHello, PeerIdentity } from "@raftkv/protocol";
 import { Watermarks } from "./watermarks.js";
 import type { TransportOptions } from "./transport-options.js";
-import type { PeerRefusal } from "./formation/formation.js";
+import type { PeerRefusal } from "./formation/peer-refusals.js";
 import { decodeRoomPing, encodeRoomPing } from "../base/room.js";
 import type { RoomReport } from "../base/room.js";
 import { OlderCopyError } from "../data-dir/older-copy.js";

@@ -125,9 +125,9 @@ describe("what a node knows of the members (R21, R25)", () => {
   it("a founder counts as kept out when it has refused a cluster, not when it has refused another founder", () => {
     const n1 = formation("n1", "init", ["n1", "n2"]);
     expect(n1.meet(formation("n2", "init").identity())?.code).to.equal("WRONG_CLUSTER");
-    expect(n1.refusals.of(n1.record)).to.equal(null);
+    expect(n1.refusal).to.equal(null);
     n1.meet(formed("n2", [member("n1", { serverId: n1.record.serverId }), member("n2"), member("n3")], 0));
-    expect(n1.refusals.of(n1.record)?.code).to.equal("WRONG_CLUSTER");
+    expect(n1.refusal?.code).to.equal("WRONG_CLUSTER");
   });
 
   /** A member that has joined, and knows the members as they stand at `index`. */

@@ -3,7 +3,8 @@ import { expect } from "chai";
 import { clusterIdOf } from "../../dist/data-dir/identity.js";
 import type { NodeRecord } from "../../dist/data-dir/identity.js";
 import { checkPeer, otherCluster } from "../../dist/peer/formation/check-peer.js";
-import type { Formation, PeerRefusal } from "../../dist/peer/formation/formation.js";
+import type { Formation } from "../../dist/peer/formation/formation.js";
+import type { PeerRefusal } from "../../dist/peer/formation/peer-refusals.js";
 import { Founding, hasSameFounders } from "../../dist/peer/formation/founding.js";
 import {
   hasMissedRemoval,

@@ -23,13 +23,13 @@ export class Callers {
     this.#onQuiet = onQuiet;
   }
 
-  get isQuiet(): boolean {
-    return this.#stepsLeft === 0 && this.names.length === 0;
+  get isListening(): boolean {
+    return this.#stepsLeft > 0;
   }
 
   /** The members of a calling cluster that still count. */
   get names(): string[] {
-    return this.#stepsLeft > 0 || this.#remembers() ? [...this.#names].sort() : [];
+    return this.isListening || this.#remembers() ? [...this.#names].sort() : [];
   }
 
   /** Starts the wait anew. */

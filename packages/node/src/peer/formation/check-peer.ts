@@ -1,9 +1,20 @@
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
-import type { Formation, PeerRefusal } from "./formation.js";
 import type { NodeRecord } from "../../data-dir/identity.js";
+import type { Callers } from "./callers.js";
+import type { PeerRefusal } from "./peer-refusals.js";
+import type { Roster } from "./roster.js";
 import { STILL_HELD } from "./founding-hold.js";
 import { lists } from "./member-lists.js";
 import { isEmptyWithAuto } from "./successors.js";
+
+/** The part of `Formation` that a peer's identity is checked against. */
+interface OwnState extends Roster {
+  readonly callers: Callers;
+  readonly logFormat: number;
+  readonly lostCluster: string | null;
+  readonly wantedClusterId: string | null;
+  readonly restoreCommand: string;
+}
 
 export const NOT_THEIRS: PeerRefusal = {
   code: "UNKNOWN_MEMBER",
@@ -11,7 +22,7 @@ export const NOT_THEIRS: PeerRefusal = {
 };
 
 /** Rejects a peer that does not belong to a cluster which this node, having none yet, may join (R31, R33, B10). */
-export function otherCluster(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
+export function otherCluster(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { callers, formed, hold, lostCluster, record, wantedClusterId } = formation;
   if (formed) return null;
   const refusal = (message: string): PeerRefusal => ({ code: "WRONG_CLUSTER", message });
@@ -43,7 +54,7 @@ export function otherCluster(formation: Formation, peer: PeerIdentity): PeerRefu
 }
 
 /** Returns the advice for an empty node whose `--cluster-file` exists. */
-export function afterLoss(clusterFile: string, { restoreCommand }: Formation): string {
+export function afterLoss(clusterFile: string, { restoreCommand }: OwnState): string {
   return (
     `start the members that have data. If none has any, stop the nodes and run \`${restoreCommand}\` for each. ` +
     `To begin an empty cluster instead, delete ${clusterFile} and the other nodes' such files, and restart the nodes`
@@ -56,7 +67,7 @@ export function clusterIn(refusal: string): string | null {
 }
 
 /** Checks a peer's identity against what this node knows (R25). Returns the reason to reject the peer, or null. */
-export function checkPeer(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
+export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { record } = formation;
   const known = formation.members.find((member) => member.name === peer.name);
   if (record.clusterId !== null && peer.clusterId !== null && record.clusterId !== peer.clusterId) {
@@ -134,7 +145,7 @@ function listOf(members: readonly PeerMember[]): string {
     .join(",");
 }
 
-function unknown(formation: Formation, peer: PeerIdentity): PeerRefusal | null {
+function unknown(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { record, members } = formation;
   // A joining node may not know all members, so it accepts any peer whose cluster lists it as a member.
   const expectsThis = peer.members.some(({ name }) => name === record.name);

@@ -1,5 +1,5 @@
 import { LOG_FORMAT_BASE } from "@raftkv/fsm";
-import type { PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
+import type { PeerIdentity } from "@raftkv/protocol";
 import { serverId } from "raft-ts";
 import type { Answered } from "../../group/members/view.js";
 import { restoreCommand } from "../../settings/backup-location.js";
@@ -16,15 +16,13 @@ import { ForeignMembers } from "./foreign-members.js";
 import { Founding, hasSameFounders } from "./founding.js";
 import { hasMissedRemoval, identityOf, lists } from "./member-lists.js";
 import { withPeer } from "./member-records.js";
+import type { PeerRefusal, Refused } from "./peer-refusals.js";
 import { Roster } from "./roster.js";
 import type { RosterContext } from "./roster.js";
 import { Successors, isEmptyWithAuto } from "./successors.js";
 import type { WhyNotReplaced } from "./successors.js";
-
-export interface PeerRefusal {
-  readonly code: PeerRefusalCode;
-  readonly message: string;
-}
+import { waitOf } from "./wait.js";
+import type { FormingFacts, Wait } from "./wait.js";
 
 export interface FormationContext extends RosterContext {
   /** The newest log format that this node supports. */
@@ -40,10 +38,15 @@ export interface FormationContext extends RosterContext {
  * Forms or joins a cluster through handshakes with peers (R25). Every node picks a random server id, and takes part in a
  * new cluster only after all other members have confirmed that they stored that id. A member whose disk was wiped
  * returns with a different id and is rejected, so it cannot vote twice in a term or forget an acknowledged entry.
+ *
+ * Every handshake ends in `meet`, which updates what this node knows. `waitOf` then decides whether the cluster forms.
  */
 export class Formation extends Roster {
   readonly foreign = new ForeignMembers();
-  /** With --auto, `Founding` remembers the callers. A restored node is meant to succeed their cluster. */
+  /**
+   * A silent caller keeps counting only for a plain founder. With --auto, `Founding` remembers the callers instead, and
+   * a restored node is meant to take their cluster's place.
+   */
   readonly callers: Callers = new Callers(
     () => this.#formWhenComplete(),
     () => this.#founding === null && !this.isJoining && this.record.restored === null,
@@ -107,6 +110,15 @@ export class Formation extends Roster {
       .filter(({ name }) => name !== this.record.name)
       .filter((member) => member.serverId === null || !this.#confirmedBy.has(member.name))
       .map((member) => member.name);
+  }
+
+  get wait(): Wait {
+    return waitOf(this.#facts());
+  }
+
+  /** The refusal that keeps this node out of its cluster, or null. */
+  get refusal(): Refused | null {
+    return this.refusals.of(this.record, this.wait);
   }
 
   get logFormat(): number {
@@ -201,20 +213,26 @@ export class Formation extends Roster {
     this.hold.met(peer);
     // The backup of a cluster that has formed with this node's confirmation is no reason to stay out of it.
     if (this.hold.reason !== null && peer.clusterId === clusterIdOf(this.record)) this.hold.reason = null;
-    const stranger = otherCluster(this, peer);
-    if (stranger === null) this.#adopt(peer, address);
+    const wrongCluster = otherCluster(this, peer);
+    if (wrongCluster === null) this.#adopt(peer, address);
     // An empty node welcomes the members of an existing cluster, so that their leader learns who answers here (R30).
-    if (stranger === null && this.#founding?.metCluster(this.record, peer) === true) {
+    if (wrongCluster === null && this.#founding?.metCluster(this.record, peer) === true) {
       this.refusals.welcomedCluster();
       return null;
     }
-    const refusal = stranger ?? this.#check(peer, address);
+    const refusal = wrongCluster ?? this.#check(peer, address);
     if (refusal !== null) {
       if (!this.formed && peer.clusterId !== null) this.refusals.refusedCluster(refusal);
       // The peer may have restarted with a different member list, which voids its earlier confirmation.
       if (this.serverIdOf(peer.name) === peer.serverId) this.#confirmedBy.delete(peer.name);
       return refusal;
     }
+    this.#accept(peer, address);
+    return null;
+  }
+
+  /** Records a peer that has passed the checks, and counts its confirmation if the cluster is still forming. */
+  #accept(peer: PeerIdentity, address: string | null): void {
     const { logFormat, quietMs = 0 } = peer;
     this.#abilities.set(peer.serverId, { logFormat, quietMs, isAuto: peer.auto !== undefined });
     if (address !== null) {
@@ -223,12 +241,10 @@ export class Formation extends Roster {
     }
     this.#remember(peer);
     this.#locate(peer, address);
-    if (this.formed) return null;
+    if (this.formed) return;
     if (this.#founding === null ? lists(peer, this.record) : hasSameFounders(this.record, peer))
       this.#confirmedBy.add(peer.name);
-    // Callers cannot stop a cluster that another founder has formed with this node's confirmation.
-    this.#formWhenComplete(peer.clusterId === clusterIdOf(this.record));
-    return null;
+    this.#formWhenComplete({ hasPeerFormed: peer.clusterId === clusterIdOf(this.record) });
   }
 
   /** Applies `checkPeer`, and then the rules of --auto for a peer that has no cluster. */
@@ -297,10 +313,26 @@ export class Formation extends Roster {
     if (this.#founding !== null && !this.formed && isComplete) this.#context.onIdentity();
   }
 
-  #formWhenComplete(hasBegun = false): void {
-    if (this.formed || this.isJoining || this.hold.reason !== null) return;
-    if (!hasBegun && !this.callers.isQuiet) return;
-    if (this.missing.length === 0 && this.#founding?.hasGivenUp(this.record) !== true) this.#form();
+  #facts(): FormingFacts {
+    return {
+      isFormed: this.formed,
+      holdReason: this.hold.reason,
+      holdSeesCluster: this.hold.seesCluster,
+      wantedClusterId: this.wantedClusterId,
+      lostCluster: this.lostCluster,
+      isJoining: this.isJoining,
+      isRestored: this.record.restored !== null,
+      callers: this.callers.names,
+      isListening: this.callers.isListening,
+      missing: this.missing,
+      isRoundGivenUp: this.#founding?.hasGivenUp(this.record) === true,
+    };
+  }
+
+  #formWhenComplete({ hasPeerFormed = false } = {}): void {
+    // Callers cannot stop a cluster that another founder has formed with this node's confirmation.
+    const overruled = hasPeerFormed ? { callers: [], isListening: false } : {};
+    if (waitOf({ ...this.#facts(), ...overruled }).kind === "nothing") this.#form();
   }
 
   #form(): void {

@@ -1,7 +1,7 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { clusterIdOf } from "../../data-dir/identity.js";
 import type { NodeRecord } from "../../data-dir/identity.js";
-import type { PeerRefusal } from "./formation.js";
+import type { PeerRefusal } from "./peer-refusals.js";
 import { lists } from "./member-lists.js";
 
 const STARTING_OVER: PeerRefusal = {

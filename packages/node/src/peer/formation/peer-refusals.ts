@@ -1,19 +1,29 @@
-import type { PeerIdentity } from "@raftkv/protocol";
+import type { PeerIdentity, PeerRefusalCode } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { NodeRecord } from "../../data-dir/identity.js";
 import { STILL_HELD } from "./founding-hold.js";
-import type { FoundingHold } from "./founding-hold.js";
+import type { Wait } from "./wait.js";
 
 /** A refused connection is dialled again within 1.5 s, so a refusal that has not been repeated by then is over. */
 const FRESH_MS = 3_000;
 /** A node with --auto counts as waiting for this long, because elections and new rounds of forming refuse it briefly. */
-const PATIENCE_MS = 5_000;
-/** No member has this name. */
+const GRACE_MS = 5_000;
+/** This node's own refusal of a cluster is kept under this name, which no member has. */
 const ITSELF = "";
 
-export interface Refused {
+/** This node's reason to reject a peer. */
+export interface PeerRefusal {
+  readonly code: PeerRefusalCode;
+  readonly message: string;
+}
+
+/** A peer's reason to reject this node. A newer peer may send a code that this version does not know. */
+interface Reason {
   readonly code: string;
   readonly message: string;
+}
+
+export interface Refused extends Reason {
   /** Whether the cluster is expected to accept this node without anybody's help. */
   readonly isWaiting: boolean;
 }
@@ -21,15 +31,13 @@ export interface Refused {
 /** Remembers the other members' recent refusals of this node, so that its probes can report them. */
 export class PeerRefusals {
   readonly #isAuto: boolean;
-  readonly #hold: FoundingHold;
-  readonly #refusals = new Map<string, Omit<Refused, "isWaiting"> & { readonly atMs: number }>();
+  readonly #refusals = new Map<string, Reason & { readonly atMs: number }>();
   /** The members that had no cluster at their last handshake. */
   readonly #empty = new Set<string>();
-  #patientUntilMs = 0;
+  #graceUntilMs = 0;
   #welcomedAtMs = -Infinity;
 
-  constructor(isAuto: boolean, hold: FoundingHold) {
-    this.#hold = hold;
+  constructor(isAuto: boolean) {
     this.#isAuto = isAuto;
   }
 
@@ -38,15 +46,15 @@ export class PeerRefusals {
     else this.#empty.delete(name);
   }
 
-  refusedBy(name: string, { code, message }: Omit<Refused, "isWaiting">): void {
+  refusedBy(name: string, { code, message }: Reason): void {
     const atMs = performance.now();
     const isPromising = code === "REPLACING" && !this.#refusesEveryCluster();
-    if (isPromising || this.#fresh().length === 0) this.#patientUntilMs = atMs + PATIENCE_MS;
+    if (isPromising || this.#fresh().length === 0) this.#graceUntilMs = atMs + GRACE_MS;
     this.#refusals.set(name, { code, message, atMs });
   }
 
   /** Notes that this node, which has no cluster yet, has itself refused a member of a cluster. */
-  refusedCluster(refusal: Omit<Refused, "isWaiting">): void {
+  refusedCluster(refusal: Reason): void {
     this.refusedBy(ITSELF, refusal);
   }
 
@@ -60,7 +68,7 @@ export class PeerRefusals {
   }
 
   /** Returns the refusal that keeps this node out of its cluster, or null. */
-  of(record: NodeRecord): Refused | null {
+  of(record: NodeRecord, wait: Wait): Refused | null {
     // A wiped peer has no say in who is a member, however many of them there are.
     if (record.clusterId !== null) for (const name of this.#empty) this.#refusals.delete(name);
     const refusals = this.#fresh().filter(({ code }) => this.#counts(code, record));
@@ -74,15 +82,12 @@ export class PeerRefusals {
       refusals[0];
     if (refusal === undefined) return null;
     // Founders refuse each other for as long as a restore takes, and a liveness probe must not make it start over (B11).
-    const isHeld = record.clusterId === null && this.#hold.reason !== null && !this.#hold.seesCluster;
-    const isWaiting =
-      isHeld ||
-      refusal.message.endsWith(STILL_HELD) ||
-      (this.#isAuto && performance.now() < this.#patientUntilMs);
+    const awaitsBackup = wait.kind === "backup" || refusal.message.endsWith(STILL_HELD);
+    const isWaiting = awaitsBackup || (this.#isAuto && performance.now() < this.#graceUntilMs);
     return { code: refusal.code, message: refusal.message, isWaiting };
   }
 
-  #fresh(): Omit<Refused, "isWaiting">[] {
+  #fresh(): Reason[] {
     return [...this.#refusals.values()].filter(({ atMs }) => performance.now() - atMs < FRESH_MS);
   }
 

@@ -38,7 +38,7 @@ export class Roster {
   #removed: ReadonlySet<string> = new Set();
 
   constructor(options: NodeOptions, record: NodeRecord, context: RosterContext) {
-    this.refusals = new PeerRefusals(options.auto === true, this.hold);
+    this.refusals = new PeerRefusals(options.auto === true);
     this.#dataDir = options.dataDir;
     this.#context = context;
     this.#record = record;

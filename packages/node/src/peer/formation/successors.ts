@@ -1,7 +1,7 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { MemberRecord } from "../../data-dir/identity.js";
-import type { PeerRefusal } from "./formation.js";
+import type { PeerRefusal } from "./peer-refusals.js";
 
 /** A refused address is dialled again within 1.5 s, so a server whose answer is older than this may be gone. */
 const FRESH_MS = 3_000;

@@ -18,8 +18,8 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     rule: "R31",
     says: "empty nodes form a cluster although one listed member has not answered",
     file: "node/src/peer/formation/formation.ts",
-    original: "this.missing.length === 0",
-    replacement: "this.missing.length <= (this.#founding === null ? 0 : 1)",
+    original: "...overruled }",
+    replacement: "...overruled, missing: this.missing.slice(this.#founding === null ? 0 : 1) }",
     tests: FORMING,
   },
   {

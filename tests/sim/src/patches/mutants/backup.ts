@@ -195,7 +195,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     mutantsIn("node/src/peer/formation/formation.ts")(
       "B10",
       "a held node that lists only itself forms a cluster",
-      ["this.isJoining || this.hold.reason !== null", "this.isJoining"],
+      ["...overruled }", "...overruled, holdReason: null }"],
     ),
     inHold("B11", "a silent member counts as empty", ["name !== own && !isHeard(name)", "false"]),
     inHold("B11", "a node restores although it has met a member of a cluster", [
