@@ -23,3 +23,4 @@ export { lacksChanges, tooEarly } from "./past/past.js";
 export { runUndo, stopsRevert } from "./past/undo.js";
 export type { SkipReason } from "./past/undo.js";
 export { TTL_MS_MAX } from "@raftkv/protocol";
+export { WORDING } from "@raftkv/protocol/internal";

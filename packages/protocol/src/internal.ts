@@ -4,3 +4,4 @@ export { byLoad, loadBetween, usageReply, usageRequest } from "./cluster/usage.j
 export type { ClientLoad, ClientLoads, UsageFigures, WireUsage } from "./cluster/usage.js";
 export type { UsageRequest } from "./request/request.js";
 export { OP_KINDS, opNamesOf } from "./op-kinds.js";
+export { WORDING } from "./wording.js";

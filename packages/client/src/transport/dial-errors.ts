@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { CLOSE_TRY_LATER, RaftKvError, isHangUp, tlsFaultOf, tlsFaultOfAnswer } from "@raftkv/protocol";
 import type { TlsFault } from "@raftkv/protocol";
+import { WORDING } from "@raftkv/protocol/internal";
 
 type HttpAnswer = Pick<IncomingMessage, "statusCode" | "statusMessage">;
 
@@ -75,7 +76,7 @@ export function dialErrorOf(error: Error, isSecure: boolean): RaftKvError {
 }
 
 export function closeErrorOf(code: number, reason: string): RaftKvError {
-  if (code === CLOSE_TRY_LATER && reason.includes("too many clients")) return new NoRoomError();
+  if (code === CLOSE_TRY_LATER && reason.includes(WORDING.tooManyClients)) return new NoRoomError();
   const message = `the connection was closed with ${code}${reason === "" ? "" : `: ${reason}`}`;
   return code === CLOSE_ABNORMAL ? new HangUpError(message) : new RaftKvError("UNAVAILABLE", message);
 }

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Registry } from "prom-client";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
+import { WORDING } from "@raftkv/protocol/internal";
 import type { Authority } from "../auth/authority.js";
 import { httpLogin, httpRefusal, httpSnapshotRefusal, httpStatusOf } from "../auth/http-guard.js";
 import { whyNotFormed, whyRefused } from "../peer/formation/why-not-formed.js";
@@ -273,7 +274,7 @@ async function snapshot(
   const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
   if (reason !== null || (options.serving()?.data ?? null) === null) {
     json(response, 503, {
-      error: reason ?? "this node holds no data: it is a witness, or does not serve yet",
+      error: reason ?? `this node holds no data: ${WORDING.witness}, or does not serve yet`,
     });
     return;
   }

@@ -16,6 +16,7 @@ import {
 import type { ClientOrigin, EncodedEvent, LeaderHint, PackedFrame, WireReply } from "@raftkv/protocol";
 import { WebSocket } from "ws";
 import { clearTimeout, setTimeout, type Timer } from "@raftkv/protocol/timers";
+import { WORDING } from "@raftkv/protocol/internal";
 import { clientLabel } from "../auth/client-label.js";
 import { loginOfOrigin } from "../auth/login.js";
 import type { Login } from "../auth/login.js";
@@ -312,7 +313,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       return;
     }
     if (!onGreeted(this)) {
-      this.#cut("there are too many clients", null, CLOSE_TRY_LATER);
+      this.#cut(`there are ${WORDING.tooManyClients}`, null, CLOSE_TRY_LATER);
       return;
     }
     this.label = clientLabel(hello.clientName, this.login.address);

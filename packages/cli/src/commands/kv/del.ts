@@ -45,7 +45,8 @@ async function remove(
       client.delete(keys, { previous: argv.prev, timeoutMs }),
     );
   } catch (error) {
-    if (!(error instanceof CliError) || !error.message.includes("rangeDeleteKeysMax")) throw error;
+    const { WORDING } = await import("@raftkv/client/internal");
+    if (!(error instanceof CliError) || !error.message.includes(WORDING.rangeDeleteLimit)) throw error;
     const advice = "nothing was deleted; add --in-steps to delete any number of keys, in several revisions";
     throw new CliError(error.code, error.exitCode, `${error.message}; ${advice}`);
   }

@@ -86,7 +86,9 @@ export async function run(
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const isBegun = done > 0 || error.code === "OUTCOME_UNKNOWN";
-    if (!isBegun && (error.code !== "COMPACTED" || !error.message.startsWith("revision"))) throw error;
+    const { WORDING } = await import("@raftkv/client/internal");
+    const isCompacted = error.code === "COMPACTED" && WORDING.compactedRevision.test(error.message);
+    if (!isBegun && !isCompacted) throw error;
     // A restored key may change before the command is continued, and must not hold up the rest. If no step is known to
     // have been applied, the undo can still be all or nothing (F14).
     const more = argv.partial || done > 0 ? ["--partial"] : [];
@@ -95,7 +97,7 @@ export async function run(
       ? `some keys may be reverted already, and ${again} reverts the rest`
       : "take the keys from a backup with `export --snapshot`, and use `import --if-absent`";
     const message = error.message.replace(
-      /^revision \d+ is compacted/,
+      WORDING.compactedRevision,
       "the state before the change is compacted",
     );
     throw new CliError(error.code, error.exitCode, `${message}; ${advice}`);

@@ -85,7 +85,8 @@ async function requestSnapshot(
   // A witness has no data, but passes the request on to a member that has.
   async function* routes(): AsyncGenerator<Route> {
     yield* endpoints;
-    if (!reasons.some((reason) => reason.includes("it is a witness"))) return;
+    const { WORDING } = await import("@raftkv/client/internal");
+    if (!reasons.some((reason) => reason.includes(WORDING.witness))) return;
     for (const { route, status } of await readNodeRows(endpoints, question))
       if (status?.witness === false) yield route;
   }

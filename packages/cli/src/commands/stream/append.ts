@@ -125,13 +125,14 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
     return appender;
   };
   const { first, next, records } = await withClient(context, cluster, appendAll, LONG_SESSION)
-    .catch((error: unknown) => {
+    .catch(async (error: unknown) => {
+      const { WORDING } = await import("@raftkv/client/internal");
       // A cluster with a low --max-ttl-ms rejects `LONG_SESSION`, so retry with the default session. That is safe,
       // because the rejection comes before any line is appended.
       const isTooLong =
         error instanceof CliError &&
         error.code === "INVALID_ARGUMENT" &&
-        error.message.includes("(ttlMsMax)");
+        error.message.includes(WORDING.ttlLimit);
       if (isTooLong) return withClient(context, cluster, appendAll);
       throw error;
     })

@@ -1,0 +1,32 @@
+import { expect } from "chai";
+import { failure } from "@raftkv/kit";
+import { simulate } from "@raftkv/kit/sim";
+import { WORDING } from "@raftkv/protocol/internal";
+import { STILL_HELD } from "../dist/peer/formation/founding-hold.js";
+
+describe("the wording that released versions match", () => {
+  it("is unchanged", () => {
+    expect(STILL_HELD).to.equal("founds no cluster before it has settled what its backup holds");
+    expect(WORDING).to.deep.equal({
+      tooManyClients: "too many clients",
+      witness: "it is a witness",
+      rangeDeleteLimit: "rangeDeleteKeysMax",
+      ttlLimit: "(ttlMsMax)",
+      compactedRevision: /^revision \d+ is compacted/,
+    });
+  });
+
+  it("is in the refusals of the state machine and the store", () =>
+    simulate({ nodes: 1, settings: { maxRangeDeleteKeys: 1, maxTtlMs: 600_000 } }, async (cluster) => {
+      const client = await cluster.connect();
+      const first = await client.put("k/1", "v");
+      const second = await client.put("k/2", "v");
+      await client.compact(second.revision);
+      const messageOf = async (call: Promise<unknown>) => (await failure(call)).message;
+      expect(await messageOf(client.delete({ prefix: "k/" }))).to.include(WORDING.rangeDeleteLimit);
+      expect(await messageOf(client.lease({ ttlSeconds: 601 }))).to.include(WORDING.ttlLimit);
+      expect(await messageOf(client.get("k/1", { revision: first.revision }))).to.match(
+        WORDING.compactedRevision,
+      );
+    }));
+});
