@@ -5,6 +5,7 @@ import { COMMANDS, loadNamed } from "./commands.js";
 import type { Action, Chosen, Context } from "./base/context.js";
 import { reportOf, usageError } from "./base/errors.js";
 import { EXIT, EXIT_MEANINGS } from "./base/exit-codes.js";
+import { groupCommands } from "./output/command-groups.js";
 import { Examples } from "./output/example-text.js";
 import { hideKeyOption, showKeyOption } from "./input/key-option.js";
 import { sayError } from "./output/output.js";
@@ -246,7 +247,8 @@ async function choose(given: readonly string[], context: Context): Promise<Actio
     if (error !== chosen) throw error;
   }
   if (failure !== null) throw usageError(showKeyOption(explain(failure, text, escaped)));
-  if (text !== "") context.out.write(`${showKeyOption(examples.putInto(text, helpColumns()))}\n`);
+  if (text !== "")
+    context.out.write(`${showKeyOption(examples.putInto(groupCommands(text), helpColumns()))}\n`);
   return chosen.action?.bind(null, context) ?? null;
 }
 

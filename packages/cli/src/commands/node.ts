@@ -29,7 +29,6 @@ const COMMON_SETTINGS: Readonly<Record<string, readonly (keyof RawNodeOptions)[]
     "dataDir",
     "auto",
     "clusterFile",
-    "init",
     "join",
     "initialCluster",
     "witness",
@@ -179,7 +178,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
               "variable, and the variable overrides the file. --help-all lists every setting.",
           )
           .example(
-            "$0 node start --name n1 --data-dir data/n1 --init --listen-client 127.0.0.1:7401 " +
+            "$0 node start --name n1 --data-dir data/n1 --auto --listen-client 127.0.0.1:7401 " +
               "--listen-peer 127.0.0.1:7501 --initial-cluster n1=127.0.0.1:7501",
             "create a single-node cluster",
           )

@@ -50,7 +50,8 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     )
     .command(
       "show <name>",
-      "show a queue's counts, its dead jobs with their errors, and its active jobs",
+      // `status` and `jobs` cover this command, so the help does not list it.
+      false,
       (command) =>
         named(command)
           .option("limit", textOption("the maximum number of dead jobs, and of active ones", "20"))
@@ -83,7 +84,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "give a dead job all its attempts again",
       (command) =>
         named(command)
-          .positional("id", { type: "string", describe: "the id that `queue show` prints" })
+          .positional("id", { type: "string", describe: "the id that `queue jobs` prints" })
           .option("all", flagOption("retry all dead jobs"))
           .example("$0 queue retry mail --all", "after the cause of the failures is fixed"),
       chosen.runs(retry),

@@ -66,6 +66,17 @@ describe("raftkv --help", () => {
       expect(out.toString()).to.contain(`raftkv ${command} `);
   });
 
+  it("groups the commands by task", async () => {
+    const help = String((await raftkv(["--help"])).out);
+    expect(help).to.match(/\n\nRecover:\n {2}raftkv backup .*\n {2}raftkv snapshot .*\n\nInspect:\n/);
+  });
+
+  it("leaves `queue show` out", async () => {
+    expect(String((await raftkv(["queue", "--help"])).out))
+      .to.contain("queue jobs")
+      .and.not.contain("queue show");
+  });
+
   it("is also `raftkv help`, and `--version` is a version", async () => {
     expect((await raftkv(["help"])).code).to.equal(0);
     expect((await raftkv(["help", "kv", "put"])).out.toString()).to.match(/^raftkv kv put <key> <value>\n/);

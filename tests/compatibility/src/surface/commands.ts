@@ -4,6 +4,9 @@ import { Facts } from "./facts.js";
 /** Matches an option in the help text: its names, and a description that may span several lines. */
 const OPTION = /^ {2}(?:(-\w), | {4})(--[\w-]+)(.*(?:\n {8,}.*)*)/gm;
 
+/** The subcommands that work although their command's help does not list them. */
+const UNLISTED: Readonly<Record<string, readonly string[]>> = { "raftkv queue": ["show"] };
+
 /** Records every command with its arguments, flags and choices, as shown by `--help`. */
 export async function commandFacts(build: Build): Promise<Facts> {
   const facts = new Facts();
@@ -12,7 +15,10 @@ export async function commandFacts(build: Build): Promise<Facts> {
     let help = await helpOf(build, command, "--help");
     if (help.includes("--help-all")) help = await helpOf(build, command, "--help-all");
     facts.add(command, flagsIn(help));
-    const list = /^Commands:\n(?<lines>(?: .*\n)+)/m.exec(help)?.groups?.["lines"] ?? "";
+    let list = help.split(/^(?:Options|Examples):$/m)[0] ?? "";
+    // A subcommand's own help begins with the line that the list would have.
+    for (const name of UNLISTED[command] ?? [])
+      list += `\n  ${(await helpOf(build, `${command} ${name}`, "--help")).split("\n")[0]}`;
     for (const [, name = "", usage = ""] of list.matchAll(
       new RegExp(`^ {2}${command} ([\\w-]+)((?: [<[][\\w.-]+[>\\]])*)`, "gm"),
     )) {
