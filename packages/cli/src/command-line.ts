@@ -91,7 +91,7 @@ async function buildParser(
 
 /** The boolean flags. `checkFlags` validates their values, because yargs would silently read `--json=yes` as false. */
 const FLAGS = new Set(
-  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls".split(
+  "json detach embed init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls".split(
     " ",
   ),
 );

@@ -27,6 +27,7 @@ import {
   setBackup,
 } from "../setup/backup.js";
 import { BACKUP_KEY, INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
+import { kubernetesInstall, kubernetesNamespace, kubernetesRenewal } from "../setup/kubernetes.js";
 import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "../setup/machines.js";
 import type { Machine } from "../setup/machines.js";
 import { refreshSetup } from "../setup/refresh.js";
@@ -50,6 +51,7 @@ interface Arguments {
   readonly backupKeyFile?: string | undefined;
   readonly restoreFrom?: string | undefined;
   readonly cluster?: string | undefined;
+  readonly embed?: boolean;
   readonly newCa?: boolean;
   readonly json: boolean;
 }
@@ -62,6 +64,7 @@ interface Job extends Target {
   readonly keyFile: string | null;
   /** The location and options that the members are restored with, as words for a shell. */
   readonly restore: string | null;
+  readonly isEmbedded: boolean;
   readonly isNewCa: boolean;
   /** The name of the command, and the setup directory, as they appear in the suggested commands. */
   readonly raftkv: string;
@@ -104,20 +107,38 @@ function backupNotes({ backupTo, raftkv, shown }: Job): string[] {
   ];
 }
 
-async function forCluster(job: Job): Promise<Outcome> {
-  const members = parseMachines(job.text);
-  const next = [
+/** An embedded node takes its settings from the program, so its machine needs only the certificates. */
+function copyCommand({ shown }: Job, { host, name }: Machine): string {
+  const target = host.includes(":") ? `[${host}]:` : `${host}:`;
+  return `scp ${shellWord(join(shown, "nodes", name))}/{ca,cert,key}.pem ${shellWord(target)}`;
+}
+
+function firstSteps(job: Job, members: readonly Machine[]): string[] {
+  if (job.isEmbedded)
+    return members.filter((member) => !isLocal(member)).map((member) => copyCommand(job, member));
+  const namespace = kubernetesNamespace(members);
+  // The manifests need a backup's location, and restore only from that one.
+  if (namespace !== null && job.backupTo !== null && job.restore === null)
+    return kubernetesInstall(job.shown, namespace);
+  return [
     ...members.map((member) => startCommand(job, member)),
     `export RAFTKV_CLIENT_DIR=${shellWord(join(job.directory, "clients", "root"))}`,
     ...(job.restore === null ? [`${job.raftkv} auth enable --create-root --timeout 1m`] : []),
   ];
+}
+
+async function forCluster(job: Job): Promise<Outcome> {
+  const members = parseMachines(job.text);
+  const next = firstSteps(job, members);
   const issued = await createSetup(
     job,
     members,
     job.extraHosts,
     job.backupTo === null ? null : newBackup(job.backupTo, job.keyFile),
   );
-  const notes = backupNotes(job);
+  const notes = job.isEmbedded
+    ? ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"]
+    : backupNotes(job);
   if (job.backupTo !== null && job.keyFile === null && holdsBackup(job.backupTo))
     notes.push(
       `${job.backupTo} holds a backup, which this new key does not open. To restore it, run setup with --restore-from and --backup-key-file. To change its cluster's CA, run \`${job.raftkv} setup renew --new-ca\` in the old directory`,
@@ -162,6 +183,8 @@ async function forRenewal(job: Job): Promise<Outcome> {
     issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
   // A node on this machine reads its certificate from the setup directory, so it needs no copy.
   const remote = members.filter((member) => isRenewed(member) && !isLocal(member));
+  if (!job.isNewCa && kubernetesNamespace(remote) !== null)
+    return { issued, members, next: [kubernetesRenewal(job.shown)] };
   const next = remote.map((member) => startCommand(job, member));
   if (!job.isNewCa) return { issued, members, next };
   for (const name of running) {
@@ -227,6 +250,8 @@ async function jobOf(context: Context, argv: Arguments, commandWords: number): P
   const urlOf = (text: string): string =>
     locationOf({ setting: "the backup's location", text: unescapeText(text) }, context);
   const backupTo = argv.backupTo === undefined ? null : urlOf(argv.backupTo);
+  if (argv.embed === true && backupTo !== null)
+    throw usageError("--embed takes no --backup-to: give embedNode the settings backupTo and backupKeyFile");
   const needsKey = (backupKeyFile ?? location) !== undefined;
   if (needsKey && backupTo === null)
     throw usageError(
@@ -250,6 +275,7 @@ async function jobOf(context: Context, argv: Arguments, commandWords: number): P
             urlOf(location),
             urlOf(location) !== backupTo,
           ),
+    isEmbedded: argv.embed === true,
     isNewCa: argv.newCa === true,
     raftkv: context.commandName ?? "raftkv",
     // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
@@ -352,6 +378,10 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         "NAME=HOST…\n\nWrites the settings and certificates of a new cluster.",
       )
         .option("extra-hosts", extraHostsOption)
+        .option("embed", {
+          ...flagOption("print the steps for nodes that a service runs with embedNode"),
+          global: false,
+        })
         .option("backup-to", {
           ...textOption(
             "back up continuously to s3://BUCKET/PREFIX, or to a directory that all members share",

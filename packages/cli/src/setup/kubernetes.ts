@@ -1,0 +1,35 @@
+// The commands that bring a setup directory to the manifests in contrib/kubernetes.
+import { join } from "node:path";
+import { shellWord } from "../output/shell-word.js";
+import { BACKUP_VARIABLES } from "./backup.js";
+import { BACKUP_KEY } from "./folders.js";
+import type { Machine } from "./machines.js";
+
+/** Returns the namespace if the only member is `members=SERVICE.NAMESPACE.svc`, the pods' shared certificate. */
+export function kubernetesNamespace([first, ...others]: readonly Machine[]): string | null {
+  if (first?.name !== "members" || others.length > 0) return null;
+  return /\.([\w-]+)\.svc(?:\.|$)/.exec(first.host)?.[1] ?? null;
+}
+
+function createCertificateSecret(directory: string): string {
+  const folder = shellWord(join(directory, "nodes", "members"));
+  return `kubectl create secret generic raftkv-members --from-file=${folder}/{ca,cert,key}.pem`;
+}
+
+export function kubernetesInstall(directory: string, namespace: string): string[] {
+  const path = (file: string): string => shellWord(join(directory, file));
+  return [
+    `kubectl create namespace ${namespace}`,
+    `kubectl config set-context --current --namespace ${namespace}`,
+    createCertificateSecret(directory),
+    `kubectl create secret generic raftkv-backup-key --from-file=${path(BACKUP_KEY)}`,
+    `kubectl create secret generic raftkv-backup-env --from-env-file=${path(BACKUP_VARIABLES)}`,
+    `kubectl create configmap raftkv --from-literal RAFTKV_BACKUP_TO="$(cat ${path("backup-to")})" --from-literal RAFTKV_AUTO_RESTORE=true`,
+    "kubectl apply --kustomize contrib/kubernetes",
+    "kubectl rollout status statefulset raftkv",
+  ];
+}
+
+export function kubernetesRenewal(directory: string): string {
+  return `${createCertificateSecret(directory)} --dry-run=client --output yaml | kubectl replace --filename -`;
+}

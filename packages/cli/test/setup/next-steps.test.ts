@@ -1,0 +1,38 @@
+import { readFileSync } from "node:fs";
+import { expect } from "chai";
+import { temporaryDirectory } from "@raftkv/kit";
+import { raftkv } from "../support/captured.js";
+
+async function nextSteps(line: string, cwd: string): Promise<string[]> {
+  const { code, err, out } = await raftkv([...line.split(" "), "--json"], { cwd });
+  expect(code, err).to.equal(0);
+  return (JSON.parse(String(out)) as { next: string[] }).next;
+}
+
+describe("the next steps of raftkv setup", () => {
+  it("are those of kubernetes.md for the certificate that pods share", async () => {
+    const page = readFileSync(new URL("../../../../docs/kubernetes.md", import.meta.url), "utf8");
+    const unwrapped = page.replaceAll(/\\\n +/g, "");
+    const cwd = temporaryDirectory();
+    const install = await nextSteps("setup members=raftkv.raftkv.svc --backup-to backups", cwd);
+    expect(unwrapped).to.contain(["```sh", ...install, "```"].join("\n"));
+    const renewal = await nextSteps("setup renew", cwd);
+    expect(unwrapped).to.contain(["raftkv setup renew", ...renewal, "```"].join("\n"));
+  });
+
+  it("only copy the certificates with --embed", async () => {
+    expect(await nextSteps("setup --embed a=a.test b=fd00::2 c=c.test", temporaryDirectory())).to.deep.equal([
+      "scp raftkv-setup/nodes/a/{ca,cert,key}.pem a.test:",
+      "scp raftkv-setup/nodes/b/{ca,cert,key}.pem '[fd00::2]:'",
+      "scp raftkv-setup/nodes/c/{ca,cert,key}.pem c.test:",
+    ]);
+  });
+
+  it("are refused for --embed with --backup-to, which an embedded node would not read", async () => {
+    const { code, err } = await raftkv("setup --embed a=a.test --backup-to b".split(" "), {
+      cwd: temporaryDirectory(),
+    });
+    expect(code).to.equal(2);
+    expect(err).to.contain("--embed takes no --backup-to");
+  });
+});
