@@ -1,7 +1,7 @@
 export type { PlacedPut } from "./memory/change-memory.js";
 export type { ChangeList, ChangesLimit } from "./read/change-list.js";
-export { levelTableBlocks, verifyStoreFiles } from "./check/level-files.js";
-export type { LevelBlock } from "./check/level-files.js";
+export { levelTableBlocks, verifyStoreFiles } from "./leveldb/level-files.js";
+export type { LevelBlock } from "./leveldb/level-files.js";
 export { CheckpointFormatError, peekCheckpoint } from "./checkpoint/checkpoint-file.js";
 export type { Checkpoint, SmallState } from "./checkpoint/checkpoint-file.js";
 export { EVERY_KEY, hashSmallState, hashWhole } from "./read/contents-hash.js";

@@ -2,7 +2,7 @@ import { crc32 } from "node:zlib";
 import { StoreCorruptError, shownKey } from "../bytes/errors.js";
 import { readUint32, writeUint32 } from "../bytes/uint32.js";
 import type { DatabaseBatch, DatabaseIterator, IteratorOptions, LevelDatabase } from "../disk/database.js";
-import { scanLevel } from "../disk/level-scan.js";
+import { scanLevel } from "../leveldb/level-scan.js";
 import { PACK_REVISIONS } from "../record/change-ref.js";
 import { ATTACHED, CHANGE, CHANGE_PREFIX_BYTES, userKeyOf, revisionOfChange } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";

@@ -1,6 +1,6 @@
 import { StoreOpenError } from "../bytes/errors.js";
 import { CopiedChanges } from "../check/copied-changes.js";
-import { verifyLevelFiles } from "../check/level-files.js";
+import { verifyLevelFiles } from "../leveldb/level-files.js";
 import { eachChange, isPack } from "../disk/change-packs.js";
 import { latestPath, levelOfLatestPath, openLevel } from "../disk/database.js";
 import type { Database, DatabaseBatch, Records } from "../disk/database.js";

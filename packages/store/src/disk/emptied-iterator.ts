@@ -1,5 +1,5 @@
 import type { IteratorOptions } from "./database.js";
-import type { SeekingIterator } from "./level-scan.js";
+import type { SeekingIterator } from "../leveldb/level-scan.js";
 
 /** Less than this is not worth another call. */
 const KEPT_BYTES_MAX = 16 * 1024;

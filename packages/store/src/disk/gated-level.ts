@@ -6,7 +6,7 @@ import { EMPTY_RANGE } from "../record/record-keys.js";
 import type { DatabaseBatch, IteratorOptions, LevelDatabase } from "./database.js";
 import { emptiedAtClose } from "./emptied-iterator.js";
 import { nodeFileSystem } from "./file-system.js";
-import type { SeekingIterator, SeekingLevel } from "./level-scan.js";
+import type { SeekingIterator, SeekingLevel } from "../leveldb/level-scan.js";
 
 /** A reopening waits this many pauses for the open iterators to end, and keeps the writes waiting meanwhile. */
 const PAUSES_MAX = 25;

@@ -5,11 +5,11 @@ import { StoreCorruptError, isError, messageOf } from "../bytes/errors.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import { nodeFileSystem } from "./file-system.js";
 import type { GatedLevel } from "./gated-level.js";
-import { LevelTables, manifestPath } from "./level-tables.js";
-import type { KeySpan, Runs } from "./level-tables.js";
+import { LevelTables, manifestPath } from "../leveldb/level-tables.js";
+import type { KeySpan, Runs } from "../leveldb/level-tables.js";
 import { TABLES_MIN, planTableMerges } from "./small-tables.js";
 import type { TableMerge } from "./small-tables.js";
-import { TableReads } from "./table-reads.js";
+import { TableReads } from "../leveldb/table-reads.js";
 
 const MIB = 1024 * 1024;
 /** The manifest and the text log may take this much, plus a multiple of what a new manifest would take. */

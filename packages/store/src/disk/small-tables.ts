@@ -1,6 +1,6 @@
-import type { LevelTable } from "../check/level-manifest.js";
-import { overlapping } from "./level-tables.js";
-import type { KeySpan, Runs } from "./level-tables.js";
+import type { LevelTable } from "../leveldb/level-manifest.js";
+import { overlapping } from "../leveldb/level-tables.js";
+import type { KeySpan, Runs } from "../leveldb/level-tables.js";
 
 /** Neighbours are merged if this many of them, together with the deeper tables in their range, fit in MERGE_BYTES_MAX. */
 export const TABLES_MIN = 16;

@@ -3,9 +3,9 @@ import { unsealed } from "../check/checked-level.js";
 import { ALL_CHANGES } from "../record/record-keys.js";
 import { getChange } from "./change-packs.js";
 import type { DatabaseOptions, Records } from "./database.js";
-import { LevelTables } from "./level-tables.js";
-import type { Runs } from "./level-tables.js";
-import { TableReads } from "./table-reads.js";
+import { LevelTables } from "../leveldb/level-tables.js";
+import type { Runs } from "../leveldb/level-tables.js";
+import { TableReads } from "../leveldb/table-reads.js";
 
 /** A smaller history is likely to stay in the kernel's cache, where LevelDB's mapped files are as fast. */
 const MAPPED_BYTES_MAX = 1024 * 1024 * 1024;

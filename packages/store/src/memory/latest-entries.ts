@@ -5,7 +5,8 @@ import { markValueElsewhere } from "../record/record.js";
 import { endBeforeStamp, markUnstamped } from "../record/stamp.js";
 import type { SlotCursor } from "./slot-cursor.js";
 import type { SortedSlots } from "./sorted-slots.js";
-import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
+import { writeVarint } from "../bytes/varint.js";
+import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom } from "../tables/entries.js";
 import type { EntrySource } from "../tables/entries.js";
 import type { Memtable } from "./memtable.js";
 

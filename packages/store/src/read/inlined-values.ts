@@ -3,7 +3,8 @@ import type { ValueRef } from "../memory/key-value-list.js";
 import type { RangeSource } from "./range-values.js";
 import { RecordHeader, markValueInline } from "../record/record.js";
 import { LATEST_PREFIX_BYTES } from "../record/record-keys.js";
-import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom, writeVarint } from "../tables/entries.js";
+import { writeVarint } from "../bytes/varint.js";
+import { EntryOffsets, LENGTHS_BYTES_MAX, copyBytes, withRoom } from "../tables/entries.js";
 import type { EntryFiller } from "../tables/merge-tables.js";
 
 /** Copies values from the history into the sorted tables during a merge, so that later scans need not look them up. */

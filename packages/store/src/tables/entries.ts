@@ -1,3 +1,4 @@
+import { writeVarint } from "../bytes/varint.js";
 import { compareKeys } from "./key-order.js";
 
 /**
@@ -62,17 +63,6 @@ function readRest(bytes: Buffer, from: number, first: number): number {
   }
   restEnd = at;
   return Number.MAX_SAFE_INTEGER;
-}
-
-export function writeVarint(target: Buffer, at: number, number: number): number {
-  let rest = number;
-  let to = at;
-  while (rest >= 0x80) {
-    target[to++] = (rest & 0x7f) | 0x80;
-    rest >>>= 7;
-  }
-  target[to++] = rest;
-  return to;
 }
 
 /** Copies source[from, to) to offset `at` of a different buffer. */

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { openLevel } from "../../dist/disk/database.js";
 import type { DatabaseIterator, LevelDatabase } from "../../dist/disk/database.js";
-import { scanLevel } from "../../dist/disk/level-scan.js";
+import { scanLevel } from "../../dist/leveldb/level-scan.js";
 import { storeOptions } from "../../dist/options.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { withSeeds } from "../support/random.js";

@@ -12,27 +12,27 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
   ),
   ...noticedBy(
     "disk/level-scan",
-    mutant("S18", "a scan misses what a failed flush has left in LevelDB's log", "disk/level-scan.ts", [
+    mutant("S18", "a scan misses what a failed flush has left in LevelDB's log", "leveldb/level-scan.ts", [
       "log))) === 0",
       "log))) >= 0",
     ]),
-    mutant("S18", "a scan prefers a key's older entry", "disk/level-block.ts", [
+    mutant("S18", "a scan prefers a key's older entry", "leveldb/level-block.ts", [
       "this.sequence >",
       "this.sequence <",
     ]),
-    mutant("S18", "a scan takes level 0 for one run", "disk/level-tables.ts", [
+    mutant("S18", "a scan takes level 0 for one run", "leveldb/level-tables.ts", [
       "...newest.map((table) => [table]),",
       "newest,",
     ]),
-    mutant("S18", "a scan reads tables that were made after its moment", "disk/level-tables.ts", [
+    mutant("S18", "a scan reads tables that were made after its moment", "leveldb/level-tables.ts", [
       "Math.min(file.bytes, bytesMax)",
       "Math.max(file.bytes, Math.min(0, bytesMax))",
     ]),
-    mutant("S18", "a scan reads the tables of one key in the wrong order", "disk/level-tables.ts", [
+    mutant("S18", "a scan reads the tables of one key in the wrong order", "leveldb/level-tables.ts", [
       "other.firstSequence - one.firstSequence",
       "one.firstSequence - other.firstSequence",
     ]),
-    mutant("S18", "LevelDB repeats the last record of a scan that has given up", "disk/level-scan.ts", [
+    mutant("S18", "LevelDB repeats the last record of a scan that has given up", "leveldb/level-scan.ts", [
       "Buffer.alloc(1)",
       "Buffer.alloc(0)",
     ]),

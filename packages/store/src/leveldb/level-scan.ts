@@ -1,12 +1,12 @@
 // LevelDB's binding takes three microseconds to hand over a record, which was two thirds of a snapshot's cost.
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
-import { LevelManifest, levelTableName } from "../check/level-manifest.js";
+import { LevelManifest, levelTableName } from "./level-manifest.js";
 import { EMPTY_RANGE } from "../record/record-keys.js";
 import { copyBytes } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
-import type { DatabaseIterator, IteratorOptions, LevelDatabase } from "./database.js";
-import { nodeFileSystem } from "./file-system.js";
+import type { DatabaseIterator, IteratorOptions, LevelDatabase } from "../disk/database.js";
+import { nodeFileSystem } from "../disk/file-system.js";
 import { LevelRun } from "./level-run.js";
 import { manifestPath, readManifest, runsOf } from "./level-tables.js";
 

@@ -2,10 +2,10 @@
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { nextTurn } from "../bytes/turns.js";
-import { LevelManifest, manifestName } from "../check/level-manifest.js";
-import type { LevelTable } from "../check/level-manifest.js";
+import { LevelManifest, manifestName } from "./level-manifest.js";
+import type { LevelTable } from "./level-manifest.js";
 import { compareKeys } from "../tables/key-order.js";
-import { nodeFileSystem } from "./file-system.js";
+import { nodeFileSystem } from "../disk/file-system.js";
 
 /** Parsing this much of the manifest takes a few milliseconds (C5). */
 const STEP_BYTES = 256 * 1024;

@@ -1,18 +1,13 @@
 import { VarintReader } from "../bytes/varint.js";
-import { FOOTER_BYTES, MAGIC, TRAILER_BYTES, UNCOMPRESSED } from "../check/level-files.js";
-import { nodeFileSystem } from "./file-system.js";
-import type { ReadableFile } from "./file-system.js";
+import { FOOTER_BYTES, TRAILER_BYTES, UNCOMPRESSED, parseFooter, readHandle } from "./level-footer.js";
+import type { BlockHandle } from "./level-footer.js";
+import { nodeFileSystem } from "../disk/file-system.js";
+import type { ReadableFile } from "../disk/file-system.js";
 import { BlockEntry, entriesEnd } from "./level-block.js";
 
 const READ_BYTES = 1024 * 1024;
 /** Each run holds a read in memory, so larger blocks are left to LevelDB, which maps them. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
-
-/** A block is at [from, to) in its table, and its trailer follows. */
-interface BlockHandle {
-  readonly from: number;
-  readonly to: number;
-}
 
 /** A cursor over LevelDB tables that do not overlap. It throws at anything that it does not expect. */
 export class LevelRun {
@@ -82,22 +77,16 @@ async function withFile<Result>(
 async function readIndex(file: ReadableFile): Promise<BlockHandle[]> {
   const footer = Buffer.alloc(FOOTER_BYTES);
   await file.read(footer, file.bytes - FOOTER_BYTES);
-  if (footer.readBigUInt64LE(FOOTER_BYTES - 8) !== MAGIC) throw new RangeError("a table without a footer");
+  const indexHandle = parseFooter(footer)?.index;
+  if (indexHandle === undefined) throw new RangeError("a table without a footer");
+  const [index] = (await readBlocks(file, [indexHandle])) as [Buffer];
   const reader = new VarintReader();
-  const nextHandle = (): BlockHandle => {
-    const from = reader.next();
-    return { from, to: from + reader.next() };
-  };
-  reader.open(footer, 0);
-  // The footer begins with the offset and the length of another block.
-  reader.skip(2);
-  const [index = footer] = await readBlocks(file, [nextHandle()]);
   const [entry, end] = [new BlockEntry(), entriesEnd(index)];
   const handles: BlockHandle[] = [];
   for (let at = 0, from = 0; at !== end; at = entry.valueTo) {
     entry.read(index, at);
     reader.open(index, entry.valueFrom);
-    const handle = nextHandle();
+    const handle = readHandle(reader);
     if (handle.from !== from) throw new RangeError("a gap between two blocks");
     from = handle.to + TRAILER_BYTES;
     handles.push(handle);

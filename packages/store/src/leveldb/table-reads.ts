@@ -2,9 +2,9 @@ import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { Scratch } from "../bytes/scratch.js";
 import { VarintReader } from "../bytes/varint.js";
-import { FOOTER_BYTES, UNCOMPRESSED } from "../check/level-files.js";
-import { levelTableName } from "../check/level-manifest.js";
-import type { LevelTable } from "../check/level-manifest.js";
+import { FOOTER_BYTES, UNCOMPRESSED, parseFooter } from "./level-footer.js";
+import { levelTableName } from "./level-manifest.js";
+import type { LevelTable } from "./level-manifest.js";
 import { BlockEntry } from "./level-block.js";
 import { overlapping } from "./level-tables.js";
 import type { Runs } from "./level-tables.js";
@@ -52,11 +52,10 @@ export class TableReads {
   }
 
   #readIndex(table: LevelTable): Buffer {
-    const reader = this.#reader;
-    reader.open(this.#read(table, table.bytes - FOOTER_BYTES, FOOTER_BYTES), 0);
-    // The footer begins with the offset and the length of another block.
-    reader.skip(2);
-    const read = this.#readBlock(table, reader.next(), reader.next());
+    const footer = parseFooter(this.#read(table, table.bytes - FOOTER_BYTES, FOOTER_BYTES));
+    if (footer === null) throw new RangeError("a table without a footer");
+    const { from, to } = footer.index;
+    const read = this.#readBlock(table, from, to - from);
     const index = Buffer.allocUnsafeSlow(read.length).fill(read);
     this.#indexes.set(table.number, index);
     this.#indexBytes += index.length;

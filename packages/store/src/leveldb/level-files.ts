@@ -5,13 +5,10 @@ import { VarintReader } from "../bytes/varint.js";
 import { readCheckpoint } from "../checkpoint/checkpoint-file.js";
 import { nodeFileSystem } from "../disk/file-system.js";
 import { databasePath } from "../disk/generations.js";
+import { FOOTER_BYTES, TRAILER_BYTES, UNCOMPRESSED, parseFooter, readHandle } from "./level-footer.js";
+import type { BlockHandle } from "./level-footer.js";
 import { LevelManifest, levelChecksum, levelTableName, manifestName } from "./level-manifest.js";
 
-export const FOOTER_BYTES = 48;
-export const MAGIC = 0xdb4775248b80fb57n;
-/** Each block is followed by its compression type (1 byte) and a checksum of block and type (4 bytes). */
-export const TRAILER_BYTES = 5;
-export const UNCOMPRESSED = 0;
 /** These error codes mean that a file is missing or unreadable. Other errors do not indicate corruption. */
 const LOST = new Set(["ENOENT", "EIO"]);
 
@@ -56,12 +53,11 @@ export async function verifyLevelFiles(location: string, onBlocks: (blocks: numb
  */
 export function levelTableBlocks(table: Buffer, file: string): LevelBlock[] {
   const footer = table.length - FOOTER_BYTES;
-  if (footer < 0 || table.readBigUInt64LE(table.length - 8) !== MAGIC)
-    throw new StoreCorruptError(file, "the footer of a table", "other bytes");
+  const handles = parseFooter(table);
+  if (handles === null) throw new StoreCorruptError(file, "the footer of a table", "other bytes");
   const reader = new VarintReader();
-  const named = (kind: LevelBlock["kind"]): LevelBlock => {
-    const from = reader.next();
-    const to = from + reader.next() + TRAILER_BYTES;
+  const verified = (kind: LevelBlock["kind"], handle: BlockHandle): LevelBlock => {
+    const [from, to] = [handle.from, handle.to + TRAILER_BYTES];
     if (to <= footer && levelChecksum(table.subarray(from, to - 4)) === table.readUInt32LE(to - 4))
       return { kind, from, to };
     throw new StoreCorruptError(file, `the ${kind} block at byte ${from} with its checksum`, "other bytes");
@@ -77,12 +73,12 @@ export function levelTableBlocks(table: Buffer, file: string): LevelBlock[] {
       const keyBytes = reader.next();
       reader.skip(1);
       reader.at += keyBytes;
-      blocks.push(named(kind));
+      blocks.push(verified(kind, readHandle(reader)));
     }
     return blocks;
   };
-  reader.open(table, footer);
-  const [metaindex, index] = [named("metaindex"), named("index")];
+  const metaindex = verified("metaindex", handles.metaindex);
+  const index = verified("index", handles.index);
   return [
     ...listedIn(index, "data"),
     ...listedIn(metaindex, "filter"),

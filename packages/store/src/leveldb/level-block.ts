@@ -1,5 +1,5 @@
 import { VarintReader } from "../bytes/varint.js";
-import { KEY_SUFFIX_BYTES, sequenceAt } from "../check/level-manifest.js";
+import { KEY_SUFFIX_BYTES, sequenceAt } from "./level-manifest.js";
 import { copyBytes, withRoom } from "../tables/entries.js";
 import { compareKeys } from "../tables/key-order.js";
 
