@@ -1,6 +1,6 @@
 import type { Random } from "../../random.js";
-import { Heap } from "./heap.js";
-import type { Timed } from "./heap.js";
+import { Heap } from "../../heap.js";
+import type { Timed } from "../../heap.js";
 import type { Machine } from "./machine.js";
 import type { World } from "./world.js";
 

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import { Random } from "../../random.js";
 import { Bucket } from "./bucket.js";
-import { Heap } from "./heap.js";
-import type { Timed } from "./heap.js";
+import { Heap } from "../../heap.js";
+import type { Timed } from "../../heap.js";
 import { Network } from "./network.js";
 import type { Process } from "./process.js";
 
