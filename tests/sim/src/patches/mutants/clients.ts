@@ -1,6 +1,7 @@
 import { mutant } from "@raftkv/kit";
 import type { Mutant } from "@raftkv/kit";
 
+const CANDIDATE = "client/src/recipes/candidate.ts";
 const DISPATCHER = "client/src/requests/dispatcher.ts";
 const FINDER = "client/src/transport/leader-finder.ts";
 const MIRROR = "client/src/mirror/mirror.ts";
@@ -60,12 +61,17 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     "client/src/requests/lease-keeper.ts",
     ["this.#answered(leases, sentAt,", "this.#answered(leases, performance.now(),"],
   ),
-  mutant(
-    "F5",
-    "a waiter takes the lock when the waiter before it gives up",
-    "client/src/recipes/candidate.ts",
-    ["      signal.throwIfAborted();\n", "      return signal.throwIfAborted();\n"],
-  ),
+  mutant("F5", "a waiter takes the lock when the waiter before it gives up", CANDIDATE, [
+    "      signal.throwIfAborted();\n",
+    "      return signal.throwIfAborted();\n",
+  ]),
+  {
+    ...mutant("C22", "a view without the candidate's own entry grants the lock", CANDIDATE, [
+      "at < 0 || ",
+      "",
+    ]),
+    tests: ["packages/client/test/recipes/round-trips.sim.test.ts"],
+  },
   mutant("C1", "a short deadline waits for the timer of a longer one", "client/src/requests/timeouts.ts", [
     "if (item.dueAt < this.#armedFor)",
     "if (this.#timer === null)",

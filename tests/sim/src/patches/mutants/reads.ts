@@ -64,6 +64,13 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "if (confirmed < round.number) return;",
     "if (confirmed < round.number - 1) return;",
   ]),
+  {
+    ...mutant("R18", "the answer to one round confirms those that overlap it", READ_INDEX, [
+      "number: leaderReads.lastRound,",
+      "number: leaderReads.rounds[0]?.number ?? leaderReads.lastRound,",
+    ]),
+    tests: ["packages/client/test/overlapping-reads.sim.test.ts"],
+  },
   mutant("R18", "a leader confirms a read without hearing from a majority", READ_INDEX, [
     "progress.get(voter)?.readRoundAcked ?? 0",
     "leaderReads.lastRound",
