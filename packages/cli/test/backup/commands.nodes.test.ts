@@ -12,15 +12,18 @@ const linesOf = (text: string): Record<string, unknown>[] =>
     .trim()
     .split("\n")
     .map((line) => JSON.parse(line) as Record<string, unknown>);
+/** Returns the entries of an export as "key=value". */
 const valuesOf = (text: string): string[] =>
   linesOf(text).flatMap(({ key, value }) => (typeof key === "string" ? [`${key}=${value as string}`] : []));
 
-describe("the continuous backup", () => {
+describe("the commands on a continuous backup", () => {
   let place: ReturnType<typeof backupPlace>;
   let cluster: Awaited<ReturnType<typeof startCluster>>;
   let client: Client;
+  // The revision just before the prefix "orders/" is deleted, and the revision of that deletion.
   let [before, deleted] = [0, 0];
 
+  // Writes two orders, deletes them and writes a third. After the compaction, only the backup has the first two.
   beforeEach(async () => {
     place = backupPlace();
     cluster = await startCluster({ nodes: 1, settings: place.settings });
@@ -49,7 +52,7 @@ describe("the continuous backup", () => {
     return valuesOf(out);
   };
 
-  it("lists its period without a key, also by the cluster's own folder", async () => {
+  it("`backup list` shows the restorable period without a key, for the location or a cluster's folder", async () => {
     const { clusterId } = await cluster.status("n1");
     for (const location of [place.location, join(place.location, clusterId ?? "")]) {
       const { code, out } = await raftkv(["backup", "list", location]);
@@ -58,7 +61,7 @@ describe("the continuous backup", () => {
     }
   });
 
-  it("names who deleted keys after the cluster has forgotten it, and brings them back from just before", async () => {
+  it("`backup changes` names who deleted keys, and `export --snapshot` reads the state just before", async () => {
     const found = await place.run(
       "backup",
       "changes",
@@ -81,7 +84,7 @@ describe("the continuous backup", () => {
     expect(await exported(place.location)).to.deep.equal(["orders/3=jam"]);
   });
 
-  it("fetches an ordinary snapshot, whose export equals the cluster's", async () => {
+  it("`backup fetch` writes an ordinary snapshot, whose export equals the cluster's", async () => {
     const fetched = await place.run("backup", "fetch", place.location, "shop.snap");
     expect(fetched.out).to.contain(`--bump-revision ${100_000_000_000 - deleted - 1} --mark-compacted`);
     const inspected = linesOf((await place.run("snapshot", "inspect", "shop.snap", "--json")).out);
@@ -97,7 +100,7 @@ describe("the continuous backup", () => {
     expect((await place.run("backup", "fetch", place.location, "shop.snap")).err).to.contain("FILE_EXISTS");
   });
 
-  it("names the points that it has for one that it lacks", async () => {
+  it("`backup fetch` fails with BACKUP_GAP for a point outside the backup, and names the period it has", async () => {
     for (const point of [
       ["--revision", "1000"],
       ["--at", "2020-01-01"],
@@ -110,7 +113,7 @@ describe("the continuous backup", () => {
     }
   });
 
-  it("restores members one by one, which form one cluster above every revision so far (B9)", async () => {
+  it("`snapshot restore` on each member gives one cluster, whose revisions exceed all earlier ones (B9)", async () => {
     await cluster.stop("n1");
     let highest = deleted + 1;
     for (const point of [["--revision", `${before}`], ["--revision", `${before}`], []]) {
@@ -137,11 +140,11 @@ describe("the continuous backup", () => {
     }
   });
 
-  it("takes an earlier cluster only when told to, if a later one lacks the point", async () => {
+  it("an older cluster's backup is used only with --cluster, even if the newest one lacks the point", async () => {
     await cluster.stop("n1");
     const [old = ""] = readdirSync(place.location);
     const nowMs = Date.now();
-    /** Leaves only a name in a later cluster's folder, as a listing sees it. */
+    /** Fakes a newer cluster's backup with one empty object of this kind, since a listing reads only names. */
     const later = (kind: string): void => {
       mkdirSync(join(place.location, "f".repeat(32), kind), { recursive: true });
       const name = `0000000000000099-99-100000000000-${nowMs + 50_000}-1-00000000`;
@@ -164,7 +167,7 @@ describe("the continuous backup", () => {
     ]);
   });
 
-  it("keeps keys, values and its own key out of the location and the status", async () => {
+  it("the backup holds no keys or values in plain text, and neither it nor the status holds its key", async () => {
     const stored = place
       .objects()
       .map((path) => readFileSync(path, "latin1"))
@@ -173,7 +176,7 @@ describe("the continuous backup", () => {
     expect(JSON.stringify(await cluster.status("n1"))).not.to.contain(place.key);
   });
 
-  it("refuses a wrong key, and reads with an older one on a later line, however the file is saved", async () => {
+  it("`backup verify` refuses a wrong key, and finds the right one on any line of a UTF-8 or UTF-16 file", async () => {
     const other = "ab".repeat(32);
     writeFileSync(place.keyFile, other);
     const wrong = await place.run("backup", "verify", place.location);
@@ -190,7 +193,7 @@ describe("the continuous backup", () => {
       expect([code, err.includes(place.key.slice(1))], err).to.deep.equal([2, false]);
   });
 
-  it("serves on while its location is gone, says so, and then catches up without a gap", async () => {
+  it("a node keeps serving while the location is missing, reports it, and then catches up without a gap", async () => {
     renameSync(place.location, `${place.location}-away`);
     await client.put("meanwhile", "v");
     await until("the status names the cause", async () => {
@@ -202,7 +205,7 @@ describe("the continuous backup", () => {
     expect(await place.run("backup", "verify", place.location, "--all")).to.include({ code: 0 });
   });
 
-  it("begins anew in a location that was emptied", async () => {
+  it("a node starts a new backup when the location has been emptied", async () => {
     rmSync(place.location, { recursive: true });
     mkdirSync(place.location);
     await until(
@@ -212,7 +215,7 @@ describe("the continuous backup", () => {
     expect(await exported(place.location)).to.deep.equal(["orders/3=jam"]);
   });
 
-  it("is tried by node start --check, which leaves nothing there", async () => {
+  it("`node start --check` checks the backup settings, and leaves nothing in the location", async () => {
     const check = (...more: string[]) =>
       place.run(
         "node",

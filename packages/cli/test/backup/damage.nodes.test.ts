@@ -5,15 +5,17 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { backupPlace, shipped } from "../support/backed-up.js";
 
+/** The output of `backup verify --json`. */
 interface Verdict {
   readonly problems: readonly { readonly code: string; readonly message: string }[];
   readonly last: { readonly revision: number } | null;
   readonly compared: number;
 }
 
+/** Returns the log index with which an object's name begins. */
 const indexOf = (path: string): number => Number.parseInt(basename(path), 10);
 
-describe("a damaged backup", () => {
+describe("raftkv backup verify and export --snapshot, on a damaged backup", () => {
   let place: ReturnType<typeof backupPlace>;
   let lastRevision = 0;
   /** The value of the only key at each revision. */
@@ -51,6 +53,7 @@ describe("a damaged backup", () => {
     return { code, ...(JSON.parse(out) as Verdict) };
   }
 
+  /** Reads the key from the backup at `point`. Returns null if the export fails because of damage or a gap. */
   async function valueAt(...point: string[]): Promise<string | null> {
     const { code, err, out } = await place.run("export", "--snapshot", place.location, "k", ...point);
     if (code === 0) return /"value":"([^"]*)"/.exec(out)?.[1] ?? "";
@@ -59,7 +62,11 @@ describe("a damaged backup", () => {
     return null;
   }
 
-  /** Checks that the harm is noticed, that the printed moment can be restored, and that no restore is short of its aim. */
+  /**
+   * Overwrites the objects in `harm` (null deletes one), and puts them back at the end. Checks that `verify` reports
+   * `code`, that the revision which it calls restorable is so, and that an export of the latest state either fails or
+   * is complete.
+   */
   async function withHarm(harm: ReadonlyMap<string, Buffer | null>, code: string): Promise<void> {
     const intact = [...harm.keys()].map((path) => [path, readFileSync(path)] as const);
     const what = [...harm.keys()].join();
@@ -84,13 +91,13 @@ describe("a damaged backup", () => {
     }
   }
 
-  it("is told from an intact one, whose replay has the hash of the later snapshot (B8)", async () => {
+  it("verify passes an intact backup, whose replay has the hash of the later snapshot (B8)", async () => {
     expect(await verify()).to.deep.include({ code: 0, problems: [], compared: 1 });
     for (const [revision, value] of values)
       expect(await valueAt("--revision", `${revision}`)).to.equal(value);
   });
 
-  it("shows a flipped bit in any object", async () => {
+  it("verify detects a flipped bit in any object", async () => {
     const random = new Random(seed());
     for (const path of place.objects()) {
       const bytes = readFileSync(path);
@@ -100,7 +107,7 @@ describe("a damaged backup", () => {
     }
   });
 
-  it("shows any object that is cut short", async () => {
+  it("verify detects any truncated object", async () => {
     const random = new Random(seed());
     for (const path of place.objects()) {
       const bytes = readFileSync(path);
@@ -108,7 +115,7 @@ describe("a damaged backup", () => {
     }
   });
 
-  it("shows two objects that were swapped", async () => {
+  it("verify detects two objects that were swapped", async () => {
     const paths = place.objects();
     for (const [at, path] of paths.slice(1).entries()) {
       const other = paths[at] ?? "";
@@ -122,7 +129,7 @@ describe("a damaged backup", () => {
     }
   });
 
-  it("shows a missing part, and a missing log object before the last (B2)", async () => {
+  it("verify detects a missing snapshot part, and a missing log object before the last (B2)", async () => {
     for (const path of place.objects("parts")) await withHarm(new Map([[path, null]]), "BACKUP_DAMAGED");
     // The next object repeats one entry, so an object that adds only one can be spared.
     const isNeeded = (path: string): boolean => indexOf(path) - Number(basename(path).split("-")[1]) > 1;
@@ -131,7 +138,7 @@ describe("a damaged backup", () => {
     for (const path of needed) await withHarm(new Map([[path, null]]), "BACKUP_GAP");
   });
 
-  it("is restored to its end from the older snapshot, if only the newer one is damaged", async () => {
+  it("export replays from the older snapshot to the end, if only the newer snapshot is damaged", async () => {
     const [, part = ""] = place.objects("parts").sort((a, b) => indexOf(a) - indexOf(b));
     const intact = readFileSync(part);
     writeFileSync(part, "");

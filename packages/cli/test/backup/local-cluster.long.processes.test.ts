@@ -5,8 +5,9 @@ import { backupPlace } from "../support/backed-up.js";
 import { raftkv } from "../support/captured.js";
 
 describe("raftkv cluster start", () => {
-  it("remembers its backup until RAFTKV_BACKUP_TO is empty", async () => {
+  it("keeps the backup settings across restarts, until RAFTKV_BACKUP_TO is set to the empty string", async () => {
     const { cwd, run, settings } = backupPlace();
+    /** Starts the cluster, waits until the stderr of `status` matches `wanted`, and stops the cluster. */
     const serve = async (env: Record<string, string>, wanted: RegExp, ...more: string[]): Promise<void> => {
       try {
         expect((await raftkv(["cluster", "start", "--detach", ...more], { cwd, env })).code).to.equal(0);

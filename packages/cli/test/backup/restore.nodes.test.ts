@@ -1,3 +1,5 @@
+// Each test starts with a running one-node cluster, whose setup directory is "shop". Some tests add "staging", a second
+// cluster that is restored from shop's backup and is thus a copy of it.
 import {
   cpSync,
   mkdirSync,
@@ -18,7 +20,7 @@ import { PATIENTLY, raftkv } from "../support/captured.js";
 describe("the backup of a cluster from `raftkv setup`", () => {
   let place: ReturnType<typeof backupPlace>;
   const config = (dir: string): string => join(place.cwd, dir, "nodes/n1/raftkv.yaml");
-  /** No variable names a key. */
+  /** Runs a command without RAFTKV_BACKUP_KEY_FILE. Returns "EXIT CODE: " followed by stderr and stdout. */
   const run = async (...args: string[]) => {
     const env = { RAFTKV_CLIENT_DIR: join(place.cwd, "shop/clients/root") };
     const { code, err, out } = await raftkv(args, { cwd: place.cwd, env });
@@ -62,7 +64,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     rmSync(place.cwd, { recursive: true, force: true });
   });
 
-  it("is verified with the key of the variable, the settings or the setup directory, unless it is stale", async () => {
+  it("`backup verify` takes the key from a variable, --config or the setup folder, and checks --max-age", async () => {
     expect(await run("status", PATIENTLY)).to.match(/^0: backup: .*, back to .*; verified \d.*\nNAME/);
     await node.close();
     expect((await place.run("backup", "verify", place.location)).code).to.equal(0);
@@ -73,7 +75,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     expect(await run("backup", "list", place.location)).to.match(/^1: .*without all parts/);
   });
 
-  it("is not replayed for a running node, and a copy is not taken for it unasked (B15)", async () => {
+  it("`backup restore` refuses a running node, and needs --cluster once the location has a copy (B15)", async () => {
     expect(await restore("shop")).to.match(/^\d+: error: n1 is running/);
     const { clusterId, members } = await node.status();
     await node.close();
@@ -93,7 +95,8 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     const wrong = ["--restore-from", place.location, "--backup-key-file", "wrong.key"];
     writeFileSync(join(place.cwd, "wrong.key"), "5a".repeat(32));
     expect(await setup("odd", ...wrong, "--cluster", clusterId ?? "")).to.match(/^2: .*BACKUP_KEY/);
-    // A node with a location of its own is filled as with 0.4.0, even at an address that the source once had.
+    // A node that backs up to another location is restored with only a warning, as 0.4.0 allowed, even if its address
+    // once belonged to the cluster in the backup.
     writeFileSync(
       config("shop"),
       readFileSync(config("shop"), "utf8").replace(/^backup-to:.*/m, "backup-to: /other"),
@@ -101,7 +104,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     expect(await restore("shop")).to.match(/^0: warning: cluster/);
   });
 
-  it("is replaced unasked only by an ancestor, from any location or file (B15)", async () => {
+  it("`backup restore` replaces a node's data without --cluster only from an ancestor cluster (B15)", async () => {
     await node.close();
     const backupTo = join(place.cwd, "elsewhere");
     mkdirSync(backupTo);
@@ -124,7 +127,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     );
   });
 
-  it("is not accepted in a missing location, and needs only a new key once that is accepted", async () => {
+  it("`backup accept` refuses a missing location; after it accepts a new key, the old key is not needed", async () => {
     await node.close();
     node = await start("shop", { backupTo: join(place.cwd, "typo") });
     await until("the location fails", async () => (await node.status()).backup?.failure ?? null);
@@ -144,7 +147,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     expect(await run("backup", "verify", place.location)).to.match(/^2: .*BACKUP_KEY/);
   });
 
-  it("keeps the certificate of a node that runs from its folder, until the clients trust a new CA", async () => {
+  it("`setup renew --new-ca` keeps the certificate of a running node, and prints how to switch it later", async () => {
     const read = (file: string): string => readFileSync(join(place.cwd, "shop", file), "utf8").trim();
     const [cert, ca] = [read("nodes/n1/cert.pem"), read("ca/ca.pem")];
     const printed = await run("setup", "renew", "--new-ca", "--dir", "shop");
@@ -158,14 +161,14 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     expect(await run("status", PATIENTLY)).to.match(/^0: /);
   });
 
-  it("needs no variables with a role, whatever else the location says", async () => {
+  it("`setup backup` asks for no backup.env if the URL has credentials=role among its parameters", async () => {
     const url = "s3://bucket/shop?endpoint=http://localhost:1&credentials=role&addressing=host";
     expect(await run("setup", "backup", url, "--dir", "shop"))
       .to.match(/^0: /)
       .and.not.contain("backup.env");
   });
 
-  it("is not given a new key in silence", async () => {
+  it("`setup` and `backup restore` warn or refuse when a key differs from the backup's", async () => {
     expect(await setup("new")).to.contain("which this new key does not open");
     const { err } = await place.run("backup", "restore", place.location, "--config", config("new"));
     expect(err).to.contain("n1 will encrypt with the key in");
@@ -181,7 +184,7 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     );
   });
 
-  it("keeps its key and settings under a new CA, and ends only by `backup accept`", async () => {
+  it("`setup renew --new-ca` keeps the backup's key and settings; dropping them needs `backup accept`", async () => {
     await node.close();
     const files = [
       "backup.key",

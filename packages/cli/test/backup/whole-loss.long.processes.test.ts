@@ -73,6 +73,7 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
       return Math.max(...rows.map(({ backup }) => backup?.revision ?? 0));
     };
 
+    // Set up a cluster with a user, a stream and a job.
     await run("setup", ...NAMES.map((name, at) => `${name}=127.0.0.1:${ports[2 * at]}:${ports[2 * at + 1]}`));
     for (const name of NAMES) start(name);
     await run("auth", "enable", "--create-root", PATIENTLY);
@@ -85,6 +86,7 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     await root.queue("mail").add({ to: "ann" });
     for (let at = 0; at < BALLAST_VALUES; at += 1) await root.put(`ballast/${at}`, randomBytes(100_000));
 
+    // Write until the cluster is ahead of its backup. Then kill all nodes and delete their data.
     const ann = await open(ANN);
     const acknowledged: { readonly key: string; readonly revision: number; readonly atMs: number }[] = [];
     let token = 0;
@@ -115,6 +117,7 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     // One machine is lost whole, so it does not remember its cluster either.
     rmSync(join(folder("n3"), "state/cluster.json"));
 
+    // The nodes restore themselves. Each is killed at another stage of its restore, and started again.
     const soon = { RAFTKV_BACKUP_EVERY_MS: "200" };
     const killedAt = { n1: /: 0% replayed/, n2: /[5-9]0% replayed/, n3: /revisions go on at/ };
     await Promise.all(
@@ -125,10 +128,12 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
       }),
     );
 
+    // The logs must name only two cluster ids: the lost cluster's and the new one's.
     const formed = started.flatMap(
       (node) => node.output().match(/(?<="clusterId":")\w+(?=.*has formed)/g) ?? [],
     );
     expect(new Set(formed).size).to.equal(2);
+    // Only the last writes may be lost, and none that the backup was known to have.
     const [newRoot, newAnn] = [await open(), await open(ANN)];
     const kept = new Set<string>();
     for await (const { key: name } of newAnn.range({ prefix: "orders/" })) kept.add(name);

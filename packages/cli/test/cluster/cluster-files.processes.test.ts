@@ -28,8 +28,8 @@ const NODE = {
   created: false,
 };
 
-describe("what can be typed when a cluster has started", () => {
-  it("is about nodes that run: one that was removed would be missed for ever", () => {
+describe("nextSteps", () => {
+  it("suggests commands and endpoints only for nodes that are running", () => {
     const stream = new PassThrough();
     const context = { out: stream, err: stream, input: stream, env: {}, cwd: "/", commandName: "raftkv" };
     const nodes = [
@@ -42,16 +42,16 @@ describe("what can be typed when a cluster has started", () => {
   });
 });
 
-describe("the cluster file", () => {
+describe("cluster.json", () => {
   const directory = temporaryDirectory();
 
-  it("comes back as it was written", () => {
+  it("readCluster returns what writeCluster wrote", () => {
     const state = { nodes: [NODE, { ...NODE, name: "n2", pid: 4711, created: true }], stopRequested: true };
     writeCluster(directory(), state);
     expect(readCluster(directory())).to.deep.equal(state);
   });
 
-  it("is on the disk before it takes its name, so that none is empty when power was lost", function () {
+  it("writeCluster syncs the file before renaming it, so a power loss cannot leave it empty", function () {
     const trace = join(directory(), "trace");
     const source = new URL("../../dist/cluster-dir/directory.js", import.meta.url).href;
     const script = `import { writeCluster } from ${JSON.stringify(source)};
@@ -70,7 +70,7 @@ describe("the cluster file", () => {
     expect(at(/\brename\w*\(.*cluster\.json\.\d+\.tmp/)).to.be.greaterThan(synced);
   });
 
-  it("is null where there is none", () => {
+  it("readCluster returns null if there is no file", () => {
     expect(readCluster(directory())).to.equal(null);
   });
 
@@ -94,7 +94,7 @@ describe("the cluster file", () => {
     });
   }
 
-  it("is found from a folder below it, and the nearest one counts", () => {
+  it("findCluster searches upwards, and returns the nearest cluster", () => {
     const inner = join(directory(), "a", "b");
     mkdirSync(join(directory(), ".raftkv"), { recursive: true });
     mkdirSync(join(inner, "c"), { recursive: true });
@@ -106,7 +106,7 @@ describe("the cluster file", () => {
     expect(findCluster(join(inner, "c"))).to.equal(join(inner, ".raftkv"));
   });
 
-  it("loses no change when many commands change it at once", async () => {
+  it("updateCluster loses no change when it is called concurrently", async () => {
     const nodes = Array.from({ length: 9 }, (_, index) => ({ ...NODE, name: `n${index + 1}` }));
     writeCluster(directory(), { nodes, stopRequested: false });
     await Promise.all(
@@ -119,7 +119,7 @@ describe("the cluster file", () => {
     );
   });
 
-  it("is changed by one at a time, however many find the file of one that died", async () => {
+  it("withClusterLock admits one caller at a time, even if all find a dead process's lock file", async () => {
     const gone = spawn(process.execPath, ["-e", ""]);
     await new Promise((resolve) => gone.once("exit", resolve));
     let inside = 0;
@@ -138,7 +138,7 @@ describe("the cluster file", () => {
     expect(readdirSync(directory())).to.deep.equal([]);
   });
 
-  it("is not judged by the pid in the lock's file: the kernel has the lock as long as its process lives", async () => {
+  it("withClusterLock waits while another process has the lock, and gets it when that one is killed", async () => {
     const script = `import { withClusterLock } from ${JSON.stringify(new URL("../../dist/cluster-dir/lock.js", import.meta.url).href)};
       await withClusterLock(process.argv[1], async () => { console.log("held"); await new Promise(() => setInterval(() => {}, 1000)); });`;
     const args = ["--input-type=module", "-e", script, directory()];
@@ -148,7 +148,7 @@ describe("the cluster file", () => {
     const waiting = withClusterLock(directory(), () => {
       isIn = true;
     });
-    // Several tries of the one that waits.
+    // Gives the waiting call time for several attempts.
     for (let turn = 0; turn < 5; turn++) await new Promise((resolve) => setTimeout(resolve, 20));
     expect(isIn).to.equal(false);
     holder.kill("SIGKILL");
@@ -156,7 +156,7 @@ describe("the cluster file", () => {
     expect(isIn).to.equal(true);
   });
 
-  it("is not changed by `cluster start` with other numbers than it was made with", async () => {
+  it("`cluster start` refuses another node count or other ports, and leaves the file unchanged", async () => {
     mkdirSync(join(directory(), ".raftkv"));
     writeCluster(join(directory(), ".raftkv"), { nodes: [NODE], stopRequested: false });
     const before = readFileSync(join(directory(), ".raftkv", "cluster.json"), "utf8");
@@ -173,10 +173,10 @@ describe("the cluster file", () => {
   });
 });
 
-describe("pids", () => {
+describe("nodeProcessState", () => {
   const directory = temporaryDirectory();
 
-  it("of other programs are not taken for a node, so that none of them is killed", async () => {
+  it("treats a pid that belongs to another program as gone, so that no command kills that program", async () => {
     expect(isAlive(process.pid)).to.equal(true);
     expect(nodeProcessState(process.pid, directory())).to.equal("gone");
     mkdirSync(join(directory(), ".raftkv"));
@@ -195,7 +195,7 @@ describe("pids", () => {
     expect([stopped.code, stopped.out.toString()]).to.deep.equal([0, "nothing was running\n"]);
   });
 
-  it("of a node are told by its data directory, to the last letter", async () => {
+  it("recognizes a node by its exact --data-dir argument", async () => {
     // Stands in for a node: only its arguments count.
     const script = "process.stdout.write('up'); setInterval(() => undefined, 1000)";
     const args = ["-e", script, "--", "node", "start", "--data-dir", "/tmp/x/n1", "--name", "n1"];
@@ -211,8 +211,8 @@ describe("pids", () => {
   });
 });
 
-describe("ports", () => {
-  it("that are in use are named with their holder", async function () {
+describe("port checks", () => {
+  it("requireFreePorts names each port that is in use, and the process that holds it", async function () {
     const server = createServer();
     const [port = 0] = await freePorts(1);
     await new Promise<void>((resolve) => server.listen(port, "127.0.0.1", resolve));
@@ -244,7 +244,7 @@ describe("ports", () => {
     expect(await listenFault(parts)).to.equal(null);
   });
 
-  it("that are free come in a row, and none of those to avoid", async () => {
+  it("findFreePorts returns the first of a run of consecutive free ports", async () => {
     const first = await findFreePorts("127.0.0.1", 5, new Set());
     for (let port = first; port < first + 5; port++)
       expect(await listenFault({ host: "127.0.0.1", port })).to.equal(null);

@@ -6,7 +6,7 @@ import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";
 
-describe("a cluster in the foreground", () => {
+describe("raftkv cluster start, as a process", () => {
   let here: ClusterFolder;
   beforeEach(() => {
     here = new ClusterFolder();
@@ -16,7 +16,7 @@ describe("a cluster in the foreground", () => {
   const start = (options: string, env: Readonly<Record<string, string>> = {}): CommandProcess =>
     startCommand(`cluster start ${options} ${FREE_PORTS}`.split(" "), here.cwd, env);
 
-  it("tells of a node that dies and of one that comes back, and stops them all, once, however often it is told", async () => {
+  it("reports a node that dies or comes back, and stops all nodes once on repeated SIGINT", async () => {
     const command = start("--nodes 2");
     await command.printed(/Ctrl-C stops it/);
     expect(await here.runningNames()).to.deep.equal(["n1", "n2"]);
@@ -31,8 +31,8 @@ describe("a cluster in the foreground", () => {
     expect(await here.runningNames()).to.deep.equal([]);
   });
 
-  it("is stopped where it is not up yet, and then does not end as if it were", async () => {
-    // It elects no leader, however late the signal comes.
+  it("stops its nodes and exits with 143 if SIGTERM arrives before the cluster is up", async () => {
+    // With this election timeout the cluster has no leader yet, however late the signal comes.
     const command = start("--detach", { RAFTKV_ELECTION_TIMEOUT_MS: "600000" });
     await command.printed(/starting 3 nodes/);
     command.child.kill("SIGTERM");
@@ -41,7 +41,7 @@ describe("a cluster in the foreground", () => {
     expect(await here.runningNames()).to.deep.equal([]);
   });
 
-  it("stops its nodes when its directory is removed under them, and ends with an error", async () => {
+  it("stops its nodes and fails with CLUSTER_LOST when cluster.json is removed", async () => {
     const command = start("--nodes 2");
     await command.printed(/Ctrl-C stops it/);
     const pids = here.nodes().map(({ pid }) => pid ?? 0);
@@ -52,7 +52,7 @@ describe("a cluster in the foreground", () => {
     expect(pids.filter(isAlive)).to.deep.equal([]);
   });
 
-  it("ends with 0 when it is stopped from elsewhere", async () => {
+  it("exits with 0 when another command runs `cluster stop`", async () => {
     const command = start("--nodes 1", { FSM_SYNC_MODE: " NoSync " });
     await command.printed(/Ctrl-C stops it/);
     await here.must("cluster stop");

@@ -4,14 +4,14 @@ import { expect } from "chai";
 import { lastProgress, exitReason } from "../../dist/cluster/last-words.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-/** The module that writes a node's lines, which its package does not export: reader and writer must agree. */
+/** The node's log formatter, which its package does not export. Using it checks that reader and writer agree. */
 const LINE_FORMAT = new URL("../../../node/dist/log-lines/line-format.js", import.meta.url).href;
 
-describe("the last words of a node", () => {
+describe("exitReason", () => {
   const directory = temporaryDirectory();
   const path = (): string => join(directory(), "node.log");
 
-  it("are those of its last start alone", () => {
+  it("reads only what the node has logged since its last start", () => {
     writeFileSync(path(), "error: of an earlier start (OLD)\n");
     const from = statSync(path()).size;
     expect(exitReason(path(), from)).to.equal(null);
@@ -19,7 +19,7 @@ describe("the last words of a node", () => {
     expect(exitReason(path(), from)).to.equal("the disk is full (ENOSPC)");
   });
 
-  it("are its last error in one line, also when a stack or other lines follow", () => {
+  it("returns the last error as one line, even if a stack trace or other lines follow", () => {
     const fatal = JSON.stringify({ level: 60, msg: "this node stops: torn" });
     writeFileSync(path(), `{"level":30,"msg":"listening"}\n${fatal}\n{"level":30,"msg":"stopped"}\n`);
     expect(exitReason(path(), 0)).to.equal("this node stops: torn");
@@ -27,17 +27,17 @@ describe("the last words of a node", () => {
     expect(exitReason(path(), 0)).to.equal("Error: a bug");
   });
 
-  it("are its last line when none is an error, and nothing without a log", () => {
+  it("returns the last line if none is an error, and null if there is no log file", () => {
     writeFileSync(path(), "node: bad option: --nope\n\n");
     expect(exitReason(path(), 0)).to.equal("node: bad option: --nope");
     expect(exitReason(join(directory(), "none"), 0)).to.equal(null);
   });
 });
 
-describe("the progress of a node that opens its log", () => {
+describe("lastProgress", () => {
   const directory = temporaryDirectory();
 
-  it("is the last that it said of it since its last start", () => {
+  it("returns the last progress message that the node has logged since its last start", () => {
     const path = join(directory(), "node.log");
     const line = (segments: number): string =>
       `${JSON.stringify({ level: 30, opening: "log", segments, msg: `read ${segments} of 9` })}\n`;
@@ -53,7 +53,7 @@ describe("the progress of a node that opens its log", () => {
   });
 });
 
-describe("the log of a node in the style text", () => {
+describe("a node's log in the text style", () => {
   const directory = temporaryDirectory();
   const path = (): string => join(directory(), "node.log");
   let log: (level: number, msg: string, fields?: object) => void;
@@ -67,7 +67,7 @@ describe("the log of a node in the style text", () => {
       appendFileSync(path(), format(JSON.stringify({ level, ...head, ...fields, msg })));
   });
 
-  it("gives its last error, without time and fields, or else its last line", () => {
+  it("exitReason returns the last error without time and fields, or else the last line", () => {
     log(40, "the disk fills up", { freeBytes: 7 });
     expect(exitReason(path(), 0)).to.equal("the disk fills up");
     log(50, "a: b");
@@ -78,7 +78,7 @@ describe("the log of a node in the style text", () => {
     expect(exitReason(path(), 0)).to.equal("this node stops: torn");
   });
 
-  it("gives how far the node is, whatever other lines say", () => {
+  it("lastProgress returns the last line with an `opening` field, and ignores lines that only quote one", () => {
     log(30, "read 2 of 9", { opening: "log", segments: 2 });
     log(40, 'refused\topening="log"');
     log(40, "refused", { origin: 'opening="log"' });

@@ -5,11 +5,11 @@ import { tuning, withLogStyle } from "../../dist/cluster/node-environment.js";
 const ALLOCATOR = "glibc.malloc.mmap_threshold=1048576:glibc.malloc.trim_threshold=262144";
 
 describe("The environment of a node's process", () => {
-  it("has what the C library reads as it begins, beside what was there", () => {
+  it("tuning adds GLIBC_TUNABLES to the existing variables", () => {
     expect(tuning({ PATH: "/bin" }).env).to.deep.equal({ PATH: "/bin", GLIBC_TUNABLES: ALLOCATOR });
   });
 
-  it("leaves the last word to the user", () => {
+  it("tuning lets the user's GLIBC_TUNABLES and NODE_OPTIONS take precedence", () => {
     const own = { GLIBC_TUNABLES: "glibc.malloc.hugetlb=0" };
     expect(tuning(own).env).to.deep.equal({
       GLIBC_TUNABLES: `${ALLOCATOR}:glibc.malloc.hugetlb=0`,
@@ -17,7 +17,7 @@ describe("The environment of a node's process", () => {
     expect(tuning({ NODE_OPTIONS: "--max_semi_space_size=64" }).options).to.deep.equal(["--v8-pool-size=1"]);
   });
 
-  it("asks for readable log lines only where a person reads them and has chosen no style", () => {
+  it("withLogStyle selects text only if a person reads the log and no style was chosen", () => {
     const env = { RAFTKV_CONFIG: "n.yaml" };
     expect(withLogStyle(env, { logStyle: "auto" }, "person")).to.deep.equal({
       ...env,
@@ -27,7 +27,7 @@ describe("The environment of a node's process", () => {
     expect(withLogStyle(env, { logStyle: "json" }, "person")).to.deep.equal(env);
   });
 
-  it("is the same in the systemd unit, for Node.js 20", () => {
+  it("the systemd unit repeats the tuning, for Node.js 20", () => {
     const text = readFileSync(
       new URL("../../../../contrib/systemd/raftkv@.service", import.meta.url),
       "utf8",

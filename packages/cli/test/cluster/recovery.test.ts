@@ -12,10 +12,10 @@ import { temporaryDirectory } from "../support/temporary.js";
 
 /** Steps that a node takes before it serves. */
 const STEPS = 20;
-/** Much less than they take: only one that stands still reaches it. */
+/** The time limit is far shorter than the steps take, so the wait succeeds only if progress renews the limit. */
 const LIMIT_MS = 1;
 
-describe("nodes that recover as their cluster starts", () => {
+describe("waitUntilServing", () => {
   const directory = temporaryDirectory();
   const { signal } = new AbortController();
   const nodes: FakeNode[] = [];
@@ -23,7 +23,10 @@ describe("nodes that recover as their cluster starts", () => {
     for (const node of nodes.splice(0)) await node.close();
   });
 
-  /** A node that answers as it is told to, in place of one that was started; `isReady` is asked whenever that is asked of it. */
+  /**
+   * Starts a fake node and returns its endpoint. The node drops each connection while `status` returns null, and
+   * answers /ready according to `isReady`.
+   */
   const answering = async (status: () => object | null, isReady: () => boolean): Promise<string> => {
     const node = await fakeNode((request, response) => {
       const answer = status();
@@ -35,7 +38,7 @@ describe("nodes that recover as their cluster starts", () => {
     return node.endpoint;
   };
 
-  /** @param ended of each node, and asked at every look. */
+  /** Describes a cluster with one node for each endpoint. Every poll calls `ended` to ask if a node has exited. */
   const clusterOf = (
     clients: readonly string[],
     ended: (name: string) => ReturnType<StartedNode["ended"]> = () => null,
@@ -60,21 +63,21 @@ describe("nodes that recover as their cluster starts", () => {
     return { directory: directory(), state, resumed: true, started, tls: null, servesEtcd: true };
   };
 
-  const says = (name: string, segments: number): void => {
+  const logProgress = (name: string, segments: number): void => {
     const path = nodeLogPath(directory(), name);
     mkdirSync(dirname(path), { recursive: true });
     const msg = `read ${segments} of ${STEPS} segments of the log`;
     appendFileSync(path, `${JSON.stringify({ level: 30, opening: "log", segments, msg })}\n`);
   };
 
-  it("are waited for as long as they read more of their logs", async () => {
+  it("keeps waiting while a node reports progress in reading its log", async () => {
     let segments = 0;
     const client = await answering(
       () => (segments < STEPS ? null : statusOf()),
       () => true,
     );
     const cluster = clusterOf([client], (name) => {
-      if (segments < STEPS) says(name, (segments += 1));
+      if (segments < STEPS) logProgress(name, (segments += 1));
       return null;
     });
     const told: string[] = [];
@@ -83,7 +86,7 @@ describe("nodes that recover as their cluster starts", () => {
     expect(told[0]).to.match(/^recovering: n1 read \d+ of 20 segments of the log$/);
   });
 
-  it("are waited for as long as they apply more of them", async () => {
+  it("keeps waiting while a node's applied index advances", async () => {
     let appliedIndex = 0;
     const client = await answering(
       () => statusOf({ appliedIndex: (appliedIndex += 1), lastIndex: 2 * STEPS }),
@@ -103,8 +106,9 @@ describe("nodes that recover as their cluster starts", () => {
       ["n2", "n3"].map((name) => ({ name, serverId: `new ${name}` })),
     ],
   ] as const) {
-    it(`are waited for until they have ended, when they ${how} and do not know it yet`, async () => {
+    it(`waits for the exit of nodes that ${how} but do not know it yet`, async () => {
       const members = [{ name: "n1", serverId: "s1" }, ...others];
+      // After this many requests, each node exits with 77, the exit code of a removed member.
       const looksLeft = new Map([
         ["n2", 3],
         ["n3", 6],
@@ -129,7 +133,7 @@ describe("nodes that recover as their cluster starts", () => {
     });
   }
 
-  it("are given up when none of them comes further", async () => {
+  it("fails with START_FAILED when no node makes progress", async () => {
     const client = await answering(statusOf, () => false);
     const waiting = waitUntilServing(clusterOf([client]), { limitMs: LIMIT_MS, signal });
     const failure: unknown = await waiting.catch((error: unknown) => error);
@@ -138,17 +142,17 @@ describe("nodes that recover as their cluster starts", () => {
     expect(message).to.contain("no leader is serving, and no node made progress within 1ms; their logs are ");
   });
 
-  it("do not hold up a cluster that serves without them, which says so", async () => {
+  it("returns once a majority serves, and names the node that is still reading its log", async () => {
     const serving = await answering(statusOf, () => true);
     const cluster = clusterOf([serving, serving, await deadEndpoint()]);
-    says("n3", 5);
+    logProgress("n3", 5);
     expect(await waitUntilServing(cluster, { limitMs: PATIENCE_MS, signal })).to.equal(
       "still starting: n3 read 5 of 20 segments of the log",
     );
     expect(readCluster(directory())?.nodes.map(({ created }) => created)).to.deep.equal([true, true, true]);
   });
 
-  it("do not hold up a cluster that serves either when they hang, however much it applies", async () => {
+  it("does not count the progress of serving nodes while it waits for a node that hangs", async () => {
     let appliedIndex = 0;
     const serving = await answering(
       () => statusOf({ appliedIndex: (appliedIndex += 1), lastIndex: appliedIndex }),

@@ -5,7 +5,7 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { writeCluster } from "../../dist/cluster-dir/directory.js";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
-/** Leaves what `cluster start`, a put and `cluster stop` leave, without the three processes that this would take. */
+/** Creates the files that `cluster start`, a put and `cluster stop` would leave, without starting processes. */
 async function makeStoppedCluster(here: ClusterFolder): Promise<void> {
   const made = await startCluster();
   try {
@@ -29,7 +29,7 @@ describe("a cluster of real processes that was stopped", () => {
   before(() => makeStoppedCluster((here = new ClusterFolder())));
   after(() => here.close());
 
-  it("resumes with its ports and its data, in the mode that it is told (FSM_SYNC_MODE)", async () => {
+  it("resumes with its ports and its data, in the mode that FSM_SYNC_MODE gives", async () => {
     const before = here.nodes().map(({ client }) => client);
     const { err } = await here.must("cluster start --detach", { env: { FSM_SYNC_MODE: " SYNC " } });
     expect(err).to.contain("resuming 3 nodes");
@@ -39,7 +39,7 @@ describe("a cluster of real processes that was stopped", () => {
     expect((await here.rows()).map(({ mode }) => mode)).to.deep.equal(["sync", "sync", "sync"]);
   });
 
-  it("does not make a wiped node anew (R25)", async () => {
+  it("refuses to start a node whose data directory was wiped (R25)", async () => {
     await here.must("cluster kill n3");
     rmSync(join(here.directory, "n3"), { recursive: true });
     const { code, err } = await here.run("cluster start-node n3");
@@ -74,7 +74,7 @@ describe("a cluster of real processes that was stopped", () => {
       expect(JSON.parse(here.logLines(node).at(-1) ?? "")).to.include({ node, group: 1 });
   });
 
-  it("gives the exit code of a node whose log is damaged, in one line without what it wrote before (76)", async () => {
+  it("`cluster start-node` exits with the node's code 76 and a one-line reason if the WAL is damaged", async () => {
     await here.must("cluster kill n2");
     const dump = (await here.must(`wal dump ${join(here.directory, "n2")} --json`)).out.toString();
     const record = JSON.parse(dump.split("\n", 1)[0] ?? "") as { file: string; offset: number };
@@ -97,7 +97,7 @@ describe("a cluster of real processes that has removed all members but one", () 
   });
   after(() => here.close());
 
-  it("resumes with that one, although it is no majority of those that it began with", async () => {
+  it("resumes with the remaining member, although that is no majority of the original members", async () => {
     await here.must(`cluster start --detach --nodes 2 ${FREE_PORTS}`);
     await here.must("kv put k v");
     await here.must("member remove n2");

@@ -21,7 +21,7 @@ describe("a new cluster of real processes", () => {
       expect(line).to.match(new RegExp(`^\\d{4}-\\S+Z [A-Z]+ +${name} group 1 term \\d+: \\w`));
   };
 
-  it("starts on free ports, and says what can be talked to", async () => {
+  it("starts on consecutive free ports, and prints its endpoints and example commands", async () => {
     const { out, err } = await here.must(`cluster start ${FREE_PORTS} --detach`);
     expect(err).to.contain("starting 3 nodes in ");
     expect(out.toString()).to.contain("raftkv kv put greeting hello").and.to.contain("raftkv cluster stop");
@@ -29,7 +29,7 @@ describe("a new cluster of real processes", () => {
     for (const node of here.nodes()) expect(out.toString()).to.contain(node.client);
     const ports = here.nodes().map(({ client }) => Number(client.split(":")[1]));
     expect(ports.map((port) => port - (ports[0] ?? 0))).to.deep.equal([0, 1, 2]);
-    // From now on none of them may be made anew (R25).
+    // Once `created` is set, a node is never bootstrapped again (R25).
     expect(here.nodes().map(({ created }) => created)).to.deep.equal([true, true, true]);
   });
 
@@ -38,7 +38,7 @@ describe("a new cluster of real processes", () => {
     for (const { name } of here.nodes()) expectReadableLog(name);
   });
 
-  it("on being started a second time says that it runs, and changes nothing", async () => {
+  it("a second `cluster start` fails with ALREADY_RUNNING, and changes nothing", async () => {
     const before = here.nodes();
     const { code, err } = await here.run("cluster start");
     expect(err).to.match(
@@ -68,7 +68,7 @@ describe("a new cluster of real processes", () => {
     expect(JSON.parse(out.toString())).to.have.length(3);
   });
 
-  it("is found by whatever path its folder is named", async () => {
+  it("is found through a symbolic link to its folder", async () => {
     symlinkSync(here.cwd, join(here.cwd, "link"));
     const { out } = await here.run(`cluster status --json --dir ${join(here.cwd, "link", ".raftkv")}`);
     expect((JSON.parse(out.toString()) as { running: boolean }[]).map(({ running }) => running)).to.include(
@@ -76,7 +76,7 @@ describe("a new cluster of real processes", () => {
     );
   });
 
-  it("gives through each node alone what was put through any", async () => {
+  it("serves a written key through each of its nodes", async () => {
     await here.must("kv put greeting hello");
     for (const { client } of here.nodes()) {
       const { out } = await here.must(`kv get greeting --endpoints ${client}`);
@@ -106,7 +106,7 @@ describe("a new cluster of real processes", () => {
     async () => {
       for (let round = 0; round < 5; round++) {
         process.kill(here.nodes().find(({ name }) => name === "n2")?.pid ?? Number.NaN, "SIGKILL");
-        // The kernel may take a moment to see the signal: until then the node is running, and that is the answer.
+        // Until the kernel has delivered the signal, the command correctly answers ALREADY_RUNNING.
         const isStarted = async (): Promise<boolean> => {
           const { code, err } = await here.run("cluster start-node n2");
           if (err.includes("ALREADY_RUNNING")) return false;
@@ -118,7 +118,7 @@ describe("a new cluster of real processes", () => {
     },
   );
 
-  it("lets a node listen without a quorum, and then says that it is not available", async () => {
+  it("`cluster start-node` succeeds without a quorum, and reads exit with 3 until there is one", async () => {
     for (const { name } of here.nodes()) await here.must(`cluster kill ${name}`);
     await here.must("cluster start-node n2");
     const { code, err } = await here.run("kv get greeting --timeout 1s");
@@ -128,7 +128,7 @@ describe("a new cluster of real processes", () => {
     expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
   });
 
-  it("says which nodes run when it is only half there", async () => {
+  it("`cluster start` suggests `start-node` when only some nodes are running", async () => {
     const { code, err } = await here.run("cluster start");
     expect(err).to.contain("`raftkv cluster start-node n3` starts a node that is down");
     expect(code).to.equal(2);

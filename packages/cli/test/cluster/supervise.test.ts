@@ -5,11 +5,12 @@ import type { StartedNode } from "../../dist/cluster/spawn.js";
 import { watchNodes } from "../../dist/cluster/supervise.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-describe("the nodes of a cluster in the foreground", () => {
+describe("watchNodes", () => {
   const directory = temporaryDirectory();
 
-  it("are told as gone only with how they ended, which their parent learns last", async () => {
-    // These processes are there, and are no nodes: so does a node look that is on its way out.
+  it("reports a node as gone only once its exit status is known", async () => {
+    // These pids are alive but are not nodes, which is also how an exiting node looks. `ended()` returns null for the
+    // first `unknownFor` calls.
     const endings = [
       { name: "n1", pid: process.pid, unknownFor: 3, ending: { code: null, signal: "SIGKILL" } },
       { name: "n2", pid: process.ppid, unknownFor: 1, ending: { code: null, signal: "SIGTERM" } },

@@ -9,7 +9,7 @@ const BYTES = Buffer.from("00ff0a80", "hex");
 describe("the commands on a cluster", () => {
   const { cwd, env, json, must, run } = commandsOnOneNode();
 
-  it("lease: granted, listed, kept alive, asked about and revoked, with its keys", async () => {
+  it("lease grant, ttl, list, keep-alive and revoke work on a lease with a key", async () => {
     const id = (await must("lease grant 60s")).trim();
     expect(id).to.match(/^\d+$/);
     await must(`kv put w/1 x --lease ${id}`);
@@ -20,8 +20,8 @@ describe("the commands on a cluster", () => {
     expect((await run(["kv", "get", "w/1"])).code).to.equal(1);
   });
 
-  it("lease keep-alive ends with 5 when the lease does", async () => {
-    // It must outlast a slow sync or a stall, and its end is noticed at the next renewal.
+  it("lease keep-alive exits with 5 when the lease is revoked", async () => {
+    // The lease must outlast a slow sync or a stall, and its end is noticed at the next renewal.
     const id = (await must("lease grant 9s")).trim();
     const keeping = run(["lease", "keep-alive", id]);
     await must(`lease revoke ${id}`);
@@ -38,7 +38,7 @@ describe("the commands on a cluster", () => {
     ]);
   });
 
-  it("an export comes back as it was, byte for byte; one that was cut off is refused", async () => {
+  it("import restores an export byte for byte, and reports a truncated one", async () => {
     await must("kv put x/1 one");
     await must("kv put x/2 -", { input: BYTES });
     const { out } = await run(["export", "x/", "--prefix"]);
@@ -55,7 +55,7 @@ describe("the commands on a cluster", () => {
     expect(code).to.equal(2);
   });
 
-  it("an import leaves keys with a lease alone: put without it, a lock would be held for good", async () => {
+  it("import skips keys with a lease, since a lock without its lease would never be released", async () => {
     const { lease } = await json("lease grant 1m");
     await must("kv put held/free 1");
     await must(`kv put held/lock me --lease ${String(lease)}`);
@@ -72,7 +72,7 @@ describe("the commands on a cluster", () => {
     expect(await must("kv range held/ --prefix --keys-only")).to.equal("held/free\n");
   });
 
-  it("admin: a checkpoint reaches what is applied, the hash is the state's, and what was compacted is gone", async () => {
+  it("admin checkpoint and hash report an index, and admin compact makes older revisions unreadable", async () => {
     const { revision } = await json("kv put y 1");
     const [made] = JSON.parse(await must("admin checkpoint --json")) as { index: number; name: string }[];
     const [row] = JSON.parse(await must("admin hash --json")) as { hash: string; index: number }[];
@@ -88,13 +88,13 @@ describe("the commands on a cluster", () => {
     expect(code).to.equal(5);
   });
 
-  it("health is yes for a node that serves", async () => {
+  it("health reports a serving node as healthy and ready", async () => {
     const rows = JSON.parse(await must("health --json")) as Record<string, unknown>[];
     expect(rows).to.have.length(1);
     expect(rows[0]).to.include({ name: "n1", reachable: true, healthy: true, ready: true, reason: null });
   });
 
-  it("elect leads until it is ended, when the next one does at once; --listen tells of each", async () => {
+  it("elect leads until it is interrupted, then the next candidate does; --listen prints each leader", async () => {
     const elect = (...args: readonly string[]) => startCommand(["elect", "boss", ...args], cwd(), env());
     const listener = elect("--listen");
     const anna = elect("anna", "--ttl", "1h");

@@ -5,7 +5,7 @@ import type { World } from "../support/captured.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 import { oneNode } from "../support/one-node.js";
 
-/** Several pages, and many times what is printed at one time. */
+/** Enough keys for several pages and for many writes to stdout. */
 const KEYS = 3_500;
 
 describe("an export that takes long", () => {
@@ -27,7 +27,7 @@ describe("an export that takes long", () => {
     await run(["import"], { input: Buffer.from(text) });
   }
 
-  it("ends with everything that stood at its revision, though that is compacted meanwhile (S8)", async () => {
+  it("contains the state at its revision, even if that revision is compacted meanwhile (S8)", async () => {
     const old = "old".padEnd(100, ".");
     await putAll(old);
     const atFirstOutput = async (): Promise<void> => {
@@ -44,13 +44,14 @@ describe("an export that takes long", () => {
   });
 });
 
-describe("an export", () => {
+describe("raftkv export", () => {
   const { json, must, run } = commandsOnOneNode();
   const warning = async (line: string): Promise<string> => {
     const { code, err } = await run(line.split(" "));
     expect(code, err).to.equal(0);
     return /^warning: .*/m.exec(err)?.[0] ?? "";
   };
+  /** Returns the time to live of each key in an export, rounded up to hours, or 0 if the key has none. */
   const ttlsIn = (text: string): Map<string, number> =>
     new Map(
       text
@@ -61,7 +62,7 @@ describe("an export", () => {
         .map(({ key, ttlMs = 0 }) => [key, Math.ceil(ttlMs / 3_600_000)]),
     );
 
-  it("says why it holds nothing of what was meant", async () => {
+  it("warns with the likely cause when it finds no keys", async () => {
     expect(await warning("export")).to.include("the cluster has no keys");
     const { revision } = await json("kv put other 1");
     await must("kv put user/1 ann");
@@ -74,7 +75,7 @@ describe("an export", () => {
       expect(await warning(line)).to.equal("");
   });
 
-  it("of a past revision has the times to live of that revision, on every page", async () => {
+  it("--revision exports the times to live of that revision, on every page", async () => {
     const many = Array.from({ length: 12_000 }, (_, at) => ({
       key: `s/many/${at}`,
       value: "",
@@ -102,7 +103,7 @@ describe("an export", () => {
     );
   });
 
-  it("of a past revision does not revive a key that has expired since", async () => {
+  it("--revision gives a key that has expired since a time to live of 1 ms", async () => {
     const { revision } = await json("kv put brief v --ttl 1ms");
     await until("the key has expired", async () => (await run(["kv", "get", "brief"])).code === 1 || null);
     const { err, out } = await run(["export", "brief", "--revision", String(revision)]);

@@ -15,7 +15,7 @@ async function history(endpoint: string, ...words: string[]): Promise<string> {
 }
 
 describe("raftkv admin history", () => {
-  it("ends the warnings about a store that is mostly history, with a limit that a backup keeps", async () => {
+  it("sets a limit that ends the warning about too much history, and that survives a restore", async () => {
     const cluster = await startCluster({ nodes: 1 });
     const endpoint = cluster.endpoint("n1");
     const world = { env: { RAFTKV_ENDPOINTS: endpoint } };
@@ -49,7 +49,7 @@ describe("raftkv admin history", () => {
     });
   });
 
-  it("needs root where users are on, and works through a follower", async () => {
+  it("needs root when authentication is enabled, and works through a follower", async () => {
     const cluster = await startCluster({ settings: { authWithoutPeerTls: true } });
     const client = await cluster.connect();
     for (const user of ["root", "app"]) await client.auth.addUser(user, "secret");

@@ -3,6 +3,7 @@ import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
 const LONG = "12345678901234567890";
+/** For each format, a file with its tricky cases, and the keys and values that an import must store. */
 const SAMPLES: Record<string, readonly [text: string, keys: Record<string, string>]> = {
   env: [
     `# shop\nZIP=01234\nexport V = 1.10 # why\nNONE= # unset\n\nPEM="a\nü\\nc"\nCOLOR=#fff\nDIR='C:\\new\\'\nURL='#a #b' # it's\n__proto__=\${X}\nZIP=04109\n`,
@@ -43,6 +44,7 @@ const SAMPLES: Record<string, readonly [text: string, keys: Record<string, strin
   ],
 };
 
+/** The ways in which editors and shells encode the same text. */
 const SAVED: Record<string, (text: string) => Buffer> = {
   Notepad: (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`),
   PowerShell: (text) => Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`, "utf16le"),
@@ -51,8 +53,10 @@ const SAVED: Record<string, (text: string) => Buffer> = {
   gzip: (text) => gzipSync(text),
 };
 
+/** Returns YAML with `count` further anchors. `make` builds each one's value from an alias of the previous one. */
 const chain = (count: number, make: (before: string) => string): string =>
   `a0: &a0 x\n${Array.from({ length: count }, (_, at) => `a${at + 1}: &a${at + 1} ${make(`*a${at}`)}\n`).join("")}`;
+/** Files that must be refused. "secret" marks a value that the error message must not quote. */
 const BAD: readonly (readonly [format: string, text: string, cause: RegExp])[] = [
   ["env", 'A="1\n2"\nsecret\n', /line 3 is not NAME=value/],
   ["env", 'A=1\nB="secret\nC="x"\n', /line 2 opens a "/],

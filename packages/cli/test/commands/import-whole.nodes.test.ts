@@ -4,14 +4,14 @@ import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
-describe("an import keeps whole what the libraries store in several keys", () => {
+describe("raftkv import of queues and streams, which span several keys", () => {
   const { must, node, run } = commandsOnOneNode();
   const connected = async (): Promise<Client> => {
     const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
     closeWithTest(client);
     return client;
   };
-  /** Exports a prefix under another name, which stands for another cluster. */
+  /** Exports the prefix `from` and renames it to `to`. The two prefixes stand for a source and a target cluster. */
   const moved = async (from: string, to: string): Promise<{ input: Buffer }> => ({
     input: Buffer.from((await must(`export ${from} --prefix`)).replaceAll(`"${from}`, `"${to}`)),
   });
@@ -43,7 +43,7 @@ describe("an import keeps whole what the libraries store in several keys", () =>
     expect((await client.getRange({ prefix: "b/" }, { skipStreams: true })).entries).to.deep.equal([]);
   });
 
-  it("keeps dead and delayed jobs, and leaves a job alone whose id the queue has", async () => {
+  it("imports dead and delayed jobs, and skips a job whose id is already in the queue", async () => {
     const client = await connected();
     const [old, now] = [client.namespace("c/").queue("mail"), client.namespace("d/").queue("mail")];
     await old.add("x".repeat(2_000), { id: "dead", attempts: 1 });
@@ -62,7 +62,7 @@ describe("an import keeps whole what the libraries store in several keys", () =>
     expect([await now.remove("both"), await now.retry("dead")]).to.deep.equal([true, true]);
   });
 
-  it("C19: adds a schedule, but does not set back one that the cluster has", async () => {
+  it("C19: adds a new schedule, but does not overwrite an existing one", async () => {
     const client = await connected();
     const [old, now] = [client.namespace("g/").queue("mail"), client.namespace("h/").queue("mail")];
     for (const name of ["both", "only"]) await old.schedule(name, { cron: "@daily" });

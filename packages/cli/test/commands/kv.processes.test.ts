@@ -55,7 +55,7 @@ describe("raftkv kv", () => {
     expect(await must("kv get line")).to.equal("x");
   });
 
-  it("answers a missing key with 1 and `key not found`, to get and to del", async () => {
+  it("get and del exit with 1 and print `key not found` for a missing key", async () => {
     await must("kv put gone x");
     await must("kv del gone");
     for (const command of ["get", "del"]) {
@@ -68,7 +68,7 @@ describe("raftkv kv", () => {
     });
   });
 
-  it("is reached with two dead endpoints and one live, and with three dead ones ends with 3", async () => {
+  it("get succeeds if one of three endpoints is live, and exits with 3 if none is", async () => {
     await must("kv put greeting hello");
     const dead = [await deadEndpoint(), await deadEndpoint(), await deadEndpoint()];
     const alive = `${dead[0]},${dead[1]},${node.endpoint}`;
@@ -86,7 +86,7 @@ describe("raftkv kv", () => {
     expect(code).to.equal(3);
   });
 
-  it("put --prev prints what was there, and del of a range how many there were", async () => {
+  it("put --prev prints the previous value, and del of a range prints the number of deleted keys", async () => {
     await must("kv put r/1 a");
     expect(await must("kv put r/1 b --prev")).to.match(/^OK, revision \d+\na$/);
     await must("kv put r/2 c");
@@ -96,7 +96,7 @@ describe("raftkv kv", () => {
     expect(await must("kv get s/1")).to.equal("d");
   });
 
-  it("range has limit, order, keys only, a count, an end and the past", async () => {
+  it("range supports --limit, --order, --keys-only, --count-only, an end key and --revision", async () => {
     for (const name of ["a", "b", "c"]) await must(`kv put t/${name} ${name}`);
     const { revision } = await json("kv put t/d d");
     expect(await must("kv range t/ --prefix --limit 2")).to.equal("t/a\ta\nt/b\tb\n");
@@ -134,7 +134,7 @@ describe("raftkv kv", () => {
     expect(await found("--limit 1")).to.deep.equal({ keys: [], more: false });
   });
 
-  it("range is a table on a terminal, in which no byte moves the cursor", async () => {
+  it("range prints a table on a terminal, without a value's escape sequences", async () => {
     await run(["kv", "put", "u/1", "red\u001b[31m"]);
     const { out } = await run(["kv", "range", "u/", "--prefix"], { isTTY: true });
     expect(out.toString()).to.contain("u/1").and.to.contain("│").and.not.to.contain("\u001b[31m");
@@ -150,7 +150,7 @@ describe("raftkv kv", () => {
     expect((await run(["kv", "get", "v/3"])).out.equals(BYTES)).to.equal(true);
   });
 
-  it("txn, as text and as JSON, does one thing or the other, and its exit code says which", async () => {
+  it("txn, as text or JSON, runs one of its branches, and exits with 1 if the comparison fails", async () => {
     const text = Buffer.from('version("seat") = "0"\n\nput seat "alice \\x21"\n\nget seat\n');
     expect(await must("kv txn", { input: text })).to.match(/^SUCCESS, revision \d+\nput: OK\n$/);
     const second = await run(["kv", "txn"], { input: text });
@@ -182,13 +182,13 @@ describe("raftkv kv", () => {
     expect(await must("kv get w2")).to.equal("it's");
   });
 
-  it("a command in a pipe finds its packages: a lazy import behind an fstat of a pipe", async () => {
+  it("txn can still import its packages lazily after it has called fstat on a pipe", async () => {
     const piped = startCommand(["kv", "txn"], cwd(), env(), "\nput piped 1\n");
     expect(await piped.ended(), piped.output()).to.equal(0);
   });
 
   describe("watch", () => {
-    it("from a revision prints every change behind it, in order, and ends with --count", async () => {
+    it("--from-revision prints the changes from that revision on, in order, until --count is reached", async () => {
       const { revision } = await json("kv put z/1 a");
       await must("kv put z/2 b");
       await must("kv del z/1");
@@ -207,10 +207,10 @@ describe("raftkv kv", () => {
       expect(event).to.include({ kind: "put", key: "z/2", value: "b", previous: null, version: 1 });
     });
 
-    it("sees what comes while it runs, until it is stopped", async () => {
+    it("prints live changes until it gets SIGINT", async () => {
       const watching = startCommand(["kv", "watch", "live", "--json"], cwd(), env());
       let count = 0;
-      // Nothing says when a watch without a terminal has begun: put until it has seen one.
+      // Without a terminal, the watch does not announce that it has started, so put until it prints an event.
       await until("the watch prints", async () => {
         await must(`kv put live ${(count += 1)}`);
         return watching.output() !== "";

@@ -26,29 +26,30 @@ describe("raftkv member list", () => {
     lag: null,
     ...more,
   });
-  const coming = { witness: true, willVote: true };
+  const futureWitness = { witness: true, willVote: true };
 
-  it("says what a member is, and of a witness that gets no vote yet how many with data are missing (R24)", () => {
+  it("names each member's kind, and how many data members a witness needs before it can vote (R24)", () => {
     const n1 = info("n1", "voter", { leader: true });
     const [n2, n3] = [info("n2", "voter"), info("n3", "voter")];
     const w1 = info("w1", "voter", { witness: true });
-    const w2 = info("w2", "learner", coming);
-    const w3 = info("w3", "unstarted", coming);
-    const told = (member: MemberInfo, ...others: MemberInfo[]): string => kindOf(member, [member, ...others]);
-    expect(told(n1)).to.equal("voter (leader)");
-    expect(told(info("n2", "learner", { willVote: true }), n1)).to.equal("learner (will vote)");
-    expect(told(info("n2", "learner"), n1)).to.equal("learner");
-    expect(told(w2, n1)).to.equal("learner (witness, votes once 1 more with data does)");
-    expect(told(w2, n1, n2)).to.equal("learner (witness, will vote)");
-    expect(told(w2, n1, n2, w1)).to.equal("learner (witness, votes once 1 more with data does)");
-    expect(told(w3, n1, w1)).to.equal("unstarted (witness, votes once 2 more with data do)");
-    expect(told(w2, n1, n2, n3, w1)).to.equal("learner (witness, will vote)");
-    expect(told(info("w4", "learner", { witness: true }), n1)).to.equal("learner (witness)");
+    const w2 = info("w2", "learner", futureWitness);
+    const w3 = info("w3", "unstarted", futureWitness);
+    const kindAmong = (member: MemberInfo, ...others: MemberInfo[]): string =>
+      kindOf(member, [member, ...others]);
+    expect(kindAmong(n1)).to.equal("voter (leader)");
+    expect(kindAmong(info("n2", "learner", { willVote: true }), n1)).to.equal("learner (will vote)");
+    expect(kindAmong(info("n2", "learner"), n1)).to.equal("learner");
+    expect(kindAmong(w2, n1)).to.equal("learner (witness, votes once 1 more with data does)");
+    expect(kindAmong(w2, n1, n2)).to.equal("learner (witness, will vote)");
+    expect(kindAmong(w2, n1, n2, w1)).to.equal("learner (witness, votes once 1 more with data does)");
+    expect(kindAmong(w3, n1, w1)).to.equal("unstarted (witness, votes once 2 more with data do)");
+    expect(kindAmong(w2, n1, n2, n3, w1)).to.equal("learner (witness, will vote)");
+    expect(kindAmong(info("w4", "learner", { witness: true }), n1)).to.equal("learner (witness)");
   });
 });
 
 describe("raftkv member add", () => {
-  it("says how the new node is started: with --insecure where others than this machine reach it (C9)", () => {
+  it("prints the new node's start command, with --insecure unless its address is loopback (C9)", () => {
     const flags = (peer: string, witness = false): string[] =>
       [...startLine("n4", peer, { witness }).matchAll(/ --(join|witness|insecure)\b/g)].map(
         ([, flag = ""]) => flag,
@@ -65,7 +66,7 @@ describe("raftkv member add --witness, with processes (R21, R24)", () => {
   const n1 = oneNode();
   const started = new Map<string, CommandProcess>();
 
-  // Before their directories go.
+  // This hook comes first, so that the processes end before their directories are removed.
   afterEach(async () => {
     for (const { child, ended } of started.values()) {
       child.kill("SIGKILL");
@@ -76,7 +77,7 @@ describe("raftkv member add --witness, with processes (R21, R24)", () => {
 
   const command = (...args: string[]) => raftkv([...args, "--endpoints", n1.endpoint, PATIENTLY]);
 
-  /** Adds a member and starts it just as the command says. */
+  /** Adds a member and starts it with the printed command. Returns the first line that `member add` printed. */
   async function added(name: string, ...more: string[]): Promise<string> {
     const [peer = 0, client = 0] = await freePorts(2);
     const { code, err, out } = await command("member", "add", name, "--peer", `127.0.0.1:${peer}`, ...more);
@@ -110,7 +111,7 @@ describe("raftkv member add --witness, with processes (R21, R24)", () => {
     });
   }
 
-  it("does not say of a member that is there how it is started: empty, it would be refused by all (R25)", async () => {
+  it("prints no start command for an existing member, which may not rejoin with an empty disk (R25)", async () => {
     const { out } = await command("member", "list", "--json");
     const [{ peer = "" } = {}] = JSON.parse(out.toString()) as { readonly peer?: string }[];
     const again = await command("member", "add", "n1", "--peer", peer);
@@ -118,15 +119,15 @@ describe("raftkv member add --witness, with processes (R21, R24)", () => {
     expect(again.code, again.err).to.equal(0);
   });
 
-  it("replaces no member that is running", async () => {
+  it("`member replace` refuses a member that is running", async () => {
     const { code, err } = await command("member", "replace", "n1");
     expect(err).to.match(/n1 is running, .*stop it before you replace it.*MEMBER_EXISTS/);
     expect(code).to.not.equal(0);
   });
 
-  it("is a learner until it may vote, and then the cluster outlives the loss of a member with data", async () => {
+  it("a witness is a learner until it may vote, and then the cluster survives the loss of a data member", async () => {
     expect(await added("w1", "--witness")).to.contain("it votes once 1 more member with data does");
-    // It is a learner as soon as it was met, and counts as silent if it then takes long to open its log.
+    // The witness is a learner from the first contact, but is not listed as alive while it is slow to open its log.
     await row("w1", "learner (witness, votes once 1 more with data does)", / yes +\d+$/);
     expect(await added("n2")).to.contain("it votes as soon as it is caught up");
     await row("n2", "voter");

@@ -6,12 +6,13 @@ import { commandsOnOneNode } from "../support/one-node-commands.js";
 
 describe("raftkv queue", () => {
   const { json, must, node, run } = commandsOnOneNode();
+  /** Runs a command that fails, and returns its exit code and error code, such as "2 USAGE". */
   const refused = async (line: string): Promise<string> => {
     const { code, err } = await run([...line.split(" "), "--json"]);
     return `${code} ${(JSON.parse(err) as { error: { code: string } }).error.code}`;
   };
 
-  it("adds jobs from an argument or a pipe, and refuses what is no job", async () => {
+  it("adds jobs from an argument or a pipe, and refuses duplicate ids, bad JSON and bad options", async () => {
     expect(await must('queue add mail {"to":"ann"} --id 007')).to.equal("007\n");
     expect(await json("queue add mail --delay 2d", { input: Buffer.from('\ufeff"bob"\r\n') })).to.have.keys(
       "id",
@@ -40,7 +41,7 @@ describe("raftkv queue", () => {
     expect(await must("queue list --namespace shop/")).to.match(/\nshipping +1 +0 +0 +0\n$/);
   });
 
-  it("names the namespaces that have a queue on standard error, and leaves the output as it is", async () => {
+  it("hints on stderr at another namespace that has the queue, and leaves stdout unchanged", async () => {
     await must("queue add sms 1 --namespace eu/shop:");
     for (const line of [
       "list",
@@ -59,7 +60,7 @@ describe("raftkv queue", () => {
     expect((await run("queue add sms 1".split(" "))).err).to.contain('--namespace "eu/shop:"');
   });
 
-  it("says when a rate holds the jobs", async () => {
+  it("status reports when a rate limit delays the jobs", async () => {
     const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
     closeWithTest(client);
     const queue = client.namespace("paid/").queue("calls");
@@ -75,6 +76,7 @@ describe("raftkv queue", () => {
     const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
     closeWithTest(client);
     const queue = client.queue("scan");
+    // Each job's id is the state that the job will reach.
     for (const rest of [
       "done --keep 1h --priority high",
       "dead --attempts 1",
@@ -119,7 +121,7 @@ describe("raftkv queue", () => {
     await must("queue purge scan --all --yes");
   });
 
-  it("pauses only a queue that exists, says so wherever jobs wait, and ends a schedule", async () => {
+  it("pauses only an existing queue, mentions the pause in list, show and add, and removes a schedule", async () => {
     const client = await connect({ endpoints: [node.endpoint], timeoutMs: PATIENCE_MS });
     closeWithTest(client);
     const queue = client.queue("fax");

@@ -3,7 +3,7 @@ import type { RangeResult } from "@raftkv/client";
 import { expect } from "chai";
 import { sayRangePages } from "../../dist/commands/kv/range.js";
 
-/** Takes one piece, and the next only once it is told to. */
+/** A stream that accepts one write, and the next only after `goOn()`. */
 class SlowReader extends Writable {
   readonly pieces: string[] = [];
   #taken: () => void = () => undefined;
@@ -36,11 +36,11 @@ function page(revision: number, keys: readonly string[], more: boolean): RangeRe
   return { revision, entries, more } as unknown as RangeResult<Uint8Array>;
 }
 
-/** Everything that can be done without the reader is done by then. */
+/** Waits one turn of the event loop, by which time the writer has done all that it can without the reader. */
 const idle = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-describe("a range as JSON", () => {
-  it("is written page by page, and no faster than it is read", async () => {
+describe("sayRangePages", () => {
+  it("writes JSON page by page, and no faster than the reader takes it", async () => {
     const reader = new SlowReader();
     let pages = 0;
     async function* found() {
@@ -53,7 +53,7 @@ describe("a range as JSON", () => {
     await idle();
     expect(pages).to.equal(1);
     expect(reader.pieces).to.have.length(1);
-    // More often than there are pieces: a reader that has them all takes nothing.
+    // Ten turns are more than there are pieces. The extra calls do nothing.
     for (let turn = 0; turn < 10; turn += 1) {
       reader.goOn();
       await idle();
@@ -68,7 +68,7 @@ describe("a range as JSON", () => {
     expect(reader.pieces.join("")).to.match(/^\{"revision":7,"entries":\[.*\],"more":false\}\n$/);
   });
 
-  it("is one object also without a key, and nothing when it cannot be read", async () => {
+  it("writes one object for an empty range, and nothing if the first page fails", async () => {
     const reader = new SlowReader();
     async function* none() {
       yield page(3, [], false);

@@ -24,7 +24,7 @@ async function commit(
 describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, function () {
   this.timeout(600_000);
 
-  it("is killed half way, and the same command takes back the bad changes and no others (F17, A10)", async () => {
+  it("reverts the bad changes and no others when it is killed half way and run again (F17, A10)", async () => {
     const random = new Random(seed());
     const cluster = await startCluster({ processes: true });
     const { auth } = await cluster.connect();
@@ -38,11 +38,13 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     await auth.enable({ force: true });
     const login = (user: string, clientName: string) =>
       cluster.connect({ user, password: "password", clientName });
+    // Root's client is also named "bad". It writes keys that the user "shop", who runs the revert, may not change.
     const [bad, good, root] = [
       await login("shop", "bad"),
       await login("root", "good"),
       await login("root", "bad"),
     ];
+    // The values that the keys must have in the end.
     const wanted = new Map(ALL.filter(() => random.chance(0.9)).map((key) => [key, `old ${key}`]));
     await commit(
       good,
@@ -91,6 +93,7 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
       );
     const badKeys = async () =>
       (await good.getRange({ prefix: "shop/k/" })).entries.filter((kv) => kv.text().startsWith("bad")).length;
+    // Kill the first revert once it has restored a key near the middle of the range.
     const killed = revert("shop/", "--by", "bad");
     const halfWay = async (): Promise<void> => {
       for await (const { kv } of good.watch({
@@ -103,7 +106,7 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     killed.child.kill("SIGKILL");
     await killed.ended();
     expect(await badKeys()).to.be.within(1, KEYS / 2);
-    // The mended release has the same name, and the second run must not reach its writes.
+    // The fixed release has the same client name. The second run must not revert its writes.
     await bad.put("shop/k/mended", "new");
     wanted.set("shop/k/mended", "new");
     const second = revert("shop/", "--by", "bad");
@@ -122,6 +125,7 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     await worker.close();
     expect((await good.namespace("shop/").queue("idle").counts()).waiting).to.equal(jobs);
 
+    // A revert beyond the user's permissions changes nothing and reveals nothing.
     for (const [code, prefix, ...flags] of [
       ["PERMISSION_DENIED", "s", "--dry-run"],
       ["UNDO_CONFLICT", "public/", "--partial"],

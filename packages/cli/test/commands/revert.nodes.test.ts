@@ -4,8 +4,9 @@ import { PATIENCE_MS, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
-describe("taking back a bad release (F17)", () => {
+describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
   const { env, json, must, node, run } = commandsOnOneNode();
+  // The client named "bad" plays a faulty release, whose writes are reverted. The writes of "good" must survive.
   let bad: Client;
   let good: Client;
 
@@ -34,8 +35,10 @@ describe("taking back a bad release (F17)", () => {
     }
     return last;
   }
+  /** Returns the command that stderr suggests after `label`, without the program's name. */
   const printed = (label: string, { err }: { err: string }): string =>
     new RegExp(`${label}: \\S+ (.*)`).exec(err)?.[1] ?? err;
+  /** Returns the keys under `prefix` as "key=value key=value", with the prefix removed. */
   const contents = async (prefix: string): Promise<string> =>
     (await good.getRange({ prefix })).entries
       .map((kv) => `${kv.key.slice(prefix.length)}=${kv.text()}`)
@@ -94,7 +97,7 @@ describe("taking back a bad release (F17)", () => {
     expect(await contents("app/")).to.equal(before.replace(" plain=1", ""));
   });
 
-  it("takes no overwritten key for a lock", async () => {
+  it("does not mistake an overwritten key for a lock, although its name looks like one", async () => {
     const lease = await bad.lease({ ttlSeconds: 600 });
     const likeLock = `all/z/${lease.id.toString(16)}`;
     await good.put(likeLock, "old");
@@ -134,7 +137,7 @@ describe("taking back a bad release (F17)", () => {
     expect((await shell("kv revert cut/ --prefix --since 10m")).err).not.to.contain("warning");
   });
 
-  it("takes a revert back without the operator's other writes", async () => {
+  it("prints a command that undoes the revert, but not the operator's other writes", async () => {
     await bad.put("own/a", "1");
     const line = printed("to undo this", await shell("kv revert own/ --prefix --since 10m"));
     await must("kv put own/b 2");
@@ -193,7 +196,7 @@ describe("taking back a bad release (F17)", () => {
     expect(await contents("o/")).to.equal("1=paid");
   });
 
-  it("folds queues and locks out of the table, unless they are asked for", async () => {
+  it("kv history hides the keys of queues and locks, unless they are asked for", async () => {
     const app = good.namespace("f/");
     await app.put("20260131094107", "");
     await app.delete("20260131094107");
@@ -211,7 +214,7 @@ describe("taking back a bad release (F17)", () => {
     expect(await json("kv history f/ --prefix")).to.have.keys("entries", "more", "isComplete");
   });
 
-  it("prints, after a purge, the command that brings back its jobs and no others", async () => {
+  it("queue purge prints the command that brings back the purged jobs and no others", async () => {
     const queue = good.namespace("shop/").queue("mail");
     const large = "x".repeat(2_000);
     const { id } = await queue.add(large, { attempts: 1 });
@@ -232,7 +235,7 @@ describe("taking back a bad release (F17)", () => {
     ]);
   });
 
-  it("brings back no job that has finished, during the purge or after an earlier return", async () => {
+  it("queue unpurge brings back no job that finished during the purge or after an earlier unpurge", async () => {
     const queue = good.queue("busy");
     const ids = Array.from({ length: 500 }, (_, at) => at);
     await Promise.all(ids.map((at) => queue.add(at, { keepMs: at % 9 === 0 ? 600_000 : 0 })));

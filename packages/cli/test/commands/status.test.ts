@@ -52,7 +52,7 @@ describe("raftkv status", () => {
     expect(rest).to.deep.equal([""]);
   });
 
-  it("shows the mode of the store only where a node was told to sync it: nosync would alarm a newcomer", async () => {
+  it("shows FSM_SYNC_MODE only if some node uses sync, since nosync would alarm a newcomer", async () => {
     const inMode = (name: string, fsmSyncMode: string): Promise<FakeNode> =>
       start((_, response) => answerJson(response, 200, statusOf({ name, fsmSyncMode })));
     const [usual, synced] = [await inMode("n1", "nosync"), await inMode("n2", "sync")];
@@ -67,13 +67,13 @@ describe("raftkv status", () => {
     expect(lines.map((line) => line.split(/ +/)[8])).to.deep.equal(["FSM_SYNC_MODE", "-", "nosync", "sync"]);
   });
 
-  it("shows the revision that the hash is of: while writes come in the node is further on", async () => {
+  it("shows the revision at which the hash was computed, not the node's latest", async () => {
     const node = await start((_, response) => answerJson(response, 200, statusOf({ hashRevision: 8 })));
     const { out } = await raftkv(["status", "--endpoints", node.endpoint]);
     expect(out.toString()).to.match(/ 8 +0123456789abcdef$/m);
   });
 
-  it("has a node read a large store for its hash only when it is told to: that takes minutes", async () => {
+  it("asks for the hash of a large store only with --hash, since that takes minutes", async () => {
     const paths: (string | undefined)[] = [];
     const node = await start((request, response) => {
       paths.push(request.url);
@@ -153,7 +153,7 @@ describe("raftkv status", () => {
     ]);
   });
 
-  it("does not miss members of the cluster file that were removed, and finds those that moved", async () => {
+  it("ignores removed members that are still in cluster.json, and finds members that have moved", async () => {
     const moved = await start((_, response) => answerJson(response, 200, statusOf({ name: "n3" })));
     const member = { serverId: "s", peer: "127.0.0.1:1", witness: false };
     const down = await deadEndpoint();
@@ -179,7 +179,7 @@ describe("raftkv status", () => {
     ]);
   });
 
-  it("misses whoever was named, as etcdctl does, and says that no member is there any more", async () => {
+  it("reports a dead endpoint from --endpoints, as etcdctl does, and adds that no member has its address", async () => {
     const member = { name: "n1", serverId: "s", peer: "127.0.0.1:1", witness: false };
     const members: object[] = [];
     const node = await start((request, response) => {
@@ -222,7 +222,7 @@ describe("raftkv status", () => {
     }
   });
 
-  it("admin hash ends with 1 when two members hold different things at one index, and only then", async () => {
+  it("admin hash exits with 1 only when two members have different hashes at the same index", async () => {
     const hashes = (stateHash: string, stateHashIndex: number, name: string) =>
       start((_, response) => answerJson(response, 200, statusOf({ name, stateHash, stateHashIndex })));
     const nodes = [await hashes("aa", 7, "n1"), await hashes("bb", 8, "n2"), await hashes("cc", 7, "n3")];
@@ -262,7 +262,7 @@ describe("raftkv status", () => {
     "no answer at all": () => undefined,
   };
   for (const [what, answer] of Object.entries(broken)) {
-    it(`takes ${what} for unreachable, and ends with 3 when no node is left`, async () => {
+    it(`treats ${what} as unreachable, and exits with 3 when no node is left`, async () => {
       const node = await start(answer);
       const { code, out, err } = await raftkv(["status", "--endpoints", node.endpoint, "--timeout", "300ms"]);
       expect(out.toString()).to.contain("unreachable");

@@ -11,7 +11,7 @@ import { commandsOnOneNode } from "../support/one-node-commands.js";
 
 const piped = (text: string | Buffer) => ({ input: Buffer.from(text) });
 
-describe("lines as records", () => {
+describe("recordLines", () => {
   /** Gives the lines as Latin-1, and checks that they are the same wherever a pipe cuts the input. */
   async function linesOf(bytes: Buffer, isVerbatim = false): Promise<string[]> {
     const read = async (chunks: readonly Buffer[]): Promise<string[]> => {
@@ -25,14 +25,14 @@ describe("lines as records", () => {
     return whole;
   }
 
-  it("are the same from Windows, with a byte-order mark and without a last newline", async () => {
+  it("gives the same lines with CRLF, a byte-order mark, UTF-16 or no final newline", async () => {
     const utf16 = Buffer.from("\ufeffä\r\n\r\nb\r\n", "utf16le");
     const texts = ["ä\n\nb\n", "ä\n\nb", "\ufeffä\r\n\r\nb\r\n"].map((text) => Buffer.from(text));
     for (const bytes of [...texts, utf16, Buffer.from(utf16).swap16()])
       expect(await linesOf(bytes)).to.deep.equal(["\xc3\xa4", "", "b"]);
   });
 
-  it("may be any bytes, and --verbatim keeps them all", async () => {
+  it("accepts any bytes, and keeps even the byte-order mark and CR with --verbatim", async () => {
     expect(await linesOf(Buffer.from("\xff\0\r\xef\n\xef", "latin1"))).to.deep.equal([
       "\xff\0\r\xef",
       "\xef",
@@ -41,7 +41,7 @@ describe("lines as records", () => {
     for (const nothing of ["", "\ufeff"]) expect(await linesOf(Buffer.from(nothing))).to.deep.equal([]);
   });
 
-  it("are refused when they are not what their mark says, or have no end", async () => {
+  it("refuses input that does not match its byte-order mark, and a line above the limit", async () => {
     const codeOf = (bytes: Buffer) =>
       linesOf(bytes).catch((error: unknown) => (error as { code: string }).code);
     for (const hex of ["fffe61", "fffe000061000000"])
@@ -50,10 +50,10 @@ describe("lines as records", () => {
   });
 });
 
-describe("a moment on the command line", () => {
+describe("parseMoment", () => {
   const noon = Date.UTC(2026, 0, 31, 12);
 
-  it("is a time ago, a date or a number since 1970", () => {
+  it("accepts a duration ago, a date or a Unix time", () => {
     const forms = [
       "1d",
       "-24h",
@@ -67,7 +67,7 @@ describe("a moment on the command line", () => {
     expect(parseMoment("--since", "2026-01-31", 0)).to.equal(new Date(2026, 0, 31).getTime());
   });
 
-  it("is not guessed", () => {
+  it("refuses invalid and ambiguous dates", () => {
     for (const text of ["2026-02-30", "2026-01-31T25:00", "01/02/2026", "20260131", "10", ""])
       expect(() => parseMoment("--since", text, noon), text).to.throw("but must be a time ago");
   });
@@ -119,7 +119,7 @@ describe("on one node", () => {
       expect(String(out.read())).to.match(/the first line was appended \(APPEND_CONDITION\)\n$/);
     });
 
-    it("says how far it came before a line that is wrong", async () => {
+    it("reports how many lines it appended before an invalid one", async () => {
       const { code, message } = await refused(
         "stream append wrong --value-encoding hex",
         piped("61\nzz\n62\n"),
@@ -172,7 +172,7 @@ describe("on one node", () => {
   });
 
   describe("raftkv kv", () => {
-    it("counts by numbers as people type them, also in transactions", async () => {
+    it("incr accepts signed amounts, and txn accepts incr and append", async () => {
       const sums = [];
       for (const by of ["", " -5", " +2", " \u22121", " -- -1"]) sums.push(await must(`kv incr n${by}`));
       expect(sums.join("")).to.equal("1\n-4\n-2\n-3\n-4\n");
@@ -198,14 +198,14 @@ describe("on one node", () => {
       expect(days).to.deep.equal([30, 30, 30, 30, 30]);
     });
 
-    it("lists, counts and watches keys without the chunks between them, and keeps an old key of that shape", async () => {
+    it("range and watch hide a stream's chunks, but not an ordinary key that is named like one", async () => {
       const old = "m/old\u00000000000000000001";
       const { revision } = await client
         .txn()
         .then(put("m/a", "1"), put(old, "2", { anyKey: true }))
         .commit();
       const writer = client.stream("m/b").writer();
-      // They fill more than a page.
+      // These appends make more chunks than fit in one page.
       await Promise.all(
         Array.from({ length: 1100 }, (_, timestampMs) => writer.append([{ body: "", timestampMs }])),
       );

@@ -17,6 +17,7 @@ import { viewLines } from "../../dist/top/view.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 import { answerJson, fakeNode, statusOf } from "../support/fake-node.js";
 
+/** Builds one node's sample. Null for `metrics` means that the node is down. */
 function sample(name: string, atMs: number, metrics: string | null, status: object = {}): NodeSample {
   const reachable = metrics !== null;
   const row = {
@@ -29,6 +30,7 @@ function sample(name: string, atMs: number, metrics: string | null, status: obje
   return { row, atMs, metrics: metrics === null ? null : new MetricsText(metrics) };
 }
 
+/** Returns a node's /metrics text. The sessionOpen and NOT_LEADER counters must not show up in any rate. */
 function metricsOf(puts: number, gets: number, more = ""): string {
   return `# TYPE raftkv_client_answers_total counter
 raftkv_client_answers_total{operation="put",node="n1"} ${puts}
@@ -45,19 +47,19 @@ ${more}`;
 describe("the quantiles of raftkv top", () => {
   const buckets = { bounds: [1, 2, 4, Infinity], counts: [10, 30, 40, 40] };
 
-  it("are interpolated within their bucket", () => {
+  it("quantile interpolates within a bucket", () => {
     expect(quantile(buckets, 0.5)).to.equal(1.5);
     expect(quantile(buckets, 0.25)).to.equal(1);
     expect(quantile(buckets, 1)).to.equal(4);
   });
 
-  it("are not known of nothing, and never beyond the last bound", () => {
+  it("quantile is null for an empty histogram, and never exceeds the last finite bound", () => {
     expect(quantile({ bounds: [], counts: [] }, 0.5)).to.equal(null);
     expect(quantile({ bounds: [1, Infinity], counts: [0, 0] }, 0.5)).to.equal(null);
     expect(quantile({ bounds: [1, Infinity], counts: [0, 5] }, 0.99)).to.equal(1);
   });
 
-  it("are of what came between two samples, over several nodes", () => {
+  it("bucketsBetween subtracts two samples, and bucketsTogether adds those of several nodes", () => {
     const before = { bounds: buckets.bounds, counts: [10, 10, 10, 10] };
     expect(bucketsBetween(before, buckets).counts).to.deep.equal([0, 20, 30, 30]);
     expect(bucketsTogether([{ bounds: [], counts: [] }, buckets, buckets]).counts).to.deep.equal([
@@ -66,8 +68,8 @@ describe("the quantiles of raftkv top", () => {
   });
 });
 
-describe("the figures of raftkv top", () => {
-  it("are rates over the time between two samples, without what is no request of a user's", () => {
+describe("figuresOf", () => {
+  it("computes rates between two samples, without session requests and NOT_LEADER redirects", () => {
     const figures = figuresOf(
       [sample("n1", 0, metricsOf(100, 50))],
       [sample("n1", 2_000, metricsOf(300, 150))],
@@ -77,7 +79,7 @@ describe("the figures of raftkv top", () => {
     expect(figures.readP50Ms).to.equal(null);
   });
 
-  it("are not known with one sample, of another process, and of a node that is down", () => {
+  it("gives no rate for a single sample, a restarted node or a node that is down", () => {
     const now = [sample("n1", 1_000, metricsOf(5, 5)), sample("n2", 1_000, null)];
     expect(figuresOf([], now).writesPerSecond).to.equal(null);
     const old = [sample("n1", 0, metricsOf(900, 900), { pid: 1 }), sample("n2", 0, metricsOf(1, 1))];
@@ -87,7 +89,7 @@ describe("the figures of raftkv top", () => {
     expect(nodes[1]).to.include({ reachable: false, reason: "nothing listens there", writesPerSecond: null });
   });
 
-  it("take the lag from the leader of the latest term, which knows those that are down too", () => {
+  it("takes each node's lag from the leader of the latest term, even for a node that is down", () => {
     const lag = (of: string, entries: number) =>
       `raftkv_follower_lag_entries{follower="${of}",node="x"} ${entries}\n`;
     const figures = figuresOf(
@@ -103,8 +105,8 @@ describe("the figures of raftkv top", () => {
   });
 });
 
-describe("the samples of raftkv top", () => {
-  it("are of a member that is removed meanwhile as long as its address was given, and of no other", async () => {
+describe("Sampler", () => {
+  it("keeps sampling a removed member only if its address was given as an endpoint", async () => {
     const place = { serverId: "s", peer: "127.0.0.1:1", witness: false };
     let members: { readonly name: string; readonly client: string }[] = [];
     const answering = (name: string) =>
@@ -126,7 +128,7 @@ describe("the samples of raftkv top", () => {
 describe("the view of raftkv top", () => {
   const figures = figuresOf([], [sample("n1", 0, metricsOf(1, 1)), sample("n2", 0, null)]);
 
-  it("fits the screen, whatever that is: whole columns, then whole lines", () => {
+  it("fits any screen size by dropping whole columns and lines", () => {
     for (const columns of [1, 20, 40, 80, 200]) {
       for (const rows of [1, 5, 8, 40]) {
         const lines = viewLines(figures, { columns, rows });
@@ -150,7 +152,7 @@ describe("the view of raftkv top", () => {
     expect(viewLines(figures, size).join("\n")).not.to.include("streams");
   });
 
-  it("names who is down, and why", () => {
+  it("names each node that is down, with the reason", () => {
     const lines = viewLines(figures, { columns: 80, rows: 40 });
     expect(lines.join("\n")).to.match(/^n2 +DOWN/m);
     expect(lines).to.include("n2 is down: nothing listens there");
@@ -178,7 +180,7 @@ describe("the screen of raftkv top", () => {
   const listeners = () =>
     ["exit", "SIGINT", "SIGTERM", "SIGHUP"].map((event) => process.listenerCount(event));
 
-  it("is the terminal's other one, and gives everything back", () => {
+  it("uses the alternate screen, and restores the terminal and the listeners on close", () => {
     const { input, out } = terminal();
     const before = listeners();
     const screen = new Screen(out as unknown as ScreenOutput, input as unknown as ScreenInput, {
@@ -198,7 +200,7 @@ describe("the screen of raftkv top", () => {
   });
 
   for (const key of ["q", "Q", "\u0003", "xq"]) {
-    it(`is left with ${JSON.stringify(key)}, and told of a new size`, () => {
+    it(`quits on ${JSON.stringify(key)}, and reports a resize`, () => {
       const { input, out } = terminal();
       const told: string[] = [];
       const screen = new Screen(out as unknown as ScreenOutput, input as unknown as ScreenInput, {
@@ -231,7 +233,7 @@ describe("raftkv top", () => {
     return raftkv(["top", "--endpoints", endpoint, "--interval", "200ms", PATIENTLY, "--once", ...args]);
   }
 
-  it("--once --json is one object: what the clients do, every node, through one endpoint", async () => {
+  it("--once --json prints one object with the request rates and all nodes, given one endpoint", async () => {
     await client.put("k", "v");
     await cluster.settled();
     const going = new AbortController();
@@ -263,7 +265,7 @@ describe("raftkv top", () => {
     }
   });
 
-  it("counts what etcd's clients ask, once each, whichever member they ask", async () => {
+  it("counts each etcd request once, whether it goes to the leader or a follower", async () => {
     const { name: leader } = await cluster.settled();
     const sampler = new Sampler(parseEndpoints("--endpoints", cluster.endpoints.join()), 15_000, null);
     const before = (await sampler.take()).map((each) => ({ ...each, atMs: 0 }));
@@ -282,7 +284,7 @@ describe("raftkv top", () => {
 
   it("shows a node that is down, with its lag; in a pipe it ends by itself", async () => {
     const { name: leader } = await cluster.settled();
-    // The endpoint that is asked stays.
+    // n1 must stay up, because `top` is given its endpoint.
     const victim = leader === "n3" ? "n2" : "n3";
     await cluster.kill(victim);
     const { code, out } = await top();

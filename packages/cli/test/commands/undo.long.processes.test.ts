@@ -8,6 +8,7 @@ import { startCommand } from "../support/process.js";
 const KEYS = 100_000;
 const ALL = { prefix: "k/" };
 const keyOf = (at: number): string => `k/${String(at).padStart(6, "0")}`;
+/** These keys get a time to live that is over before the undo, so they must not come back. */
 const DUE_SOON = Array.from({ length: 100 }, (_, at) => keyOf(at * 1_000));
 
 /** Returns each expiring key's remaining time, which is at most what it had at any earlier call. */
@@ -21,7 +22,7 @@ async function remaining(client: Client): Promise<Map<string, number>> {
 describe("an undo of 100,000 keys, among which another client writes and deletes", function () {
   this.timeout(300_000);
 
-  it("is killed half way, and its second run restores the rest and reverses nothing later (F14, F15)", async () => {
+  it("restores the rest when it is killed half way and run again, and keeps later changes (F14, F15)", async () => {
     const random = new Random(seed());
     const cluster = await startCluster({ processes: true });
     const [client, other] = [await cluster.connect(), await cluster.connect()];
@@ -39,16 +40,18 @@ describe("an undo of 100,000 keys, among which another client writes and deletes
       .txn()
       .then(...DUE_SOON.map((key) => put(key, "due", { ttlSeconds: 1 })))
       .commit();
+    // The expiry of this key shows that the time to live of DUE_SOON is over.
     await client.put("alarm", "", { ttlSeconds: 1 });
     const { deleted, revision } = await client.delete(ALL);
     expect(deleted).to.be.at.least(KEYS - DUE_SOON.length);
 
-    /** The other client's last word on each key that it has changed. */
+    /** The last value that the other client gave to each key, or null if it deleted the key. */
     const later = new Map<string, string | null>();
     const stop = new AbortController();
     const writing = (async () => {
       while (!stop.signal.aborted) {
         const key = keyOf(random.below(KEYS));
+        // 0 deletes the key, 1 puts and then deletes it, and 2 puts it.
         const kind = random.below(3);
         if (kind > 0) {
           await other.put(key, "new");

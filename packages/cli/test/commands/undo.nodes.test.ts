@@ -4,7 +4,7 @@ import { PATIENCE_MS, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
-describe("the commands for a bad day", () => {
+describe("the commands that inspect and undo past changes", () => {
   const { json, must, node, run } = commandsOnOneNode();
   let shop: Client;
 
@@ -28,7 +28,7 @@ describe("the commands for a bad day", () => {
       .then(...Array.from({ length: count }, (_, at) => put(`${prefix}${at}`, "old")))
       .commit();
 
-  it("name the author of a deletion as text, and revert it", async () => {
+  it("kv history names the author of a deletion, with control characters escaped; kv undo reverts it", async () => {
     await fill("orders/", 66);
     const { revision } = await shop.delete({ prefix: "orders/" });
     const [, row, ...rest] = (await must("kv history orders/ --prefix --deleted")).trimEnd().split("\n");
@@ -42,7 +42,7 @@ describe("the commands for a bad day", () => {
     expect(await must("kv history orders/7")).to.match(/raftkv-cli .*put old\n.*deleted\n.*put old\n$/);
   });
 
-  it("list the keys in the way and write nothing, unless the undo is partial (F14)", async () => {
+  it("kv undo lists the keys that have changed since, and writes nothing without --partial (F14)", async () => {
     await fill("c/", 3);
     const { revision } = await shop.delete({ prefix: "c/" });
     await shop.put("c/1", "new");
@@ -59,7 +59,7 @@ describe("the commands for a bad day", () => {
     expect(await must("kv range c/ --prefix")).to.equal("c/0\told\nc/1\tnew\nc/2\told\n");
   });
 
-  it("fail even with --partial if no key can be reverted, and name the revision that was typed", async () => {
+  it("kv undo fails even with --partial if no key can be reverted, and names an unknown revision", async () => {
     const { revision } = await shop.put("lone", "1");
     await shop.put("lone", "2");
     const partial = await run(["kv", "undo", `${revision}`, "--partial"]);
@@ -67,13 +67,13 @@ describe("the commands for a bad day", () => {
     expect((await run(["kv", "undo", "999999"])).err).to.contain("revision 999999 ");
   });
 
-  it("read the change whose time was copied from the history", async () => {
+  it("kv get --at accepts a time copied from kv history, and includes the change at that time", async () => {
     await shop.put("copied", "new");
     const [time = ""] = /\d{4}-\S+ \S+ \S+/.exec(await must("kv history copied")) ?? [];
     expect((await run(["kv", "get", "copied", "--at", time])).out.toString()).to.equal("new");
   });
 
-  it("print, after a large deletion, a command that brings the keys back to the same cluster", async () => {
+  it("kv del of many keys prints an undo command that includes the endpoints", async () => {
     for (const flags of [[], ["--in-steps"]]) {
       await fill("large/", 12);
       const { err } = await run(["kv", "del", "large/", "--prefix", "--endpoints", node.endpoint, ...flags]);
@@ -91,7 +91,7 @@ describe("the commands for a bad day", () => {
     }
   });
 
-  it("print, after a deletion in steps, a command that leaves later deletions alone", async () => {
+  it("kv del --in-steps prints an undelete command that leaves later deletions alone", async () => {
     await fill("steps/", 12);
     const { err } = await run(["kv", "del", "steps/", "--prefix", "--in-steps"]);
     const [, since = "", last = ""] = /--since (\S+) --until (\S+)/.exec(err) ?? [];
@@ -107,7 +107,7 @@ describe("the commands for a bad day", () => {
     });
   });
 
-  it("read at a time, and say which moment and revision that is", async () => {
+  it("--at reads at a past time, and prints that time and its revision", async () => {
     await shop.put("at", "old");
     const timeOf = async (key: string): Promise<number> => Number((await shop.history(key)).entries[0]?.time);
     const at = await timeOf("at");
@@ -125,14 +125,14 @@ describe("the commands for a bad day", () => {
     expect([code, /begin at .* \(COMPACTED\)/.test(err)], err).to.deep.equal([5, true]);
   });
 
-  it("fail if they find nothing, and point to a forgotten --prefix", async () => {
+  it("kv history and kv undelete exit with 1 if they find nothing, and suggest --prefix", async () => {
     for (const command of ["history", "undelete"]) {
       const { code, err } = await run(["kv", command, "orders/"]);
       expect([code, err.includes("--prefix")], err).to.deep.equal([1, true]);
     }
   });
 
-  it("import only the absent keys with --if-absent", async () => {
+  it("import --if-absent imports only the keys that do not exist", async () => {
     await fill("i/", 3);
     const input = Buffer.from(await must("export i/ --prefix"));
     await shop.put("i/0", "new");

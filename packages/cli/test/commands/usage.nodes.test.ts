@@ -8,6 +8,7 @@ import { PATIENTLY, raftkv } from "../support/captured.js";
 import { answerJson, fakeNode, statusOf } from "../support/fake-node.js";
 
 const HOSTILE = "<b>\x1b[2J\n\u202e";
+/** Matches any control or format character except a newline. */
 const UNSEEN = /[^\P{C}\n]/u;
 const PASSWORD = "correct horse";
 
@@ -52,7 +53,7 @@ describe("raftkv kv usage", () => {
 });
 
 describe("raftkv top --clients", () => {
-  it("rests on counts by author for every protocol and member, which outlast a connection", async () => {
+  it("counts requests per client, for both protocols and every member, even after a client has closed", async () => {
     const cluster = await startCluster({ parts: { protocols: [etcdApi] } });
     const shop = await cluster.connect({ clientName: "shop" });
     for (let at = 0; at < 20; at++) await shop.put("key", "v".repeat(1_000));

@@ -12,9 +12,13 @@ const PASSWORDS: Readonly<Record<string, string>> = { root: "rööt secret", ann
 
 describe("raftkv auth, user and role", () => {
   const cwd = temporaryDirectory();
+  // Authentication is on. The user ann has the role "team", which may read and write the prefix "team/".
   let cluster: LocalNodes;
 
-  /** Returns the exit code with the code of the error, or what was printed. */
+  /**
+   * Runs a command as `user`, and checks that no password is printed. Returns stdout on success, and otherwise the exit
+   * code and the error code, such as "2 USAGE".
+   */
   async function run(user: string | null, line: string, input: string | Buffer = ""): Promise<string> {
     writeFileSync(join(cwd(), "password"), `${PASSWORDS[user ?? ""] ?? "wrong secret"}\n`);
     const login = user === null ? {} : { RAFTKV_USER: user, RAFTKV_PASSWORD_FILE: "password" };
@@ -46,7 +50,7 @@ describe("raftkv auth, user and role", () => {
     }
   });
 
-  it("change and show users and roles", async () => {
+  it("user and role commands change and show users, roles and permissions", async () => {
     for (const line of [
       "add r",
       "allow r read a",
@@ -77,7 +81,7 @@ describe("raftkv auth, user and role", () => {
     expect(await run("root", "auth status")).to.equal("authentication is on\n");
   });
 
-  it("log every command in, also those that use HTTP", async () => {
+  it("every command logs in, including those that use HTTP", async () => {
     for (const line of ["kv put a 1", "admin checkpoint", "admin hash", "snapshot save file"]) {
       const refusals = [await run(null, line), await run("nobody", line), await run("ann", line)];
       expect(refusals, line).to.deep.equal(["5 UNAUTHENTICATED", "5 LOGIN_FAILED", "5 PERMISSION_DENIED"]);
@@ -90,7 +94,7 @@ describe("raftkv auth, user and role", () => {
     expect(await run(null, "health")).to.match(/yes +yes/);
   });
 
-  it("tell a wrong login while authentication is off", async () => {
+  it("auth whoami detects a wrong password even while authentication is off", async () => {
     await run("root", "auth disable");
     const answers = [
       await run("ann", "auth whoami"),
@@ -100,7 +104,7 @@ describe("raftkv auth, user and role", () => {
     expect(answers).to.deep.equal(["ann\n", "5 UNAUTHENTICATED"]);
   });
 
-  it("read a password as editors save it", async () => {
+  it("--password-file accepts CRLF, a byte-order mark and UTF-16, but not an empty file or two lines", async () => {
     const password = PASSWORDS["root"] ?? "";
     const utf16 = Buffer.from(`\ufeff${password}\r\n`, "utf16le");
     for (const saved of [password, `${password}\r\n`, `\ufeff${password}\n\n`, utf16])
@@ -109,7 +113,7 @@ describe("raftkv auth, user and role", () => {
       expect(await run("root", "auth status --password-file -", saved)).to.equal("2 USAGE");
   });
 
-  it("refuse a password in an argument, or where the data is to come from, and repeat none", async () => {
+  it("a password is refused as an argument, and on stdin if the command reads its data from there", async () => {
     const lines = [
       "kv get a --password=secret",
       "kv get a --user root:secret",
@@ -122,7 +126,7 @@ describe("raftkv auth, user and role", () => {
     for (const line of lines) expect(await run("root", line, PASSWORDS["root"]), line).to.equal("2 USAGE");
   });
 
-  it("ask at a terminal, and show nothing of what is typed", async () => {
+  it("user passwd prompts at a terminal, and does not echo what is typed", async () => {
     const [input, out, err] = [
       Object.assign(new PassThrough(), { isTTY: true }),
       new PassThrough(),

@@ -12,11 +12,11 @@ import { temporaryDirectory } from "../support/temporary.js";
 
 describe("raftkv wal", () => {
   let endpoint = "";
-  /** Ends the node of the test. */
+  /** Stops the node that the current test has started. */
   let stop = (): Promise<unknown> => Promise.resolve();
 
   afterEach(() => stop());
-  // Behind it: hooks run in their order, and a node that runs writes on.
+  // This must follow the `afterEach` above, so that the node stops before its directory is removed.
   const cwd = temporaryDirectory();
 
   async function start(): Promise<RunningNode> {
@@ -54,7 +54,7 @@ describe("raftkv wal", () => {
       .filter((name) => name.endsWith(".wal"))
       .sort();
 
-  it("verifies and dumps beside a running node, by its data directory or its wal", async () => {
+  it("verify and dump work beside a running node, given its data directory or its wal folder", async () => {
     await start();
     await put(20);
     for (const dir of ["d", "d/wal", join(cwd(), "d")]) {
@@ -97,7 +97,7 @@ describe("raftkv wal", () => {
     await stop();
   });
 
-  it("shows a node's log at rest, from a position on, in columns, and changes nothing", async () => {
+  it("dump prints a stopped node's log in columns, honours --from, and changes no file", async () => {
     await start();
     await put(12);
     await stop();
@@ -118,7 +118,7 @@ describe("raftkv wal", () => {
     expect(contents()).to.deep.equal(before);
   });
 
-  it("tells of a torn tail and exits 0; of damage with file and offset, and exits 1", async () => {
+  it("verify exits with 0 for a torn tail, and with 1 for damage, naming the file and offset", async () => {
     const node = await start();
     await put(30);
     await node.kill();
@@ -130,10 +130,10 @@ describe("raftkv wal", () => {
       (text) => JSON.parse(text) as { file: string; offset: number; length: number; type: string },
     );
     const last = places.at(-1);
-    // A put: the leader's own commands are shorter, and may come before it.
+    // Finds the first put. The leader's own commands are shorter, and may come before it.
     const first = places.find((place) => place.type === "command" && place.length > 500);
     if (last === undefined || first === undefined) throw new Error("the log is empty");
-    // The room for it was there before: a file that ends in a batch is damaged.
+    // Segments are preallocated, so a torn write leaves zeros. A file that ends inside a batch would be damaged.
     const tail = readFileSync(last.file);
     writeFileSync(last.file, tail.fill(0, last.offset + 5));
     const torn = await raftkv(["wal", "verify", "d"], { cwd: cwd() });
@@ -155,7 +155,7 @@ describe("raftkv wal", () => {
     expect(JSON.parse(json.err)).to.have.nested.include({ "error.code": "WAL_CORRUPT", "error.exitCode": 1 });
   });
 
-  it("stays right while another process writes and cuts its log", async () => {
+  it("verify succeeds while another process appends to the log and compacts it", async () => {
     await startProcess("--checkpoint-entries", "20", "--log-keep-entries", "5");
     let looks = 0;
     const verify = async (): Promise<void> => {
@@ -170,7 +170,7 @@ describe("raftkv wal", () => {
     expect(statSync(join(wal(), "LOCK")).size).to.be.above(0);
   });
 
-  it("is quick to end when nobody reads what it lists", async () => {
+  it("dump ends when the reader of its pipe goes away", async () => {
     await start();
     await put(3);
     await stop();

@@ -59,7 +59,7 @@ async function forwardTo(cluster: LocalNodes, ...names: string[]): Promise<strin
   return `127.0.0.1:${port}`;
 }
 
-/** Starts members that advertise `ports`, where none of them listens. */
+/** Starts members that advertise `ports` but listen elsewhere, so clients reach them only through a forwarder. */
 async function hidden(ports: readonly number[], options: LocalNodesOptions = {}) {
   const cluster = await planCluster(options);
   for (const [at, name] of cluster.names.entries())
@@ -69,6 +69,7 @@ async function hidden(ports: readonly number[], options: LocalNodesOptions = {})
   return { cluster, leader, follower, other };
 }
 
+/** Runs a command line. Any text after " < " is its standard input. */
 async function run(line: string, env: Record<string, string>, cwd = "/") {
   const [words = "", input = ""] = line.split(" < ");
   const { code, err, out } = await raftkv([...words.split(" "), PATIENTLY], {
@@ -79,6 +80,7 @@ async function run(line: string, env: Record<string, string>, cwd = "/") {
   return { code, err, out: out.toString() };
 }
 
+/** Lists every command and subcommand, as the help shows them. */
 async function allCommands(): Promise<string[]> {
   const all: string[] = [];
   for (const [name, { isGroup }] of Object.entries(COMMANDS)) {
@@ -91,7 +93,7 @@ async function allCommands(): Promise<string[]> {
 }
 
 describe("the commands through one address of a follower, when no advertised address can be reached (C13)", () => {
-  it("all work, with TLS and users", async () => {
+  it("every command that takes an endpoint works, with TLS and users", async () => {
     const { cluster, follower, other } = await hidden(await freePorts(3), { settings: NODE_TLS });
     const cwd = cluster.dir;
     writeFileSync(join(cwd, "password"), "a password");
@@ -99,6 +101,7 @@ describe("the commands through one address of a follower, when no advertised add
       ...CLIENT_TLS,
       RAFTKV_ENDPOINTS: await forwardTo(cluster, follower),
     };
+    // The lines that were run. The test ends by checking that they cover every command.
     const done: string[] = [];
     const must = async (line: string, printed = /^/): Promise<string> => {
       const { code, err, out } = await run(line, env, cwd);
@@ -107,7 +110,7 @@ describe("the commands through one address of a follower, when no advertised add
       done.push(line);
       return out;
     };
-    const goesOn = async (line: string, printed: RegExp): Promise<void> => {
+    const runUntilPrinted = async (line: string, printed: RegExp): Promise<void> => {
       const program = new Program([...RAFTKV, ...line.split(" ")], env);
       await program.printed(printed);
       await program.close();
@@ -137,7 +140,7 @@ describe("the commands through one address of a follower, when no advertised add
     await must("admin hash", /(n\d .* [0-9a-f]{16,}\n){3}/);
     await must("stream create s --keep 1h", /history/);
     const lease = (await must("lease grant 10m")).trim();
-    await goesOn(`lease keep-alive ${lease}`, /\S/);
+    await runUntilPrinted(`lease keep-alive ${lease}`, /\S/);
     for (const line of [
       ["auth status", "auth whoami", "routes list", "member list", "snapshot save backup"],
       ["kv put k 1", "kv get k", "kv incr k", "kv range", 'kv txn < {"then":[{"op":"get","key":"k"}]}'],
@@ -162,10 +165,10 @@ describe("the commands through one address of a follower, when no advertised add
       await must(line);
     expect((await run("queue unschedule q none", env, cwd)).err).to.contain("SCHEDULE_NOT_FOUND");
     done.push("queue unschedule");
-    await goesOn("kv watch k --from-revision 1", /k/);
-    await goesOn(`stream serve --listen 127.0.0.1:${servePort}`, /http:/);
-    await goesOn("elect e me", /me|lead|elected/);
-    await goesOn("lock l -- echo held", /held/);
+    await runUntilPrinted("kv watch k --from-revision 1", /k/);
+    await runUntilPrinted(`stream serve --listen 127.0.0.1:${servePort}`, /http:/);
+    await runUntilPrinted("elect e me", /me|lead|elected/);
+    await runUntilPrinted("lock l -- echo held", /held/);
     const exported = await must("export k");
     await must("kv del k");
     await must(`import < ${exported}`);
@@ -223,7 +226,7 @@ describe("the commands through one address of a follower, when no advertised add
     expect((await run("health", env)).err).to.include("not ready: n1, n2, n3");
   });
 
-  it("find the members whose addresses never answer, behind a balancer that does not stick", async () => {
+  it("commands reach members whose addresses hang, through a round-robin load balancer", async () => {
     const { cluster } = await hidden([await listener(() => undefined)]);
     const env = { RAFTKV_ENDPOINTS: await forwardTo(cluster, "n1", "n2", "n3") };
     const checkpoints = async (name: string) =>
@@ -240,7 +243,7 @@ describe("the commands through one address of a follower, when no advertised add
     expect(after.map(Number)).to.deep.equal(before.map((count) => Number(count) + 1));
   });
 
-  it("tell the members apart when all advertise the one address", async () => {
+  it("health distinguishes the members when all advertise the same address", async () => {
     const target = { host: "127.0.0.1", port: 0 };
     const port = await listener((near) =>
       near.pipe(connect(target).on("error", () => near.destroy())).pipe(near),
@@ -253,7 +256,7 @@ describe("the commands through one address of a follower, when no advertised add
     expect((await run("health", env)).err).to.include(`not ready: ${other} (`);
   });
 
-  it("work through a witness", async () => {
+  it("commands work when the one address is a witness's", async () => {
     const { cluster } = await hidden(await freePorts(3), { witnesses: 1 });
     const env = { RAFTKV_ENDPOINTS: await forwardTo(cluster, "n3") };
     for (const line of [

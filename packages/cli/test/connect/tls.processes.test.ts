@@ -43,7 +43,7 @@ describe("the commands on a cluster that speaks TLS", () => {
   const run = (args: readonly string[], env: Record<string, string> = {}): Promise<Captured> =>
     raftkv(args, { cwd, env: { RAFTKV_ENDPOINTS: cluster.endpoints.join(), ...env } });
 
-  it("take --cacert, --cert and --key, also where KEY is a key of the store", async () => {
+  it("kv put and get take --cacert, --cert and --key, and do not confuse --key with the KEY argument", async () => {
     expect(await run(["kv", "put", "greeting", "hello", ...CACERT, ...OWN])).to.include({ code: 0, err: "" });
     const key = `--key=${pemFile("client-key")}`;
     const found = await run(["kv", "get", ...CACERT, "--cert", pemFile("client"), key, "greeting"]);
@@ -61,12 +61,12 @@ describe("the commands on a cluster that speaks TLS", () => {
     "admin hash",
     "snapshot save a.snap",
   ]) {
-    it(`raftkv ${line} takes them from its variables`, async () => {
+    it(`raftkv ${line} takes the TLS files from environment variables`, async () => {
       expect(await run(line.split(" "), VARIABLES)).to.include({ code: 0, err: "" });
     });
   }
 
-  it("say what is missing, in terms of their options", async () => {
+  it("a TLS failure names the option that is missing", async () => {
     const plain = await until("the node has answered before the deadline", async () => {
       const result = await run(["kv", "get", "greeting", "--timeout", "1s"]);
       return result.err.includes("TLS") && result;
@@ -85,7 +85,7 @@ describe("the commands on a cluster that speaks TLS", () => {
     }
   });
 
-  it("refuse options that do not go together, or name no certificates", async () => {
+  it("conflicting TLS options, and files without the expected PEM block, are refused with exit code 2", async () => {
     writeFileSync(join(cwd, "none.pem"), "");
     writeFileSync(join(cwd, "key.pem"), "-----BEGIN EC PRIVATE KEY-----\n");
     for (const [args, message] of [
@@ -105,7 +105,7 @@ describe("the commands on a cluster that speaks TLS", () => {
     }
   });
 
-  it("do not repeat a private key that was given instead of its file", async () => {
+  it("a private key given in place of its file name is not echoed", async () => {
     const env = { RAFTKV_KEY: "-----BEGIN PRIVATE KEY-----\nMIGH" };
     const { code, err } = await run(["kv", "get", "greeting"], env);
     expect(code).to.equal(2);
@@ -114,13 +114,13 @@ describe("the commands on a cluster that speaks TLS", () => {
       .and.not.to.contain("MIGH");
   });
 
-  it("explain --key under the name that it is typed by", async () => {
+  it("--help lists the option as --key, not by its internal name tls-key", async () => {
     const { out } = await run(["kv", "get", "--help"]);
     expect(out.toString()).to.match(/^ +--key {2,}the certificate's private key/m);
     expect(out.toString()).not.to.contain("tls-key");
   });
 
-  it("tell how a new member is started: with certificates, not --insecure", () => {
+  it("the start command for a new member has certificate options instead of --insecure", () => {
     const line = (tls: Tls): string => startLine("n4", "10.0.0.4:7501", { witness: false, tls });
     expect(line({}))
       .to.contain("--peer-cert-file")
@@ -151,13 +151,13 @@ describe("raftkv cluster start with certificates in its variables", () => {
   };
   const start = ["cluster", "start", "--nodes", "2", "--client-port", "0", "--peer-port", "0", "--detach"];
 
-  it("wants one of its own where the nodes take nobody without", async () => {
+  it("needs RAFTKV_CERT and RAFTKV_KEY if the nodes require client certificates", async () => {
     const { code, err } = await raftkv(start, { cwd, env: node });
     expect(err).to.match(/RAFTKV_CERT and RAFTKV_KEY/);
     expect(code).to.equal(2);
   });
 
-  itLong("hands them on to its nodes, waits until they serve, and the other commands find them", async () => {
+  itLong("passes the certificates to its nodes, which other commands then reach over TLS", async () => {
     const env = { ...node, ...VARIABLES, ...PATIENT_NODES };
     const started = await raftkv(start, { cwd, env });
     expect(started.code, started.err).to.equal(0);

@@ -11,6 +11,7 @@ import type { Captured } from "../support/captured.js";
 import { metricsOf } from "../support/metrics.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
+/** A one-node cluster. Its key "who" holds "one" or "two". */
 interface Lone {
   readonly cluster: LocalNodes;
   readonly endpoint: string;
@@ -56,7 +57,7 @@ describe("commands and two clusters (R25)", () => {
     expect(code, line).to.equal(5);
   }
 
-  it("refuse endpoints of both, name the clusters, and write to neither", async () => {
+  it("endpoints of two clusters fail with MIXED_CLUSTERS, and nothing is written to either", async () => {
     for (const line of ["kv put k v", "kv del who", "kv get who", "member list", "status", "health"])
       await expectMixed(line);
     for (const { endpoint } of [one, two]) {
@@ -65,7 +66,7 @@ describe("commands and two clusters (R25)", () => {
     }
   });
 
-  it("take the one that --cluster-id names, else RAFTKV_CLUSTER_ID, as it was pasted or saved", async () => {
+  it("--cluster-id, or else RAFTKV_CLUSTER_ID, selects the cluster; quotes, spaces and case are ignored", async () => {
     const who = async (options: string, variable: string): Promise<string> => {
       const { out, err } = await run(`kv get who${options}`, both(), { RAFTKV_CLUSTER_ID: variable });
       return `${out.toString()}${err}`;
@@ -81,7 +82,7 @@ describe("commands and two clusters (R25)", () => {
     expect(empty.code).to.equal(2);
   });
 
-  it("do nothing in another cluster than the named one, and call no node of it healthy", async () => {
+  it("kv del, status and health fail with WRONG_CLUSTER on a node of another cluster than the named one", async () => {
     for (const line of ["kv del who", "status", "health"]) await expectWrong(line, two.endpoint);
     for (const line of ["status", "health"]) {
       await expectWrong(line, both());
@@ -90,7 +91,7 @@ describe("commands and two clusters (R25)", () => {
     expect((await run("kv get who", two.endpoint)).out.toString()).to.equal("two");
   });
 
-  it("save no snapshot of a cluster that may not be meant, nor look after it", async () => {
+  it("snapshot save, admin hash and top refuse the wrong cluster", async () => {
     await expectMixed("snapshot save a.snap");
     for (const line of ["snapshot save a.snap", "admin hash", `top --once ${PATIENTLY}`])
       await expectWrong(line, two.endpoint);
@@ -99,7 +100,7 @@ describe("commands and two clusters (R25)", () => {
     expect((await run("snapshot inspect a.snap --json", both())).out.toString()).to.include(two.id);
   });
 
-  it("that wait end with WRONG_CLUSTER when the other cluster takes the address", async () => {
+  it("watch, elect and lock fail with WRONG_CLUSTER when another cluster takes over the address", async () => {
     let target = one.endpoint;
     const address = createServer((near) => {
       const far = connect(Number(target.split(":")[1]), "127.0.0.1");
@@ -111,7 +112,7 @@ describe("commands and two clusters (R25)", () => {
     await once(address.listen(0, "127.0.0.1"), "listening");
     try {
       const endpoint = `127.0.0.1:${(address.address() as AddressInfo).port}`;
-      // A place in the queue that nobody gives up.
+      // This key stays first in the queue of "boss", so the candidate and the lock below keep waiting.
       await run("kv put boss/00000000000000 first", endpoint);
       const lines = ["kv watch k", "elect boss --listen", "elect boss second", "lock boss -- true"];
       const ended = Promise.all(lines.map((line) => run(line, endpoint)));

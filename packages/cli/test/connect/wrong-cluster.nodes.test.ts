@@ -7,11 +7,11 @@ import type { Captured } from "../support/captured.js";
 import { oneNode } from "../support/one-node.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-describe("a cluster of this folder that is stopped, while another one has its ports", () => {
+describe("commands in the folder of a stopped local cluster, while a running cluster has its ports", () => {
   const other = oneNode();
   const cwd = temporaryDirectory();
 
-  /** As `cluster start` left it, with the ports of the one that runs. */
+  /** Writes the files that `cluster start` would have left, with the running cluster's client address. */
   const makeCluster = (clusterId: string): void => {
     const directory = join(cwd(), ".raftkv");
     mkdirSync(join(directory, "n1"), { recursive: true });
@@ -22,7 +22,7 @@ describe("a cluster of this folder that is stopped, while another one has its po
   const here = (line: string): Promise<Captured> => raftkv(line.split(" "), { cwd: cwd() });
   const there = (line: string): Promise<Captured> => here(`${line} --endpoints ${other.endpoint}`);
 
-  it("is not mistaken for it: nothing is put, deleted or saved there", async () => {
+  it("put, del and snapshot save fail with WRONG_CLUSTER if the cluster ids differ", async () => {
     makeCluster("mine");
     expect((await there("kv put k theirs")).code).to.equal(0);
     for (const line of ["kv put k mine", "kv del k", "snapshot save backup.snap"]) {
@@ -34,7 +34,7 @@ describe("a cluster of this folder that is stopped, while another one has its po
     expect(readdirSync(cwd())).to.deep.equal([".raftkv"]);
   });
 
-  it("is talked to when it is that one", async () => {
+  it("put and snapshot save succeed if the cluster ids are equal", async () => {
     const [row] = JSON.parse((await there("status --json")).out.toString()) as { clusterId: string }[];
     makeCluster(row?.clusterId ?? "");
     expect((await here("kv put own 1")).code).to.equal(0);

@@ -108,10 +108,10 @@ describe("embedNode (C14)", () => {
     expect(error.message).to.contain("ENOTDIR");
   });
 
-  it("gives no client of another service's cluster that has its ports, even under the same name", async () => {
+  it("client() does not connect to another service's cluster that has the same ports and member name", async () => {
     const [shop] = await planMembers(1);
     const [{ dataDir }] = await planMembers(1);
-    // The blog has a cluster of its own at first, and later an empty directory.
+    // A second service, the blog, tries the shop's ports: first with data of its own, then with an empty directory.
     const earlier = await embed({ ...shop, dataDir });
     await earlier.node.ready(PATIENTLY);
     await earlier.node.close();
@@ -147,7 +147,7 @@ describe("embedNode (C14)", () => {
     expect(lines.map(({ message }) => message).join()).to.contain("give each a directory of its own");
   });
 
-  it("closes only once the worker that takes over has a voting node, as a reload needs it", async () => {
+  it("close() resolves only once the standby worker's node is voting, which a rolling reload needs", async () => {
     const [a] = await planMembers(1);
     const [old, fresh] = [await embed(a), await embed(a)];
     await fresh.node.ready(PATIENTLY);

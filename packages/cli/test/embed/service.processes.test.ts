@@ -102,7 +102,7 @@ describe("a service with an embedded node (C14)", () => {
     expect(nodesOf(a)).to.deep.equal([]);
   });
 
-  it("keeps its loaders, inspector and V8 flags to itself", async () => {
+  it("does not pass its loaders, inspector or V8 flags on to the node's process", async () => {
     const [a] = await planMembers(1);
     const [loader, marks] = ["loader.cjs", "marks"].map((name) => join(dirname(a.dataDir), name));
     const mark = `require("node:fs").appendFileSync(${JSON.stringify(marks)}, process.pid + "\\n");`;

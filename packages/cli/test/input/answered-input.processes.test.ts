@@ -1,3 +1,5 @@
+// Runs the command lines in two tables of ../support/command-lines.md against a cluster. Each row is one test, which
+// checks the exit code and a part of the output.
 import { rmSync } from "node:fs";
 import { expect } from "chai";
 import { temporaryDirectory } from "@raftkv/kit";
@@ -15,7 +17,7 @@ async function check({ args, exit, input, prints }: AnsweredLine, world: World):
   expect(all.includes(prints), `${all.toString("latin1")} has ${prints.toString("latin1")}`).to.equal(true);
 }
 
-describe("what command-lines.md says of", () => {
+describe("the rows of command-lines.md for", () => {
   let cluster: LocalNodes;
   let cwd = "";
   before(async () => {
@@ -33,7 +35,7 @@ describe("what command-lines.md says of", () => {
       const { name: leader } = await cluster.leader();
       endpoint = cluster.endpoint(cluster.names.find((name) => name !== leader) ?? leader);
     });
-    // A majority answers a write, and the node that a row asks by itself may not be in it.
+    // A write is acknowledged by a majority, which may not include the node that the next row reads from.
     beforeEach(() => cluster.settled());
     for (const line of answeredLines("With a follower as the only endpoint")) {
       it(line.typed, () => check(line, { cwd, env: { RAFTKV_ENDPOINTS: endpoint } }));

@@ -1,8 +1,10 @@
+// Node.js decodes arguments as UTF-8, which loses invalid bytes. `recoverBytes` gets them back from the raw command
+// line. `escapePositionals` hides arguments that the option parser would interpret.
 import { expect } from "chai";
 import { bytesOf, recoverBytes, escapePositionals, unescapeText } from "../../dist/input/arguments.js";
 
-describe("arguments as bytes", () => {
-  it("are what was typed, for every byte", () => {
+describe("recoverBytes", () => {
+  it("recovers every byte from 1 to 255", () => {
     const all = Buffer.from(Array.from({ length: 255 }, (_, index) => index + 1));
     const [recovered = ""] = recoverBytes([all.toString("utf8")], () => [all]);
     expect(bytesOf(recovered).equals(all)).to.equal(true);
@@ -10,14 +12,14 @@ describe("arguments as bytes", () => {
 
   const texts = ["", "a", "-", "--", "ä", "日本", "😀", "a\u{1f600}b", "\ufffd", "a\u0000b", "-5"];
   for (const text of texts) {
-    it(`keep ${JSON.stringify(text)} as its UTF-8`, () => {
+    it(`keeps ${JSON.stringify(text)} as its UTF-8`, () => {
       const [recovered = ""] = recoverBytes([text], () => [Buffer.from(text)]);
       expect(bytesOf(recovered).toString("hex")).to.equal(Buffer.from(text).toString("hex"));
       expect(unescapeText(recovered)).to.equal(text);
     });
   }
 
-  it("that are cut in the middle of a character keep the whole ones around it", () => {
+  it("recovers a truncated UTF-8 sequence and the whole characters around it", () => {
     const bytes = Buffer.concat([
       Buffer.from("ä"),
       Buffer.from([0xe2, 0x82]),
@@ -28,22 +30,22 @@ describe("arguments as bytes", () => {
     expect(bytesOf(recovered).equals(bytes)).to.equal(true);
   });
 
-  it("of another process are not taken for ours", () => {
+  it("leaves the arguments unchanged if the raw ones do not match them or are unavailable", () => {
     expect(recoverBytes(["a\ufffd"], () => [Buffer.from([0x62, 0xff])])).to.deep.equal(["a\ufffd"]);
     expect(recoverBytes(["a\ufffd"], () => null)).to.deep.equal(["a\ufffd"]);
   });
 });
 
-describe("arguments and the option parser", () => {
+describe("escapePositionals", () => {
   const roundTrip = (args: readonly string[]): string[] => escapePositionals(args).map(unescapeText);
 
-  it("leave options and commands as they are", () => {
+  it("leaves options and commands as they are", () => {
     const args = ["kv", "put", "k", "v", "--json", "--timeout=5s", "-h"];
     expect(escapePositionals(args)).to.deep.equal(args);
   });
 
   for (const hazard of ["-", "-5", "-0.5", "-.5", "-1e3", "true", "false", "help", "version"]) {
-    it(`hide ${hazard} behind an escape that gives it back`, () => {
+    it(`escapes ${hazard} reversibly`, () => {
       const escaped = escapePositionals(["kv", "put", "k", hazard]);
       expect(escaped[3]).not.to.equal(hazard);
       expect(escaped[3]).not.to.match(/^-/);
@@ -51,7 +53,7 @@ describe("arguments and the option parser", () => {
     });
   }
 
-  it("hide everything behind --, and drop the first one only", () => {
+  it("escapes everything after --, and drops only the first --", () => {
     const escaped = escapePositionals(["kv", "put", "--", "--json", "--"]);
     expect(escaped).to.have.length(4);
     expect(escaped.slice(2).some((arg) => arg.startsWith("-"))).to.equal(false);

@@ -29,7 +29,7 @@ const EDITED: Readonly<Record<string, (text: string) => Buffer>> = {
   "from pieces that each have a mark": (text) => Buffer.from(text.replaceAll("\n", "\n\uFEFF")),
 };
 
-/** In UTF-16 of either order, the bytes of a newline stand across these characters. */
+/** In UTF-16 of either byte order, the two bytes of a newline appear across the boundary of these characters. */
 const HIDDEN_NEWLINE = "\u0A05\u0100\u0A05";
 const ENTRIES = [
   entry("a", "Grüße 😀"),
@@ -60,7 +60,7 @@ describe("input that somebody edited or saved on Windows", () => {
 
   describe("import", () => {
     for (const [how, save] of Object.entries(EDITED)) {
-      it(`takes an export ${how} for the clean one`, async () => {
+      it(`imports an export saved ${how}`, async () => {
         const said = await run(["import"], save(exportOf(...ENTRIES)));
         expect(said).to.deep.equal({ code: 0, err: "", out: "imported 4 keys\n" });
         expect(await stored()).to.deep.equal(ENTRIES);
@@ -68,6 +68,7 @@ describe("input that somebody edited or saved on Windows", () => {
     }
 
     const good = entry("a", "1");
+    // Each row has a description, the input, and a part of the expected error.
     const wrong: readonly (readonly [string, string | Buffer, string])[] = [
       [
         "a line that was added",
@@ -119,7 +120,7 @@ describe("input that somebody edited or saved on Windows", () => {
       ["a number for a value", exportOf(good, '{"key":"b","value":2}'), "has a value that is not a string"],
     ];
     for (const [what, input, says] of wrong) {
-      it(`names the line of ${what}, and has put what stands before it`, async () => {
+      it(`names the line of ${what}, after importing the keys before it`, async () => {
         const { code, err } = await run(["import"], input);
         expect(err).to.include(says).and.to.include("; 1 key before it was put (BAD_INPUT)");
         expect(code).to.equal(2);
@@ -132,7 +133,7 @@ describe("input that somebody edited or saved on Windows", () => {
       expect([code, err]).to.deep.equal([2, "error: line 1 is UTF-32: save it as UTF-8 (BAD_INPUT)\n"]);
     });
 
-    it("tells of a key that stands twice, however it is written, and puts the later value", async () => {
+    it("warns of a repeated key, even if one is in base64, and keeps the later value", async () => {
       const again = '{"key":null,"keyBase64":"YQ==","value":"3","lease":null}';
       expect(await run(["import", "--batch", "1"], exportOf(good, entry("b", "2"), again))).to.deep.equal({
         code: 0,
@@ -147,7 +148,7 @@ describe("input that somebody edited or saved on Windows", () => {
       expect(err.split("\n").slice(10)).to.deep.equal(["warning: 12 lines in all repeat a key", ""]);
     });
 
-    it("tells of a wrong count in the head alone", async () => {
+    it("only warns if the header's count is wrong but the end line's is right", async () => {
       const { code, err } = await run(["import"], [head(5), good, end(1)].join("\n"));
       expect([code, err]).to.deep.equal([0, "warning: line 1 counts 5 keys, but the export has 1\n"]);
     });
@@ -155,7 +156,7 @@ describe("input that somebody edited or saved on Windows", () => {
 
   describe("kv txn and kv put", () => {
     for (const [how, save] of Object.entries(SAVED)) {
-      it(`take both forms of a transaction, and hex, ${how}`, async () => {
+      it(`accept both forms of a transaction, and a hex value, saved ${how}`, async () => {
         const json = '{"then":[\n{"op":"put","key":"json","value":"é😀"}]}\n';
         const said = [
           await run(["kv", "put", "hex", "-", "--value-encoding", "hex"], save("68\n69\n")),
@@ -171,7 +172,7 @@ describe("input that somebody edited or saved on Windows", () => {
       });
     }
 
-    it("leave a raw value as it is, with its mark", async () => {
+    it("kv put stores a raw value unchanged, including its byte-order mark", async () => {
       await run(["kv", "put", "raw", "-"], "\uFEFFa\r\n");
       expect(await stored()).to.deep.equal([entry("raw", "\uFEFFa\r\n")]);
     });
@@ -188,7 +189,7 @@ describe("input that somebody edited or saved on Windows", () => {
         'the field "if" twice',
       ],
     ] as const) {
-      it(`refuse a transaction of which ${says}`, async () => {
+      it(`kv txn refuses a transaction with the error: ${says}`, async () => {
         const { code, err } = await run(["kv", "txn"], input);
         expect(err).to.include(says);
         expect([code, await stored()]).to.deep.equal([2, []]);
@@ -198,7 +199,7 @@ describe("input that somebody edited or saved on Windows", () => {
 });
 
 describe("the parts that read an export", () => {
-  it("lines are the same when a pipe gives one byte at a time", async () => {
+  it("linesOf gives the same lines when the input arrives one byte at a time", async () => {
     for (const [how, save] of Object.entries(EDITED)) {
       const bytes = [...save(`${ENTRIES.join("\n")}\n`)].map((byte) => Buffer.from([byte]));
       const texts: string[] = [];
@@ -207,14 +208,14 @@ describe("the parts that read an export", () => {
     }
   });
 
-  it("a field counts as repeated within one object only, and by what its name means", () => {
+  it("repeatedField compares unescaped names, and only within one object", () => {
     expect(repeatedField('{"a":{"a":1,"b":2},"b":[{"c":1},{"c":"\\",\\"c\\":"}],"d\\\\":"a"}')).to.equal(
       null,
     );
     expect(repeatedField('{"a":{"b":"\\\\"},"\\u0061" :2}')).to.equal("a");
   });
 
-  it("every key is found again after the table has grown", () => {
+  it("SeenKeys finds every key again after its table has grown", () => {
     const seen = new SeenKeys();
     const keys = Array.from({ length: 5_000 }, (_, at) => Buffer.from(`k${at}`));
     expect(new Set(keys.map((key, at) => seen.add(key, at + 1)))).to.deep.equal(new Set([null]));

@@ -7,6 +7,7 @@ import { commandsOnOneNode } from "../support/one-node-commands.js";
 const hex = (digits: string): Buffer => Buffer.from(digits, "hex");
 const utf16 = (text: string): Buffer => Buffer.from(`\uFEFF${text}`, "utf16le");
 
+/** The first bytes of files that users may pass by mistake, each with the advice that the error must contain. */
 const FOREIGN: readonly (readonly [advice: string, head: Buffer | string])[] = [
   ["--from-etcd", hex("00000000000000000400000000000000edda0ced0200000000100000")],
   ["zstd -dc", hex("28b52ffd0458")],
@@ -32,7 +33,7 @@ const ETCD = {
   count: 3,
 };
 
-describe("files in a neighbouring form", () => {
+describe("input files of another format than the command expects", () => {
   const { cwd, json, must, run } = commandsOnOneNode();
   const save = (name: string, bytes: Buffer | string): void => writeFileSync(join(cwd(), name), bytes);
   const refusal = async (line: string, input?: Buffer): Promise<string> => {
@@ -46,7 +47,7 @@ describe("files in a neighbouring form", () => {
     return readFileSync(join(cwd(), "backup"));
   };
 
-  it("are named, with the command for them", async () => {
+  it("import and snapshot inspect recognize the format, and suggest the command for it", async () => {
     for (const [advice, head] of FOREIGN) {
       save("file", head);
       expect(await refusal("import file"))
@@ -67,7 +68,7 @@ describe("files in a neighbouring form", () => {
     expect(await refusal("import data")).to.include("a node's data directory");
   });
 
-  it("are read through gzip, unless it is cut off", async () => {
+  it("import and snapshot inspect read gzip files, and refuse truncated ones", async () => {
     const packed = gzipSync(await snapshot());
     save("packed", packed);
     const { digest } = await json("snapshot inspect backup");
@@ -81,7 +82,7 @@ describe("files in a neighbouring form", () => {
     expect(await refusal("import", exported.subarray(0, -4))).to.include("cut off");
   });
 
-  it("are imported from etcdctl's JSON, unless it lacks the values", async () => {
+  it("import reads etcdctl's JSON output, unless it lacks the values", async () => {
     for (const input of [Buffer.from(JSON.stringify(ETCD)), utf16(JSON.stringify(ETCD, null, 2))])
       expect(await json("import", { input })).to.deep.equal({ keys: 2 });
     const without = (fields: object): Buffer =>
@@ -93,7 +94,7 @@ describe("files in a neighbouring form", () => {
     expect(await must("kv range e/ --prefix --value-encoding hex")).to.equal("e/a\tff00\ne/b\t\n");
   });
 
-  it("are read as a job in UTF-16, and named where only text will do", async () => {
+  it("queue add reads UTF-16, and commands that expect text point out gzip input", async () => {
     await must("queue add mail -", { input: utf16('{"to":"ann"}\r\n') });
     expect(await json("queue show mail")).to.include({ waiting: 1 });
     for (const line of ["queue add mail", "kv txn"])

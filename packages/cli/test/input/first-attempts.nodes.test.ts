@@ -5,8 +5,8 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { longDurationOf, parseDuration } from "../../dist/input/duration.js";
 import { PATIENTLY, raftkv } from "../support/captured.js";
 
-describe("a time of several units", () => {
-  it("is their sum, as in Go", () => {
+describe("a duration with several units", () => {
+  it("is the sum of its parts, as in Go", () => {
     expect(parseDuration("--timeout", "1m30s")).to.equal(90_000);
     expect(parseDuration("--timeout", "1h0m0.5s20ms")).to.equal(3_600_520);
     expect(["1d12h", "1h30m", "7 d"].map(longDurationOf)).to.deep.equal([
@@ -28,7 +28,7 @@ describe("the help of a subcommand", () => {
   });
 });
 
-describe("a first attempt that goes wrong", () => {
+describe("a beginner's mistakes", () => {
   const clusters: LocalNodes[] = [];
 
   async function start(): Promise<string> {
@@ -48,7 +48,7 @@ describe("a first attempt that goes wrong", () => {
 
   before(start);
 
-  it("changes nothing when --replace meets a stream", async () => {
+  it("import --replace fails with NOT_EMPTY and changes nothing if the cluster has a stream", async () => {
     await run("kv put a 1");
     await run("stream append logs", "one\n");
     const before = await run("export");
@@ -58,12 +58,12 @@ describe("a first attempt that goes wrong", () => {
     expect(await run("export")).to.equal(before);
   });
 
-  it("is told of the newline behind a counter's number", async () => {
+  it("kv incr explains that a newline makes a value NOT_A_NUMBER", async () => {
     await run("kv put n -", "5\n");
     expect(await run("kv incr n")).to.match(/^5 .*not contain a newline.*\(NOT_A_NUMBER\)/);
   });
 
-  it("does not see the password of a URL repeated", async () => {
+  it("an endpoint with credentials is refused without echoing the password", async () => {
     for (const line of ["kv get a --endpoints", "status --endpoints", "import --from-etcd"]) {
       const said = await run(`${line} http://ann:se,cret@127.0.0.1:1`);
       expect(said, line)
@@ -72,18 +72,18 @@ describe("a first attempt that goes wrong", () => {
     }
   });
 
-  it("is told that a login is missing, or wrong", async () => {
+  it("auth whoami says whether the login is missing or wrong", async () => {
     expect(await run("auth whoami")).to.match(/^5 .*give --user/);
     expect(await run("auth whoami --user x --password-file -", "y")).to.match(/^5 .*password is wrong/);
   });
 
-  it("may leave a line of spaces behind a password", async () => {
+  it("a password file may have a line of spaces after the password", async () => {
     await run("user add bob --new-password-file -", "secret");
     expect(await run("auth whoami --user bob --password-file -", "secret\r\n  \r\n")).to.equal("0 bob\n");
   });
 
   // It comes last, since it turns authentication on.
-  it("is told that * is not a wildcard, and that a stream needs a prefix", async () => {
+  it("role allow warns that * is not a wildcard, and a denied stream read asks for a prefix permission", async () => {
     for (const user of ["root", "ann"]) await run(`user add ${user} --new-password-file -`, "secret");
     for (const line of ["user grant root root", "role add r", "user grant ann r"]) await run(line);
     expect(await run("role allow r read logs")).to.equal("0 role r has read on key logs\n");

@@ -71,14 +71,14 @@ describe("a time as people type it", () => {
       expect(() => parseMoment("--at", text, NOW), text).to.throw("but must be a time ago");
   });
 
-  it("is recognized if only the turn to yesterday keeps it from the future", () => {
+  it("meansYesterday is true only for a bare time of day that is still in the future today", () => {
     const texts = ["13:00", "11:00Z", "11:00", "yesterday 13:00", "10m", "2026-03-28 13:00"];
     expect(texts.filter((text) => meansYesterday(text, NOW))).to.deep.equal(["13:00", "11:00Z"]);
     for (const text of ["[13:00:07]", "about 13:00", "at 13:00"])
       expect(meansYesterday(text, NOW), text).to.equal(true);
   });
 
-  it("is printed in a form that means the same", () => {
+  it("shownMoment prints a time that parseMoment reads back", () => {
     expect(shownMoment(new Date(NOW))).to.equal("2026-03-29 12:00:00 +02:00");
     expect(parseMoment("--at", shownMoment(new Date(NOW)), 0)).to.equal(NOW);
   });

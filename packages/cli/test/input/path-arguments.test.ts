@@ -8,7 +8,7 @@ const CA = readFileSync(new URL("../../../../tests/certificates/ca.pem", import.
 const NODE = "node start --name n1 --init --listen-client 127.0.0.1:1 --listen-peer 127.0.0.1:2";
 const LIST = "--initial-cluster n1=127.0.0.1:2";
 
-/** Each ends where a directory goes. */
+/** Command lines whose next argument is a directory. */
 const WITH_DIRECTORY = [
   `${NODE} ${LIST} --check --data-dir`,
   "admin force-new-cluster --data-dir",
@@ -32,7 +32,7 @@ describe("paths on the command line", () => {
   const run = (line: string, ...more: string[]) => raftkv([...line.split(" "), ...more], { cwd: folder() });
 
   for (const line of [...WITH_DIRECTORY, ...WITH_FILE]) {
-    it(`${line} names what a shell would have taken away, and makes nothing`, async () => {
+    it(`${line} refuses a path with a literal quote, tilde or CR, and creates nothing`, async () => {
       for (const [path, named] of [
         ['"/srv/data"', 'a quote (")'],
         ["~/data", "a tilde (~)"],
@@ -46,11 +46,12 @@ describe("paths on the command line", () => {
     });
   }
 
-  it("ends with 69 where the directory's disk is not mounted", async function () {
+  it("commands exit with 69 (NOT_MOUNTED) if the directory's disk is not mounted", async function () {
     if (!existsSync("/proc/self/mountinfo")) {
       console.warn("      skipped: this system does not tell what is mounted");
       this.skip();
     }
+    // This marker file records that "disk" was once a mount point.
     writeFileSync(join(folder(), ".disk.raftkv-mount"), "");
     for (const line of WITH_DIRECTORY) {
       const { code, err } = await run(line, join(folder(), "disk", "n1"));
@@ -59,7 +60,7 @@ describe("paths on the command line", () => {
     }
   });
 
-  it("ends a node and its check with 69 where a certificate is not there yet", async () => {
+  it("node start and node start --check exit with 69 if a certificate file does not exist yet", async () => {
     const late = join(folder(), "late.pem");
     for (const line of [`${NODE} ${LIST}`, `${NODE} ${LIST} --check`]) {
       const { code, err } = await run(line, "--data-dir", folder(), "--cert-file", late, "--key-file", late);
@@ -77,7 +78,7 @@ describe("paths on the command line", () => {
     }
   });
 
-  it("shows control characters in messages, and sends none to the terminal", async () => {
+  it("error messages escape control characters instead of sending them to the terminal", async () => {
     for (const [line, typed, shown] of [
       ["node start --name", "n\r1", "n\\r1"],
       ["kv get k --timeout", "\u001b[2J", "\\x1b[2J"],

@@ -34,14 +34,14 @@ async function runOn(args: readonly string[], input: string, output: string): Pr
 }
 
 describe("a value on standard input", () => {
-  it("that cannot be read is an error, and nothing is put", async () => {
+  it("kv put fails with BAD_INPUT if stdin cannot be read", async () => {
     const args = ["kv", "put", "k", "-", "--endpoints", "127.0.0.1:1"];
     const { code, err } = await runOn(args, tmpdir(), "/dev/null");
     expect(err).to.equal("error: standard input cannot be read: it is a directory (BAD_INPUT)\n");
     expect(code).to.equal(2);
   });
 
-  it("that fails half way is an error as well, not half a value", async () => {
+  it("readValue fails with BAD_INPUT if the stream fails half way", async () => {
     const half = Readable.from(
       (function* () {
         yield Buffer.from("half");
@@ -52,7 +52,7 @@ describe("a value on standard input", () => {
     expect(failure).to.be.instanceOf(CliError).and.to.include({ code: "BAD_INPUT", exitCode: 2 });
   });
 
-  it("is read up to the limit, and no further however much there is", async () => {
+  it("readValue stops reading at the limit, and fails with TOO_LARGE beyond it", async () => {
     let given = 0;
     const endless = Readable.from(
       (function* () {
@@ -66,11 +66,11 @@ describe("a value on standard input", () => {
   });
 });
 
-describe("a file to import", () => {
+describe("raftkv import", () => {
   const cwd = temporaryDirectory();
 
-  it("that cannot be opened is an error in one line, and no bug", async () => {
-    // Which nobody can open, not even root.
+  it("reports a file that cannot be opened as a one-line BAD_INPUT error", async () => {
+    // Not even root can open a socket as a file.
     const socket = createServer().listen(join(cwd(), "socket"));
     await once(socket, "listening");
     const endpoint = await deadEndpoint();
@@ -81,10 +81,10 @@ describe("a file to import", () => {
   });
 });
 
-describe("a folder that was removed under the shell", () => {
+describe("a working directory that has been removed", () => {
   const cwd = temporaryDirectory();
 
-  it("does not keep a command from its work", () => {
+  it("does not stop a command from running", () => {
     const removed = join(cwd(), "n3");
     mkdirSync(removed);
     const script = 'rmdir "$PWD" && exec "$0" "$@"';
@@ -105,8 +105,8 @@ describe("a folder that was removed under the shell", () => {
   });
 });
 
-describe("standard output that takes nothing more", () => {
-  it("is an error in one line, and exit code 5", async function () {
+describe("standard output on a full disk", () => {
+  it("gives a one-line ENOSPC error and exit code 5", async function () {
     if (process.platform !== "linux") this.skip();
     const { code, err } = await runOn(["--help"], "/dev/null", "/dev/full");
     expect(err).to.match(/^error: standard output: .* \(ENOSPC\)\n$/);

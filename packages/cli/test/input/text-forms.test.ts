@@ -38,7 +38,7 @@ describe("durations", () => {
 });
 
 describe("endpoints", () => {
-  it("are HOST:PORT with commas between, each once, blanks and schemes allowed", () => {
+  it("parseEndpoints splits at commas, allows spaces and schemes, and drops duplicates", () => {
     const found = parseEndpoints("--endpoints", "127.0.0.1:1, [::1]:2,http://localhost:3/,127.0.0.1:1");
     expect(found.map(({ address }) => address)).to.deep.equal(["127.0.0.1:1", "[::1]:2", "localhost:3"]);
   });
@@ -52,7 +52,7 @@ describe("endpoints", () => {
     });
   }
 
-  it("with several addresses that all fail are reported with the reason of each", async () => {
+  it("whyNoAnswer gives each address's reason when all addresses of a host fail", async () => {
     const error = Object.assign(new AggregateError([new Error("one"), new Error("two")]), {
       code: "ENETUNREACH",
     });
@@ -80,8 +80,8 @@ describe("endpoints", () => {
   }
 });
 
-describe("signals", () => {
-  it("go by their name, with and without SIG, or by their number", () => {
+describe("parseSignal", () => {
+  it("accepts a name, with or without SIG, or a number", () => {
     expect(["SIGKILL", "KILL", "kill", "9", " term "].map(parseSignal)).to.deep.equal([
       "SIGKILL",
       "SIGKILL",
@@ -95,7 +95,7 @@ describe("signals", () => {
 });
 
 describe("exit codes", () => {
-  it("of every error that a client can meet are those of the table", () => {
+  it("reportOf maps client and configuration errors to their exit codes", () => {
     const codes = {
       OUTCOME_UNKNOWN: EXIT.outcomeUnknown,
       UNAVAILABLE: EXIT.unavailable,
@@ -108,14 +108,14 @@ describe("exit codes", () => {
     expect(reportOf(new ConfigurationError("--x", "y", "z")).exitCode).to.equal(EXIT.usage);
   });
 
-  it("of an error that nobody expected is 70, with the place where it happened", () => {
+  it("reportOf maps an unexpected error to 70, and includes its stack trace", () => {
     const report = reportOf(new TypeError("oops"));
     expect(report.exitCode).to.equal(EXIT.brokenInvariant);
     expect(report.message).to.contain("text-forms.test");
     expect(reportOf("a string").exitCode).to.equal(EXIT.brokenInvariant);
   });
 
-  it("stand in docs/reference/errors.md as they stand in the code", () => {
+  it("docs/reference/errors.md lists the same codes and meanings as EXIT_MEANINGS", () => {
     const docs = readFileSync(new URL("../../../../docs/reference/errors.md", import.meta.url), "utf8");
     const table = [...docs.matchAll(/^\| (\d+) \| (.+?) \|$/gm)].map(([, code, meaning]) => [code, meaning]);
     expect(table).to.deep.equal(Object.entries(EXIT_MEANINGS));
@@ -147,25 +147,25 @@ describe("transactions as text", () => {
   }
 });
 
-describe("numbers of things", () => {
-  it("have a plural but for one", () => {
+describe("counted", () => {
+  it("uses the plural for every count except 1", () => {
     expect([0, 1, 2].map((count) => counted(count, "key"))).to.deep.equal(["0 keys", "1 key", "2 keys"]);
   });
 });
 
-describe("examples", () => {
+describe("exampleText", () => {
   const examples = [
     { command: "raftkv kv get k", about: "its value" },
     { command: "raftkv kv get k --json", about: "more" },
   ];
 
-  it("stand beside what is said about them, where there is room", () => {
+  it("puts each description beside its command if the width allows", () => {
     expect(exampleText(examples, 35)).to.equal(
       "  raftkv kv get k         its value\n  raftkv kv get k --json  more",
     );
   });
 
-  it("stand above it else, whole", () => {
+  it("puts each description below its command otherwise, and does not wrap the command", () => {
     expect(exampleText(examples, 34)).to.equal(
       "  raftkv kv get k\n      its value\n  raftkv kv get k --json\n      more",
     );

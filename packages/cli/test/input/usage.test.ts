@@ -124,7 +124,7 @@ describe("raftkv node start --help", () => {
 describe("raftkv node start --check", () => {
   const cwd = temporaryDirectory();
 
-  it("tells each setting and where it is from, starts and makes nothing, and ends with 0", async () => {
+  it("prints each setting with its source, creates nothing, and exits with 0", async () => {
     const dataDir = join(cwd(), "n1");
     const config = join(cwd(), "n1.yaml");
     const [client, peer] = ["127.0.0.1:29401", "127.0.0.1:29501"];
@@ -145,7 +145,7 @@ describe("raftkv node start --check", () => {
   });
 });
 
-describe("a wrong command line ends with 2 and says what is wrong:", () => {
+describe("a wrong command line exits with 2 and says what is wrong:", () => {
   const wrong: readonly (readonly [string, RegExp])[] = [
     ["", /missing command: use cluster, node, kv, .* or completion/],
     ["nope", /unknown command: nope; use cluster, node, kv, .* or completion/],
@@ -212,13 +212,13 @@ describe("a wrong command line ends with 2 and says what is wrong:", () => {
     });
   }
 
-  it("before a value is read from standard input", async () => {
+  it("missing endpoints are reported before a value is read from standard input", async () => {
     const given = { cwd: cwd(), input: Buffer.from("no hex") };
     const { err } = await raftkv(["kv", "put", "k", "-", "--value-encoding", "hex"], given);
     expect(err).to.contain("(NO_ENDPOINTS)");
   });
 
-  it("as JSON with --json", async () => {
+  it("the error is JSON with --json", async () => {
     const { code, err } = await raftkv(["kv", "get", "k", "--json"], { cwd: cwd() });
     const { error } = JSON.parse(err) as { error: Record<string, unknown> };
     expect(error).to.include({ code: "NO_ENDPOINTS", exitCode: 2 });
@@ -250,7 +250,7 @@ describe("a wrong command line ends with 2 and says what is wrong:", () => {
     expect(below.code).to.equal(2);
   });
 
-  it("and leaves no directories behind that a start which failed had made", async () => {
+  it("a failed `cluster start` removes the directories that it created", async () => {
     const args = ["cluster", "start", "--dir", "a/b", "--client-port", "0", "--peer-port", "0"];
     const { code } = await raftkv(args, { cwd: cwd(), env: { FSM_SYNC_MODE: "banana" } });
     expect(code).to.equal(2);

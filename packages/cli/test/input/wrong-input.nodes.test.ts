@@ -1,3 +1,4 @@
+// Runs the command lines in three tables of ../support/command-lines.md. Each row is one test of an error.
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
 import type { World } from "../support/captured.js";
@@ -7,7 +8,7 @@ import { deadEndpoint } from "../support/fake-node.js";
 import { oneNode } from "../support/one-node.js";
 import { temporaryDirectory } from "../support/temporary.js";
 
-/** Runs a row of the docs; the message is in the error, the code behind it, on one line. */
+/** Runs a row. The last line of stderr must contain the row's message, followed by its error code. */
 async function check({ args, code, exit, input, says }: WrongLine, world: World): Promise<void> {
   const given = input === null ? {} : { input };
   const captured = await raftkv(args, { ...world, ...given });

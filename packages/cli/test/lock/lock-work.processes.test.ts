@@ -1,3 +1,5 @@
+// `raftkv lock` runs a command while it holds a lock. The "work" is that command and the processes that it starts. The
+// "guard" is a helper process that stops the work if raftkv itself is killed or stalls.
 import { spawnSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { constants, existsSync, readFileSync, writeFileSync } from "node:fs";
@@ -15,9 +17,11 @@ import { findByMark } from "../../dist/lock/work.js";
 import { LockRun, isRunning } from "../support/lock-runs.js";
 import { RAFTKV } from "../support/process.js";
 
-/** Stands for pg_dump or rsync. */
+/** A long-running child, like pg_dump or rsync, that prints its pid. */
 const WORK = "sh -c 'echo work=$$; exec sleep 300'";
+/** Like WORK, but it ignores SIGTERM, SIGINT and SIGHUP. */
 const STUBBORN = `sh -c 'trap "" TERM INT HUP; echo work=$$; exec sleep 300'`;
+/** Blocks a script until the test calls `go`. */
 const UNTIL_GO = "until [ -e go ]; do sleep 0.05; done";
 
 function works(program: string, ...args: string[]): boolean {
@@ -78,8 +82,8 @@ describe("raftkv lock and what its command starts", () => {
     ["SIGQUIT", 131],
   ] as const) {
     const itOfSignal = signal === "SIGTERM" ? it : itLong;
-    itOfSignal(`${signal} reaches all of it, and the lock is free when that has ended`, async () => {
-      // Bash ignores SIGQUIT unless it is told what to do.
+    itOfSignal(`${signal} reaches all of the work, and the lock is then released`, async () => {
+      // Bash ignores SIGQUIT unless the script traps it.
       const run = lock(`trap 'exit 131' QUIT; ${WORK}; echo went on`, "--grace", "1h");
       const work = await run.pid("work");
       run.child.kill(signal);
@@ -89,7 +93,7 @@ describe("raftkv lock and what its command starts", () => {
     });
   }
 
-  itLong("holds the lock while a child tidies up behind the script", async () => {
+  itLong("holds the lock while a child cleans up after the script has ended", async () => {
     const run = lock(
       `sh -c 'trap "echo tidying; ${UNTIL_GO}; exit" TERM; echo work=$$; while :; do sleep 0.05; done'; true`,
       "--grace",
@@ -125,7 +129,7 @@ describe("raftkv lock and what its command starts", () => {
     });
   }
 
-  itLong("does not kill a command that takes SIGHUP for something else", async () => {
+  itLong("does not kill a command that handles SIGHUP and keeps running", async () => {
     const run = lock(`trap "sleep 0.3; echo reloaded" HUP; echo work=$$; ${UNTIL_GO}`, "--grace", "1ms");
     await run.pid("work");
     run.child.kill("SIGHUP");
@@ -134,7 +138,7 @@ describe("raftkv lock and what its command starts", () => {
     expect(await run.ended()).to.equal(0);
   });
 
-  itLong("ends all of it when the lock is lost", async () => {
+  itLong("ends all of the work when the lock is lost", async () => {
     const run = lock(`${STUBBORN}; true`, "--ttl", "5s", "--grace", "100ms");
     const work = await run.pid("work");
     await revoke();
@@ -157,7 +161,7 @@ describe("raftkv lock and what its command starts", () => {
     },
   );
 
-  it("kill -9 of its whole group: the work is told at once", async () => {
+  it("kill -9 of raftkv's process group: the work ends while the lock is still held", async () => {
     const run = lock(`${WORK}; true`, "--ttl", "1h", "--grace", "1h");
     const work = await run.pid("work");
     process.kill(-(run.child.pid ?? Number.NaN), "SIGKILL");
@@ -166,7 +170,7 @@ describe("raftkv lock and what its command starts", () => {
   });
 
   itLong(
-    "kill -9: work that does not hear is killed with the lock's time, however long the grace",
+    "kill -9: work that ignores SIGTERM is killed by the lock's TTL, however long --grace is",
     async () => {
       const run = lock(`${STUBBORN}; true`, "--ttl", "4s", "--margin", "50", "--grace", "1h");
       const work = await run.pid("work");
@@ -193,6 +197,7 @@ describe("raftkv lock and what its command starts", () => {
     const script = `trap "exit 0" TERM; echo $$ >${file}.new; mv ${file}.new ${file}; sleep 300 & wait`;
     const options = { graceMs: PATIENCE_MS, marginPercent: 10, isCommandOnly: false };
     const held = runHolding(renewed as Lock, ["sh", "-c", script], context as never, options);
+    // Blocks this process's event loop until the guard has stopped the script.
     const until = performance.now() + PATIENCE_MS;
     while (performance.now() < until && (!existsSync(file) || isRunning(Number(readFileSync(file, "utf8")))))
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
@@ -201,7 +206,7 @@ describe("raftkv lock and what its command starts", () => {
 
   itLong("the guard leaves standard error blocking, which the command shares with it", async function () {
     skipUnless(this, process.platform === "linux", "there is no /proc");
-    // When the guard has spoken it has done with that file all that it ever does.
+    // Once the guard has printed its message, it does nothing more with stderr.
     const run = lock(STUBBORN, "--ttl", "1h", "--grace", "1h");
     const work = await run.pid("work");
     run.child.kill("SIGKILL");
@@ -219,7 +224,7 @@ describe("raftkv lock and what its command starts", () => {
     expect(findByMark({ mark: `${mark}0`, sharedSession: null })).to.equal(null);
   });
 
-  it("ps, which stands in where there is no /proc, tells parent and group", function () {
+  it("tableFromPs, the fallback without /proc, reports a process's parent and group", function () {
     skipUnless(this, works("ps", "-A"), "there is no ps");
     const { child } = start(["sleep", "300"], {});
     const row = tableFromPs().find(({ pid }) => pid === child.pid);
@@ -232,7 +237,7 @@ describe("raftkv lock and what its command starts", () => {
       skipUnless(this, works("script", "-qec", "true", "/dev/null"), "there is no script(1) of util-linux");
     });
 
-    /** The shell that starts raftkv is in its group, and so is a bystander, as in a pipeline. */
+    /** Runs raftkv at a terminal. Its process group also has the shell and a bystander, as in a pipeline. */
     function atTerminal(script: string, files: Readonly<Record<string, string>> = {}): LockRun {
       const raftkv = line(["--grace", "1h"]).map((word) => `'${word}'`);
       const outer = `trap : INT; sleep 300 & echo bystander=$!; ${raftkv.join(" ")}; echo "ended with $?."; ${UNTIL_GO}`;
@@ -240,7 +245,7 @@ describe("raftkv lock and what its command starts", () => {
       return start(["script", "-qec", "exec sh outer.sh", "/dev/null"], all);
     }
 
-    it("the command can ask at /dev/tty, and what it leaves behind is waited for", async () => {
+    it("the command can read from /dev/tty, and raftkv waits for its background processes", async () => {
       const run = atTerminal(`echo asking; read word </dev/tty; echo "got $word"; ${WORK} &`);
       await run.pid("bystander");
       await run.printed(/asking/);
@@ -268,7 +273,7 @@ describe("raftkv lock and what its command starts", () => {
       expect(isRunning(bystander)).to.equal(true);
     });
 
-    itLong("Ctrl-C is heard once, and so is kill -INT", async () => {
+    itLong("Ctrl-C reaches the command once, and so does kill -INT", async () => {
       const counter = `let heard = 0;
         process.on("SIGINT", () => console.log("heard " + ++heard));
         process.on("SIGTERM", () => setImmediate(() => process.exit(heard)));
@@ -280,7 +285,7 @@ describe("raftkv lock and what its command starts", () => {
       await run.printed(/heard 1/);
       run.child.stdin?.write("\u0003");
       await run.printed(/heard 2/);
-      // Signals are handed on in their order, so a second SIGINT would come before this.
+      // Signals are forwarded in order, so a duplicate SIGINT would arrive before this SIGTERM.
       process.kill(raftkv, "SIGTERM");
       await run.printed(/ended with \d+\./);
       expect(run.output).to.include("ended with 2.");

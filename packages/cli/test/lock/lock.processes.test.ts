@@ -9,7 +9,7 @@ import { startCommand } from "../support/process.js";
 
 describe("raftkv lock", () => {
   let client: Client;
-  // Before its node stops.
+  // This hook comes first, so that the client closes before the node stops.
   after(() => client.close());
   const { cwd, env, node, run } = commandsOnOneNode();
   before(async () => {
@@ -22,7 +22,7 @@ describe("raftkv lock", () => {
   const lockProcess = (name: string, ...args: readonly string[]) =>
     startCommand(["lock", name, ...args], cwd(), env());
 
-  it("ends as the command does, which has the fencing token", async () => {
+  it("passes a rising fencing token to the command, and exits with the command's code", async () => {
     const first = lockProcess("token", "--", "sh", "-c", 'echo "token $RAFTKV_LOCK_TOKEN"; exit 7');
     expect(await first.ended(), first.output()).to.equal(7);
     await lock("token", "--", "sh", "-c", 'echo "token $RAFTKV_LOCK_TOKEN" >second');
@@ -32,7 +32,7 @@ describe("raftkv lock", () => {
     expect(await lock("token", "--", "./no-such-program")).to.include({ code: 127 });
   });
 
-  it("keeps others out as long as it is held, with 3 after --wait and 5 with --no-wait, and hands SIGTERM on", async () => {
+  it("excludes others (exit code 3 after --wait, 5 with --no-wait), and forwards SIGTERM", async () => {
     const holder = lockProcess("held", "--", "sh", "-c", "echo held; exec sleep 100");
     try {
       await holder.printed(/held/);
@@ -50,7 +50,7 @@ describe("raftkv lock", () => {
     expect(await lock("held", "--", "true")).to.include({ code: 0 });
   });
 
-  it("leaves no place in the queue behind when it is ended while it waits", async () => {
+  it("removes its key from the lock's queue when it gets SIGINT while waiting", async () => {
     const places = (): Promise<number> => client.count({ prefix: "queue/" });
     const held = await client.lock("queue", { ttlSeconds: 600 });
     const waiting = lockProcess("queue", "--ttl", "1h", "--", "true");
@@ -58,12 +58,12 @@ describe("raftkv lock", () => {
     waiting.child.kill("SIGINT");
     await waiting.ended();
     expect(waiting.child.signalCode).to.equal("SIGINT");
-    // It waits only half a second for the answer to its goodbye, and a sync can take longer.
+    // The command waits only half a second for its cleanup to be confirmed, and an fsync can take longer.
     await until("its place is gone", async () => ((await places()) === 1 ? true : null));
     await held.release();
   });
 
-  it("tells the command when the lock is lost, and ends with 5", async () => {
+  it("sends SIGTERM to the command when the lock is lost, and exits with 5", async () => {
     const script = 'trap ": >told; exit 0" TERM; : >held; while :; do sleep 0.05; done';
     const holder = lock("lost", "--ttl", "5s", "--", "sh", "-c", script);
     await until("it is held", () => (existsSync(join(cwd(), "held")) ? true : null));

@@ -12,7 +12,7 @@ async function linesIn(client: Client, name: string): Promise<string[]> {
 }
 
 describe("stream append from a pipe that stays open", () => {
-  it("outlasts the loss of the majority with each line once (F3), unless --timeout limits it", async () => {
+  it("waits out a lost majority and appends each line exactly once (F3), unless --timeout is given", async () => {
     const cluster = await startCluster({ nodes: 2 });
     const client = await cluster.connect();
     const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join(",") };
@@ -29,7 +29,7 @@ describe("stream append from a pipe that stays open", () => {
     limited.input.write("one\n");
     for (const name of ["log", "other"]) await until(`${name} has begun`, () => client.stream(name).info());
 
-    // The leader's log gets these lines, and they stay without an answer.
+    // With the follower dead, the next lines reach the leader's log but are not acknowledged.
     const { name: leader } = await cluster.leader();
     await cluster.kill(leader === "n1" ? "n2" : "n1");
     for (let batches = 0; batches < 20; batches += 1) {

@@ -12,7 +12,7 @@ import { Program, RAFTKV } from "./running.js";
 const CONTAINER = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"];
 const isRunning = (pid: number): boolean => (processRow(pid)?.state ?? "ended") !== "ended";
 
-describe("how a command ends that runs for days", () => {
+describe("how long-running commands exit", () => {
   let client: Client;
   let env: Record<string, string>;
   const words = (line: string): string[] => [...RAFTKV, ...line.split(" "), PATIENTLY];
@@ -26,7 +26,7 @@ describe("how a command ends that runs for days", () => {
     await client.election("boss", { ttlSeconds: 600 }).campaign("there");
   });
 
-  describe("as a container's first process", () => {
+  describe("as pid 1 of a container", () => {
     before(function () {
       if (spawnSync("unshare", [...CONTAINER.slice(1), "true"]).status === 0) return;
       console.log("      skipped: unshare cannot make a namespace of process ids here");
@@ -51,7 +51,7 @@ describe("how a command ends that runs for days", () => {
       });
     }
 
-    it("a leader resigns first", async () => {
+    it("elect resigns its leadership before it exits", async () => {
       const box = new Program([...CONTAINER, ...words("elect office me --ttl 10m")], env);
       await box.printed(/me\n/);
       signal(box, "SIGTERM");
@@ -68,25 +68,25 @@ describe("how a command ends that runs for days", () => {
     });
   });
 
-  describe("when its reader has gone, and nothing more is printed", () => {
+  describe("when the reader of stdout has gone, and there is nothing more to print", () => {
     const shell = (script: string, line: string): Program =>
       new Program(["sh", "-c", script, "sh", ...words(line)], env);
 
     for (const line of ["stream read log --follow", "elect boss --listen"]) {
-      it(`${line} ends with 0 behind a pipe`, async () => {
+      it(`${line} exits with 0 if stdout is a pipe`, async () => {
         const script = shell('{ "$@"; echo "code $?" >&2; } | head -n 1', line);
         expect(await script.ended()).to.equal(0);
         expect(script.said).to.include("there\n").and.include("code 0\n");
       });
     }
 
-    it("kv watch ends behind a named pipe, although it has never printed", async () => {
+    it("kv watch exits if stdout is a named pipe, although it has never printed", async () => {
       const fifo = join(temporaryDirectory(), "fifo");
       const script = shell(`mkfifo ${fifo}; true < ${fifo} & "$@" > ${fifo}`, "kv watch quiet");
       expect([await script.ended(), script.said]).to.deep.equal([0, ""]);
     });
 
-    it("kv watch goes on while it is read, and ends behind a socket", async () => {
+    it("kv watch keeps running while its socket is read, and exits when the socket closes", async () => {
       const watch = new Program(words("kv watch key --from-revision 1"), env);
       await watch.printed(/there/);
       await client.put("key", "again");

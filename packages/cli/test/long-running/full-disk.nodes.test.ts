@@ -8,7 +8,8 @@ import { Command } from "./running.js";
 const MIB = 1024 * 1024;
 
 describe("a full disk (W12)", () => {
-  it("takes whatever makes room, in both protocols, and nothing new", async () => {
+  it("requests that free space succeed in both protocols, and those that add data fail with NO_SPACE", async () => {
+    // The free blocks of a fake disk of 100 MiB.
     let bavail = 100;
     const statfs = () => Promise.resolve({ bavail, blocks: 100, bsize: MIB });
     const settings = { walSegmentBytes: "64KiB", spaceCheckMs: 10 };
@@ -56,7 +57,7 @@ describe("a full disk (W12)", () => {
     await etcd.call(KV.Compact, { revision: header?.revision ?? 0 });
     expect(await client.count({ start: "a", end: "d\0" })).to.equal(0);
 
-    // An input that has ended is not waited with, so the script behind it learns of the full disk.
+    // `stream append` does not wait for space once its input has ended, so a calling script sees the error.
     const [create, append] = [
       new Command("stream create new --keep 1h", env),
       new Command("stream append s0", env),

@@ -8,7 +8,7 @@ import { Command } from "./running.js";
 
 type Line = Readonly<Record<string, unknown>>;
 
-describe("what an import says of its file", () => {
+describe("the errors and warnings of raftkv import and kv txn", () => {
   let cluster: Cluster;
   let root: Client;
 
@@ -40,6 +40,7 @@ describe("what an import says of its file", () => {
     return command;
   }
 
+  /** Imports `lines`, wrapped in a header and an end line. `further` adds fields to the header. */
   function imported(lines: readonly Line[], options = "", further: Line = {}): Promise<Command> {
     const count = (field: string): number => lines.filter((line) => field in line).length;
     const [keys, streams, records] = [count("value"), count("stream"), count("seq")];
@@ -48,7 +49,7 @@ describe("what an import says of its file", () => {
     return run(`import${options}`, all.map((line) => `${JSON.stringify(line)}\n`).join(""));
   }
 
-  /** Gives 250 keys, of which the one in line 139 is replaced. */
+  /** Returns 250 keys, with `odd` as the one that lands on line 139 of the export. */
   const around = (odd: Line): Line[] =>
     Array.from({ length: 250 }, (_, at) => (at === 137 ? odd : { key: `app/${at}`, value: "x" }));
 
@@ -84,7 +85,7 @@ describe("what an import says of its file", () => {
       /the key "held\\u0000x" \(line 139\): .*RESERVED_KEY/,
     ],
   ] as const) {
-    it(`names ${what}, and puts nothing of its batch or behind it`, async () => {
+    it(`names ${what}, and imports neither its batch nor later ones`, async () => {
       await root.stream("held").create();
       const { end, said: text } = await imported(around(odd), options);
       expect(text).to.match(said);
@@ -93,7 +94,7 @@ describe("what an import says of its file", () => {
     });
   }
 
-  it("names the stream, and the record", async () => {
+  it("names the stream or the record that the cluster refuses", async () => {
     const record = (seq: number, body: string): Line => ({ seq, timestampMs: Date.now(), body });
     const large = await imported([
       { stream: "big", first: 5 },
@@ -150,7 +151,7 @@ describe("what an import says of its file", () => {
     expect(said).to.match(/^warning: if\[0\]: operand is null.*\nSUCCESS/);
   });
 
-  it("warns of a transaction's bytes that are compared with no value", async () => {
+  it("warns that operandBase64 is ignored when the comparison's target is not the value", async () => {
     const compare = { key: "none", target: "version", relation: "=", operand: 0, operandBase64: "AQ==" };
     const { said } = await run("kv txn", JSON.stringify({ then: [{ op: "txn", if: [compare] }] }));
     expect(said).to.match(/^warning: then\[0\]\.if\[0\]: operandBase64 is ignored.*\nSUCCESS/);

@@ -12,9 +12,9 @@ export const RAFTKV = [
   fileURLToPath(new URL("../../bin/raftkv.cjs", import.meta.url)),
 ];
 
-/** A command that goes on beside the test. */
+/** A command that runs concurrently with the test. */
 abstract class Running {
-  /** Gives the output of both streams so far. */
+  /** All output so far, from stdout and stderr. */
   said = "";
   /** Its exit code or the signal that ended it, and null while it runs. */
   end: number | string | null = null;
@@ -33,7 +33,7 @@ abstract class Running {
   protected readonly hear = (data: Buffer): void => void (this.said += String(data));
 }
 
-/** A program in a process group of its own, which is killed behind the test. */
+/** A program in a process group of its own, which is killed after the test. */
 export class Program extends Running {
   readonly child: ChildProcessWithoutNullStreams;
 

@@ -1,3 +1,4 @@
+// During an import from etcd, a Fence writes the copied keys, and must stop once another client writes to their range.
 import type { Client } from "@raftkv/client";
 import { etcdApi } from "@raftkv/etcd";
 import { PATIENCE_MS, closeWithTest, codeOf } from "@raftkv/kit";
@@ -7,6 +8,7 @@ import { Fence } from "../../dist/migration/fence.js";
 import { Link } from "../../dist/migration/link.js";
 import { ImportState } from "../../dist/migration/state.js";
 
+/** The ways in which another client can change the imported range, each with the key that it changes. */
 const OTHERS: Record<string, readonly [key: string, write: (client: Client) => Promise<unknown>]> = {
   overwrites: ["p/old", (client) => client.put("p/old", "same")],
   deletes: ["p/old", (client) => client.delete("p/old")],
@@ -25,6 +27,7 @@ describe("Fence (E8)", () => {
     [client, endpoint] = [await nodes.connect(), nodes.endpoint("n1")];
   });
 
+  /** Resets the range "p/" to the one key "p/old", and returns a fence that has checked it up to that write. */
   async function begin() {
     await client.delete({ prefix: "p/" });
     const state = new ImportState(null);
@@ -63,9 +66,11 @@ describe("Fence (E8)", () => {
   for (const [does, [key, other]] of Object.entries(OTHERS)) {
     it(`writes neither the key that another client ${does} just after the check, nor any after it`, async () => {
       const { fence, target, write } = await begin();
+      // The other client writes once, right after the fence's check has read the cluster's revision.
       const revision = target.revision.bind(target);
       target.revision = () =>
         (target.revision = revision)().then(async (read) => (await other(client), read));
+      // The fence aborts its transaction on purpose, by naming a lease that does not exist.
       expect([await codeOf(write(key, "p/later")), await codeOf(fence.check())]).to.deep.equal([
         "LEASE_NOT_FOUND",
         "OTHER_WRITER",
@@ -97,7 +102,7 @@ describe("Fence (E8)", () => {
     expect(await copies()).to.have.length(100);
   });
 
-  it("goes on beside writes to other keys and compactions", async () => {
+  it("is not stopped by writes outside its range, or by compactions", async () => {
     const { write } = await begin();
     await write("p/1");
     await client.put("beside", "");

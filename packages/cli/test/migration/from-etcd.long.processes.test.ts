@@ -16,6 +16,7 @@ const LARGE_ID = 7_587_869_000_000_000_001n;
 const TTL = 600;
 
 describe("import --from-etcd", () => {
+  // In all tests but the last, a raftkv node that serves etcd's API stands in for etcd.
   const [source, target] = [new Side(), new Side()];
   const clusters: LocalNodes[] = [];
   const children: ChildProcess[] = [];
@@ -38,6 +39,7 @@ describe("import --from-etcd", () => {
   const isEqual = (what: string): Promise<true> =>
     until(what, async () => String(await source.contents()) === String(await target.contents()));
 
+  /** Returns the target's compaction floor, which the cancellation of a watch from revision 1 reports. */
   async function floorOfTarget(): Promise<number> {
     const client = new GrpcClient(`http://${target.endpoint}`);
     const stream = client.open(Watch.Watch);
@@ -59,7 +61,7 @@ describe("import --from-etcd", () => {
   }
 
   // It comes first, since the cluster's revision never goes down again.
-  it("follows keys and leases over a lost connection and a compaction, stays above etcd's revision, and catches up at Ctrl-C", async () => {
+  it("--follow survives a reconnect and a compaction, catches up at Ctrl-C, and exceeds etcd's revision", async () => {
     await source.put("stays");
     await source.put("goes");
     await source.call(Lease.LeaseGrant, { ID: 5, TTL });
@@ -156,7 +158,7 @@ describe("import --from-etcd", () => {
     }
   });
 
-  it("copies a real etcd that demands a user", async function () {
+  it("copies from a real etcd that requires a login", async function () {
     const missing = etcdMissing("etcd");
     if (missing !== null) {
       console.log(`      skipped: ${missing}`);

@@ -37,7 +37,7 @@ describe("import --from-etcd of a prefix", () => {
   const keysOf = async (client: Client, prefix: string): Promise<string[]> =>
     (await client.getRange({ prefix }, { keysOnly: true })).entries.map(({ key }) => key);
 
-  it("takes its keys and their leases, and leaves all else of the cluster alone", async () => {
+  it("copies the prefix's keys and their leases, and leaves the rest of the cluster alone", async () => {
     const [used, other] = [await source.lease({ ttlSeconds: 600 }), await source.lease({ ttlSeconds: 600 })];
     await source.put("a/leased", "", { lease: used });
     for (const key of ["a", "a0"]) await source.put(key, "", { lease: other });
@@ -61,7 +61,7 @@ describe("import --from-etcd of a prefix", () => {
     expect((await imported(" --replace")).said).to.include("--from-prefix is empty");
   });
 
-  it("follows it while both sides change beside it, and catches up at Ctrl-C without another copy", async () => {
+  it("--follow ignores writes outside the prefix, and catches up at Ctrl-C without copying again", async () => {
     await source.put("b/goes", "");
     const follower = await following("b/");
     for (const key of ["beside", "b/1", "beside", "b/2"]) {
@@ -79,7 +79,7 @@ describe("import --from-etcd of a prefix", () => {
     expect([await keysOf(target, "b/"), await target.get("beside")]).to.deep.equal([["b/1", "b/2"], null]);
   });
 
-  it("stops following when somebody else writes below it", async () => {
+  it("--follow stops with OTHER_WRITER when another client writes under the prefix", async () => {
     await source.put("c/1", "");
     const follower = await following("c/");
     await target.delete("c/1");

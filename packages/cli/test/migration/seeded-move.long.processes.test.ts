@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { needsEtcd, startMove } from "./move.js";
 import type { Side } from "./side.js";
 
-/** Programs write, delete, and queue for a lock with a lease each. Returns the function that stops them. */
+/** Simulates etcd's clients, which put, delete and queue for a lock. Returns the function that stops them. */
 function startPrograms(etcd: Side, random: Random): () => Promise<void> {
   const stop = new AbortController();
   const held: number[] = [];
@@ -27,6 +27,10 @@ function startPrograms(etcd: Side, random: Random): () => Promise<void> {
   return close;
 }
 
+/**
+ * Migrates from etcd to the cluster under random faults, and then exports back to etcd. With `isEarly`, a client
+ * switches to the cluster before the import has finished, and the import must stop without undoing its writes.
+ */
 async function moveAndReturn(random: Random, isEarly: boolean): Promise<void> {
   const { cluster, etcd, launch, nodes, run, server } = await startMove();
   const client = await nodes.connect();
@@ -50,14 +54,14 @@ async function moveAndReturn(random: Random, isEarly: boolean): Promise<void> {
       program.child.kill("SIGCONT");
     },
   ];
-  const strike = async (times: number): Promise<void> => {
+  const injectFaults = async (times: number): Promise<void> => {
     for (let left = times; left > 0; left -= 1) {
       await delay(random.between(0, 900));
       if (flags.includes("p/")) await client.put("neighbour", "");
       await random.pick(faults)();
     }
   };
-  await strike(5);
+  await injectFaults(5);
   await program.printed(/following/);
   expect(program.end, program.said).to.equal(null);
 
@@ -69,7 +73,7 @@ async function moveAndReturn(random: Random, isEarly: boolean): Promise<void> {
       if (at % 3 < 2) acknowledged.set(key, (await client.put(key, "moved")).revision);
       else if ((await client.delete(key)).deleted > 0) acknowledged.set(key, undefined);
     }
-    await strike(2);
+    await injectFaults(2);
     await program.ended();
     await launch(...flags).printed(/OTHER_WRITER/);
     await stopPrograms();
@@ -83,6 +87,7 @@ async function moveAndReturn(random: Random, isEarly: boolean): Promise<void> {
     expect(await cluster.byAge("p/lock/")).to.deep.equal(await etcd.byAge("p/lock/"));
   }
 
+  // The way back: change the cluster, then export it to etcd while etcd restarts.
   await client.delete("p/withdrawn");
   await client.put("p/native", "", { lease: await client.lease({ ttlSeconds: 700 }) });
   await client.put("session", "v", { ttlSeconds: 5_000 });

@@ -33,6 +33,7 @@ export class Side {
     return kvs.map(({ key, lease, value }) => `${key.toString("latin1")}=${value.toString()} ${lease}`);
   }
 
+  /** Returns the keys in the order of their creation. */
   async byAge(prefix = ""): Promise<string[]> {
     const { kvs } = await this.call(KV.Range, { ...ALL, sort_target: 2, sort_order: 1 });
     return kvs.map(({ key }) => String(key)).filter((key) => key.startsWith(prefix));

@@ -11,7 +11,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     [0, /from revision 3 to 1/],
     [9, /written revision 3 anew/],
   ] as const)
-    it(`stops for good when etcd restarts empty and gets ${writes} writes, even with --replace`, async () => {
+    it(`stops permanently when etcd restarts empty and gets ${writes} writes, even with --replace`, async () => {
       const { cluster, etcd, follow, launch, run, server } = await startMove();
       for (const key of ["a", "b"]) await etcd.put(key, "only copy");
       const before = await etcd.contents();
@@ -48,7 +48,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     expect(await nodes.status("n1")).to.include({ keys: 1 });
   });
 
-  it("leaves a lock whose holder has moved while no import was running", async () => {
+  it("keeps a lock whose holder switched to the cluster while no import was running", async () => {
     const { cluster, etcd, follow, launch } = await startMove();
     await etcd.put("lock", "", (await etcd.call(Lease.LeaseGrant, { ID: 77, TTL: 6 })).ID);
     const first = await follow();
@@ -64,7 +64,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     expect([second.end, await cluster.byAge()], second.said).to.deep.equal([5, ["lock"]]);
   });
 
-  it("copies a lock's line again when a lease has expired only in the cluster", async () => {
+  it("restores the order of a lock's queue when a lease has expired only in the cluster", async () => {
     const { cluster, etcd, follow } = await startMove();
     const program = await follow();
     for (const [key, TTL] of [
@@ -84,7 +84,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     await has("z,a");
   });
 
-  it("neither shares nor revokes a stranger's lease, nor one to which a stranger has added a key", async () => {
+  it("neither shares nor revokes a lease that another client granted, or attached a key to", async () => {
     const { cluster, etcd, follow, run } = await startMove();
     for (const [side, key] of [
       [etcd, "p/key"],
@@ -103,7 +103,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     expect((await cluster.contents()).slice(2)).to.deep.equal(["lease 7", "lease 8", "lease 9"]);
   });
 
-  it("keeps the history when it finds no key, and bumps for a file only on request", async () => {
+  it("keeps the history if it finds no key, and bumps the revision for a file only on request", async () => {
     const { cluster, nodes, run } = await startMove();
     const client = await nodes.connect();
     const { revision } = await client.put("order", "paid");
@@ -121,7 +121,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     expect(await codeOf(client.get("a", { revision: 501 }))).to.equal("COMPACTED");
   });
 
-  it("warns of lost protection, and copies users on request, but grants no role that means something else", async () => {
+  it("--with-users copies users but grants no conflicting role, and warns that authentication is off", async () => {
     const { cluster, etcd, run } = await startMove();
     const perm = { permType: 2, key: Buffer.from("app/"), range_end: Buffer.from("app0") };
     await etcd.put("app/secret");

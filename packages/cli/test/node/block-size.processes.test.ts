@@ -1,3 +1,5 @@
+// statfs counts blocks in units of f_frsize, which on some file systems is far smaller than f_bsize. These tests fake
+// such file systems with an LD_PRELOAD shim.
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { rmSync, statfsSync } from "node:fs";
@@ -23,7 +25,7 @@ interface Disk {
 const DOCKER_DESKTOP: Disk = { type: FUSE, bsize: MIB, frsize: 4096 };
 const LARGE_BLOCKS: Disk = { type: ZFS, bsize: 131_072, frsize: 131_072 };
 
-describe("the room on a disk whose blocks are not counted in f_bsize (W12)", () => {
+describe("free space on a disk whose blocks are not counted in f_bsize (W12)", () => {
   let dir = "";
 
   before(function () {
@@ -36,7 +38,7 @@ describe("the room on a disk whose blocks are not counted in f_bsize (W12)", () 
   });
   after(() => rmSync(dir, { recursive: true, force: true }));
 
-  /** The disk has 1 GiB, of which 8 MiB are free. */
+  /** Returns an environment in which statfs reports a disk of 1 GiB with 8 MiB free. */
   const on = ({ bsize, frsize, type }: Disk): NodeJS.ProcessEnv => ({
     ...process.env,
     LD_PRELOAD: join(dir, "shim.so"),
@@ -62,12 +64,12 @@ describe("the room on a disk whose blocks are not counted in f_bsize (W12)", () 
     { type: OVERLAY, bsize: MIB, frsize: 4096 },
     LARGE_BLOCKS,
   ]) {
-    it(`is what it is with ${JSON.stringify(disk)}`, () => {
+    it(`freeBytes is exact with ${JSON.stringify(disk)}`, () => {
       expect(freeBytesOfStore(on(disk))).to.equal(8 * MIB);
     });
   }
 
-  it("is found without the program stat for the usual ones", function () {
+  it("freeBytes is exact for Docker Desktop and ZFS even without stat(1)", function () {
     if ("frsize" in statfsSync(dir)) {
       console.log("      skipped: this Node.js tells the unit itself");
       this.skip();
@@ -76,7 +78,7 @@ describe("the room on a disk whose blocks are not counted in f_bsize (W12)", () 
       expect(freeBytesOfStore({ ...on(disk), PATH: dir }), JSON.stringify(disk)).to.equal(8 * MIB);
   });
 
-  itLong("makes a node refuse writes in time", async () => {
+  itLong("a node reports the true free space, and that its disk is full", async () => {
     const { endpoint, start } = await oneNodeArguments();
     const node = spawn(process.execPath, [BIN, ...start], {
       cwd: dir,

@@ -32,11 +32,11 @@ describe("every log line of a node", () => {
         expect({ node, group }, line).to.deep.equal({ node: "n1", group: 1 });
         expect(term, line).to.be.a("number");
         expect(typeof msg === "string" && typeof time === "number", line).to.equal(true);
-        // Before the log is read nobody knows the term.
+        // The term is 0 until the node has read its WAL.
         if (out.indexOf(line) + line.length < out.indexOf("listening")) expect(term, line).to.equal(0);
         else terms.push(term as number);
       }
-      // That of the moment: it begins with what the log remembers.
+      // Each run starts from the term in the WAL and wins one election, so run N ends in term N.
       expect(terms.at(-1)).to.equal(run);
       expect([...terms]).to.deep.equal(terms.toSorted((a, b) => a - b));
       expect(out).to.contain(`leader in term ${run}`);

@@ -15,7 +15,7 @@ import { temporaryDirectory } from "../support/temporary.js";
 const IN_USE = 75;
 const DAMAGED = 76;
 
-describe("one writer at a time, with processes of their own (W6)", () => {
+describe("the WAL's single writer, with real processes (W6)", () => {
   const started: CommandProcess[] = [];
   let plan: OneNodePlan;
 
@@ -26,7 +26,7 @@ describe("one writer at a time, with processes of their own (W6)", () => {
   afterEach(async () => {
     for (const node of started.splice(0)) await end(node, "SIGKILL");
   });
-  // Behind it: hooks run in their order, and a node that runs writes on.
+  // This must follow the `afterEach` above, so that the nodes stop before their directory is removed.
   const cwd = temporaryDirectory();
 
   function start(args = plan.start): CommandProcess {
@@ -46,7 +46,7 @@ describe("one writer at a time, with processes of their own (W6)", () => {
     await node.ended();
   }
 
-  /** A second process on the directory of `holder`. */
+  /** Starts a second node on the directory of `holder`, and expects it to exit naming that process. */
   async function expectRefused(holder: CommandProcess, args: string[]): Promise<void> {
     const second = start(args);
     expect(await second.ended()).to.equal(IN_USE);
@@ -55,7 +55,7 @@ describe("one writer at a time, with processes of their own (W6)", () => {
     );
   }
 
-  it("the second exits naming the first, on other ports or the same, also while that is stopped; after kill -9 it starts at once", async () => {
+  it("a second node exits naming the first, even a paused one, but starts once the first is killed", async () => {
     const first = await serving();
     await expectRefused(first, (await oneNodeArguments()).start);
     first.child.kill("SIGSTOP");
@@ -72,7 +72,7 @@ describe("one writer at a time, with processes of their own (W6)", () => {
     await end(second, "SIGTERM");
   });
 
-  it("a segment of an older epoch behind a newer one is refused, by the node and by verify", async () => {
+  it("a segment of an older epoch after a newer one is refused, by the node and by `wal verify`", async () => {
     const runOnce = async (): Promise<void> => (await plan.startHere(cwd())).close();
     await runOnce();
     await runOnce();
@@ -83,7 +83,7 @@ describe("one writer at a time, with processes of their own (W6)", () => {
     const oldest = join(wal, names[0] ?? "");
     const behind = join(wal, "0000000000000099.wal");
 
-    // As it is: it says itself that it is another segment.
+    // An unchanged copy is detected by the segment number in its header.
     copyFileSync(oldest, behind);
     const misplaced = await runOnce().catch((error: unknown) => error);
     expect(exitCodeOf(misplaced)).to.equal(DAMAGED);
@@ -91,7 +91,7 @@ describe("one writer at a time, with processes of their own (W6)", () => {
       /0000000000000099\.wal is damaged at byte 16: expected segment 99.*, found segment 1$/,
     );
 
-    // With its number made to fit, only the epoch tells.
+    // With the segment number (byte 16) and the header's checksum (byte 8) patched, only the epoch reveals the copy.
     const bytes = readFileSync(oldest);
     bytes.writeUInt32LE(99, 16);
     bytes.writeUInt32LE(crc32(bytes.subarray(12, 512)), 8);

@@ -1,3 +1,4 @@
+// `node start` parses simple command lines itself, without loading yargs. Both parsers must agree.
 import { expect } from "chai";
 import { raftkv } from "../support/captured.js";
 import { oneNodeArguments } from "../support/one-node.js";
@@ -29,15 +30,15 @@ describe("the command line of a node", () => {
     ["extra"],
     ["--name"],
   ]) {
-    it(`means the same by ${JSON.stringify(words)}, with the option parser or without`, async () => {
+    it(`gives the same result for ${JSON.stringify(words)} with and without yargs`, async () => {
       const checked = (check: string) =>
         raftkv([...start, "--data-dir", cwd(), check, ...words], { cwd: cwd() });
-      // Only the parser understands an equals sign.
+      // The equals sign forces the line through yargs.
       expect(await checked("--check")).to.deep.equal(await checked("--check=true"));
     });
   }
 
-  it("is understood without loading the option parser, where it is plain", async () => {
+  it("is parsed without loading yargs if it is simple", async () => {
     const env = { NODE_DEBUG: "esm", RAFTKV_TEST_UNBUNDLED: "1" };
     const node = startCommand([...start, "--log-style", "pretty"], cwd(), env);
     expect(await node.ended()).to.equal(2);

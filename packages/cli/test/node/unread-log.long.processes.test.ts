@@ -11,7 +11,7 @@ import { temporaryDirectory } from "../support/temporary.js";
 
 const STREAMS = new URL("../../../node/dist/log-lines/standard-streams.js", import.meta.url).href;
 
-/** A web page is refused with a line in the log that names it: here one of 8 KB. */
+/** Makes the node log a line of 8 KB, by sending an Origin of that size, which the node refuses and quotes. */
 function causeLine(endpoint: string): Promise<void> {
   const headers = { connection: "upgrade", upgrade: "websocket", origin: "o".repeat(8_000) };
   return new Promise((resolve, reject) => {
@@ -27,7 +27,7 @@ async function dropped(endpoint: string): Promise<number> {
   return Number(/^raftkv_log_lines_dropped_total\S* (\d+)$/m.exec(await metricsOf(endpoint))?.[1]);
 }
 
-function toldAsDropped(text: string): number {
+function reportedAsDropped(text: string): number {
   return [...text.matchAll(/(\d+) log lines were dropped here/g)].reduce(
     (sum, [, count]) => sum + Number(count),
     0,
@@ -36,13 +36,14 @@ function toldAsDropped(text: string): number {
 
 describe("a node whose log is not read", () => {
   let running: ReadProcess | null = null;
-  // Before its directory is removed.
+  // This hook comes first, so that the process ends before its directory is removed.
   afterEach(async () => {
     await running?.close();
     running = null;
   });
   const cwd = temporaryDirectory();
 
+  /** Starts a node. `overflow` stops reading its output, and makes it log until it drops lines. */
   async function started(behind: typeof behindPipe, exitWaitMs: number) {
     const { endpoint, start } = await oneNodeArguments();
     const knobs = [
@@ -80,14 +81,14 @@ describe("a node whose log is not read", () => {
       test.skip();
     };
 
-    it(`serves on behind ${reader}, tells how many lines it dropped, and ends when it is told to`, async function () {
+    it(`keeps serving when ${reader} blocks, reports the dropped lines, and exits on SIGTERM`, async function () {
       skipWithoutReader(this);
       const { endpoint, node, overflow } = await started(behind, 100);
       await overflow();
       node.readOn();
       await until(
         "all dropped lines are told of",
-        async () => toldAsDropped(node.text()) === (await dropped(endpoint)),
+        async () => reportedAsDropped(node.text()) === (await dropped(endpoint)),
       );
       if (behind !== onTerminal) {
         const lines = node.text().split("\n").slice(0, -1);
@@ -99,7 +100,7 @@ describe("a node whose log is not read", () => {
       expect(node.exitCode()).to.equal(0);
     });
 
-    it(`does not wait to write to standard error behind ${reader}, nor to end`, async function () {
+    it(`blocks neither on writing to stderr nor on exit when ${reader} is not read`, async function () {
       skipWithoutReader(this);
       const program = `
         const streams = await import(${JSON.stringify(STREAMS)});
@@ -120,7 +121,7 @@ describe("a node whose log is not read", () => {
     });
   }
 
-  it("gives its last line to a reader that comes back while it ends", async () => {
+  it("delivers its last line to a reader that resumes during the shutdown", async () => {
     const { endpoint, node, overflow } = await started(behindPipe, 60_000);
     await overflow();
     node.signal("SIGTERM");

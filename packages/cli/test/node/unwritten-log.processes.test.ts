@@ -10,11 +10,11 @@ import { temporaryDirectory } from "../support/temporary.js";
 
 describe("a node whose log lines cannot be written", () => {
   let kill = (): Promise<void> => Promise.resolve();
-  // Before its directory is removed.
+  // This hook comes first, so that the process ends before its directory is removed.
   afterEach(() => kill());
   const cwd = temporaryDirectory();
 
-  /** Every line of it meets a full disk. */
+  /** Starts a node whose stdout is /dev/full. `comes` waits until a condition holds or the node has exited. */
   const start = (args: readonly string[]) => {
     const full = openSync("/dev/full", "w");
     const child = spawn(process.execPath, [...RAFTKV, ...args], {
@@ -38,7 +38,7 @@ describe("a node whose log lines cannot be written", () => {
     return { child, comes, ended, code: () => code };
   };
 
-  it("serves all the same, and stops when it is told to", async function () {
+  it("still serves, and exits with 0 on SIGTERM", async function () {
     if (process.platform !== "linux") this.skip();
     const { endpoint, start: args } = await oneNodeArguments();
     const node = start(args);
@@ -50,7 +50,7 @@ describe("a node whose log lines cannot be written", () => {
   });
 
   itLong(
-    "tells whoever asks that it must not serve, and does not stand still over its fatal line",
+    "reports its quarantine on /health, and does not block on logging the fatal line",
     async function () {
       if (process.platform !== "linux") this.skip();
       const { endpoint, start: args, startHere } = await oneNodeArguments();

@@ -1,3 +1,4 @@
+// The tests run in order on one cluster, each starting from the state that the previous one left.
 import { cpSync, existsSync, readFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { temporaryDirectory, until } from "@raftkv/kit";
@@ -8,6 +9,7 @@ import { startCommand } from "../support/process.js";
 import type { CommandProcess } from "../support/process.js";
 
 const NAMES = ["n1", "n2", "n3", "n4", "n5"];
+/** The members that remain after the first test. */
 const LAST = ["n1", "n4", "n5"];
 
 describe("the life of a cluster from raftkv setup, in which no file is edited by hand (R33)", function () {
@@ -53,7 +55,7 @@ describe("the life of a cluster from raftkv setup, in which no file is edited by
     cpSync(join(cwd, "raftkv-setup/nodes", name), join(cwd, name), { recursive: true });
   }
 
-  /** Only a node that has logged a cluster's id can acknowledge that cluster's writes. */
+  /** Counts the cluster ids that any node has logged. A node logs the id before it can acknowledge writes. */
   const clusters = (): number =>
     new Set(started.flatMap((node) => node.output().match(/(?<="clusterId":")\w+(?=.*has formed)/g) ?? []))
       .size;
@@ -151,7 +153,7 @@ describe("the life of a cluster from raftkv setup, in which no file is edited by
     expect(readdirSync(join(cwd, "n1/data")).filter((name) => /restor/.test(name))).to.deep.equal([]);
   });
 
-  it("names a restore of one member alone, keeps its data, and takes it back empty", async () => {
+  it("reports a member that was restored alone, keeps its old data, and lets it rejoin empty", async () => {
     await kill("n5");
     const { err } = await attempt(`snapshot restore backup.snap --config ${settings("n5")}`);
     const [, aside = ""] = /is kept in (.+)/.exec(err) ?? [];

@@ -32,6 +32,7 @@ describe("a cluster from raftkv setup, on loopback", () => {
     return command.output().match(/(?<=^ {2}).+/gm) ?? [];
   }
 
+  /** Runs printed commands as a shell would, including `export` and a trailing `&`. */
   async function follow(lines: readonly string[]): Promise<void> {
     for (const line of lines) {
       const [, name, value = ""] = /^export (\w+)=(.*)/.exec(line) ?? [];

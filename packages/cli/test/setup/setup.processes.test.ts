@@ -23,7 +23,7 @@ import { temporaryDirectory } from "../support/temporary.js";
 // These tests only write files. Nothing connects to the hosts that they name.
 const THREE = "n1=192.0.2.1 n2=db2.example null=[2001:db8::3]:8000/witness";
 
-describe("the machines of raftkv setup", () => {
+describe("parseMachines", () => {
   const understood: readonly (readonly [string, string])[] = [
     [
       "a=192.0.2.1, b=192.0.2.2:8000,c=192.0.2.3:1:2",
@@ -93,7 +93,7 @@ describe("raftkv setup", () => {
     expect(allFiles()).to.deep.equal(before);
   }
 
-  it("installs no backup-verify-ms on a machine that has 0.4", async () => {
+  it("writes an install.sh that omits backup-verify-ms on a machine with raftkv 0.4", async () => {
     await setup("n1=192.0.2.1 --backup-to /mnt/backups");
     const folder = at("nodes/n1");
     const [placed] = /^placed\(\)[^]*?^}/m.exec(readFileSync(join(folder, "install.sh"), "utf8")) ?? [];

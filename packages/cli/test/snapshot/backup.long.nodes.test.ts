@@ -32,7 +32,7 @@ function membersOf({ options }: LocalNodes): string {
   return members.join();
 }
 
-/** Each member by itself, as on a machine of its own. */
+/** Restores each member with a separate command, as on separate machines. */
 async function restoreAll(nodes: LocalNodes, file: string, ...more: readonly string[]) {
   const restored: { readonly source: string; readonly stateHash: string }[] = [];
   for (const { dataDir, name } of nodes.options) {
@@ -62,14 +62,14 @@ describe("a backup of a cluster (R23, S10)", () => {
 
   const directory = temporaryDirectory();
 
-  /** Saved from n1. */
+  /** Saves a snapshot from the node `from`, and returns the file's path. */
   async function saved(from = "n1"): Promise<string> {
     const file = join(directory(), "saved");
     await json(["snapshot", "save", file, "--endpoints", nodes.endpoint(from)]);
     return file;
   }
 
-  it("is saved under load from a follower, has all that was acknowledged, and begins a new cluster with an equal hash", async () => {
+  it("a follower's snapshot under load has every acknowledged write, and restores to the same hash", async () => {
     const stop = new AbortController();
     const acknowledged = new Map<string, number>();
     const load = Promise.all(
@@ -124,7 +124,7 @@ describe("a backup of a cluster (R23, S10)", () => {
     await lease.revoke();
   });
 
-  it("begins a cluster whose later members get it as a snapshot, and have the same hash (R23)", async () => {
+  it("a member that joins a restored cluster gets the data as a snapshot, and has the same hash (R23)", async () => {
     const { revision } = await client.put("restored", "it");
     await client.put("gone", "before");
     await client.delete("gone");
@@ -146,7 +146,7 @@ describe("a backup of a cluster (R23, S10)", () => {
     const [n1, n2] = await made.converged();
     expect(n2?.stateHash).to.be.a("string").and.equal(n1?.stateHash);
     expect(n2).to.include({ hash: n1?.hash, clusterId: n1?.clusterId });
-    // Its log begins behind what was restored: the log of the first member never had that.
+    // The restored data was never in n1's log, so n2 can only have received it as a snapshot.
     expect(await metricOf(made.endpoint("n2"), "raftkv_snapshots_received_total")).to.equal(1);
     expect(await metricOf(made.endpoint("n2"), "raftkv_raft_first_index")).to.be.greaterThan(index);
     const own = await made.connect({ endpoints: [made.endpoint("n2")] });
@@ -159,14 +159,14 @@ describe("a backup of a cluster (R23, S10)", () => {
     await there.close();
   });
 
-  it("makes a cluster that old members and clients of the old one cannot mistake for theirs (R25)", async () => {
+  it("a restored cluster rejects members and clients of the old cluster (R25)", async () => {
     const file = await saved();
     const made = await planCluster();
     await restoreAll(made, file);
     await nodes.stop("n3");
     await made.launch("n1");
     await made.launch("n2");
-    // The old member n3 at the place of the new one: two new members still wait for the third.
+    // The old n3 starts at the new n3's address. The two new members must keep waiting for their third.
     const { advertiseClient, advertisePeer, initialCluster, listenClient, listenPeer } = made.option("n3");
     const place = { advertiseClient, advertisePeer, initialCluster, listenClient, listenPeer };
     await made.launch("n3", { ...nodes.option("n3"), ...place });
@@ -181,7 +181,7 @@ describe("a backup of a cluster (R23, S10)", () => {
     await nodes.start("n3");
   });
 
-  it("is restored at all members in the same way, or they refuse each other and say why", async () => {
+  it("members that were restored with different options do not form a cluster", async () => {
     const file = await saved();
     const made = await planCluster({ nodes: 2 });
     const member = (name: string): string[] => {
@@ -196,7 +196,7 @@ describe("a backup of a cluster (R23, S10)", () => {
     for (const { role } of await made.statuses()) expect(role).to.equal("forming");
   });
 
-  it("begins further on, with older revisions gone, when it is told to; a witness among the members (R24)", async () => {
+  it("--bump-revision and --mark-compacted raise the revision and drop history, with a witness (R24)", async () => {
     const { revision } = await client.put("before", "it");
     const made = await planCluster({ witnesses: 1 });
     await restoreAll(made, await saved(), "--bump-revision", "1000000", "--mark-compacted");
@@ -211,7 +211,7 @@ describe("a backup of a cluster (R23, S10)", () => {
     await made.restart();
   });
 
-  it("is saved through a witness, and refused to web pages and without a majority unless a node's own state is asked for", async () => {
+  it("saving works through a witness, is denied to web pages, and needs a majority unless serializable", async () => {
     const made = await startCluster({ witnesses: 1, settings: { requestTimeoutMs: undefined } });
     const save = (name: string, ...more: readonly string[]) => {
       const file = join(directory(), `of-${name}`);

@@ -11,7 +11,7 @@ const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
 const trueNow = Date.now;
 
-/** All nodes of this process then agree that it is later. */
+/** Moves the wall clock of all nodes in this process forward by `ms`. */
 function moveCalendar(ms: number): void {
   Date.now = () => trueNow() + ms;
 }
@@ -26,7 +26,7 @@ async function fill(client: Client): Promise<number> {
   return revision;
 }
 
-/** Names what is left of the things that a month is too much for. */
+/** Returns which of the things from `fill` that expire within a month still exist. */
 async function left(client: Client, revision: number): Promise<string[]> {
   const found = {
     key: (await client.get("hour")) !== null,
@@ -40,7 +40,7 @@ describe("time that passes while no node runs (F11)", () => {
   const settings = { historyKeepMs: 7 * DAY_MS };
   afterEach(() => void (Date.now = trueNow));
 
-  it("ends keys, records and history that are overdue, and neither leases nor what is written at the start", async () => {
+  it("overdue keys, records and history expire at the restart, but leases and new writes do not", async () => {
     const cluster = await startCluster({ settings });
     const client = await cluster.connect();
     const revision = await fill(client);
@@ -57,7 +57,7 @@ describe("time that passes while no node runs (F11)", () => {
     expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
   });
 
-  it("ends nothing of a backup that is restored with --hold-expiry, until admin resume-expiry", async () => {
+  it("nothing expires after a restore with --hold-expiry, until `admin resume-expiry`", async () => {
     const cluster = await startCluster({ nodes: 1, settings });
     const world = { env: { RAFTKV_ENDPOINTS: cluster.endpoint("n1") } };
     const file = join(temporaryDirectory(), "backup.snap");
@@ -91,7 +91,7 @@ describe("time that passes while no node runs (F11)", () => {
   });
 });
 
-describe("a record that is older than its stream keeps", () => {
+describe("a record whose timestamp is older than its stream's retention", () => {
   const warnings: string[] = [];
   const note = ({ code, message }: Error & { code?: string }): void => {
     if (code === "RECORD_TOO_OLD") warnings.push(message);
@@ -99,7 +99,7 @@ describe("a record that is older than its stream keeps", () => {
   before(() => void process.on("warning", note));
   after(() => void process.off("warning", note));
 
-  it("is taken with one warning for each stream, also in a transaction", async () => {
+  it("is accepted with one RECORD_TOO_OLD warning per stream, also in a transaction", async () => {
     const client = await (await startCluster({ nodes: 1 })).connect();
     const seconds = [{ body: "r", timestampMs: Math.floor(Date.now() / 1000) }];
     for (const name of ["fresh", "seconds", "past"]) await client.stream(name).create({ keepMs: DAY_MS });

@@ -8,7 +8,7 @@ import { RAFTKV } from "../support/process.js";
 describe("a backup through pipes", () => {
   const { cwd, env, must, run } = commandsOnOneNode();
 
-  /** Runs a script in which `raftkv` is the command. Temporary files go to the test's folder, where they show. */
+  /** Runs a script in which `raftkv` is the command. TMPDIR is the test's folder, so leftover files are noticed. */
   const bash = (script: string): Promise<{ out: string; err: string }> =>
     new Promise((resolve) => {
       const args = ["-c", `command=("$@"); raftkv() { "\${command[@]}" "$@"; }; ${script}`, "bash"];

@@ -28,7 +28,7 @@ describe("snapshot restore --config", () => {
   const check = (...more: string[]) =>
     raftkv(["node", "start", "--config", config(), "--check", ...more], { cwd });
 
-  /** Runs the node, and returns the ids of twenty leases and a lock's token. */
+  /** Starts the node, runs `first`, and stops the node. Returns the ids of twenty new leases and a lock's token. */
   async function serve(first?: () => Promise<unknown>) {
     const node = await startNode(parseNodeOptions({ config: config() }, {}));
     await until("the node leads", async () => (await node.status({ hash: false })).role === "leader");
@@ -59,7 +59,7 @@ describe("snapshot restore --config", () => {
   });
   afterEach(() => rmSync(cwd, { recursive: true, force: true }));
 
-  it("repeats no lease id, even if the backup is restored twice or a survivor is forced (F12)", async () => {
+  it("repeats no lease id, even after two restores of one backup or force-new-cluster (F12)", async () => {
     expect((await restore()).err).to.not.contain("fencing");
     const once = await serve();
     expect(once.token).to.be.above(original.token);
@@ -74,7 +74,7 @@ describe("snapshot restore --config", () => {
     expect(new Set(all.flat()).size).to.equal(80);
   });
 
-  it("lets no node start empty after a restore that was killed or has failed, but lets one keep its earlier data", async () => {
+  it("after an unfinished restore, a node starts with its earlier data but refuses to start empty", async () => {
     mkdirSync(join(dataDir(), "restoring"));
     expect(await check()).to.include({ code: 0 });
     rmSync(dataDir(), { recursive: true });
@@ -89,13 +89,13 @@ describe("snapshot restore --config", () => {
     await serve();
   });
 
-  it("says what a restore without a bump means for locks", async () => {
+  it("warns about fencing tokens with --bump-revision 0", async () => {
     expect((await restore("--bump-revision", "0")).out.toString()).to.contain("Fencing tokens above");
     expect((await restore("--bump-revision", "0", "--json")).err).to.contain("Fencing tokens above");
     expect((await restore()).out.toString()).to.not.contain("Fencing");
   });
 
-  it("puts join in place of the old cluster-id, and a start with that id is refused at once", async () => {
+  it("replaces cluster-id with join in the settings, and refuses a start with the old id", async () => {
     writeFileSync(config(), `${settings}auto: true\ncluster-id: "${OLD_ID}"\n`);
     expect((await restore()).err).to.contain('"join: true" in place of the old cluster-id');
     expect(readFileSync(config(), "utf8")).to.equal(`${settings}auto: true\njoin: true\n`);
@@ -120,7 +120,7 @@ describe("snapshot restore --config", () => {
     expect((await restore()).out.toString()).to.contain("Do the same for n2");
   });
 
-  it("keeps a log whose node.json and store are gone, as a damaged witness has it", async () => {
+  it("sets a WAL aside even if node.json and the store are missing, as on a damaged witness", async () => {
     for (const name of ["node.json", "groups"]) rmSync(join(dataDir(), name), { recursive: true });
     const [, aside = ""] = /is kept in (.+)/.exec((await restore()).err) ?? [];
     expect(readdirSync(join(aside, "wal")).join()).to.contain(".wal");

@@ -42,7 +42,7 @@ async function droppingProxy(
 }
 
 describe("raftkv snapshot save, over connections that drop", () => {
-  it("goes on at the byte where each one ended, and the file restores with steady progress", async () => {
+  it("resumes at the byte where each connection ended, and the file restores with monotonic progress", async () => {
     const cluster = await startCluster({ nodes: 1, settings: { maxSnapshotSaves: 1 } });
     const client = await cluster.connect();
     for (let key = 0; key < KEYS; key += 1) await client.put(`k${key}`, VALUE);
@@ -85,7 +85,7 @@ describe("raftkv snapshot save, over connections that drop", () => {
     expect(shares.at(-1)).to.equal(1);
   });
 
-  it("C7: gives the place of a save whose client has gone to the next one", async () => {
+  it("C7: a save whose client has gone frees its slot for the next save", async () => {
     const settings = { maxSnapshotSaves: 1, snapshotIdleMs: 600_000 };
     const cluster = await startCluster({ nodes: 1, settings });
     const client = await cluster.connect();

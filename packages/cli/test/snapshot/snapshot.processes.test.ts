@@ -27,7 +27,7 @@ describe("raftkv snapshot", () => {
   const run = (...args: readonly string[]) =>
     raftkv(["snapshot", ...args], { cwd: directory(), env: { RAFTKV_ENDPOINTS: node.endpoint } });
 
-  it("saves into a file of its own, never over another unless told, and leaves nothing else", async () => {
+  it("save overwrites a file only with --force, refuses a bad target, and leaves no temporary file", async () => {
     writeFileSync(join(directory(), "taken"), "mine");
     const refused = await run("save", "taken");
     expect(refused).to.include({ code: 2 });
@@ -45,7 +45,7 @@ describe("raftkv snapshot", () => {
     expect(readlinkSync(join(directory(), "device")), "it has its name still").to.equal("/dev/null");
   });
 
-  it("keeps nothing of a snapshot that was broken off, or damaged on its way", async () => {
+  it("save leaves no file if the download is truncated or damaged", async () => {
     await run("save", "whole");
     const whole = readFileSync(join(directory(), "whole"));
     const damaged = Buffer.from(whole);
@@ -70,7 +70,7 @@ describe("raftkv snapshot", () => {
     expect(readdirSync(directory())).to.deep.equal(["whole"]);
   });
 
-  it("leaves nothing of a restore that Ctrl-C ends", async () => {
+  it("restore leaves nothing behind when Ctrl-C interrupts it", async () => {
     await run("save", "whole");
     // The signal comes once the nodes' directories exist, as the snapshot is about to be read.
     const interrupt = `const fs = require("node:fs"), { createReadStream } = fs;
@@ -87,7 +87,7 @@ describe("raftkv snapshot", () => {
     expect(readdirSync(directory()).sort()).to.deep.equal(["interrupt.cjs", "whole"]);
   });
 
-  it("asks the next endpoint when one gives none, and says why of each when none does", async () => {
+  it("save tries the next endpoint after a refusal, and gives each reason if all refuse", async () => {
     const fake = await fakeNode((_request, response) => answerJson(response, 503, { error: "not me" }));
     expect(await run("save", "one", "--endpoints", `${fake.endpoint},${node.endpoint}`)).to.include({
       code: 0,
@@ -98,7 +98,7 @@ describe("raftkv snapshot", () => {
     expect(none.err).to.contain(`${fake.endpoint}: not me`);
   });
 
-  it("inspects: says where a file is damaged, for people and for programs, with exit code 1", async () => {
+  it("inspect reports the offset of damage, as text and as JSON, with exit code 1", async () => {
     await run("save", "file");
     const path = join(directory(), "file");
     const bytes = readFileSync(path);
@@ -120,10 +120,10 @@ describe("raftkv snapshot", () => {
     expect(await run("inspect", "missing")).to.include({ code: 2 });
   });
 
-  it("removes nothing but what it made when it fails: neither a directory that was there nor what another put into one", async () => {
+  it("a failed restore removes only what it created, not existing directories or others' files", async () => {
     await run("save", "file");
     const path = join(directory(), "file");
-    // Found out at the end, when all else is there.
+    // A missing last byte is noticed only at the end of the file.
     writeFileSync(path, readFileSync(path).subarray(0, -1));
     const failed = async (dataDir: string): Promise<void> => {
       const place = ["--name", "n1", "--data-dir", dataDir, "--initial-cluster", "n1=127.0.0.1:7501"];
@@ -152,7 +152,7 @@ describe("raftkv snapshot", () => {
   });
 
   itLong(
-    "restores a whole cluster for cluster start, with members that R25 knows; never into a place that is used",
+    "restore --dir creates a cluster that `cluster start` resumes (R25), and refuses a directory in use",
     async () => {
       await run("save", "file");
       const ports = ["--client-port", "0", "--peer-port", "0"];
@@ -178,7 +178,7 @@ describe("raftkv snapshot", () => {
     },
   );
 
-  it("names the hash that inspect names of the file, however it is restored", async () => {
+  it("restore --control prints the same hash as inspect, whatever the other options", async () => {
     await run("save", "file");
     const inspected = (await run("inspect", "file")).out.toString();
     const [, hash] = /^hash +([0-9a-f]{32,})$/m.exec(inspected) ?? [];
@@ -196,7 +196,7 @@ describe("raftkv snapshot", () => {
     expect(JSON.parse(await restore(`${member} e --json`))).to.include({ hash: null, stateHash: null });
   });
 
-  it("restores onto fresh disks, which hold lost+found, and not beside anything else", async () => {
+  it("restore accepts a directory that holds only lost+found, and refuses one with anything else", async () => {
     await run("save", "file");
     const member = ["--name", "n1", "--initial-cluster", "n1=127.0.0.1:7501", "--data-dir"];
     const cluster = ["--nodes", "1", "--client-port", "0", "--peer-port", "0", "--dir"];
@@ -218,7 +218,7 @@ describe("raftkv snapshot", () => {
     }
   });
 
-  it("names the directory in the command to type next so that a shell reads it back", async () => {
+  it("restore quotes the directory for the shell in the command that it suggests", async () => {
     await run("save", "file");
     const cluster = ["--nodes", "1", "--client-port", "0", "--peer-port", "0"];
     for (const name of ["my cluster", "Jo's", "ca$h (Prüfung)"]) {
@@ -232,7 +232,7 @@ describe("raftkv snapshot", () => {
     }
   });
 
-  it("refuses what does not go together", async () => {
+  it("restore refuses invalid and conflicting options with exit code 2", async () => {
     await run("save", "file");
     for (const [args, says] of [
       [["--name", "n1"], "must be given together"],

@@ -19,6 +19,7 @@ export interface Captured {
   readonly err: string;
 }
 
+/** The environment, directory and streams in which a command runs. */
 export interface World {
   readonly env?: Readonly<Record<string, string>>;
   readonly cwd?: string;

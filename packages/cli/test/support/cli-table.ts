@@ -1,8 +1,9 @@
+// Parses the tables of command-lines.md, whose rows are test cases.
 import { readFileSync } from "node:fs";
 
-/** One row of a table of command lines: what is typed, and what comes of it. */
+/** A row for a command line that fails, with the expected error. */
 export interface WrongLine {
-  /** Arguments behind `raftkv`. */
+  /** The arguments after `raftkv`. */
   readonly args: readonly string[];
   readonly typed: string;
   /** The command's standard input. */
@@ -17,7 +18,7 @@ export interface WrongLine {
 const PAGE = new URL("../../test/support/command-lines.md", import.meta.url);
 const ROW = /^\| `(?<typed>.*)` \| (?<says>.*) \| (?<code>[A-Z_]+) \| (?<exit>\d+) \|$/;
 
-/** `printf 'a\n'` is the one way to pipe something in; words are split at spaces, but within quotes. */
+/** Splits a line at spaces outside single quotes. Only the form `printf '…' | raftkv …` supplies stdin. */
 function parse(typed: string) {
   const piped = /^printf '(?<text>[^']*)' \\\| raftkv (?<rest>.*)$/.exec(typed)?.groups;
   const rest = piped?.["rest"] ?? typed.replace(/^raftkv ?/, "");
@@ -28,7 +29,7 @@ function parse(typed: string) {
 
 const ESCAPES: Readonly<Record<string, string>> = { "\\": "\\", n: "\n", t: "\t" };
 
-/** As printf takes it: `\\`, `\n`, `\t`, `\xHH`. */
+/** Decodes printf's escapes `\\`, `\n`, `\t` and `\xHH`. */
 function unescape(text: string): Buffer {
   const parts = text.split(/(\\x[0-9a-f]{2}|\\[\\nt])/);
   return Buffer.concat(
@@ -39,19 +40,19 @@ function unescape(text: string): Buffer {
   );
 }
 
-/** One row of a table of what is answered. */
+/** A row for a command line with its expected output. */
 export interface AnsweredLine {
   readonly args: readonly string[];
   readonly typed: string;
   readonly input: Buffer | null;
-  /** Stands in what is printed. */
+  /** Bytes that the output must contain. */
   readonly prints: Buffer;
   readonly exit: number;
 }
 
 const ANSWERED_ROW = /^\| `(?<typed>.*)` \| (?:`(?<prints>.*)`)? ?\| (?<exit>\d+) \|$/;
 
-/** @throws {Error} there is none: nothing would be tested. */
+/** @throws {Error} the heading has no table, so nothing would be tested. */
 function rowsBelow(heading: string): string[] {
   const section = readFileSync(PAGE, "utf8").split(`\n## ${heading}\n`)[1]?.split("\n#", 1)[0] ?? "";
   const lines = section.split("\n").filter((line) => line.startsWith("| `"));
@@ -65,7 +66,10 @@ function groupsOf(line: string, row: RegExp): Readonly<Record<string, string | u
   return found;
 }
 
-/** The rows of the table below a heading. @throws {Error} a row is none, or there is none. */
+/**
+ * Returns the rows of the table below a heading.
+ * @throws {Error} a row is malformed, or there are no rows.
+ */
 export function wrongLines(heading: string): readonly WrongLine[] {
   return rowsBelow(heading).map((line) => {
     const { code = "", exit = "", says = "", typed = "" } = groupsOf(line, ROW);
@@ -73,7 +77,7 @@ export function wrongLines(heading: string): readonly WrongLine[] {
   });
 }
 
-/** The same of a table of what is answered. */
+/** Like `wrongLines`, for a table of expected output. */
 export function answeredLines(heading: string): readonly AnsweredLine[] {
   return rowsBelow(heading).map((line) => {
     const { exit = "", prints = "", typed = "" } = groupsOf(line, ANSWERED_ROW);

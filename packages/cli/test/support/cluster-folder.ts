@@ -37,7 +37,7 @@ export class ClusterFolder {
     return captured;
   }
 
-  /** As `cluster.json` has them. */
+  /** Returns the nodes that `cluster.json` lists. */
   nodes(): readonly ClusterNode[] {
     return readCluster(this.directory)?.nodes ?? [];
   }

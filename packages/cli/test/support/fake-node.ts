@@ -3,7 +3,7 @@ import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { freePorts } from "@raftkv/node";
 
-/** Something that listens on a free port of this machine and answers HTTP as it is told to. */
+/** An HTTP server on a free loopback port, whose answers the test supplies. */
 export interface FakeNode {
   readonly endpoint: string;
   close(): Promise<void>;
@@ -54,7 +54,7 @@ export function answerJson(response: ServerResponse, status: number, value: unkn
   response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(value));
 }
 
-/** An address where nothing listens: its port is given to nobody else, nor to whoever listens on port 0. */
+/** Returns an address where nothing listens. Neither another test nor a listener on port 0 gets its port. */
 export async function deadEndpoint(): Promise<string> {
   const [port = 0] = await freePorts(1);
   return `127.0.0.1:${port}`;

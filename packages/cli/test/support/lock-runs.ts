@@ -40,7 +40,7 @@ export class LockRun {
     return this.until(`it prints ${pattern}`, () => pattern.test(this.output));
   }
 
-  /** The number in a line `NAME=123` that is printed. That process is killed at the end of the test. */
+  /** Waits for a line `NAME=123`, and returns that pid. The process is killed at the end of the test. */
   async pid(name: string): Promise<number> {
     const pattern = new RegExp(`${name}=(\\d+)\\s`);
     await this.printed(pattern);

@@ -45,13 +45,16 @@ function reading(child: ChildProcess, from: Readable, cwd: string): ReadProcess 
   };
 }
 
-/** A pipe, as a shell makes. Another process that had it ends whenever reading stops, which leaves writes to it blocking. */
+/**
+ * Runs a command that writes to a pipe. `stopReading` also runs another process on the same pipe, which leaves the pipe
+ * in blocking mode.
+ */
 export function behindPipe(command: readonly string[], cwd: string): ReadProcess {
   const path = join(cwd, "pipe");
   execFileSync("mkfifo", [path]);
   const from = new Socket({ fd: openSync(path, constants.O_RDONLY | constants.O_NONBLOCK), writable: false });
   const to = openSync(path, "w");
-  // `rmSync` would stat it, and behind the stat of a pipe Node.js's `realpathSync` stops early: the next import fails.
+  // Otherwise `rmSync` would stat the pipe. After that, Node.js's `realpathSync` stops early and the next import fails.
   unlinkSync(path);
   const child = spawn("sh", ["-c", SHELL_LINE, "sh", ...command], { cwd, stdio: ["ignore", to, "ignore"] });
   const read = reading(child, from, cwd);
@@ -65,7 +68,7 @@ export function behindPipe(command: readonly string[], cwd: string): ReadProcess
   };
 }
 
-/** A Unix stream socket, as journald gives: that is what Node.js makes for "pipe". */
+/** Runs a command that writes to a Unix stream socket, as under journald. Node.js creates one for "pipe". */
 export function behindSocket(command: readonly string[], cwd: string): ReadProcess {
   const child = spawn("sh", ["-c", SHELL_LINE, "sh", ...command], {
     cwd,

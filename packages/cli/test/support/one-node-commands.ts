@@ -4,7 +4,10 @@ import type { Captured, World } from "./captured.js";
 import { oneNode } from "./one-node.js";
 import { temporaryDirectory } from "./temporary.js";
 
-/** One node for the surrounding suite, a folder for each test, and ways to run commands on both in this process. */
+/**
+ * Sets up one node for the surrounding suite and a folder for each test. `run` runs a command in this process, `must`
+ * also expects exit code 0 and returns stdout, and `json` adds --json and parses the output.
+ */
 export function commandsOnOneNode() {
   const node = oneNode();
   const cwd = temporaryDirectory();
