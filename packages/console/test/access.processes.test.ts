@@ -44,7 +44,7 @@ function startProxy(endpoint: string, keepsHost: boolean): Promise<number> {
 }
 
 describeInBrowser("access to the console", () => {
-  it("is denied to a stranger without a login, at every call and at the routes for root", async () => {
+  it("is denied without a login, for every call and for the routes that need root", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     const { revision } = await client.put("key", "hidden");
@@ -156,7 +156,7 @@ describeInBrowser("access to the console", () => {
     }
   });
 
-  it("takes a login and a large value over HTTP/2, where a rebound name gets nothing", async () => {
+  it("accepts a login and a large value over HTTP/2, and refuses a host name used for DNS rebinding", async () => {
     const cluster = await startConsole({ settings: { ...TLS, consoleHosts: "localhost" } });
     const { port } = cluster.option("n1").listenClient;
     const client = await cluster.connect({ tls: { ca: readFileSync(pem("ca")) } });

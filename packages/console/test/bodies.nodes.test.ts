@@ -49,7 +49,7 @@ async function withAnn(settings: object): Promise<{ cluster: Cluster; ticket: st
 }
 
 describe("the bodies of the console's calls (C5, C7)", () => {
-  it("are refused by their shape and size before they are parsed", async () => {
+  it("a body of the wrong shape or size is refused before it is parsed", async () => {
     const cluster = await startConsole();
     const causes: [string, string, RegExp][] = [
       ["put", "[".repeat(MIB), /^INVALID_ARGUMENT: .*not a JSON object/],
@@ -65,7 +65,7 @@ describe("the bodies of the console's calls (C5, C7)", () => {
     expect(await (await visit(cluster))("put", densest)).to.include({ isDone: true });
   });
 
-  it("of one user hold only a share of the node's budget, which leaves room for another's", async () => {
+  it("one user's unfinished bodies get only a share of the memory budget, so another's put succeeds", async () => {
     const { cluster, ticket } = await withAnn({ maxPartialBytes: "64MiB" });
     const puts = Array.from({ length: 8 }, () => new Unfinished(cluster, ticket, 9 * MIB));
     await Promise.all(puts.map(({ sent }) => sent));
@@ -75,7 +75,7 @@ describe("the bodies of the console's calls (C5, C7)", () => {
     expect(new Set(codes)).to.deep.equal(new Set(["OVERLOADED", "TOO_LARGE"]));
   });
 
-  it("of one user give way when they take up all places for calls", async () => {
+  it("one user's stalled calls cannot take all request slots from another user", async () => {
     const { cluster, ticket } = await withAnn({ maxHttpRequests: 16 });
     const root = await visit(cluster, { user: "root" });
     const puts = Array.from({ length: 7 }, () => new Unfinished(cluster, ticket, 10));

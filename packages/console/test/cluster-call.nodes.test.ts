@@ -22,7 +22,7 @@ async function ask<Answer = State & { code?: string }>(
 }
 
 describe("the console's call for the cluster", () => {
-  it("gathers once for many pages, and sends a page no point that it has", async () => {
+  it("polls the members once for many pages, and sends a page only the points that it lacks", async () => {
     const gatheredMs: number[] = [];
     const counting = (service: Service) => {
       const vitals = service.vitals.bind(service);

@@ -39,6 +39,7 @@ function vitalsOf(name: string, status: object = {}, rest: object = {}): Vitals 
   } as unknown as Vitals;
 }
 
+/** A member that has answered. `status` and `rest` override fields of its report. */
 function up(name: string, status: object = {}, rest: object = {}, clockAheadMs = 0): MemberVitals {
   return { name, state: "answered", clockAheadMs, vitals: vitalsOf(name, status, rest) };
 }
@@ -49,6 +50,7 @@ const down = (name: string, reason = "connect ECONNREFUSED"): MemberVitals => ({
   reason,
 });
 
+/** Diagnoses the cluster as seen by the first member in `all`. */
 function diagnosisOf(all: readonly MemberVitals[], writesPerSecond = 0) {
   const node = all[0]?.name ?? "";
   return diagnose({ members: membersOf(all), node, isAuto: false, writesPerSecond, nowMs: NOW_MS });
@@ -67,6 +69,7 @@ describe("the diagnosis of a cluster", () => {
   const certificate = (days: number) => ({
     certificatesEndMs: { client: NOW_MS + 300 * DAY_MS, peer: NOW_MS + days * DAY_MS },
   });
+  // Each row has n3's report, the expected finding, and a pattern for its reason and advice.
   for (const [third, title, says] of [
     [down("n3"), "n3 is down", /Nothing listens at its peer address, n3:7501.*raftkv member replace n3/],
     [down("n3", "it stopped answering pings"), "n3 is down", /n3:7501: it stopped answering pings/],
@@ -94,6 +97,7 @@ describe("the diagnosis of a cluster", () => {
   const backup = (changes: object = {}) => ({
     backup: { location: "/mnt/a", lagMs: 120_000, revision: 7, failure: null, ...changes },
   });
+  // Each row has the status fields of the leader and of n3, and the expected findings.
   for (const [leader, third, titles] of [
     [backup(), backup(), []],
     [backup(), { backup: null, witness: true }, []],
@@ -136,12 +140,12 @@ describe("the diagnosis of a cluster", () => {
     expect(findings.map(({ title }) => title)).to.deep.equal(["n4 is of another cluster"]);
   });
 
-  it("tells a leader that only this node cannot reach from one that is down", () => {
+  it("distinguishes a leader that only this node cannot reach from one that is down", () => {
     const { text } = diagnosisOf([up("n2", { leader: null }), down("n1"), up("n3")]);
     expect(text).to.equal("The cluster is serving, but n1 is cut off from n2.");
   });
 
-  it("counts only the voters that the leader hears, whoever answers this node", () => {
+  it("counts a voter as up if the leader reaches it, whether or not it answers this node", () => {
     const hearing = (...alive: boolean[]) =>
       up("n1", {}, { members: NAMES.map((name, at) => ({ name, role: "voter", alive: alive[at] })) });
     const cut = diagnosisOf([up("n2"), hearing(true, true, false), up("n3", { leader: null })]);
@@ -156,7 +160,7 @@ describe("the diagnosis of a cluster", () => {
     expect(slow.detail).to.contain("all 3 voters are up");
   });
 
-  it("does not believe its own memory of a leader that nobody else vouches for", () => {
+  it("reports a lost majority if this node still names a leader but reaches no other member", () => {
     expect(diagnosisOf([up("n2"), down("n1"), down("n3")]).text).to.equal("The cluster has no majority.");
   });
 
@@ -183,16 +187,17 @@ describe("the diagnosis of a cluster", () => {
   });
 });
 
-describe("the curves of a cluster", () => {
+describe("Curves, the time series of the charts", () => {
   const start = { second: 100, kind: "start", text: "started" };
   const election = (second: number) => ({ second, kind: "election", text: "n1 was elected in term 2" });
+  /** A member's report with one sample. `writeTimes` counts the writes in each latency bucket of `boundsMs`. */
   const report = (name: string, writeTimes: number[], marks: object[] = [start]) =>
     [
       name,
       vitalsOf(name, {}, { marks, samples: [{ second: 101, reads: 2, writeTimes, readTimes: [] }] }),
     ] as const;
 
-  it("count a sample once if a new estimate of its member's clock moves it", () => {
+  it("counts a sample once if a new estimate of its member's clock moves it to another second", () => {
     const curves = new Curves();
     for (const second of [101, 102]) {
       const samples = [{ second, reads: 0, writeTimes: [500], readTimes: [] }];
@@ -205,20 +210,21 @@ describe("the curves of a cluster", () => {
     expect(curves.pointsSince(0).map(([, writes]) => writes)).to.deep.equal([0, 0, 500, 0]);
   });
 
-  it("take the quantiles of all members' writes together, and begin when the first member started", () => {
+  it("computes quantiles over all members' writes, from the start of the first member on", () => {
     const curves = new Curves();
     curves.update(new Map([report("n1", [90]), report("n2", [0, 0, 10])]), {
       fromSecond: 0,
       lastSecond: 101,
       stampMs: 1,
     });
+    // A point is [second, writes, reads, write p50, write p99, read p50, read p99].
     expect(curves.pointsSince(0)).to.deep.equal([
       [100, 0, 0, null, null, null, null],
       [101, 100, 4, 0.556, 9.2, null, null],
     ]);
   });
 
-  it("keep a dead member's share, send only what was computed again, and forget after ten minutes", () => {
+  it("keeps a dead member's samples, returns only recomputed points, and drops them after ten minutes", () => {
     const curves = new Curves();
     curves.update(new Map([report("n1", [5]), report("n2", [1])]), {
       fromSecond: 0,
@@ -235,7 +241,7 @@ describe("the curves of a cluster", () => {
     expect(curves.marks).to.deep.equal([]);
   });
 
-  it("list an election once, however many members saw it", () => {
+  it("lists an election once, however many members saw it", () => {
     const curves = new Curves();
     const reports = [report("n1", [], [election(101)]), report("n2", [], [election(100)])];
     curves.update(new Map(reports), { fromSecond: 0, lastSecond: 101, stampMs: 1 });

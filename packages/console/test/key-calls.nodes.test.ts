@@ -89,7 +89,7 @@ describe("the console's calls for keys", () => {
     expect(await may("team/")).to.deep.equal({ create: true, remove: true });
   });
 
-  it("keeps serving probes and users while strangers stall their calls (C7)", async () => {
+  it("keeps serving probes and users while anonymous clients stall their calls (C7)", async () => {
     const cluster = await startConsole();
     await addAnn(await cluster.connect());
     const call = await visit(cluster, { user: "ann" });
@@ -112,7 +112,7 @@ describe("the console's calls for keys", () => {
     expect((await fetch(`http://${cluster.endpoint("n1")}/ready`)).status).to.equal(200);
   });
 
-  it("finds any part of a key in either case, and continues at the cursor", async () => {
+  it("searches for a substring of keys regardless of case, and continues at the cursor", async () => {
     const cluster = await startConsole();
     const [client, call] = [await cluster.connect(), await visit(cluster)];
     for (const key of ["a/Ärger", "b/other", "c/a\u0308rger/x", "d/ÄRGER"]) await client.put(key, "v");
@@ -122,7 +122,7 @@ describe("the console's calls for keys", () => {
     expect([first.searched + rest.searched, rest.next]).to.deep.equal([4, null]);
   });
 
-  it("writes through a follower only over the version that was seen, and keeps the key's expiry or lease", async () => {
+  it("puts through a follower only if modRevision matches, and keeps the key's expiry or lease", async () => {
     const cluster = await startConsole({ nodes: 3 });
     const { name: leader } = await cluster.leader();
     const client = await cluster.connect();

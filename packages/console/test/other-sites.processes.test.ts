@@ -1,3 +1,5 @@
+// Checks in a real browser that other sites can neither read nor change a node's data. The browser resolves every
+// *.test name to loopback. "node.test" is in --console-hosts, and "rebound.test" stands for DNS rebinding.
 import type { Client } from "@raftkv/client";
 import { consoleProtocol } from "@raftkv/console";
 import { etcdApi } from "@raftkv/etcd";
@@ -59,7 +61,7 @@ function openSocket(page: Page, origin: string): Promise<string> {
   })`);
 }
 
-describeInBrowser("a web page that is not the console (C16)", () => {
+describeInBrowser("protection against other web pages (C16)", () => {
   let cluster: LocalNodes;
   let client: Client;
   let port: number;
@@ -113,7 +115,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
 
   // The browser sends the Sec-Fetch headers to a loopback address, but not to a name over plain HTTP.
   for (const host of ["127.0.0.1", "node.test"]) {
-    it(`differs from the console at ${host}, which reads and writes`, async () => {
+    it(`control: the console's own page at ${host} can read and write`, async () => {
       const page = await openPage(`http://${host}:${port}/`);
       expect((await fetchIn(page, "console/api/get", callInit(SECRET))).text).to.contain("hidden");
       expect(await callIn(page, "put", newKey("planted"))).to.equal("200");
@@ -133,7 +135,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     // The name is in --console-hosts, but the port makes it another origin.
     ["node.test", "node.test"],
   ]) {
-    it(`on ${site} can neither read nor change a node at ${host}`, async () => {
+    it(`a page on ${site} can neither read nor change a node at ${host}`, async () => {
       const node = `http://${host}:${port}`;
       const page = await pageAt(`http://${site}:${sitePort}/`);
       const hidden = { status: 0, text: "" };
@@ -171,13 +173,13 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     });
   }
 
-  it("differs from a program, for which the gateway takes the same request", async () => {
+  it("control: a program can send the gateway the put that pages cannot", async () => {
     const response = await fetch(urlOf(cluster, "v3/kv/put"), { method: "POST", body: GATEWAY_PUT });
     expect(response.status, await response.text()).to.equal(200);
     expect((await client.get("planted"))?.text()).to.equal("value");
   });
 
-  it("cannot be stored as a value, because a typed address only downloads it, and no page can load it as a script", async () => {
+  it("a stored value never runs: opening its URL downloads it, and loading it as a script fails", async () => {
     await client.put("page.html", "<!doctype html><script>document.title = 'ran'</script>");
     await client.put("script.js", "document.title = 'ran'");
     const page = await pageAt(urlOf(cluster, "health"));
@@ -187,7 +189,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     expect(await page.title()).not.to.equal("ran");
   });
 
-  it("cannot show the console or a route in a frame, but can link to them", async () => {
+  it("another site cannot show the console or a route in a frame, but can link to them", async () => {
     const page = await pageAt(`http://other.test:${sitePort}/`);
     const urls = [urlOf(cluster), urlOf(cluster, "v1/status")];
     for (const url of [...urls, page.url()]) await embed(page, "iframe", `${url}?framed`);
@@ -207,7 +209,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     }
   });
 
-  it("under a rebound name can neither read nor change anything, whatever headers it sets", async () => {
+  it("a page under a rebound name can neither read nor change anything, whatever headers it sets", async () => {
     // Once its name resolves to the node, a page has this origin. The refusal stands in for that page.
     const origin = `http://rebound.test:${port}`;
     const page = await pageAt(`${origin}/health`);
@@ -234,7 +236,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     await expectNoChange();
   });
 
-  it("under an unlisted name reads only the routes without keys, if the node has no --console-hosts", async () => {
+  it("without --console-hosts, a page under any name reads only the routes that reveal no keys", async () => {
     const services: Service[] = [];
     const keep = (service: Service): Protocol => (services.push(service), {});
     const plain = await startConsole({ parts: { protocols: [keep, etcdApi, consoleProtocol] } });
@@ -254,7 +256,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     for (const path of PAGES) expect((await fetchIn(page, path)).text, path).to.contain("UNKNOWN_HOST");
   });
 
-  it("under a rebound name cannot hide the browser's headers behind a thousand of its own", async () => {
+  it("a page under a rebound name cannot push out the browser's headers with a thousand of its own", async () => {
     const page = await pageAt(`http://rebound.test:${port}/health`);
     const headers = Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`h${at}`, "1"]));
     expect((await fetchIn(page, "/v1/snapshot", { headers })).status).to.equal(431);
@@ -262,7 +264,7 @@ describeInBrowser("a web page that is not the console (C16)", () => {
     await expectNoChange();
   });
 
-  it("under a rebound name cannot read --listen-metrics, which a known name can", async () => {
+  it("the --listen-metrics port refuses a rebound name, and serves a listed one", async () => {
     const page = await newPage();
     for (const [host, status] of Object.entries({ "rebound.test": 403, "node.test": 200 })) {
       await page.goto(`http://${host}:${metricsPort}/health`);

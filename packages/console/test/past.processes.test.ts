@@ -13,7 +13,7 @@ function untilStamped(client: Client): Promise<unknown> {
   });
 }
 
-describeInBrowser("the past in the console", () => {
+describeInBrowser("history, undo and revert in the console", () => {
   it("names who deleted keys, as text, and brings back those that have not changed since", async () => {
     const cluster = await startConsole();
     const shop = await cluster.connect({ clientName: `${MARKUP}\u001b` });

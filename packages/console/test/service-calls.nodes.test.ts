@@ -137,6 +137,7 @@ describe("the console's calls for streams, queues and locks", () => {
     };
     const inOrder = priorities.flatMap((priority) => Array.from({ length: 70 }, () => priority));
     expect(await listed("delayed")).to.deep.equal(inOrder);
+    /** Lists the jobs, adds one more, and applies `action` to all that were listed. Returns how many changed. */
     const changeAll = async (action: string, state: string): Promise<number> => {
       const { nowMs, revision } = await call("jobs", { ...queue, state, after: "" });
       await call("addJob", {
@@ -163,6 +164,7 @@ describe("the console's calls for streams, queues and locks", () => {
     expect(await listed("waiting")).to.deep.equal(inOrder);
     expect(await changeAll("remove", "waiting")).to.equal(210);
     expect(await mail.counts()).to.deep.equal({ waiting: 1, delayed: 1, active: 0, dead: 0 });
+    // Bad input is refused.
     expect(await codeOf(call("addJob", { ...queue, data: "late", priority: "low", delayMs: 0 }))).to.equal(
       "INVALID_VALUE",
     );
@@ -178,6 +180,7 @@ describe("the console's calls for streams, queues and locks", () => {
     const done: unknown[] = [];
     mail.work(({ data }) => done.push(data));
     await until("the added job has run", () => done.includes("late"));
+    // One id names both a done job and a delayed one. A removal affects only the job in the given state.
     await mail.add("first", { id: "twice", keepMs: 3_600_000 });
     await until("the job is done", async () => (await mail.get("twice"))?.state === "done");
     await mail.add("second", { id: "twice", delayMs: 3_600_000 });
@@ -205,7 +208,7 @@ describe("the console's calls for streams, queues and locks", () => {
     expect((await call("members", {})).map(({ role }) => role)).to.deep.equal(["voter", "voter"]);
   });
 
-  it("tells holders from waiters by their order of arrival, and pages through many locks", async () => {
+  it("lists a lock's holder and waiters in order of arrival, and pages through many locks", async () => {
     const cluster = await startConsole();
     const [client, call] = [await cluster.connect(), await visit(cluster)];
     const [older, newer] = [await client.lease({ ttlSeconds: 600 }), await client.lease({ ttlSeconds: 600 })];

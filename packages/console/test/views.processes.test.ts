@@ -243,7 +243,7 @@ describeInBrowser("the console's views", () => {
     expect(await queue.status()).to.include({ waiting: 77, dead: 0, paused: true });
   });
 
-  it("keeps a question open until its change has an outcome", async () => {
+  it("keeps a confirmation dialog open until its request is answered", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     await client.put("a/1", "");
@@ -296,7 +296,7 @@ describeInBrowser("the console's views", () => {
       "00ff",
     ]);
     expect(JSON.stringify(await copy.timeToLive("a/größe"))).to.match(/\d{4}/);
-    // Back leaves the prefix, so the question must not stay and come to mean another one.
+    // Going back changes the prefix, so the dialog must close, or it would delete another prefix.
     await page.goto(urlOf(cluster, "#/keys?prefix=a/g"));
     await press(page, "Delete all…");
     await see(page, "Delete 1 key?");
@@ -308,7 +308,7 @@ describeInBrowser("the console's views", () => {
     expect(await client.count({ prefix: "" })).to.equal(1);
   });
 
-  it("names the command that deletes a prefix of too many keys, with a word that any shell leaves alone", async () => {
+  it("suggests a shell-safe `kv del --in-steps` command if a prefix has too many keys", async () => {
     const cluster = await startConsole();
     const client = await cluster.connect();
     const words = {
@@ -329,7 +329,7 @@ describeInBrowser("the console's views", () => {
     }
   });
 
-  it("goes through a large value when the typing pauses, and not at each keystroke", async () => {
+  it("parses a large value when the typing pauses, and not at each keystroke", async () => {
     const cluster = await startConsole();
     await (await cluster.connect()).put("large", JSON.stringify(Array(5_000).fill("text"), null, 1));
     const page = await openPage(urlOf(cluster, "#/keys?key=large"));

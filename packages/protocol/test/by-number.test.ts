@@ -6,14 +6,15 @@ interface Item {
   readonly number: number;
 }
 
-describe("what is under way, by number", () => {
-  it("is there until it is deleted, whatever came and went beside it, as in a Map", () => {
+describe("ByNumber", () => {
+  it("behaves like a Map under random set, get and take", () => {
     withSeed((random) => {
       const table = new ByNumber<Item>();
       const model = new Map<number, Item>();
       let next = random.below(2) === 0 ? 1 : 2 ** 40;
       for (let step = 0; step < 20_000; step += 1) {
-        // Mostly the next number, as under load; now and then one far off that meets others in its slot.
+        // The table grows and shrinks in turns. A new number is mostly the next one, as under load, and sometimes a
+        // distant one that collides with others in its slot.
         const isNew = random.below(100) < (step % 4_000 < 2_000 ? 60 : 40);
         if (isNew) {
           next += random.below(20) === 0 ? 64 * random.below(50) : 1;
@@ -38,7 +39,7 @@ describe("what is under way, by number", () => {
     });
   });
 
-  it("is listed in order, thousands in a row that come at one end and go at the other", () => {
+  it("lists its values in order after a window of 4,096 numbers has slid through it", () => {
     const table = new ByNumber<Item>();
     for (let number = 1; number <= 20_000; number += 1) {
       table.set(number, { number });
@@ -50,7 +51,7 @@ describe("what is under way, by number", () => {
     );
   });
 
-  it("is replaced by another of its number, and gone with all others once it is cleared", () => {
+  it("replaces the value of an existing number, and is empty after clear()", () => {
     const table = new ByNumber<Item>();
     for (let number = 1; number <= 1_000; number += 1) table.set(number, { number });
     const other = { number: 5 };

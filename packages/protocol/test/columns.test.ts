@@ -1,10 +1,13 @@
+// A range reply can be encoded from "columns" instead of objects: `sources` has the buffers that hold each key and
+// value, and `numbers` has their offsets and each entry's revisions, version and lease.
 import { expect } from "chai";
 import { Op, ProtocolError, decodeNodeFrame, encodeReplies, rangeReply } from "@raftkv/protocol";
 import type { KeyValue } from "@raftkv/protocol";
 
 const FRAME_BYTES = 16 * 1024 * 1024;
+/** A lease field in this range holds a key's expiry time, which a client must see as lease 0. */
 const DUE_MARK = 2 ** 51 + 5;
-/** On both sides of each change in the size of a number, or of the head of bytes. */
+/** Values on both sides of each point at which MessagePack needs a wider number or length. */
 const NUMBERS = [0, 127, 128, 255, 256, 65_535, 65_536, 2 ** 31, 2 ** 32 - 1, 2 ** 32, DUE_MARK, 2 ** 52];
 const LENGTHS = [0, 1, 40, 41, 255, 256, 513, 65_535, 65_536];
 
@@ -20,7 +23,7 @@ function entriesOf(count: number, lengths: readonly number[]): KeyValue[] {
   }));
 }
 
-/** Each key and value lies in the middle of a buffer of its own. */
+/** Encodes the entries from columns, with each key and value in the middle of a buffer of its own. */
 function frameOfColumns(entries: readonly KeyValue[]): Buffer {
   const padded = (bytes: Uint8Array): Buffer => Buffer.concat([Buffer.from("<"), bytes, Buffer.from(">")]);
   const sources = entries.flatMap(({ key, value }) => [padded(key), padded(value)]);
@@ -42,8 +45,8 @@ function decoded(frame: Buffer): KeyValue[] {
   return reply?.op === Op.range ? [...reply.entries] : [];
 }
 
-describe("The entries of a range, written from where they lie", () => {
-  it("are the bytes that the general writer makes, and come back the same, but for a key's due time as its lease", () => {
+describe("a range reply that is encoded from columns", () => {
+  it("has the same bytes as one from objects, and decodes to the entries, with lease 0 for an expiry time", () => {
     const entries = entriesOf(LENGTHS.length ** 2, LENGTHS);
     const frame = frameOfColumns(entries);
     expect(frame.equals(frameOf(entries))).to.equal(true);
@@ -56,7 +59,7 @@ describe("The entries of a range, written from where they lie", () => {
     expect(decoded(frame).map(brief)).to.deep.equal(shown.map(brief));
   });
 
-  it("keep every bit when they lie in one buffer, also where eight bytes are a float that is no number", () => {
+  it("keeps every bit of data from a shared buffer, even eight bytes that read as a NaN", () => {
     const words = ["010000000000f07f", "ffffffffffffffff", "0000000000000080", "0100000000000000", "a1"];
     const source = Buffer.from(words.join("").repeat(8), "hex");
     const places = Array.from({ length: 70 }, (_, at) => [at, at + (at % 11), at, 2 * at] as const);
@@ -75,7 +78,7 @@ describe("The entries of a range, written from where they lie", () => {
     expect(frame.equals(frameOf(entries))).to.equal(true);
   });
 
-  it("are refused when the frame ends at any earlier byte (C6)", () => {
+  it("fails to decode with a ProtocolError if it is truncated at any byte (C6)", () => {
     const frame = frameOfColumns(entriesOf(12, [0, 3, 30]));
     for (let end = 0; end < frame.length; end += 1)
       expect(() => decoded(frame.subarray(0, end)), `${end} bytes`).to.throw(ProtocolError);

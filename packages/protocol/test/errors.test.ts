@@ -8,7 +8,7 @@ const page = (name: string): string =>
   readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), "utf8");
 
 describe("error codes", () => {
-  it("have one number each on the wire, and lead back", () => {
+  it("each code that is sent has a unique wire number, which maps back to the code", () => {
     const wires = codes.map((code) => wireOfErrorCode(code)).filter((wire) => wire !== null);
     expect(new Set(wires).size).to.equal(wires.length);
     for (const code of codes) {
@@ -23,7 +23,7 @@ describe("error codes", () => {
     expect(ERRORS.OUTCOME_UNKNOWN).to.include({ retryable: false, exitCode: 4 });
   });
 
-  it("exit with 3 when another try may help, with 4 when nobody knows, else with 2 or 5", () => {
+  it("the exit code is 3 for a retryable error, 4 for an unknown outcome, and otherwise 2 or 5", () => {
     for (const code of codes) {
       const { retryable, outcomeKnown, exitCode } = ERRORS[code];
       if (!outcomeKnown) expect(exitCode, code).to.equal(4);
@@ -46,7 +46,7 @@ describe("error codes", () => {
     expect(listed).to.have.members(codes.map((code) => `${code} ${ERRORS[code].exitCode}`));
   });
 
-  it("an error has every fact as a field, null when there is none", () => {
+  it("a RaftKvError has every detail as a field, which is null if it does not apply", () => {
     const bare = new RaftKvError("NOT_LEADER", "m");
     expect(bare).to.include({
       name: "RaftKvError",

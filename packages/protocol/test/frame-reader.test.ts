@@ -5,8 +5,11 @@ import { unpackArray } from "../dist/wire/frame-reader.js";
 
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(" ", ""), "hex");
 
-describe("The decoder of frames (C6)", () => {
-  /** Every format of the MessagePack specification that travels, also wider than its value needs: other encoders do that. */
+describe("unpackArray (C6)", () => {
+  /**
+   * Every MessagePack format that the protocol allows, as hex and as a value. Some are wider than their value needs,
+   * because other encoders write them so.
+   */
   const FORMS: readonly (readonly [string, unknown])[] = [
     ["7f", 127],
     ["cc ff", 255],
@@ -37,14 +40,14 @@ describe("The decoder of frames (C6)", () => {
     ["dd 00000002 01 90", [1, []]],
   ];
 
-  it("reads each form, between its neighbours, in a frame that lies inside a larger buffer", () => {
+  it("decodes each format between two other values, in a frame inside a larger buffer", () => {
     for (const [form, value] of FORMS) {
       const around = hex(`a1 93 a178 ${form} a179 a1`);
       expect(unpackArray(around.subarray(1, -1)), form).to.deep.equal(["x", value, "y"]);
     }
   });
 
-  it("refuses each form when it is cut short, whatever lies behind the frame", () => {
+  it("refuses each format when it is truncated, even if the buffer continues after the frame", () => {
     for (const [form] of FORMS) {
       const frame = hex(`91 ${form}`);
       for (let length = 0; length < frame.length; length += 1)
@@ -60,12 +63,12 @@ describe("The decoder of frames (C6)", () => {
       );
   });
 
-  it("takes 16 arrays in each other, and no more", () => {
+  it("accepts arrays nested 16 deep, and no deeper", () => {
     expect(unpackArray(hex(`${"91".repeat(15)} 90`)).flat(16)).to.deep.equal([]);
     expect(() => unpackArray(hex(`${"91".repeat(16)} 90`))).to.throw(ProtocolError, "deeper than 16");
   });
 
-  it("counts the values of all arrays together", () => {
+  it("applies the limit on values to all nested arrays together", () => {
     const items = [Array.from({ length: 40 }, (_, index) => index), ["a", "b"]];
     const frame = new Packr({ useRecords: false }).pack(items);
     expect(unpackArray(frame, 44)).to.deep.equal(items);

@@ -22,7 +22,7 @@ import { withSeed } from "./support/random.js";
 
 const packr = new Packr({ useRecords: false });
 const ROUNDS = 3_000;
-/** Where MessagePack takes another form. */
+/** Numbers around the points at which the encoding changes. */
 const EDGES = [
   0,
   1,
@@ -58,7 +58,7 @@ function valueOf(random: Random, depth: number): unknown {
 }
 
 describe("The writer of frames", () => {
-  it("writes what a general encoder of MessagePack does", () =>
+  it("writes the same bytes as msgpackr for random values", () =>
     withSeed((random) => {
       for (let round = 0; round < ROUNDS; round += 1) {
         const messages = Array.from({ length: random.below(20) }, () => [valueOf(random, 0)]);
@@ -67,7 +67,7 @@ describe("The writer of frames", () => {
       }
     }));
 
-  it("leaves a frame as it is when others are written after it, small or large (J)", () => {
+  it("does not overwrite a frame when later frames, small or large, are written (J)", () => {
     const sizes = [10, 70_000, 3, 40_000, 40_000, 1_000_000, 5];
     const values = sizes.map((size, index) => Buffer.alloc(size, index + 1));
     const frames = values.map((value) => encodePeerFrame(1 as GroupId, [[value]]));
@@ -77,13 +77,14 @@ describe("The writer of frames", () => {
     }
   });
 
-  it("is as before after a value that does not travel", () => {
+  it("throws a TypeError for an unsupported value, and still writes the next frame correctly", () => {
     expect(() => encodePeerFrame(1 as GroupId, [[Buffer.alloc(100_000), {}]])).to.throw(TypeError);
     expect(() => encodePeerFrame(1 as GroupId, [[undefined]])).to.throw(TypeError);
     expect(encodePeerFrame(1 as GroupId, [[7]]).toString("hex")).to.equal("9201919107");
   });
 
-  it("puts the head of a WebSocket message in front, for each form of its length (RFC 6455, 5.2)", () => {
+  it("withHead prepends a WebSocket header in each of its length forms (RFC 6455, 5.2)", () => {
+    /** Returns the length of a frame of about `bytes` bytes, and its header in hex. */
     const headOf = (bytes: number, masked: boolean): string => {
       const frame = encodePeerFrame(1 as GroupId, [[Buffer.alloc(bytes - 9)]]);
       const whole = withHead(frame, masked);
@@ -148,7 +149,7 @@ describe("Frames with nothing but puts, gets and their replies", () => {
     }
   });
 
-  it("are broken when they are cut short anywhere, or have bytes behind their end (C6)", () => {
+  it("fail with a ProtocolError when they are truncated anywhere, or have trailing bytes (C6)", () => {
     const entry = { value, createRevision: 300, modRevision: 70_000, version: 2 ** 40, lease: 0 };
     const frame = encodeRequests([putRequest(1, 5000, key, value), getRequest(2 ** 40, 0, key, true)]);
     const [replies = Buffer.alloc(0)] = encodeReplies(

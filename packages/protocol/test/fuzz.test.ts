@@ -124,7 +124,7 @@ function otherFrames(kv: KeyValue): Buffer[] {
   ];
 }
 
-/** Decodes as everything there is. The only thing that may come out, beside a result, is a ProtocolError. */
+/** Runs every decoder on the bytes, and returns how many succeeded. A decoder may throw only a ProtocolError. */
 function decodeAll(bytes: Buffer): number {
   const decoders = [
     decodeHello,
@@ -175,26 +175,26 @@ function mutate(random: Random, good: Buffer): Buffer {
   }
 }
 
-describe("garbage (C6)", () => {
-  it("random bytes decode to something or end with a ProtocolError, never otherwise", () => {
+describe("the decoders on malformed input (C6)", () => {
+  it("random bytes either decode or throw a ProtocolError", () => {
     withSeed((random) => {
       for (let round = 0; round < ROUNDS; round += 1) decodeAll(random.bytes(random.below(64)));
     });
   });
 
-  it("so do frames that were good before some of their bytes were changed, cut out or put in", () => {
+  it("valid frames with changed, removed or inserted bytes either decode or throw a ProtocolError", () => {
     withSeed((random) => {
       const frames = goodFrames();
       let survived = 0;
       for (let round = 0; round < ROUNDS; round += 1) {
         survived += decodeAll(mutate(random, frames[random.below(frames.length)]!));
       }
-      // A change inside a key or a value changes what was said, not whether it can be understood.
+      // Some frames must still decode, because a change inside a key or a value leaves a frame valid.
       expect(survived).to.be.greaterThan(0);
     });
   });
 
-  it("so does every prefix of a good frame, and none of them passes for a whole one", () => {
+  it("every truncation of a valid frame throws a ProtocolError", () => {
     for (const good of goodFrames()) {
       expect(decodeAll(good)).to.be.greaterThan(0);
       for (let length = 0; length < good.length; length += 1) {
@@ -203,7 +203,7 @@ describe("garbage (C6)", () => {
     }
   });
 
-  it("every single byte as a whole frame", () => {
+  it("every one-byte frame throws a ProtocolError", () => {
     for (let byte = 0; byte < 256; byte += 1) expect(decodeAll(Buffer.from([byte]))).to.equal(0);
   });
 });

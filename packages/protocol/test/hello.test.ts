@@ -21,20 +21,20 @@ const members = [{ name: "n1", client: "127.0.0.1:7401" }];
 const node = { clusterId: "c1", nodeName: "n1", leader, limits: DEFAULT_LIMITS, members };
 
 describe("the handshake", () => {
-  it("a hello comes back as it went in", () => {
+  it("a hello survives encoding and decoding", () => {
     for (const sent of [hello, { ...hello, clusterId: "c1", versionMax: 7 }]) {
       expect(decodeHello(encodeHello(sent))).to.deep.equal(sent);
     }
   });
 
-  it("is the bytes that docs/internals/protocol.md shows", () => {
+  it("a hello and its answer have the bytes that docs/internals/protocol.md shows", () => {
     expect(encodeHello(hello).toString("hex")).to.equal("95a6726166746b760101c0a3617070");
     expect(answerHello(hello, { ...node, leader: null, members: [] }).bytes.toString("hex")).to.equal(
       "98a6726166746b76c301a26331a26e31c097ce00400000cd1000ce00010000ce00100000cd0400cd2710cd271090",
     );
   });
 
-  it("a welcome says all that the client needs", () => {
+  it("an accepting answer carries the version, cluster id, node name, leader, limits and members", () => {
     const { answer, bytes } = answerHello(hello, node);
     expect(answer).to.deep.equal({ accepted: true, version: 1, ...node });
     expect(decodeHelloAnswer(bytes)).to.deep.equal(answer);
@@ -45,13 +45,13 @@ describe("the handshake", () => {
     expect(answerHello({ ...hello, clusterId: "c1" }, node).answer.accepted).to.equal(true);
   });
 
-  it("the highest version of both is chosen", () => {
+  it("the highest version that both sides speak is chosen", () => {
     const future = { ...hello, versionMin: 1, versionMax: 1000 };
     expect(answerHello(future, node).answer).to.include({ accepted: true, version: PROTOCOL_VERSION_MAX });
   });
 
   for (const versionMin of [PROTOCOL_VERSION_MAX + 1, 0]) {
-    it(`without a common version (client from ${versionMin}) the refusal names those of both`, () => {
+    it(`a client with no common version (from ${versionMin} up) is refused, naming both ranges`, () => {
       const versionMax = versionMin === 0 ? PROTOCOL_VERSION_MIN - 1 : versionMin + 4;
       const { answer, bytes } = answerHello({ ...hello, versionMin, versionMax }, node);
       const read = decodeHelloAnswer(bytes);
@@ -74,7 +74,7 @@ describe("the handshake", () => {
     expect(read).to.have.nested.property("error.message").that.includes("c1").and.includes("c2");
   });
 
-  it("a node that is of no cluster yet refuses whoever wants one, but not for good: it may join that one", () => {
+  it("a node without a cluster yet answers a client that names one with the retryable UNAVAILABLE", () => {
     const unformed = { ...node, clusterId: "" };
     const read = decodeHelloAnswer(answerHello({ ...hello, clusterId: "c2" }, unformed).bytes);
     expect(read).to.have.nested.property("error.code", "UNAVAILABLE");
@@ -82,7 +82,7 @@ describe("the handshake", () => {
     expect(answerHello({ ...hello, clusterId: null }, unformed).answer.accepted).to.equal(true);
   });
 
-  it("fields that a newer version put behind are passed over", () => {
+  it("extra fields that a newer version appends are ignored", () => {
     const longer = packr.pack(["raftkv", 1, 3, null, "app", "from the future", [1, 2]]);
     expect(decodeHello(longer)).to.deep.equal({ ...hello, versionMax: 3 });
     const welcome = packr.pack([
@@ -99,7 +99,8 @@ describe("the handshake", () => {
     expect(decodeHelloAnswer(welcome)).to.include({ accepted: true, nodeName: "n1" });
   });
 
-  describe("refuses as a hello (C6, C7)", () => {
+  describe("decodeHello throws a ProtocolError for (C6, C7)", () => {
+    // A hello is [magic, versionMin, versionMax, clusterId, clientName].
     const cases: Record<string, unknown> = {
       "another magic": ["etcd", 1, 1, null, "app"],
       "a field too few": ["raftkv", 1, 1, null],
@@ -116,7 +117,9 @@ describe("the handshake", () => {
     }
   });
 
-  describe("refuses as an answer to a hello (C6)", () => {
+  describe("decodeHelloAnswer throws a ProtocolError for (C6)", () => {
+    // An answer is [magic, true, version, clusterId, nodeName, leader, limits, members], or for a refusal [magic,
+    // false, versionMin, versionMax, code, message].
     const limits = [4_000_000, 100, 100, 100, 100, 100, 100];
     const cases: Record<string, unknown> = {
       "neither accepted nor not": ["raftkv", 1, 1, "c1", "n1", null, limits, []],
@@ -153,12 +156,12 @@ describe("the handshake", () => {
   });
 });
 
-describe("limits (C7)", () => {
-  it("those that come with the product are good", () => {
+describe("checkLimits (C7)", () => {
+  it("accepts the default limits", () => {
     expect(checkLimits(DEFAULT_LIMITS)).to.equal(DEFAULT_LIMITS);
   });
 
-  it("a frame holds at least one largest request, and every limit is a whole number from 1", () => {
+  it("refuses a frame size below the largest request, and limits that are not positive integers", () => {
     for (const wrong of [
       { frameBytes: 1_100_000 },
       { frameRequests: 0 },

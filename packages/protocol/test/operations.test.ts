@@ -90,7 +90,7 @@ const members: MemberInfo[] = [
   },
 ];
 
-/** One request of every kind that is neither put nor get, with what the node makes of it. */
+/** Sample requests, each with the fields that it must decode to. All have request id 7 and a deadline of 9 ms. */
 const requests: Record<string, [WireRequest, object]> = {
   "put with lease and previous value": [
     putRequest(7, 9, a, b, 2 ** 40, true),
@@ -223,6 +223,7 @@ const requests: Record<string, [WireRequest, object]> = {
 const leases = { settings: { electionTimeoutMs: 1_000, marginPercent: 25 }, remainingMs: 700 };
 const noLeases = { settings: null, remainingMs: 0 };
 
+/** Sample replies to request 7, each with the fields that it must decode to. */
 const replies: Record<string, [WireReply, object]> = {
   "put with the previous value": [putReply(7, 5, kv), { op: Op.put, revision: 5, previous: kv }],
   "put where nothing was before": [putReply(7, 5, null), { op: Op.put, revision: 5, previous: null }],
@@ -292,7 +293,7 @@ const replies: Record<string, [WireReply, object]> = {
   "leaderLeasesSet off": [leaderLeasesSetReply(7, noLeases), { op: Op.leaderLeasesSet, leases: noLeases }],
 };
 
-/** With the entries of ranges as objects. */
+/** Decodes a frame of replies, and turns the entries of each range into a plain array. */
 function repliesIn(bytes: Buffer): object[] {
   const frame = decodeNodeFrame(bytes);
   if (frame.kind !== "replies") throw new Error(`a frame of kind ${frame.kind}`);
@@ -301,13 +302,14 @@ function repliesIn(bytes: Buffer): object[] {
   );
 }
 
+/** Checks whether the field at index `at` is a member's name. */
 function hasName(wire: WireRequest, at: number): boolean {
   return at === (wire[1] === Op.memberChange ? 4 : wire[1] === Op.leaderTransfer ? 3 : -1);
 }
 
-describe("every operation", () => {
+describe("the encoding of each operation", () => {
   for (const [what, [wire, wanted]] of Object.entries(requests)) {
-    it(`request: ${what}`, () => {
+    it(`request round trip: ${what}`, () => {
       const bytes = encodeRequests([wire]);
       expect(bytes.length).to.be.lessThanOrEqual(requestBytes(wire));
       const decoded = decodeClientFrame(bytes, limits);
@@ -315,7 +317,7 @@ describe("every operation", () => {
       expect(decoded.requests).to.deep.equal([{ ...head, ...wanted }]);
     });
 
-    it(`request: ${what}, with a field too many or too few, is refused by itself (C6)`, () => {
+    it(`request: ${what}, with a field too many or too few, gets INVALID_ARGUMENT (C6)`, () => {
       for (const wrong of [[...wire, 0], wire.slice(0, -1)]) {
         const decoded = decodeClientFrame(packr.pack([1, null, [wrong]]), limits);
         expect(decoded.requests).to.deep.equal([]);
@@ -323,10 +325,10 @@ describe("every operation", () => {
       }
     });
 
-    it(`request: ${what}, with any field of another type, is refused by itself or means the same (C6)`, () => {
+    it(`request: ${what}, with any field of the wrong type, gets INVALID_ARGUMENT (C6)`, () => {
       for (let at = 3; at < wire.length; at += 1) {
         for (const wrong of ["x", -1, 1.5, [[]], 2 ** 53]) {
-          // A text for a text is no other type; of the members' names "x" is one.
+          // "x" is a valid name for a member.
           if (typeof wrong === "string" && hasName(wire, at)) continue;
           const frame = packr.pack([1, null, [wire.with(at, wrong)]]);
           const decoded = decodeClientFrame(frame, limits);
@@ -338,13 +340,13 @@ describe("every operation", () => {
   }
 
   for (const [what, [wire, wanted]] of Object.entries(replies)) {
-    it(`reply: ${what}`, () => {
+    it(`reply round trip: ${what}`, () => {
       const [bytes] = encodeReplies([wire], 100_000);
       expect(bytes!.length).to.be.lessThanOrEqual(replyBytes(wire));
       expect(repliesIn(bytes!)).to.deep.equal([{ requestId: 7, ...wanted }]);
     });
 
-    it(`reply: ${what}, cut short or too long, cuts the connection (C6)`, () => {
+    it(`reply: ${what}, with fields missing or added, fails to decode (C6)`, () => {
       for (const wrong of [[...wire, 0, 0], wire.slice(0, -1)]) {
         // A put's reply without its last field is a whole one without a previous value.
         if (wire[1] === Op.put && wrong.length === 3) continue;
@@ -355,7 +357,7 @@ describe("every operation", () => {
 });
 
 describe("ranges", () => {
-  it("have the same entries in a frame with other replies", () => {
+  it("a range reply decodes to the same entries before and after other replies in a frame", () => {
     const empty = { ...kv, value: Buffer.alloc(0) };
     const range = rangeReply(7, 5, { entries: [kv, empty], more: false, count: 2 });
     const [bytes] = encodeReplies([range, leaseListReply(8, []), range], 100_000);
@@ -364,7 +366,7 @@ describe("ranges", () => {
     expect(last).to.deep.equal(first);
   });
 
-  it("of one key are known as such", () => {
+  it("isSingleKey is true only for a range that holds exactly one key", () => {
     for (const key of [a, Buffer.alloc(0), Buffer.from([255]), Buffer.from([0, 0])]) {
       expect(isSingleKey(singleKey(key))).to.equal(true);
     }
@@ -379,7 +381,7 @@ describe("ranges", () => {
     }
   });
 
-  it("of a prefix end behind the last key that begins with it", () => {
+  it("prefixRange ends just after the last key with the prefix, and does not modify its argument", () => {
     expect(prefixRange(Buffer.from("user/")).end).to.deep.equal(Buffer.from("user0"));
     expect(prefixRange(Buffer.from([1, 255, 255])).end).to.deep.equal(Buffer.from([2]));
     expect(prefixRange(Buffer.from([255, 255])).end).to.equal(null);
@@ -390,7 +392,8 @@ describe("ranges", () => {
   });
 });
 
-describe("what is refused by itself (C6, C7)", () => {
+describe("an invalid request is refused without failing its frame (C6, C7)", () => {
+  // Each case has the raw request [requestId, op, deadlineMs, ...fields], the error code, and a part of the message.
   const cases: Record<string, [unknown[], string, string]> = {
     "an end before the start": [[7, 3, 0, b, a, 0], "INVALID_ARGUMENT", "ends at or before"],
     "an end that is the start": [[7, 3, 0, a, a, 0], "INVALID_ARGUMENT", "ends at or before"],

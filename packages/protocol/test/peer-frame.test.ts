@@ -34,8 +34,8 @@ function frameOf(...messages: readonly PeerMessage[]): Buffer {
   return encodePeerFrame(groupId(9), messages.map(peerMessageToWire));
 }
 
-describe("frames of peers", () => {
-  it("are decoded as they were sent, alone and beside another", () => {
+describe("decodePeerFrame", () => {
+  it("returns the messages that were encoded, alone or beside another", () => {
     for (const message of usual) {
       expect(decodePeerFrame(frameOf(message), ends)).to.deep.equal({ group: 9, messages: [message] });
       const both = [message, heartbeat];
@@ -46,7 +46,7 @@ describe("frames of peers", () => {
     }
   });
 
-  it("cut short, too long, or with a field of another type are refused (C6)", () => {
+  it("refuses a truncated frame, trailing bytes, and a field of the wrong type (C6)", () => {
     for (const message of usual) {
       const frame = frameOf(message);
       for (let to = 0; to < frame.length; to += 1)

@@ -12,7 +12,7 @@ const SECOND = pem("other-ca");
 const THIRD = pem("server");
 const ALL = FIRST + SECOND + THIRD;
 const SECOND_LINES = SECOND.trimEnd().split("\n");
-/** The lines of the second certificate's marks. */
+/** The line numbers of the second certificate's BEGIN and END lines. */
 const BEGIN = FIRST.split("\n").length;
 const END = BEGIN + SECOND_LINES.length - 1;
 
@@ -20,6 +20,7 @@ function read(text: string): string {
   return wholeCertificates(Buffer.from(text)).toString();
 }
 
+/** Returns a file with `second`, as text or as lines, between two intact certificates. */
 function between(second: string | readonly string[]): string {
   return FIRST + (typeof second === "string" ? second : `${second.join("\n")}\n`) + THIRD;
 }
@@ -85,7 +86,7 @@ describe("a file of several certificates", () => {
     "one is in PKCS #7": [between(SECOND.replaceAll("CERTIFICATE", "PKCS7")), BEGIN],
   };
   for (const [how, [text, line]] of Object.entries(damaged)) {
-    it(`is refused with the line where ${how}`, () => {
+    it(`is refused, naming the line, if ${how}`, () => {
       expect(() => read(text)).to.throw(PemError, new RegExp(`^line ${line} `));
     });
   }

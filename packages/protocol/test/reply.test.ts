@@ -27,7 +27,7 @@ function roundTrip(...sent: WireReply[]): readonly Reply[] {
 }
 
 describe("reply frames", () => {
-  it("come back as they went in", () => {
+  it("survive encoding and decoding", () => {
     const value = Buffer.from([0, 1, 255]);
     const counters = { createRevision: 2 ** 33, modRevision: 2 ** 34, version: 3, lease: 2 ** 35 };
     const none = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
@@ -46,7 +46,7 @@ describe("reply frames", () => {
     ]);
   });
 
-  it("tell a value of no bytes from a key that is not there", () => {
+  it("distinguish an empty value from a missing key", () => {
     const empty = { value: new Uint8Array(0), createRevision: 1, modRevision: 1, version: 1, lease: 0 };
     const [found, missing] = roundTrip(getReply(1, 1, empty), getReply(2, 1, null));
     expect(found).to.have.property("value").that.deep.equals(Buffer.alloc(0));
@@ -58,12 +58,12 @@ describe("reply frames", () => {
     expect(wire).to.equal(ERRORS.INVALID_ARGUMENT.wire);
   });
 
-  it("carry every code that travels, with its facts", () => {
+  it("carry every error code that a node can send, with its details", () => {
     const none = { floor: null, revision: null, lease: null, version: null };
     for (const code of Object.keys(ERRORS) as ErrorCode[]) {
       if (code === "CLOSED" || code === "INVALID_VALUE" || code === "TLS_FAILED" || code === "MIXED_CLUSTERS")
         continue;
-      // The first two never travel, and the third has facts of its own, see streams.test.ts.
+      // The first two are never sent, and the third has details of its own.
       if (code === "STREAM_TRIMMED" || code === "UNDO_CONFLICT" || code === "APPEND_CONDITION") continue;
       const { retryable, fact } = ERRORS[code];
       const facts = { leader, retryAfterMs: 5, limit: 6 };
@@ -132,12 +132,13 @@ describe("reply frames", () => {
     expect(encodeReplies([], 5000)).to.deep.equal([]);
   });
 
-  it("a leader notice comes back as it went in", () => {
+  it("a leader notice survives encoding and decoding", () => {
     expect(decodeNodeFrame(encodeLeaderNotice(leader))).to.deep.equal({ kind: "leader", leader });
     expect(decodeNodeFrame(encodeLeaderNotice(null))).to.deep.equal({ kind: "leader", leader: null });
   });
 
-  describe("that cannot be trusted: the connection must be cut (C6)", () => {
+  describe("a malformed frame throws a ProtocolError, which closes the connection (C6)", () => {
+    // A frame is [1, replies] or [2, leader]. A reply is [requestId, op, ...fields], where op 0 is an error.
     const cases: Record<string, unknown> = {
       "nothing but a number": 1,
       "another kind of frame": [6, []],

@@ -19,12 +19,13 @@ const packr = new Packr({ useRecords: false });
 const limits = { ...DEFAULT_LIMITS, keyBytes: 10, valueBytes: 20, frameRequests: 3 };
 const key = Buffer.from("key");
 
+/** Packs a frame as [kind, session, requests]. A raw request is [requestId, op, deadlineMs, ...fields]. */
 function frameOf(...requests: unknown[]): Buffer {
   return packr.pack([1, null, requests]);
 }
 
 describe("request frames", () => {
-  it("come back as they went in", () => {
+  it("survive encoding and decoding", () => {
     const value = Buffer.from([0, 1, 255]);
     const frame = encodeRequests([
       putRequest(1, 5000, key, value),
@@ -55,7 +56,7 @@ describe("request frames", () => {
     expect(frame.toString("hex")).to.equal("9301c091970101cd1388c4016bc401760000");
   });
 
-  it("carry the session that their writes belong to, and the place in it", () => {
+  it("carry the session's id and its answeredBelow mark", () => {
     const session = { session: 2 ** 40, answeredBelow: 17 };
     expect(
       decodeClientFrame(encodeRequests([deleteRequest(20, 0, key)], session), limits).session,
@@ -89,7 +90,7 @@ describe("request frames", () => {
     expect(encodeRequests(requests).length).to.be.lessThanOrEqual(requestBytes(requests[0]!) * 3);
   });
 
-  describe("with a request that is wrong: it alone is refused, by its number (C6, C7)", () => {
+  describe("an invalid request is refused by its id, and its neighbours are still decoded (C6, C7)", () => {
     const cases: Record<string, [unknown[], string]> = {
       "key too large": [[7, 1, 0, Buffer.alloc(11), key, 0, 0], "TOO_LARGE"],
       "value too large": [[7, 1, 0, key, Buffer.alloc(21), 0, 0], "TOO_LARGE"],
@@ -126,11 +127,11 @@ describe("request frames", () => {
       });
     }
 
-    it("and nobody finds out where in the code that was seen, which takes longer than all the rest (C5)", () => {
+    it("a RequestFault captures no stack trace, which would cost more than the decoding (C5)", () => {
       expect(new RequestFault("no").stack).not.to.contain("\n");
     });
 
-    it("and says what is allowed", () => {
+    it("the refusal's message says what is allowed", () => {
       const { refused } = decodeClientFrame(
         frameOf([1, 1, 0, key, Buffer.alloc(21), 0, 0], [2, 99, 0, key], [3, 2, 0, "text", 0, 0]),
         limits,
@@ -158,7 +159,7 @@ describe("request frames", () => {
     });
   });
 
-  describe("that cannot be trusted: the connection must be cut (C6, C7)", () => {
+  describe("a malformed frame throws a ProtocolError, which closes the connection (C6, C7)", () => {
     const good = [1, 3, 0, key, null, 0];
     const cases: Record<string, Buffer> = {
       nothing: Buffer.alloc(0),
@@ -196,8 +197,8 @@ describe("request frames", () => {
       });
     }
 
-    it("more values than as many requests can have, before anything is made of them (C5)", () => {
-      // The largest request of all, as often as it may come.
+    it("more values than the largest allowed frame has, detected before they are allocated (C5)", () => {
+      // The request with the most fields, repeated as often as a frame allows, must still decode.
       const range = [1, Op.range, 0, key, true, 0, 0, 0, 0, 0, 0, 0, 0, 0];
       const most = packr.pack([1, [1, 1], Array.from({ length: 4096 }, () => range)]);
       expect(decodeClientFrame(most, DEFAULT_LIMITS).requests.length).to.equal(4096);

@@ -71,7 +71,7 @@ describe("version 3 of the client protocol", () => {
       });
   });
 
-  it("knows which requests an older node must not get", () => {
+  it("needsVersion3 is true only for requests that an older node cannot decode", () => {
     const nested = (op: TxnOp): WireRequest =>
       txnRequest(1, 0, {
         compares: [],
@@ -110,7 +110,7 @@ describe("version 3 of the client protocol", () => {
     for (const [request, message] of cases) expect(decoded(request).refused[0]?.message).to.match(message);
   });
 
-  it("reads a chunk as the documents have it", () => {
+  it("decodes a stream's chunk and its key in the documented layout", () => {
     const chunk = Buffer.concat([
       Buffer.from(`0102000000e80300000000${"00".repeat(12)}`, "hex"),
       APPEND.records,
@@ -122,7 +122,7 @@ describe("version 3 of the client protocol", () => {
     for (const name of ["", "a\0b"]) expect(parseChunkKey(chunkKey(bytes(name), 1))).to.equal(null);
   });
 
-  it("gives a small lease id as it is, and any other a handle that never changes", () => {
+  it("leaseOfId keeps an id below 2^51, and maps any other to a fixed hash", () => {
     expect(leaseOfId(2n ** 51n - 1n)).to.equal(2 ** 51 - 1);
     // SplitMix64's first output for the seed 0 is e220a8397b1dcdaf.
     expect(leaseOfId(BigInt.asIntN(64, 0x9e3779b97f4a7c15n))).to.equal(2 ** 52 + 0x0a8397b1dcdaf);

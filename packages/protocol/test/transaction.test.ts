@@ -56,9 +56,9 @@ function keysOf(op: TxnOp, kind: "put" | "delete"): readonly Buffer[] {
   );
 }
 
-/** The rule as it is written, each operation with each other one. */
-function meetIn(ops: readonly TxnOp[]): boolean {
-  if (ops.some((op) => op.kind === "txn" && (meetIn(op.then) || meetIn(op.else)))) return true;
+/** The reference model: checks pairwise whether one path puts a key that it also puts or deletes elsewhere. */
+function hasConflict(ops: readonly TxnOp[]): boolean {
+  if (ops.some((op) => op.kind === "txn" && (hasConflict(op.then) || hasConflict(op.else)))) return true;
   return ops.some((one, at) => {
     const others = ops.filter((_, other) => other !== at);
     const written = others.flatMap((op) => [...keysOf(op, "put"), ...keysOf(op, "delete")]);
@@ -71,7 +71,7 @@ function nested(depth: number): TxnOp {
 }
 
 describe("transactions", () => {
-  it("come back as they went in, all kinds of compares and operations", () => {
+  it("every kind of compare and operation survives encoding and decoding", () => {
     const sent: Txn = {
       compares: [
         { range: singleKey(a), target: "value", relation: "=", operand: b },
@@ -104,7 +104,7 @@ describe("transactions", () => {
     expect(requests).to.deep.equal([{ requestId: 9, op: 5, deadlineMs: 5, predecessor: 8, ...sent }]);
   });
 
-  it("results come back as they went in", () => {
+  it("every kind of result survives encoding and decoding", () => {
     const kv = { key: a, value: b, createRevision: 1, modRevision: 2, version: 3, lease: 4 };
     const result: TxnResult = {
       succeeded: true,
@@ -164,7 +164,7 @@ describe("transactions", () => {
       expect(requestWeight(txnRequest(9, 5, six))).to.equal(7);
     });
 
-    it("a frame whose transactions have more operations than it may have requests is cut", () => {
+    it("a frame whose requests and operations together exceed frameRequests throws a ProtocolError", () => {
       const five = branch(get, put(a), put(b), put(c));
       const frame = (count: number): Buffer =>
         encodeRequests(Array.from({ length: count }, (_, i) => txnRequest(i + 1, 0, five)));
@@ -173,12 +173,12 @@ describe("transactions", () => {
         ProtocolError,
         "more requests and operations",
       );
-      // One alone may have as many as a transaction may have.
+      // A frame with a single transaction is bound only by the limit for transactions.
       const small = { ...limits, frameRequests: 2 };
       expect(decodeClientFrame(frame(1), small).requests.length).to.equal(1);
     });
 
-    it(`they stand in each other ${TXN_DEPTH_MAX} deep and no deeper; a connection bears one more`, () => {
+    it(`nesting beyond ${TXN_DEPTH_MAX} levels is refused, and far deeper nesting throws a ProtocolError`, () => {
       const deepest = branch(nested(TXN_DEPTH_MAX - 1));
       expect(decoded(deepest, 0, DEFAULT_LIMITS).requests.length).to.equal(1);
       const [refused] = decoded(branch(nested(TXN_DEPTH_MAX)), 0, DEFAULT_LIMITS).refused;
@@ -199,7 +199,7 @@ describe("transactions", () => {
     });
   });
 
-  describe("one path writes a key once, as in etcd", () => {
+  describe("no path through a transaction may put a key that it also writes elsewhere, as in etcd", () => {
     const refusedOnes: Record<string, Txn> = {
       "two puts of a key": branch(put(a), put(b), put(a)),
       "a put and a delete of a key": branch(put(a), del(a)),
@@ -220,7 +220,7 @@ describe("transactions", () => {
         expect(refused?.message).to.include("puts a key twice");
       });
     }
-    it("random ones: refused exactly where two operations of one path meet", () => {
+    it("random transactions are refused exactly when the reference model finds a conflict", () => {
       withSeed((random) => {
         const key = (): Buffer => KEYS[random.below(KEYS.length)] as Buffer;
         const ops = (depth: number): TxnOp[] =>
@@ -236,14 +236,14 @@ describe("transactions", () => {
         for (let round = 0; round < 2_000; round += 1) {
           const sent = branch(...ops(3));
           const isRefused = decoded(sent, 0, DEFAULT_LIMITS).refused.length === 1;
-          expect(isRefused, JSON.stringify(sent)).to.equal(meetIn(sent.then));
+          expect(isRefused, JSON.stringify(sent)).to.equal(hasConflict(sent.then));
           if (isRefused) refusals += 1;
         }
         expect(refusals).to.be.within(200, 1_800);
       });
     });
 
-    it("many writes are looked at in little time, each of them once (C5)", () => {
+    it("checking 20,001 writes does not take quadratic time (C5)", () => {
       const keys = Array.from({ length: 10_001 }, (_, at) => Buffer.from(String(at).padStart(8, "0")));
       const deletes = keys.slice(1).map((end, at) => del(Buffer.concat([keys[at] as Buffer, a]), end));
       const takes = { ...limits, operationsInTxn: 20_001, frameRequests: 20_001 };
@@ -266,13 +266,14 @@ describe("transactions", () => {
       ),
     };
     for (const [what, sent] of Object.entries(takenOnes)) {
-      it(`${what}: taken`, () => {
+      it(`${what}: accepted`, () => {
         expect(decoded(sent).refused).to.deep.equal([]);
       });
     }
   });
 
-  describe("what is wrong with one refuses it alone (C6)", () => {
+  describe("a malformed transaction gets INVALID_ARGUMENT without failing its frame (C6)", () => {
+    // A compare is [target, relation, key, end, operand], and each case is [predecessor, compares, then, else].
     const compare: unknown[] = [2, 1, a, null, 0];
     const cases: Record<string, [unknown, unknown, unknown, unknown]> = {
       "a predecessor that is not before it": [9, [], [], []],

@@ -30,7 +30,7 @@ function eventFrames(frames: readonly Buffer[]): Extract<NodeFrame, { kind: "eve
 }
 
 describe("watch frames (F6)", () => {
-  it("come back as they went in", () => {
+  it("events, progress marks and the end of a watch survive encoding and decoding", () => {
     const previous = { key, value: key, createRevision: 1, modRevision: 2, version: 2, lease: 3 };
     const events: WatchEvent[] = [
       { ...put(2 ** 40), previous },
@@ -59,7 +59,7 @@ describe("watch frames (F6)", () => {
     expect(encodeWatchProgress(1, 9).toString("hex")).to.equal("950301099001");
   });
 
-  it("name all watches that they are for", () => {
+  it("carry the ids of all watches that share the events", () => {
     const frames = encodeWatchEvents([1, 300, 70_000], encoded([put(7)]), 1000);
     expect(frames[0]?.toString("hex")).to.equal("95039301cd012cce0001117007919801c4016bc4017601070100c000");
     expect(eventFrames(frames)[0]?.watchIds).to.deep.equal([1, 300, 70_000]);
@@ -68,7 +68,7 @@ describe("watch frames (F6)", () => {
     expect(eventFrames(encodeWatchEvents(many, withPrevious, 2 ** 20))[0]?.watchIds).to.deep.equal(many);
   });
 
-  it("are split into frames of at most frameBytes, and say when a transaction goes on in the next (C7)", () => {
+  it("are split at frameBytes, with moreOfRevision set if a revision continues in the next frame (C7)", () => {
     const events = [put(5, 300), put(6, 300), put(6, 300), put(6, 300), put(7, 300)];
     const frames = encodeWatchEvents([1], encoded(events), 850);
     for (const frame of frames) expect(frame.length).to.be.lessThanOrEqual(850);
@@ -83,7 +83,7 @@ describe("watch frames (F6)", () => {
     expect(decoded.flatMap((frame) => frame.events)).to.deep.equal(events);
   });
 
-  it("hold an event that is larger than a frame alone", () => {
+  it("give an event that exceeds frameBytes a frame of its own", () => {
     const frames = encodeWatchEvents([1], encoded([put(5, 10), put(5, 5000), put(6, 10)]), 1000);
     expect(eventFrames(frames).map((frame) => [frame.events.length, frame.moreOfRevision])).to.deep.equal([
       [1, true],
@@ -92,7 +92,8 @@ describe("watch frames (F6)", () => {
     ]);
   });
 
-  describe("that cannot be trusted: the connection must be cut (C6)", () => {
+  describe("a malformed frame throws a ProtocolError, which closes the connection (C6)", () => {
+    // A frame is [3, watchIds, revision, events, flags] or [4, watchId, refusal]. This event is a deletion.
     const event = [2, key, 5, null];
     const cases: Record<string, unknown> = {
       "a field too few": [3, 1, 5, [event]],

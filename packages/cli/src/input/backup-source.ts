@@ -1,4 +1,5 @@
-// Opens the continuous backup that a LOCATION argument names.
+// Opens the continuous backup that a LOCATION argument names. A location has one folder for each cluster that has
+// backed up there, named by the cluster's id. A restore creates a new cluster, so there may be several to choose from.
 import { createReadStream, mkdtempSync, readdirSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -23,7 +24,7 @@ import { withSnapshotFile } from "./snapshot-file.js";
 
 export interface BackupArguments extends KeyFileArguments {
   readonly cluster: string | undefined;
-  /** The node that is being restored, with the cluster to which it last belonged. Only settings tell `backupTo`. */
+  /** The node that is being restored, with its last cluster. `backupTo` is known only from a settings file. */
   readonly own?: {
     readonly clusterId: string | null;
     readonly peer: string;
@@ -41,13 +42,13 @@ export interface OpenBackup {
   readonly work: Work;
   /** Whether the command chose the cluster by itself. */
   readonly isGuess: boolean;
-  /** Says that the last cluster was passed over for an earlier one, or is null. */
+  /** A message if the newest cluster was skipped because it has no complete snapshot, and otherwise null. */
   readonly unfinished: string | null;
 }
 
 const CLUSTER_FOLDER = /^[\da-f]{32}$/;
 const READ_BYTES = 1024 * 1024;
-/** Any other code of a backup says that an argument, or what it names, is wrong. */
+/** A backup error with any other code is a usage error. */
 const EXIT_BY_CODE: Readonly<Record<string, ExitCode>> = {
   BACKUP_UNAVAILABLE: EXIT.unavailable,
   BACKUP_DAMAGED: EXIT.negative,
@@ -62,7 +63,9 @@ export function backupOptions<T>(parser: Argv<T>) {
     .option("cluster", textOption("the beginning of a cluster's id, if the location holds several"));
 }
 
-/** Runs `body` with the clusters in a location. A cluster's own folder stands for its location and that cluster. */
+/**
+ * Runs `body` with the clusters in a location. Naming a cluster's folder selects that cluster in the parent location.
+ */
 export async function withCatalog<T>(
   context: Context,
   escaped: string,
@@ -177,8 +180,11 @@ export function requireLatest({ backup, unfinished }: OpenBackup): void {
   throw new CliError("BACKUP_GAP", EXIT.negative, `${unfinished}. ${advice}`);
 }
 
-/** Refuses what may be a copy in the node's own location (B15). Whoever names another location wants its data. */
-function doubt(
+/**
+ * Handles a guessed cluster that may be a copy, such as a staging cluster, rather than the node's own (B15). In the
+ * node's own location this throws BACKUP_AMBIGUOUS. In any other it only warns, since the user asked for that data.
+ */
+function refuseOrWarnOfCopy(
   { backup, clusters, url, work }: OpenBackup,
   argv: BackupArguments,
   ownId: string | null,
@@ -226,11 +232,12 @@ export function withSnapshotOf<T>(
       const { backup, clusters, isGuess, node } = opened;
       const former = clusters.find(({ clusterId }) => clusterId === argv.own?.clusterId);
       if (isGuess && former !== undefined && backup.fromMs > former.fromMs)
-        doubt(opened, argv, former.clusterId);
+        refuseOrWarnOfCopy(opened, argv, former.clusterId);
       const file = await open(path, "wx", 0o600);
       try {
         const done = await opened.node.fetchSnapshot(opened, opened.work, (piece) => file.writeFile(piece));
-        if (isGuess && node.isCopyFor(done.record, argv.own?.peer ?? "")) doubt(opened, argv, null);
+        if (isGuess && node.isCopyFor(done.record, argv.own?.peer ?? ""))
+          refuseOrWarnOfCopy(opened, argv, null);
         return { ...done, nextRevision: opened.node.revisionAfter(opened.clusters) };
       } finally {
         await file.close();

@@ -119,7 +119,7 @@ export function kindOf(head: Buffer): FileKind | null {
   return TEXT.find(([start]) => start.test(text))?.[1] ?? null;
 }
 
-/** Tells text from binary data, for a file that `kindOf` does not know. Returns null if that is doubtful. */
+/** Distinguishes text from binary data, for a file that `kindOf` does not know. Returns null if in doubt. */
 export function roughKindOf(head: Buffer): FileKind | null {
   const start = head.toString("latin1", 0, HEAD_BYTES);
   // These are the remains of a damaged snapshot or export, which their readers describe better.

@@ -59,7 +59,7 @@ async function withCopy<T>({ chunks, name }: NamedInput, body: (path: string) =>
     try {
       return await body(path);
     } catch (error) {
-      // The user has never heard of the copy.
+      // The message must name the user's input, not the temporary copy.
       if (error instanceof Error) error.message = error.message.replaceAll(path, () => name);
       throw error;
     }

@@ -10,8 +10,8 @@ import { MESSAGES_FD, machineMs } from "./guard.js";
 import type { GuardOrder } from "./guard.js";
 import { Work, findByMark } from "./work.js";
 
-const LOOK_MS = 50;
-const LOOK_AT_STOPPED_MS = 500;
+const POLL_MS = 50;
+const POLL_STOPPED_MS = 500;
 
 const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isGone: false };
 
@@ -39,7 +39,7 @@ async function abandoned(): Promise<GuardOrder | null> {
     const { order } = holder;
     // Once raftkv has sent SIGTERM, it is stopping the work itself, so the guard ignores the deadline.
     if (order !== null && !order.sentSigterm && machineMs() >= order.untilMs) break;
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
   }
   return holder.order;
 }
@@ -50,7 +50,7 @@ async function end(work: Work, untilMs: number, graceMs: number): Promise<void> 
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
     const killAtMs = holder.isGone ? Math.min(graceEndMs, untilMs) : graceEndMs;
     if (machineMs() >= killAtMs) work.signal("SIGKILL");
-    await pause(LOOK_MS);
+    await pause(POLL_MS);
   }
 }
 
@@ -68,7 +68,7 @@ async function guard(): Promise<void> {
     const mayWait = isStopped || wasStopped;
     wasStopped = isStopped;
     if (!holder.isGone && mayWait) {
-      await pause(LOOK_AT_STOPPED_MS);
+      await pause(POLL_STOPPED_MS);
       continue;
     }
     if (!order.sentSigterm) work.signal("SIGTERM");

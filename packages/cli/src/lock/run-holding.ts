@@ -18,12 +18,13 @@ import type { WorkPlan } from "./work.js";
 const NOT_FOUND = 127;
 const NOT_EXECUTABLE = 126;
 /** The polling interval for processes that are not our children, whose exit raises no event. */
-const LOOK_MS = 50;
+const POLL_MS = 50;
 /** How long to wait for processes that outlive the command before printing a message about them. */
 const SAY_WAITING_MS = 1_000;
 /** The minimum interval between two messages about processes that outlive the command. */
 const SAY_AGAIN_MS = 10_000;
 const NAMED_MAX = 20;
+/** The bounds of the interval at which the guard is sent a new deadline. */
 const ORDER_MS = { least: 10, most: 1_000 };
 const MARK = "RAFTKV_LOCK_RUN";
 
@@ -49,7 +50,10 @@ function processesText(pids: readonly number[]): string {
   return named.length === 0 ? "hidden" : named.join(", ") + more;
 }
 
-/** One run of a command under a lock. */
+/**
+ * One run of a command under a lock. The command and its descendants are the "work" (see work.ts). This process sends
+ * "orders" with a deadline to a guard process, which stops the work if we die or stall (see guard-main.ts).
+ */
 class Holding {
   readonly #lock: Lock;
   readonly #context: Context;
@@ -168,7 +172,7 @@ class Holding {
         said = work.pids.join();
         sayAtMs = performance.now() + SAY_AGAIN_MS;
       }
-      await sleep(LOOK_MS);
+      await sleep(POLL_MS);
     }
   }
 

@@ -81,8 +81,8 @@ export class Work {
     if (sharedSession === null) this.#send(-pid, signal);
     // If the system cannot list processes, only the command itself can be signalled.
     else if (this.#members.length === 0) this.#send(pid, signal);
-    const told = sharedSession === null ? pid : skipGroup;
-    for (const member of this.#members) if (member.group !== told) this.#send(member.pid, signal);
+    const signalledGroup = sharedSession === null ? pid : skipGroup;
+    for (const member of this.#members) if (member.group !== signalledGroup) this.#send(member.pid, signal);
   }
 
   #send(target: number, signal: NodeJS.Signals): void {

@@ -28,7 +28,10 @@ export async function countKeys(link: Link, revision = 0): Promise<number> {
   return (await link.call(KV.Range, { ...link.range, revision, count_only: true })).count;
 }
 
-/** Checks that no key was put after `since`, when there were `keys` keys, and that none was therefore deleted. */
+/**
+ * Checks that the range is the same at `revision` as at `since`, when it had `keys` keys. If no key was put in between
+ * and the count is equal, then none was deleted either.
+ */
 export async function isUnchanged(
   link: Link,
   since: number,

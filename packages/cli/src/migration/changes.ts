@@ -13,7 +13,9 @@ export class Changes {
   readonly #source: Link;
   #stream: GrpcStream<WatchRequest, WatchResponse> | null = null;
   #responses: WatchResponse[] = [];
+  /** The size of the buffered `#responses`. Reading pauses once it reaches `AHEAD_BYTES`. */
   #bytes = 0;
+  /** Set when the stream has ended, with its error if it failed. */
   #end: { readonly error?: unknown } | null = null;
   #wake: (() => void) | null = null;
 
@@ -21,7 +23,10 @@ export class Changes {
     this.#source = source;
   }
 
-  /** Returns the responses that have come, or none after `waitMs` or a failure. If no watch is open, opens one at `revision`. */
+  /**
+   * Returns the buffered responses, waiting up to `waitMs` for the first. The result is empty after a timeout or a
+   * transient failure. If no watch is open, one is opened at `revision`.
+   */
   async next(revision: number, waitMs: number): Promise<WatchResponse[]> {
     const stream = this.#stream ?? (await this.#open(revision));
     if (this.#responses.length === 0 && this.#end === null) {
@@ -35,7 +40,8 @@ export class Changes {
     const { error } = this.#end;
     this.close();
     if (error !== undefined && !isTransient(error)) throw error;
-    // Behind a proxy, the connection outlives etcd, and only a new one checks whether etcd has gone back.
+    // Reconnect, because only a new connection checks whether etcd has lost data (see lineage.ts). A connection to a
+    // proxy would survive etcd's restart.
     this.#source.moveOn();
     await delay(REOPEN_MS);
     return [];
@@ -57,7 +63,7 @@ export class Changes {
   }
 
   #read(stream: GrpcStream<WatchRequest, WatchResponse>): void {
-    const tell = (response: WatchResponse | null, error?: unknown): void => {
+    const onResponse = (response: WatchResponse | null, error?: unknown): void => {
       if (this.#stream !== stream) return;
       if (response === null) this.#end = { error };
       else {
@@ -67,6 +73,6 @@ export class Changes {
       }
       this.#wake?.();
     };
-    stream.next().then(tell, (error: unknown) => tell(null, error));
+    stream.next().then(onResponse, (error: unknown) => onResponse(null, error));
   }
 }

@@ -1,4 +1,6 @@
-// Both directions copy in three steps: they plan by reading both sides, write in the order of creation, and compare.
+// The full copy that `import --from-etcd` and `export --to-etcd` share. It has three steps: `planCopy` reads both
+// sides, `roundsOf` yields the writes in batches, and `requireEqual` compares the result. Keys are written in the order
+// of their creation in the source, because locks and queues serve their keys in that order.
 import { KV } from "@raftkv/etcd";
 import type { Id, KeyValue } from "@raftkv/etcd";
 import { CliError } from "../base/errors.js";
@@ -6,7 +8,7 @@ import { EXIT } from "../base/exit-codes.js";
 import { quoted } from "../export/naming.js";
 import type { Link } from "./link.js";
 
-/** A plan keeps this many bytes of values. It reads the others again when their turn comes. */
+/** A plan caches this many bytes of values. The other values are read again just before they are written. */
 const KEPT_BYTES_MAX = 128 * 1024 * 1024;
 export const ROUND_KEYS = 1_000;
 const ROUND_BYTES = 8 * 1024 * 1024;
@@ -18,19 +20,22 @@ export interface Change {
   readonly lease: Id;
   /** Whether the target has the key before this change. */
   readonly exists: boolean;
-  /** Neighbours of one group may share a revision. */
+  /** Consecutive changes with the same group may be written in one transaction, and so share a revision. */
   readonly group: number;
 }
 
-/** Keys and values are Latin-1 text here, which takes far less memory than a buffer for each. */
+/** One key of the source. Key and value are Latin-1 strings, which take far less memory than buffers. */
 interface Planned {
   readonly key: string;
+  /** Null if the value is not cached. */
   readonly value: string | null;
   readonly bytes: number;
   readonly lease: Id;
+  /** The key's create revision in the source. */
   readonly created: number;
-  /** The target's revision of creation, or 0. */
+  /** The key's create revision in the target, or 0 if the target lacks it. */
   readonly createdThere: number;
+  /** "recreate" deletes the key and puts it again, to move it in the order of creation. */
   step: "none" | "update" | "create" | "recreate";
 }
 
@@ -62,7 +67,10 @@ export async function* pairsOf(source: Keys, target: Keys): AsyncGenerator<Pair>
 export const isEqual = ([kv, other]: Pair): boolean =>
   kv !== undefined && other?.lease === kv.lease && other.value.equals(kv.value);
 
-/** Without `reordersAll`, a key without a lease keeps its place, so that its watchers see no deletion. */
+/**
+ * Decides what to write for each key. Keys with a lease are recreated if they are out of order. Other keys are
+ * recreated only with `reordersAll`, because their watchers would see a deletion.
+ */
 export async function planCopy(
   pairs: AsyncIterable<Pair>,
   { isDone = isEqual, reordersAll = true },
@@ -89,7 +97,8 @@ export async function planCopy(
     }
   }
   all.sort((one, other) => one.created - other.created);
-  // Each kind keeps its own order, or one old lock that has expired in the target would cause a rewrite of all keys.
+  // Keys with and without a lease are ordered separately. Otherwise one old lock that has expired in the target would
+  // cause all newer keys to be rewritten.
   for (const isLeased of reordersAll ? [true, false] : [true])
     markMisplaced(all.filter(({ lease }) => (lease !== 0) === isLeased));
   return {
@@ -101,12 +110,17 @@ export async function planCopy(
   };
 }
 
-/** Marks the keys that the target has created too early. Locks and queues serve their keys in the order of creation. */
+/**
+ * Marks for "recreate" each key that the target has created before a key that is older in the source. `keys` must be
+ * sorted by their creation in the source.
+ */
 function markMisplaced(keys: readonly Planned[]): void {
+  // The highest create revision in the target among all keys so far, and among the strictly older keys. A key that is
+  // yet to be created counts as Infinity.
   let [latest, ofOlder] = [0, 0];
   for (const [at, key] of keys.entries()) {
     if (key.created !== keys[at - 1]?.created) ofOlder = latest;
-    // A large transaction is split on its way in, so a tie is no fault, except in a lock's line.
+    // A large transaction is split when it is imported, so a tie is allowed, except for leased keys such as a lock's.
     const isEarly = key.createdThere < ofOlder || (key.createdThere === ofOlder && key.lease !== 0);
     if (key.step !== "create" && isEarly) key.step = "recreate";
     latest = key.step === "create" || isEarly ? Infinity : Math.max(latest, key.createdThere);
@@ -148,7 +162,10 @@ export async function* roundsOf(
   }
 }
 
-/** @throws {CliError} SIDES_DIFFER. */
+/**
+ * Checks every pair with `isFine`.
+ * @throws {CliError} SIDES_DIFFER.
+ */
 export async function requireEqual(pairs: AsyncIterable<Pair>, isFine = isEqual): Promise<void> {
   for await (const pair of pairs) {
     if (isFine(pair)) continue;

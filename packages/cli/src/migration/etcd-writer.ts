@@ -11,11 +11,15 @@ import type { Link } from "./link.js";
 const TXN_KEYS = 100;
 const TXN_BYTES = 512 * 1024;
 
-/** Writes to etcd, where a key expires only with a lease. Keys that expire in the same second share one. */
+/**
+ * Writes the keys of an export to etcd. etcd has no time to live for a single key, so each key that has one gets a
+ * lease instead. Keys that expire in the same second share a lease.
+ */
 export class EtcdWriter {
   readonly #etcd: Link;
   readonly #lifetimes: Lifetimes;
   readonly #beganMs = performance.now();
+  /** The leases that this writer has granted, by `#dueSecond`. */
   readonly #leases = new Map<number, Id>();
 
   constructor(etcd: Link, lifetimes: Lifetimes) {
@@ -23,6 +27,7 @@ export class EtcdWriter {
     this.#lifetimes = lifetimes;
   }
 
+  /** Checks whether etcd has the key as this writer would write it, including the lease for its time to live. */
   readonly isCopied = ([kv, other]: Pair): boolean => {
     if (kv === undefined || this.#dueSecond(kv.key) === Infinity) return isEqual([kv, other]);
     const lease = this.#leases.get(this.#dueSecond(kv.key));
@@ -55,6 +60,7 @@ export class EtcdWriter {
       else success.push({ request_put: { key, value, lease: lease || (await this.#leaseOf(key)) } });
     }
     await this.#etcd.call(KV.Txn, { success }).catch((error: unknown) => {
+      // A key has expired during the call, and its lease with it. The retry deletes that key instead.
       if (isEtcdError(error, "requested lease not found") && expired() > before) return this.#commit(batch);
       throw naming(`the export has stopped at the key ${quoted((batch[0] as Change).key)}`, error);
     });
@@ -70,6 +76,7 @@ export class EtcdWriter {
     return this.#leases.get(due) ?? 0;
   }
 
+  /** Returns the second, counted from the start of the export, in which the key expires, or Infinity. */
   #dueSecond(key: Buffer): number {
     return Math.ceil(this.#lifetimes.remainingMs({ key, lease: 0, modRevision: 0 }) / 1_000) || Infinity;
   }

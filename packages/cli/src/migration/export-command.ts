@@ -1,3 +1,4 @@
+// `raftkv export --to-etcd` copies one revision of the cluster's keys and leases to etcd, in the steps of copy.ts.
 import { streamOfKey } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import type { KeyValue } from "@raftkv/etcd";
@@ -67,7 +68,7 @@ async function copyOnce(
     client: null,
   });
   const ended = new AbortController();
-  // The other calls report a lasting outage.
+  // Keeps the copied leases alive. Errors are ignored here, because the calls below report a lasting outage.
   repeat(
     ended.signal,
     () => leases.renewDue(false),
@@ -116,6 +117,7 @@ const unfinished = (cause: string): CliError =>
     `${cause} during the export: run it again, and it writes only what is missing`,
   );
 
+/** Throws NOT_EMPTY if the plan would delete keys in etcd, even if only to recreate them. */
 function refuseDeletions({ puts, surplus }: Plan): void {
   const misplaced = puts.filter(({ step }) => step === "recreate").map(({ key }) => key);
   const [keys, what] =

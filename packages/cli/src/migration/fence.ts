@@ -15,13 +15,17 @@ import { Stop } from "./state.js";
 import type { ImportState } from "./state.js";
 
 const PIPELINE_SIZE = 16;
+/** The most that `guarded` needs for one key: a nested transaction, two compares and two branches. */
 const OPERATIONS_PER_KEY = 5;
-/** A put with this lease makes the cluster refuse its transaction, and the appender's later ones with it (F3). */
+/** A put with this lease aborts its transaction on purpose, and with it the later ones in the pipeline (F3). */
 const NO_SUCH_LEASE = 2 ** 51 - 1;
 
 /**
- * Writes to the cluster for as long as nobody else has written to the imported range (E8). Each round of writes follows
- * a check of the range, and changes a key only if that is still as it was at the check.
+ * Writes an import's changes to the cluster, and stops the import once another client writes to the imported range
+ * (E8).
+ *
+ * Before each round of writes, a check looks for foreign changes since the previous check, and records the revision
+ * that it reached in `state.checked`. Each write is then conditional on its key being unchanged since that revision.
  */
 export class Fence {
   /** Whether keys have expired, or an earlier run has written, so that only a new copy makes both sides equal. */
@@ -30,7 +34,7 @@ export class Fence {
   readonly #target: Link;
   readonly #state: ImportState;
   readonly #stopped: AbortSignal;
-  /** A check must not meet a write whose revision is not known yet. */
+  /** Serializes checks and writes. A check would mistake our own write for a foreign one until its reply arrives. */
   readonly #inTurn = oneAtATime();
   /** The revisions that were written since the last check, and the number of keys that they have added. */
   readonly #own = new Set<number>();
@@ -42,7 +46,10 @@ export class Fence {
     this.#stopped = stopped;
   }
 
-  /** @throws {Stop} */
+  /**
+   * Looks for foreign writes since the last check.
+   * @throws {Stop} OTHER_WRITER.
+   */
   check(): Promise<void> {
     return this.#inTurn(() => this.#check());
   }
@@ -74,7 +81,9 @@ export class Fence {
     });
   }
 
-  /** A cluster may allow fewer operations than a full batch has. Its refusal of a trial tells how many. */
+  /**
+   * Returns how many keys fit into a transaction. It learns the cluster's limit from the refusal of a read-only trial.
+   */
   async #keysInTransaction(): Promise<number> {
     const reads = Array.from({ length: OPERATIONS_PER_KEY * BATCH_KEYS }, () => get(this.#target.range.key));
     const trial = this.#client
@@ -89,9 +98,10 @@ export class Fence {
   async #check(): Promise<void> {
     const [{ checked }, revision] = [this.#state, await this.#target.revision()];
     let keys = checked.keys + this.#added;
+    // If all new revisions are our own, there is nothing to examine.
     if (revision - checked.revision !== this.#own.size) {
-      const changed = await this.#watched(checked.revision, revision);
-      for (const [at, key] of changed ?? (await this.#surviving(checked.revision, revision, keys)))
+      const changed = await this.#changesFromWatch(checked.revision, revision);
+      for (const [at, key] of changed ?? (await this.#changesFromKeys(checked.revision, revision, keys)))
         if (!this.#own.has(at)) await this.#requireHarmless(key, at);
     }
     if (this.hasDrifted) keys = await countKeys(this.#target, revision);
@@ -102,7 +112,7 @@ export class Fence {
   }
 
   /** Returns a key of each revision in (from, to] that has changed the range, or null if they are compacted. */
-  #watched(from: number, to: number): Promise<Map<number, Buffer> | null> {
+  #changesFromWatch(from: number, to: number): Promise<Map<number, Buffer> | null> {
     if (to < from) throw new Stop("OTHER_WRITER", `the cluster has gone back from revision ${from} to ${to}`);
     return this.#target.attempt(async (client, options) => {
       const changed = new Map<number, Buffer>();
@@ -128,8 +138,8 @@ export class Fence {
     });
   }
 
-  /** Without the history, a put shows in its key, and a deletion in the number of keys. */
-  async #surviving(from: number, to: number, keys: number): Promise<[number, Buffer][]> {
+  /** The fallback if the history is compacted. A put shows in its key's modRevision, and a deletion in the count. */
+  async #changesFromKeys(from: number, to: number, keys: number): Promise<[number, Buffer][]> {
     const request = { ...this.#target.range, revision: to, min_mod_revision: from + 1, keys_only: true };
     const { count, kvs } = await this.#target.call(KV.Range, request);
     if (count === keys) return kvs.map(({ key, mod_revision }) => [mod_revision, key]);
@@ -139,6 +149,7 @@ export class Fence {
     );
   }
 
+  /** Throws a `Stop` unless the change was an expiry, or was made by this import, as in an earlier run. */
   async #requireHarmless(key: Buffer, revision: number): Promise<void> {
     const history = this.#client.history(key, { toRevision: revision, limit: 1, timeoutMs: RETRY_FOR_MS });
     const [entry] = (await unlessTooOld(history, null))?.entries ?? [];
@@ -153,6 +164,7 @@ export class Fence {
   }
 }
 
+/** Wraps a change in a nested transaction that aborts if the key has changed since the revision `checked`. */
 function guarded({ exists, key, lease, value }: Change, checked: number): KeyChange {
   const { modRevision } = compare(key);
   // `anyKey` allows an etcd key that happens to look like the internal key of a stream's records.

@@ -1,3 +1,4 @@
+// `raftkv import --from-etcd` checks both sides, runs a `Mirror` to copy the keys, and reports the outcome.
 import type { Client } from "@raftkv/client";
 import type { Context } from "../base/context.js";
 import { CliError, usageError } from "../base/errors.js";
@@ -104,7 +105,7 @@ async function requireReplaceable(
     const advice = "--replace does not delete streams: see `raftkv stream list`, and delete them first";
     throw usageError(`the cluster has the stream ${quoted(Buffer.from(name))}, and ${advice}`, "NOT_EMPTY");
   }
-  // A supervisor restarts a stopped import with the same flags.
+  // A supervisor may restart the import with --replace after etcd has lost its data. That must not empty the cluster.
   if ((await countKeys(etcd)) === 0)
     throw new Stop(
       "SOURCE_WENT_BACK",
@@ -112,6 +113,7 @@ async function requireReplaceable(
     );
 }
 
+/** Runs the mirror to its end. A `Stop` is saved in the state, so that the same import cannot be resumed. */
 async function move(context: Context, argv: Arguments, parts: Parts): Promise<void> {
   const { cluster, etcd, state, timeoutMs } = parts;
   const switched = new AbortController();

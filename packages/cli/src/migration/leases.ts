@@ -12,10 +12,14 @@ import { oneAtATime } from "./tasks.js";
 
 const GRANTS_AT_ONCE = 64;
 const RENEWALS_AT_ONCE = 1_000;
-/** A source that is silent for this long no longer vouches for its leases, whose holders may have moved and died. */
-const VOUCHES_MS = 10_000;
+/**
+ * Renewals stop once the source has been silent for this long. A lease's holder may have switched to the target and
+ * died there, and its lease must then expire.
+ */
+const SOURCE_SILENCE_MS_MAX = 10_000;
 /** The leader's clock may be this far off, plus 1%. */
 const CLOCK_SLACK_MS = 100;
+/** The bounds of the interval between two passes of `renewDue`. */
 const PASS_MS = { min: 100, max: 1_000 };
 /** The TTL for the copy of a lease that has already expired in etcd, and whose real TTL is therefore unknown. */
 const ENDED_TTL_SECONDS = 5;
@@ -25,17 +29,20 @@ interface Copied {
   /** False if the target already had the lease, which is then never revoked. */
   readonly isOwn: boolean;
   renewAtMs: number;
-  /** When the last renewal was answered, and the target's term before it. It is null while one is under way. */
+  /** When our last renewal was answered, and the target's Raft term before it. It is null during a renewal. */
   renewed: { readonly atMs: number; readonly term: number } | null;
   /** etcd's revision when we found that the lease had ended, or null while the lease is alive. */
   endedBy: number | null;
 }
 
-/** Copies the source's leases with the same ids and TTLs, and keeps each copy alive as long as the original exists. */
+/**
+ * Copies the source's leases with the same ids and TTLs, and keeps each copy alive as long as the original exists.
+ * Methods take `isAlone` to mean that no other client may be using the target's copies yet.
+ */
 export class Leases {
   /** Whether a copy expired, together with its keys, because this process or the target stalled. */
   hasLost = false;
-  /** The last term that the target has shown. */
+  /** The target's Raft term, as last seen. */
   term = 0;
   readonly #source: Link;
   readonly #target: Link;
@@ -81,14 +88,18 @@ export class Leases {
         });
       } catch (error) {
         if (!isEtcdError(error, "lease already exists")) throw naming(nameOf(ID), error);
-        await this.#refuseStranger(ID);
+        await this.#refuseForeignLease(ID);
         this.#copies.set(ID, { ttlSeconds, isOwn: false, renewAtMs: 0, renewed: null, endedBy: null });
       }
     });
   }
 
-  /** A lease that the target has is an earlier copy, unless it differs. Sharing a stranger's would end both together. */
-  async #refuseStranger(ID: Id): Promise<void> {
+  /**
+   * Handles a lease id that the target already has. That lease counts as an earlier copy if its TTL matches, and the
+   * source's lease also has all its keys outside the range. Otherwise it is another client's, and this throws
+   * LEASE_EXISTS, because a shared lease would end both clients' keys together.
+   */
+  async #refuseForeignLease(ID: Id): Promise<void> {
     const there = await this.#target.call(Lease.LeaseTimeToLive, { ID, keys: true });
     const outside = there.keys.filter((key) => !isWithin(this.#target.range, key));
     const { grantedTTL, keys } = await this.#source.call(Lease.LeaseTimeToLive, {
@@ -96,7 +107,7 @@ export class Leases {
       keys: outside.length > 0,
     });
     const known = new Set(keys.map((key) => key.toString("latin1")));
-    // Each side raises short times to its own minimum.
+    // Each side raises short TTLs to its own minimum, so all short TTLs count as equal.
     const isAlike =
       [grantedTTL, there.grantedTTL].includes(0) ||
       Math.max(grantedTTL, ENDED_TTL_SECONDS) === Math.max(there.grantedTTL, ENDED_TTL_SECONDS);
@@ -143,7 +154,8 @@ export class Leases {
   async renewDue(isAlone: boolean): Promise<void> {
     await this.#inTurn(async () => {
       if (performance.now() < this.#dueMs) return;
-      // Each pass lists all leases, so passes become rarer as those grow, and renew further ahead.
+      // Each pass lists all leases, so the interval grows with their number. A pass renews all that are due before the
+      // next one.
       this.#dueMs = performance.now() + Math.min(PASS_MS.max, PASS_MS.min + this.#copies.size / 10);
       await this.#renew(this.#dueMs, isAlone);
     });
@@ -174,13 +186,16 @@ export class Leases {
     ));
   }
 
-  /** A holder that has moved may write nothing. Its lease would expire in etcd, and the import would take its lock (E8). */
+  /**
+   * Throws a `Stop` if a copy was renewed more recently than we renewed it (E8). That reveals a holder which has
+   * switched to the cluster without writing. Its lease would expire in etcd, and the import would then delete its lock.
+   */
   async refuseOtherRenewals(copies: readonly (readonly [Id, Pick<Copied, "renewed">])[]): Promise<void> {
     if (copies.length === 0 || this.#client === null) return;
     const askedMs = performance.now();
     const listed = await this.#client.leases({ timeoutMs: RETRY_FOR_MS });
     const agesMs = new Map(listed.map(({ lease, remainingMs, ttlMs }) => [lease, ttlMs - remainingMs]));
-    // A new leader renews every lease (F5).
+    // A new leader renews every lease (F5), so ages are comparable only within one term.
     const term = await this.#term();
     for (const [id, { renewed }] of copies) {
       const ageMs = agesMs.get(leaseNumberOf(id)) ?? Infinity;
@@ -192,10 +207,10 @@ export class Leases {
   async #renew(dueMs: number, isAlone: boolean): Promise<void> {
     const leases = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= dueMs);
     if (isAlone) await this.refuseOtherRenewals([...this.#copies]);
-    // A source that is only slow with a large read still answers this.
+    // This small request resets `silentMs` if the source is only slow with a large read.
     if (this.#source.silentMs > PASS_MS.max && this.#ping === null)
       this.#ping = Promise.allSettled([this.#source.revision()]).then(() => (this.#ping = null));
-    if (leases.length === 0 || this.#source.silentMs > VOUCHES_MS) return;
+    if (leases.length === 0 || this.#source.silentMs > SOURCE_SILENCE_MS_MAX) return;
     const term = await this.#term();
     for (const [, copied] of leases) copied.renewed = null;
     for (let at = 0; at < leases.length; at += RENEWALS_AT_ONCE) {

@@ -1,4 +1,6 @@
-// An etcd that restarts empty or from a snapshot keeps its cluster id, and may soon pass its old revision.
+// Detects that etcd has lost data during an import. An etcd that restarts empty or from a snapshot keeps its cluster
+// id, and may soon pass its old revision. So besides the revision, the import checks etcd's Raft index and an "anchor":
+// the newest version of a key that it has read, which etcd must still have unchanged.
 import { crc32 } from "node:zlib";
 import { KV, Maintenance } from "@raftkv/etcd";
 import type { CallOptions, GrpcClient, KeyValue } from "@raftkv/etcd";
@@ -6,6 +8,7 @@ import { isCompacted, isTransient } from "./link.js";
 import { Stop } from "./state.js";
 import type { ImportState } from "./state.js";
 
+/** Records a key that was read from etcd, and makes it the anchor if it is the newest so far. */
 export function noteVersion(state: ImportState, { key, mod_revision: revision, value }: KeyValue): void {
   state.seen.revision = Math.max(state.seen.revision, revision);
   if (revision > state.anchor.revision)
@@ -29,7 +32,8 @@ export async function checkLineage(
     // Some versions of etcd show their status only to root.
     return { raftIndex: index };
   });
-  // A restore begins a new log even if it raises the revision. A proxy may have asked a member that merely lags.
+  // A restore begins a new log even if it raises the revision. Only a drop below half counts, because a proxy may have
+  // asked a member that merely lags.
   if (raftIndex < index / 2) throw stop(`from the log index ${index} to ${raftIndex}`);
   try {
     const request = { key: Buffer.from(anchor.keyBase64, "base64"), revision: anchor.revision };

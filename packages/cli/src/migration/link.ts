@@ -59,8 +59,10 @@ export class Link {
   #clusterId: Id | null;
   #connected: Promise<Connected> | null = null;
   #client: GrpcClient | null = null;
+  /** Counts the switches between members, and selects the current address. */
   #turn = 0;
   #hasWorked = false;
+  /** Whether the user has been warned that the cluster does not answer. */
   #isLost = false;
   #askedMs: number | null = null;
 

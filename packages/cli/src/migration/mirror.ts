@@ -31,12 +31,12 @@ import { stepsFrom } from "./steps.js";
 import { repeat } from "./tasks.js";
 
 /** How often leases and revisions are compared. */
-const LOOK_EVERY_MS = 1_000;
+const POLL_EVERY_MS = 1_000;
 /** How long the final catch-up after Ctrl-C may stall before the mirror makes a full copy instead. */
 const SILENCE_MS = 5_000;
 /** How often `#skipTo` runs. The interval is long because each run makes etcd read the whole prefix. */
 const SKIP_EVERY_MS = 10_000;
-/** Changes that take longer than this to apply are given up for a copy, which skips the versions between. */
+/** If applying a backlog takes longer than this, the mirror makes a full copy, which skips intermediate versions. */
 const APPLY_MS_MAX = 20_000;
 const COPIES_IN_A_ROW_MAX = 6;
 /** An earlier run may have renewed leases for this long after it last saved its state. */
@@ -53,7 +53,7 @@ export interface MirrorOptions {
   readonly state: ImportState;
   /** The prefix to import, or null for all keys. */
   readonly prefix: Buffer | null;
-  /** Null if the operator has not asked for a bump. */
+  /** The value of --bump-revision (see `#bump`), or null if it was not given. */
   readonly bumpRevision: number | null;
   readonly err: Output["err"];
   /** Is called after the first copy, and returns the signal that ends the following. It is null without --follow. */
@@ -74,14 +74,18 @@ export class Mirror {
   readonly #changes: Changes;
   readonly #report: (line: string) => void;
   #phase: Phase = "copying";
+  /** Aborts when the operator presses Ctrl-C to switch to the cluster. It is null until following begins. */
   #switch: AbortSignal | null = null;
   #skipAtMs = 0;
-  /** A bump erases the cluster's history, so it waits for the first key, unless there is no history or it was asked for. */
+  /**
+   * Whether `#bump` may act. A bump erases the cluster's history, so it waits until there is a key to import, unless
+   * the cluster has no history or the operator asked for the bump.
+   */
   #mustBump: boolean;
   /** The revision up to which the target is compacted. */
   #floor = 0;
   #failures = 0;
-  /** The state keeps the last run's end until the leases have been checked against it. */
+  /** Whether the leases have been checked against `#lastRun`. Until then, `state.alive` must not be overwritten. */
   #hasTakenOver = false;
   readonly #lastRun: ImportState["alive"];
 
@@ -104,7 +108,8 @@ export class Mirror {
   async run(): Promise<void> {
     const { source } = this.#options;
     const { signal } = this.#ended;
-    // The guards run beside the states, which may wait for etcd for ever. Those report any other lasting error.
+    // These tasks run in the background, because a phase may wait for etcd indefinitely. They end the import only for a
+    // `Stop`. Any other lasting error is reported by the phase itself.
     const stop = (error: unknown): void => {
       if (!(error instanceof Stop) || this.#phase === "comparing") return;
       this.#ended.abort(error);
@@ -157,7 +162,8 @@ export class Mirror {
     const keys = steps.keys("reading", (kv) => (noteVersion(state, kv), (this.#mustBump = true)));
     await this.leases.compare();
     const plan = await planCopy(pairsOf(keys, allKeys(target, 0)), { reordersAll: !state.replaces });
-    // A holder may have moved while no import was running.
+    // A lease's holder may have switched to the cluster while no import was running. So no lease of a key that the plan
+    // deletes may have been renewed since the last run ended. That time is converted to `performance.now()`'s scale.
     const renewed = {
       ...this.#lastRun,
       atMs: this.#lastRun.atMs + UNSAVED_MS - Date.now() + performance.now(),
@@ -185,7 +191,7 @@ export class Mirror {
         const latest = await this.#poll();
         if (performance.now() >= this.#skipAtMs) await this.#skipTo(latest);
         this.#report(`at revision ${this.revision} of etcd, ${latest - this.revision} behind`);
-        lookAtMs = performance.now() + LOOK_EVERY_MS;
+        lookAtMs = performance.now() + POLL_EVERY_MS;
       }
       await this.#apply(
         await this.#changes.next(this.revision + 1, Math.max(0, lookAtMs - performance.now())),
@@ -199,7 +205,7 @@ export class Mirror {
     await this.#skipTo(last);
     for (let heardMs = performance.now(); this.revision < last;) {
       const before = this.revision;
-      const responses = await this.#changes.next(before + 1, LOOK_EVERY_MS);
+      const responses = await this.#changes.next(before + 1, POLL_EVERY_MS);
       await (responses.length === 0 ? this.#skipTo(last) : this.#apply(responses));
       if (this.revision > before) heardMs = performance.now();
       else if (performance.now() - heardMs > SILENCE_MS)
@@ -209,7 +215,9 @@ export class Mirror {
     return "comparing";
   }
 
-  /** Programs may use the cluster by now, so it is read at the revision of the last check. */
+  /**
+   * Compares both sides. Clients may use the cluster by now, so it is read at the revision of the fence's last check.
+   */
   async #compare(): Promise<Phase> {
     const { err, source, state, target } = this.#options;
     const copied = allKeys(target, state.checked.revision);
@@ -264,7 +272,8 @@ export class Mirror {
     const changes = [...round.values()];
     seen.revision = Math.max(seen.revision, revision);
     this.#mustBump = true;
-    // A lease may have expired in etcd because its holder has moved, which only the copy's renewals show.
+    // A deletion may mean that a lease expired in etcd because its holder switched to the cluster. `renewDue` detects
+    // that holder's renewals.
     if (changes.some(({ value }) => value === null)) await this.leases.renewDue(true);
     await this.leases.copy(new Set(changes.map(({ lease }) => lease)));
     await this.#bump();

@@ -1,4 +1,5 @@
-// Both directions speak etcd's API to both sides. Only that API can grant a lease with a given id.
+// Opens the two sides of an import from etcd or an export to it. Both sides are reached through etcd's API, because
+// only that API can grant a lease with a given id.
 import { StatusError, toId } from "@raftkv/etcd";
 import type { Context } from "../base/context.js";
 import { CliError, usageError } from "../base/errors.js";

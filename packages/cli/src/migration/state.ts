@@ -13,7 +13,10 @@ export class Stop extends CliError {
   }
 }
 
-/** What an import knows of both sides. An outdated copy only makes the next run check more. */
+/**
+ * The progress of an import from etcd, which `--state` saves as JSON so that a later run can resume. An outdated file
+ * is safe: it only makes the next run check more.
+ */
 export class ImportState {
   readonly format = FORMAT;
   /** The client's name, by which a later run recognizes this one's writes. */
@@ -22,8 +25,9 @@ export class ImportState {
   sides = "";
   /** Nobody else has written to the range up to this revision of the cluster, at which it had `keys` keys. */
   checked = { revision: 0, keys: 0 };
-  /** The furthest that etcd has been seen, and the newest version of a key that was read there. */
+  /** The highest revision and Raft index that etcd has reported. */
   seen = { revision: 0, index: 0 };
+  /** The newest version of a key that was read from etcd. See lineage.ts. */
   anchor = { keyBase64: "", revision: 0, checksum: 0 };
   /** The last revision of etcd that the cluster has, or 0 during a copy. */
   copied = 0;
@@ -32,8 +36,9 @@ export class ImportState {
   /** Whether the range had keys before the import. */
   replaces = false;
   hasCopiedUsers = false;
-  /** The role or user that was begun last, whose grants may be incomplete. */
+  /** The role or user whose creation began last. Its grants may be incomplete. */
   creating = "";
+  /** The `Stop` that has ended the import. The code is empty if there was none. */
   stopped = { code: "", message: "" };
   readonly #path: string | null;
   #saved = "";

@@ -16,7 +16,7 @@ export async function lostProtection(source: Link, target: Link): Promise<string
 
 async function hasUsers(link: Link): Promise<boolean> {
   if (link.hasToken || !link.hasCertificate) return link.hasToken;
-  // etcd 3.4 has no AuthStatus, but every version tells a login whether it is needed.
+  // etcd 3.4 has no AuthStatus, but in every version a login attempt reveals whether authentication is on.
   return link.call(Auth.Authenticate, { name: "raftkv-probe", password: "none" }).then(
     () => true,
     (error: unknown) => !isEtcdError(error, "authentication is not enabled"),
@@ -29,6 +29,7 @@ async function hasUsers(link: Link): Promise<boolean> {
  */
 export async function copyUsers(source: Link, target: Link, state: ImportState): Promise<string[]> {
   const unfinished = state.creating;
+  /** Returns whether to create a role or user, and first saves its name so that an interrupted run can finish it. */
   const begins = (what: string, isKnown: boolean): boolean => {
     if (isKnown && what !== unfinished) return false;
     state.creating = what;

@@ -4,7 +4,7 @@ import type { Output } from "../base/context.js";
 
 const require = createRequire(import.meta.url);
 
-/** Little work takes long too, over a slow link. */
+/** After this time the bar appears even for a small total, which can take long over a slow link. */
 const SHOWN_FROM_MS = 3_000;
 
 export interface ProgressBarOptions {

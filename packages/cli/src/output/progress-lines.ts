@@ -4,18 +4,18 @@ import type { Output } from "../base/context.js";
 
 const LINE_EVERY_MS = 5_000;
 
-/** Wraps `tell` so that it passes on at most one line per interval, and drops the others. */
-export function throttled(tell: (line: string) => void): (line: string) => void {
-  let toldMs = performance.now();
+/** Wraps `report` so that it passes on at most one line per interval, and drops the others. */
+export function throttled(report: (line: string) => void): (line: string) => void {
+  let reportedMs = performance.now();
   return (line) => {
     const nowMs = performance.now();
-    if (nowMs - toldMs < LINE_EVERY_MS) return;
-    toldMs = nowMs;
-    tell(line);
+    if (nowMs - reportedMs < LINE_EVERY_MS) return;
+    reportedMs = nowMs;
+    report(line);
   };
 }
 
-/** The rate of less than this time says too little about the rest. */
+/** No estimate is given before this time, because the rate is still unreliable. */
 const RATE_FROM_MS = 1_000;
 
 /** Returns a suffix such as `, about 40s left`, given that `done` took `tookMs`. It is empty while that is unknown. */
@@ -25,10 +25,11 @@ export function timeLeft({ done, left, tookMs }: Record<"done" | "left" | "tookM
   return `, about ${seconds < 120 ? `${seconds}s` : `${Math.round(seconds / 60)}m`} left`;
 }
 
+/** Shows progress as a bar on a terminal, and otherwise as an occasional line. */
 export class Progress {
   readonly #err: Output["err"];
   readonly #line: (percent: number, left: string) => string;
-  readonly #tell: (line: string) => void;
+  readonly #report: (line: string) => void;
   readonly #bar: ProgressBar;
   /** The rate is measured from the first report, because other work may precede it. */
   #first: { readonly done: number; readonly atMs: number } | null = null;
@@ -39,7 +40,7 @@ export class Progress {
   ) {
     this.#err = err;
     this.#line = options.line;
-    this.#tell = throttled((line) => void err.write(`${line}\n`));
+    this.#report = throttled((line) => void err.write(`${line}\n`));
     this.#bar = new ProgressBar(err, options);
   }
 
@@ -49,7 +50,7 @@ export class Progress {
     const left = timeLeft({ done: done - first.done, left: total - done, tookMs: nowMs - first.atMs });
     this.#bar.at(done, total, left);
     if (this.#err.isTTY === true) return;
-    this.#tell(this.#line(total === 0 ? 100 : Math.floor((100 * done) / total), left));
+    this.#report(this.#line(total === 0 ? 100 : Math.floor((100 * done) / total), left));
   }
 
   end(): void {
@@ -75,14 +76,14 @@ export function downloadProgress(
   estimate: number,
 ): { readonly at: (bytes: number) => void; readonly end: () => void } {
   const progress = bytesProgress(context, doing);
-  const tell = throttled((line) => void context.err.write(`${line}\n`));
+  const report = throttled((line) => void context.err.write(`${line}\n`));
   return {
     at: (bytes) => {
       if (bytes < estimate) progress.at(bytes, estimate);
       else {
-        // Beyond the estimate, only the amount is true.
+        // Beyond the estimate a percentage would be wrong, so only the amount is shown.
         progress.end();
-        tell(`${doing}: ${Math.round(bytes / MIB)} MiB so far`);
+        report(`${doing}: ${Math.round(bytes / MIB)} MiB so far`);
       }
     },
     end: () => progress.end(),

@@ -3,7 +3,7 @@ import { Socket } from "node:net";
 import type { SocketConstructorOpts } from "node:net";
 import type { Output } from "../base/context.js";
 
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 /**
  * Exits when the reader of standard output goes away, even while nothing is being printed, as GNU `tail -f` does. Use
@@ -13,7 +13,7 @@ export function endWithReader({ out }: Output): void {
   if (out !== process.stdout) return;
   // See standard-input.ts for why `bigint` is needed.
   const kind = fstatSync(1, { bigint: true });
-  if (kind.isSocket()) setInterval(writeNothing, LOOK_MS).unref();
+  if (kind.isSocket()) setInterval(writeNothing, POLL_MS).unref();
   else if (kind.isFIFO()) watchPipe();
 }
 

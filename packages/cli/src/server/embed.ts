@@ -13,8 +13,8 @@ export type * from "../embed/types.js";
 /** Returns the paths of the command and of the implementation, or nothing in a bundle that has no URL. */
 function paths(): readonly string[] {
   if ((import.meta.url as string | undefined)?.startsWith("file:") !== true) return [];
-  // These expressions do nothing but lead a tracer to all that the node needs. Next.js follows the first, and
-  // @vercel/nft the second.
+  // These expressions do nothing but lead a build's file tracer to all that the node needs. Next.js follows the first,
+  // and @vercel/nft the second.
   const require = createRequire(import.meta.url);
   void [() => require.resolve("../../bin/traced.cjs"), new URL("../../bin/traced.cjs", import.meta.url)];
   const here = dirname(fileURLToPath(import.meta.url));
@@ -30,7 +30,7 @@ export async function embedNode(options: EmbedOptions): Promise<EmbeddedNode> {
   const [program = "", implementation = ""] = paths();
   const missing = [program, implementation].find((path) => !existsSync(path));
   if (missing !== undefined) {
-    // Only an installed raftkv has this module in its own place.
+    // errors.js is at this path only if raftkv is installed as a package rather than bundled.
     const remedy = existsSync(join(dirname(implementation), "errors.js"))
       ? "the build has left it out, so ship all of node_modules/raftkv and its dependencies"
       : "mark raftkv as external in your bundler, and install it beside the bundle";

@@ -215,7 +215,7 @@ describe("raftkv lock and what its command starts", () => {
     expect(Number.parseInt(flags, 8) & (constants.O_NONBLOCK | constants.O_RDWR)).to.equal(constants.O_RDWR);
   });
 
-  it("a command is found by its mark when raftkv was killed before it could tell the number", async function () {
+  it("findByMark finds the command by its environment, in case raftkv died before sending the pid", async function () {
     skipUnless(this, process.platform === "linux", "there is no /proc");
     const mark = `RAFTKV_LOCK_RUN=${randomUUID()}`;
     const run = start(["env", mark, "sh", "-c", `${WORK}; true`], {});

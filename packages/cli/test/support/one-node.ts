@@ -14,7 +14,7 @@ export interface OneNodePlan {
   readonly startHere: (cwd: string) => Promise<RunningNode>;
 }
 
-/** Its ports are given to nobody else. */
+/** Plans a node on ports that no other test gets. */
 export async function oneNodeArguments(walSegmentBytes = "1MiB"): Promise<OneNodePlan> {
   const [endpoint = "", peer = ""] = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);
   const initialCluster = `n1=${peer}`;
