@@ -35,7 +35,7 @@ const context: Context = {
   commandName: null,
 };
 
-function tell(line: string): void {
+function narrate(line: string): void {
   process.stdout.write(`\n${line}\n`);
 }
 
@@ -84,12 +84,12 @@ async function putAndKill(): Promise<string> {
     const numbers = Array.from({ length: KEYS }, (_, number) => number);
     const from = performance.now();
     await Promise.all(numbers.map((number) => client.put(key(number), value(number))));
-    tell(
+    narrate(
       `Put ${KEYS} keys, ${key(0)} to ${key(KEYS - 1)}: acknowledged after ${Math.round(performance.now() - from)} ms.`,
     );
 
     const leader = await findLeader();
-    tell(`${leader} is the leader. Kill it without warning:`);
+    narrate(`${leader} is the leader. Kill it without warning:`);
     await command("cluster", "kill", leader, "--signal", "SIGKILL");
 
     const killedAt = performance.now();
@@ -97,7 +97,7 @@ async function putAndKill(): Promise<string> {
     const lost = numbers.filter((number) => found[number]?.text() !== value(number));
     if (lost.length > 0)
       fail(`${lost.length} of ${KEYS} acknowledged keys are missing, the first is ${key(lost[0] ?? 0)}`);
-    tell(
+    narrate(
       `Read all ${KEYS} keys back from the other two, ${Math.round(performance.now() - killedAt)} ms after the kill.`,
     );
     return leader;
@@ -107,18 +107,18 @@ async function putAndKill(): Promise<string> {
 }
 
 async function demo(): Promise<void> {
-  tell("Three nodes, each a process of its own, on free ports, in a temporary directory.");
+  narrate("Three nodes, each a process of its own, on free ports, in a temporary directory.");
   await command("cluster", "start", "--client-port", "0", "--peer-port", "0", "--detach");
   await command("kv", "put", "greeting", "hello");
   await command("kv", "get", "greeting");
   process.stdout.write(process.stdout.isTTY ? "" : "\n");
   const leader = await putAndKill();
-  tell(`${leader} comes back and catches up.`);
+  narrate(`${leader} comes back and catches up.`);
   await command("cluster", "start-node", leader);
   if (!(await waitUntil(haveConverged, { limitMs: CONVERGE_LIMIT_MS })))
     fail("the replicas did not become equal");
   await command("status");
-  tell("Every replica holds the same bytes: the hashes are equal.");
+  narrate("Every replica holds the same bytes: the hashes are equal.");
 }
 
 async function cleanUp(): Promise<void> {
@@ -140,4 +140,4 @@ try {
 }
 await cleanUp();
 if (process.exitCode === undefined)
-  tell(`Done in ${((performance.now() - startedAt) / 1_000).toFixed(1)} s.`);
+  narrate(`Done in ${((performance.now() - startedAt) / 1_000).toFixed(1)} s.`);

@@ -41,7 +41,7 @@ export function App() {
   const session = kept.current;
   const isStranger = data?.state === "stranger";
   useEffect(() => {
-    // An open question would keep the keyboard and the mouse from the login.
+    // An open modal dialog would block the login form.
     if (isStranger) document.querySelector("dialog")?.close();
   }, [isStranger]);
   const view = route.view === "" ? VIEWS[0] : VIEWS.find(({ name }) => name === route.view);

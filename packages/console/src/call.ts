@@ -1,4 +1,5 @@
-// A call takes and returns a JSON object. Keys and values are "byte strings", which have one character for each byte.
+// A "call" is a request from the console's page to its node. It takes and returns a JSON object. Keys and values are
+// "byte strings", which have one character for each byte.
 import type { ServerResponse } from "node:http";
 import { bodiesOf } from "@raftkv/node/internal";
 import type { Limits } from "@raftkv/protocol";

@@ -93,7 +93,8 @@ export class ConsoleUser {
           try {
             return { result: await run({ machine, store, rights, viewer, isWanted: () => this.isWaiting }) };
           } catch (error) {
-            // The read path knows the store's errors, and stops the node for any other. A page must not cause that.
+            // The read path handles the store's errors, and stops the node for any other. A call's own error must not
+            // stop the node, so it is returned as a result.
             const isInvalid = (error as { code?: unknown }).code === "INVALID_ARGUMENT";
             if (!isInvalid && !CALL_ERRORS.some((kind) => error instanceof kind)) throw error;
             return { error: error as Error };

@@ -5,7 +5,7 @@ import type { KeyValue } from "@raftkv/store";
 import { byteString } from "./call.js";
 import type { View } from "./console-user.js";
 
-/** One call scans for about this long, and then returns a cursor. No step of browsing depends on the number of keys. */
+/** One call scans for about this long, and then returns a cursor, so its cost does not grow with the number of keys. */
 const STEP_MS = 40;
 const STEP_BYTES = 2 * 1024 * 1024;
 const BATCH_BYTES = 1024 * 1024;
@@ -64,14 +64,14 @@ export class Scan {
       const name = parseChunkKey(key)?.name;
       return name !== undefined && machine.streams.has(name) ? name : null;
     };
-    const held = store.hold(this.revision);
+    const pinned = store.hold(this.revision);
     try {
       for (let range = this.#nextPart(); range !== null; range = this.isOverdue ? null : this.#nextPart()) {
         let steps = 0;
         // A batch may have to pass any number of deleted keys. It always takes its first step, so the cursor moves on.
         const goesOn = (): boolean => isWanted() && (steps++ === 0 || !this.isOverdue);
         const query = { range, limit, keysOnly: !withValues, maxBytes: BATCH_BYTES, isWanted: goesOn };
-        const { cancelledAt, entries, more } = await held.range(query);
+        const { cancelledAt, entries, more } = await pinned.range(query);
         if (!isWanted()) return;
         const last = entries.at(-1)?.key;
         const stream = more && last !== undefined ? streamOf(last) : null;
@@ -81,7 +81,7 @@ export class Scan {
         yield entries.filter(({ key }) => streamOf(key) === null);
       }
     } finally {
-      held.release();
+      pinned.release();
     }
   }
 

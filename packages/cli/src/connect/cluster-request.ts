@@ -90,7 +90,7 @@ export async function withClient<T>(
   }
 }
 
-/** The history shows this name, so it tells who ran the command and where, even without a login. */
+/** Returns the client name that the history records. It shows who ran the command and where, even without a login. */
 export function ownClientName({ env }: Context): string {
   try {
     return `raftkv-cli ${env["SUDO_USER"] ?? userInfo().username}@${hostname()}`;

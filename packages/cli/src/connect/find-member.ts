@@ -1,3 +1,4 @@
+// Finds a route to a member: directly, or relayed by a node that has already answered, called the entrance.
 import { setTimeout as pause } from "node:timers/promises";
 import type { NodeStatus } from "@raftkv/node";
 import { Late, statusAlong } from "./probe.js";
@@ -6,13 +7,16 @@ import { normalAddress } from "../base/address.js";
 import { RelayRefused } from "./route.js";
 import type { Route } from "./route.js";
 
-/** A member's own address gets this head start. An address behind a firewall never answers, not even with an error. */
+/**
+ * The direct attempt gets this head start over the relayed one. It cannot be awaited in full, because an address behind
+ * a firewall never answers, not even with an error.
+ */
 const HEAD_START_MS = 500;
 
 export interface Found {
   readonly route: Route;
   readonly probe: Probe<NodeStatus>;
-  /** Set if a node is too old to pass the request on, or to take it. */
+  /** Set if a node's version is too old to relay the request, or to accept a relayed one. */
   readonly isOld?: boolean;
 }
 
@@ -23,8 +27,8 @@ export interface Entrance {
 }
 
 /**
- * Asks whichever node is behind a given address. A load balancer may send the next request elsewhere, so the route
- * names that node if the address is not its own and the node can be asked by name.
+ * Asks whichever node is behind an address. If that is not the node's own address, it may be a load balancer that sends
+ * the next request elsewhere. The route is then pinned to the node by name, provided that this works.
  */
 export async function findAt(address: string, question: Question): Promise<Found> {
   const direct = await ask({ address }, question);
@@ -72,7 +76,10 @@ async function ask(route: Route, question: Question): Promise<Attempt> {
   return { route, probe, error };
 }
 
-/** If the entrance is behind a forwarded port, the failure at the advertised address alone would mislead. */
+/**
+ * Chooses which of the two attempts to report. If both failed and the entrance is behind a forwarded port, it gives
+ * both reasons, because the failure at the advertised address alone would mislead.
+ */
 function better(direct: Attempt, relayed: Attempt, entrance: Entrance): Found {
   if (relayed.probe.ok) return relayed;
   const isOld = relayed.error instanceof RelayRefused && relayed.error.status === 400;

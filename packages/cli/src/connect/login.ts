@@ -21,7 +21,7 @@ export interface Login {
 
 /** How long to wait for a rotated password to reach its file. Kubernetes can take 90 seconds to update a secret. */
 const RENEWAL_MS = 120_000;
-const LOOK_MS = 200;
+const POLL_MS = 200;
 
 /** Caches the login, so that a command asks for the password only once. */
 const FOUND = new WeakMap<LoginArguments, Promise<Login | null>>();
@@ -61,7 +61,7 @@ export async function awaitNewPassword(
   const waiting = `waiting up to ${formatDuration(RENEWAL_MS)} for a new one in its file`;
   context.err.write(`warning: the password of ${refused.user} is refused; ${waiting}\n`);
   for (const endMs = performance.now() + RENEWAL_MS; performance.now() < endMs;) {
-    await sleep(LOOK_MS, null, { signal });
+    await sleep(POLL_MS, null, { signal });
     if (await isNew()) return true;
   }
   return false;

@@ -1,3 +1,4 @@
+// Collects the status of each node as a row, for commands such as `status`, `health` and `top`.
 import type { NodeStatus, StatusMember } from "@raftkv/node";
 import { normalAddress } from "../base/address.js";
 import { statusAlong } from "./probe.js";

@@ -15,9 +15,9 @@ const ASK_AGAIN_MS = 100;
 
 export interface LeaderPost<Answer> {
   readonly path: string;
-  /** Begins the error's message. */
+  /** The start of the error message if the request never succeeds. */
   readonly otherwise: string;
-  /** Sees the members before each attempt, and may throw. */
+  /** Called with the nodes' statuses before each attempt. It may throw to give up. */
   readonly onRows: (rows: readonly NodeRow[]) => void;
   readonly isDone?: (answer: Answer) => boolean;
 }

@@ -28,7 +28,7 @@ export function readPointOf({ at, revision }: ReadPointArguments): ReadPoint {
   return parseLastMoment("--at", at);
 }
 
-/** Returns the revision, and says on standard error which moment a time was taken for. */
+/** Returns the revision to read. For a time, it prints the parsed time and its revision on standard error. */
 export async function revisionOf(output: Output, client: Client, point: ReadPoint): Promise<number> {
   if (typeof point === "number") return point;
   output.err.write(`at ${shownMoment(point)}`);

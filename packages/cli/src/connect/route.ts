@@ -4,7 +4,9 @@ import { splitAddress } from "../base/address.js";
 import { requestOver } from "./tls.js";
 import type { Tls } from "./tls.js";
 
-/** The way to a node's pages. With `member`, the node at `address` passes the request on to that member (C13). */
+/**
+ * How to reach a node's HTTP endpoints. With `member`, the node at `address` relays the request to that member (C13).
+ */
 export interface Route {
   readonly address: string;
   readonly member?: string | undefined;
@@ -33,6 +35,7 @@ export async function requestAlong(
     const send = (request: ClientRequest) => request.on("error", reject).end();
     const dial = { ...parts, signal, agent: false };
     if (member === undefined) return void send(start({ ...dial, ...page }, resolve));
+    // A relay begins as an upgrade that names the member. The real request is then sent through that connection.
     const headers = { connection: "upgrade", upgrade: "websocket", "x-raftkv-member": member };
     const upgrade = start({ ...dial, path: "/v1/client", headers }, (response) => {
       response.destroy();

@@ -15,7 +15,7 @@ import type { EmbedLogger, EmbedOptions, EmbedState, EmbeddedNode } from "./type
 const PROBE_EVERY_MS = 100;
 /** A node takes up to a second to find that no leader confirms a read. */
 const PROBE_TIMEOUT_MS = 2_000;
-/** A node that cannot vote by then lacks its majority, and `close()` must not hang during an outage. */
+/** How long `close()` waits for another worker's node to vote. The limit keeps it from hanging during an outage. */
 const TAKEOVER_MS = 10_000;
 
 /** Implements `embedNode`. `program` is the path of the `raftkv` command. */
@@ -23,16 +23,17 @@ export async function start(program: string, options: EmbedOptions): Promise<Emb
   const env = { ...process.env };
   const plan = readOptions(options, env);
   const { logger = standardError(plan.name), onState } = options;
-  // The service's callbacks run in microtasks, so that an exception of theirs is uncaught and breaks nothing here (J).
+  // The service's callbacks run in microtasks. If one throws, the exception is uncaught, and cannot leave the
+  // supervisor half updated (J).
   const log: Log = (level, fields, message) => queueMicrotask(() => logger[level](fields, message));
   const supervisor = await new Promise<Supervisor>((resolve, reject) => {
-    const tell = (state: EmbedState): void => {
+    const reportState = (state: EmbedState): void => {
       const error = state === "failed" ? started.failure : null;
       queueMicrotask(() => onState?.(state, error));
       if (error === null) resolve(started);
       else reject(error);
     };
-    const started = new Supervisor({ program, plan, env, log, onState: tell });
+    const started = new Supervisor({ program, plan, env, log, onState: reportState });
     started.start();
   });
   return new Embedded(plan, supervisor);
@@ -59,7 +60,7 @@ class Embedded implements EmbeddedNode {
   }
 
   async client(options: Omit<ConnectOptions, "endpoints"> = {}): Promise<Client> {
-    this.#demandOpen();
+    this.#requireOpen();
     const { endpoints, tls } = this.#plan;
     const secured = tls === null ? {} : { tls: () => readTls(tls) };
     const client = await connectOnly({ ...secured, ...options, endpoints }, (welcome) =>
@@ -70,7 +71,7 @@ class Embedded implements EmbeddedNode {
     client.close = () => close().finally(() => this.#clients.delete(client));
     this.#clients.add(client);
     if (this.#closing !== null) await client.close();
-    this.#demandOpen();
+    this.#requireOpen();
     return client;
   }
 
@@ -83,7 +84,7 @@ class Embedded implements EmbeddedNode {
     let reason: string | null = null;
     for (;;) {
       signal?.throwIfAborted();
-      this.#demandOpen();
+      this.#requireOpen();
       if (this.#supervisor.failure !== null) throw this.#supervisor.failure;
       if (reason !== null && performance.now() >= deadlineMs)
         throw new RaftKvError("TIMEOUT", `${this.#plan.name} is not ready after ${timeoutMs} ms: ${reason}`);
@@ -120,7 +121,7 @@ class Embedded implements EmbeddedNode {
     return this.state === "running" || this.state === "standby";
   }
 
-  #demandOpen(): void {
+  #requireOpen(): void {
     if (this.#closing !== null) throw new RaftKvError("CLOSED", "the embedded node is closed");
   }
 
@@ -130,7 +131,10 @@ class Embedded implements EmbeddedNode {
     await this.#supervisor.close(() => this.#awaitTakeover());
   }
 
-  /** A reload ends when the old worker has closed, and a deployment then stops the next member (C14). */
+  /**
+   * Waits until the node of another worker process votes. A rolling deployment moves on to the next member once the old
+   * worker has closed, so closing earlier could leave two members down (C14).
+   */
   async #awaitTakeover(): Promise<void> {
     const deadlineMs = performance.now() + TAKEOVER_MS;
     while (this.#supervisor.workers.hasOthers && performance.now() < deadlineMs) {

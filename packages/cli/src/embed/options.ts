@@ -54,7 +54,7 @@ export interface Plan {
   readonly variables: Environment;
 }
 
-function demand(holds: boolean, message: string): asserts holds {
+function requireThat(holds: boolean, message: string): asserts holds {
   if (!holds) throw new EmbedError("BAD_CONFIGURATION", message);
 }
 
@@ -67,17 +67,17 @@ function checkFields(
   names: readonly string[],
   allowed = names.join(", "),
 ): void {
-  demand(isObject(given), `${owner} must be an object with ${allowed}`);
+  requireThat(isObject(given), `${owner} must be an object with ${allowed}`);
   for (const field of Object.keys(given))
-    demand(names.includes(field), `"${field}" is unknown in ${owner}, which takes ${allowed}`);
+    requireThat(names.includes(field), `"${field}" is unknown in ${owner}, which takes ${allowed}`);
 }
 
 /** Checks what the compiler checks for a service in TypeScript. The node's own parser checks the values. */
 function checkShape(options: EmbedOptions): void {
   checkFields("the options of embedNode", options, OPTIONS);
   const { dataDir, logger, members, onState, settings = {}, tls } = options;
-  demand(typeof dataDir === "string", "dataDir must be the path of a directory");
-  demand(
+  requireThat(typeof dataDir === "string", "dataDir must be the path of a directory");
+  requireThat(
     isObject(members),
     'members must be an object, as in { a: { peer: "a:7501", client: "a:7401" }, … }',
   );
@@ -85,20 +85,23 @@ function checkShape(options: EmbedOptions): void {
     checkFields(`members.${name}`, member, ["peer", "client"]);
     for (const kind of ["peer", "client"] as const) {
       const isAddress = typeof member[kind] === "string" && splitAddress(member[kind]) !== null;
-      demand(isAddress, `members.${name}.${kind} is ${JSON.stringify(member[kind])}, but must be HOST:PORT`);
+      requireThat(
+        isAddress,
+        `members.${name}.${kind} is ${JSON.stringify(member[kind])}, but must be HOST:PORT`,
+      );
     }
   }
   if (tls !== undefined) {
     checkFields("tls", tls, TLS_FILES);
     for (const file of TLS_FILES) {
       const isPath = typeof tls[file] === "string" && !tls[file].includes("-----BEGIN ");
-      demand(isPath, `tls.${file} must be the path of a PEM file`);
+      requireThat(isPath, `tls.${file} must be the path of a PEM file`);
     }
   }
   const isLogger =
     logger === undefined || LOG_METHODS.every((level) => typeof logger?.[level] === "function");
-  demand(isLogger, `logger must have the methods ${LOG_METHODS.join(", ")}`);
-  demand(onState === undefined || typeof onState === "function", "onState must be a function");
+  requireThat(isLogger, `logger must have the methods ${LOG_METHODS.join(", ")}`);
+  requireThat(onState === undefined || typeof onState === "function", "onState must be a function");
   checkFields("settings", settings, SETTINGS, "the settings that docs/reference/embed.md lists");
 }
 
@@ -118,7 +121,7 @@ export function readOptions(options: EmbedOptions, env: Environment): Plan {
   checkShape(options);
   const { members, name, settings = {}, tls: files } = options;
   const own = Object.hasOwn(members, name) ? members[name] : undefined;
-  demand(
+  requireThat(
     own !== undefined,
     `name is ${JSON.stringify(name)}, but must be one of the members: ${Object.keys(members).join(", ")}. ` +
       "Any further copy of the service only calls connect()",

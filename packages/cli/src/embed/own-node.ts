@@ -1,4 +1,4 @@
-// A service knows its node from the node's data directory, because any process may answer at the node's address.
+// A service identifies its node by the node's data directory, because any process may answer at the node's address.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Plan } from "./options.js";
@@ -25,7 +25,8 @@ export function readOwnNode({ dataDir }: Plan): OwnNode | null {
 }
 
 /**
- * Returns why the node that has greeted a client may be of another cluster than this member, or null (C14).
+ * Returns null if the node that answered a client's handshake belongs to this member's cluster, and otherwise the
+ * reason to reject it (C14).
  * @param isUp whether this member's node is running, so that the address in the members' lists is its own.
  */
 export function whyForeign(
@@ -39,7 +40,7 @@ export function whyForeign(
   if (own?.clusterId === clusterId) return null;
   if (own === null || !isUp)
     return `node ${nodeName} answers, but may be another service's: the embedded node ${plan.name} is not running`;
-  // A node without a cluster serves nothing, and greets again once it has one.
+  // A node without a cluster serves nothing, and there is a new handshake once it has one.
   if (clusterId === "") return null;
   // A member that has lost its disk has no cluster until it is replaced, and its service goes on meanwhile.
   const isListed = members.some(({ client, name }) => name === own.name && client === own.client);

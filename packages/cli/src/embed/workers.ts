@@ -2,7 +2,10 @@ import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { tryLock } from "fs-native-extensions";
 
-/** Every process that would run the node holds a shared lock, so that one that leaves can tell whether any stays. */
+/**
+ * Tracks the service's processes that could run the node. Each holds a shared lock on one file, so a process that
+ * leaves can find out whether others remain, by trying to lock the file exclusively.
+ */
 export class Workers {
   readonly #path: string;
   #lock: number | null = null;
@@ -11,7 +14,7 @@ export class Workers {
     this.#path = join(dataDir, "embed.workers");
   }
 
-  /** A call that fails can be repeated, and costs only the others' wait for this process. */
+  /** Takes the shared lock. After a failure, others do not wait for this process, and the call can be repeated. */
   join(): void {
     this.#lock ??= this.#take({ shared: true }) ?? null;
   }

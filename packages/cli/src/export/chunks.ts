@@ -34,6 +34,7 @@ export function overlap(one: Span, other: Span): Span | null {
   return end !== null && Buffer.compare(start, end) >= 0 ? null : { start, end };
 }
 
+/** Returns `otherwise` if the cluster runs a version that is too old for the request. */
 export async function unlessTooOld<T>(work: Promise<T>, otherwise: T): Promise<T> {
   try {
     return await work;

@@ -5,6 +5,8 @@ import type { RecordLine, StreamLine } from "./stream-lines.js";
 import { counted } from "../input/numbers.js";
 import type { FoundKey } from "./key-value-text.js";
 
+// An export is JSON lines: a header, one line for each key, stream and record, and an end line with counts.
+//
 // Version 2 adds streams and the `ttlMs` field. An export that needs neither is written as version 1, so that an older
 // raftkv can read it. An older raftkv rejects version 2, which keeps it from importing an expiring key as permanent.
 

@@ -28,7 +28,8 @@ export class ExportLines {
     for (const info of streams) this.#streams.set(nameOf(info.name), { info, isBegun: false });
     this.total = streams.reduce((sum, { first, next }) => sum + next - first, keys);
     let text = headLine(revision, keys, streams.length > 0 || hasLifetimes);
-    // The keys come first, so that an import has written a consumer's position before the consumer sees any record.
+    // The first pass writes the ordinary keys, and skips the "chunks", the keys that hold streams' records. Keys come
+    // first so that an import has written a consumer's position before the consumer sees any record.
     const pastChunks = (key: Buffer) => {
       const info = this.#streamOf(key)?.info;
       return info === undefined ? null : chunksOf(info.name).end;
@@ -38,6 +39,7 @@ export class ExportLines {
       yield text;
       text = "";
     }
+    // The second pass writes the records, and skips the ordinary keys between the streams.
     const chunks = streams.map(({ name }) => chunksOf(name));
     let at = 0;
     const nextChunks = (key: Buffer) => {

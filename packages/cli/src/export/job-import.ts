@@ -1,5 +1,7 @@
-// The keys of one job lie far apart in an export (docs/reference/queues.md). A worker that saw its entry first would find
-// no data, or finish the job before its id is marked as taken. Each job is therefore written in one transaction (C15).
+// Imports the jobs of work queues. A job consists of several keys, which lie far apart in an export
+// (docs/reference/queues.md): its entry under `due/` or `dead/`, and possibly a `job/` key that reserves its id, a
+// `payload/` key with large data, and a `delay/` key. A worker that saw the entry first would find no data, or would
+// finish the job before its id is reserved. So each job's keys are collected and written in one transaction (C15).
 import { compare } from "@raftkv/client";
 import { isNameInLine } from "@raftkv/client/internal";
 import type { Compare } from "@raftkv/client/internal";
@@ -32,11 +34,11 @@ export class JobImport {
   leftOutKeys = 0;
   readonly #batches: KeyBatches;
   readonly #warn: (text: string) => void;
-  /** The queues of which the export has shown a job. */
+  /** The prefixes of the queues for which a job has been seen. */
   readonly #roots = new Set<string>();
-  /** The keys that hold a job back, by the key of the job's entry. */
+  /** The `delay/` keys, by the key of the entry that each one delays. */
   readonly #delays = new Map<string, ExportEntry>();
-  /** The jobs whose data is still to come, by the key of that data. */
+  /** The jobs that still wait for their `payload/` key, by that key. */
   readonly #incomplete = new Map<string, Job>();
   readonly #claims: { readonly entry: ExportEntry; readonly root: string }[] = [];
   readonly #taken: Skipped = { count: 0, example: "" };
@@ -60,7 +62,7 @@ export class JobImport {
       this.#claims.push({ entry, root });
       return true;
     }
-    // A schedule that the cluster has may have run since the export, and would run that time again (C19).
+    // An existing schedule is kept. It may have fired since the export, and would then fire for that time again (C19).
     if (kind === "cron") {
       const onSkipped = (): void => {
         this.leftOutKeys += 1;
@@ -70,7 +72,7 @@ export class JobImport {
       await this.#batches.add({ ...ifAbsent([entry.key], [entry]), onSkipped });
       return true;
     }
-    // These keys are derived from the entries, so that no id is taken without its job.
+    // The export's `job/` keys are dropped and rebuilt in `#addJob`, so that no id is reserved without its job.
     if (kind === "job") return this.#roots.has(root);
     if (kind === "delay" && isNameInLine(rest)) {
       this.#delays.set(`${root}due/${rest}`, entry);
@@ -86,7 +88,10 @@ export class JobImport {
     return true;
   }
 
-  /** Writes the jobs whose data the export lacks or has shown too early, if the cluster has that data. */
+  /**
+   * Finishes the import. A job whose payload did not follow its entry is written only if the cluster has that payload.
+   * The workers' claims are written last.
+   */
   async end(): Promise<void> {
     await this.#batches.endTransaction();
     for (const [key, job] of this.#incomplete)
@@ -113,7 +118,9 @@ export class JobImport {
     return true;
   }
 
-  /** A job that the queue has stays as it is, because it may be running, and a second entry would run it twice. */
+  /**
+   * Writes a job unless the queue has its id. The existing job may be running, and a second entry would run it twice.
+   */
   #write({ entries, id, root }: Job, skipped: Skipped, further: readonly Compare[] = []): Promise<void> {
     const holders = isEntryName(id) ? [`${root}job/${id}`, `${root}due/${id}`] : [`${root}job/${id}`];
     const onSkipped = (): void => {
@@ -124,7 +131,10 @@ export class JobImport {
     return this.#batches.add({ ...ifAbsent(holders.map(bytesOf), entries, further), onSkipped });
   }
 
-  /** A claim lists another cluster's revisions. If one matched by chance, its job would lose an attempt. */
+  /**
+   * A worker's claim names jobs by their revisions in the source cluster. It is written only if none of those matches a
+   * job here by chance, because that job would lose an attempt.
+   */
   #writeClaim(entry: ExportEntry, root: string): Promise<void> {
     const versions = entry.value.toString("latin1").matchAll(/^(\S+) (\d{1,15})$/gm);
     const holdsNothing = Array.from(versions, ([, name, revision]) =>

@@ -8,12 +8,15 @@ import { changeOf, ifAbsent } from "./key-changes.js";
 import { StreamImport } from "./stream-import.js";
 import type { StreamLine } from "./stream-lines.js";
 
-/** The key that names the records of a stream over HTTP, and its value (docs/reference/http-streams.md). */
+/** The key and value that map an HTTP stream's path to the id of its records (docs/reference/http-streams.md). */
 const HTTP_PATH = { key: "http-streams/paths/", value: /^\{"id":"([0-9a-f]{32})",/ };
 
 export type RecordImport = Pick<StreamImport, "add" | "flush" | "end">;
 
-/** Imports keys. What the libraries store in several keys is written so that running programs never see a part of it. */
+/**
+ * Imports keys. Jobs and HTTP streams span several keys, and are written so that running programs never see only a part
+ * of one. With `sparesKeys` (--if-absent), existing keys are not overwritten.
+ */
 export class KeyImport {
   /** The number of keys that were left alone because they exist. */
   sparedKeys = 0;
@@ -46,7 +49,8 @@ export class KeyImport {
       return this.#batches.add(
         this.#sparesKeys ? { ...ifAbsent([key], [entry]), onSkipped } : changeOf(entry),
       );
-    // An expired path hides the stream from requests, and still keeps a sweeper from deleting its records as garbage.
+    // Until `end` writes the real path, an expired placeholder stands in. It hides the incomplete stream from requests,
+    // but keeps the HTTP server's sweeper from deleting its records as garbage.
     const expired = { id, contentType: "", ttlSeconds: null, expiresAt: new Date(0), closed: false };
     const placeholder = Buffer.from(JSON.stringify(expired));
     const isOwn = compare(key).value.equals(placeholder);
@@ -59,19 +63,20 @@ export class KeyImport {
     await this.flush();
     if (queueOfTimeStream(line.name.toString("latin1")) === null)
       return StreamImport.begin(this.#client, line);
-    // A queue's time stream holds no data, so it gives way to the one that this cluster's clients have or begin meanwhile.
+    // A queue's time stream only serves as a clock, and holds no data. So its import is dropped if the cluster has that
+    // stream already, or a client creates it meanwhile.
     const exists = async (): Promise<boolean> => (await this.#client.stream(line.name).info()) !== null;
     let stream: StreamImport | null = null;
-    const giveWay = async (error: unknown): Promise<null> => {
+    const ignoreIfExists = async (error: unknown): Promise<null> => {
       stream = null;
       if (await exists()) return null;
       throw error;
     };
-    if (!(await exists())) stream = await StreamImport.begin(this.#client, line).catch(giveWay);
+    if (!(await exists())) stream = await StreamImport.begin(this.#client, line).catch(ignoreIfExists);
     return {
-      add: async (record) => void (await stream?.add(record).catch(giveWay)),
-      flush: async () => void (await stream?.flush().catch(giveWay)),
-      end: async () => void (await stream?.end().catch(giveWay)),
+      add: async (record) => void (await stream?.add(record).catch(ignoreIfExists)),
+      flush: async () => void (await stream?.flush().catch(ignoreIfExists)),
+      end: async () => void (await stream?.end().catch(ignoreIfExists)),
     };
   }
 

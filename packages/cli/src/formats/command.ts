@@ -53,7 +53,8 @@ export async function importFormat(
   let spared = 0;
   const change = (entry: ExportEntry): KeyChange =>
     argv.ifAbsent ? { ...ifAbsent([entry.key], [entry]), onSkipped: () => (spared += 1) } : changeOf(entry);
-  // The cluster checks its limits and the user's roles in a branch that does not run, before any key is written.
+  // A trial pass puts each change into a transaction's unused branch, so the cluster checks its limits and the user's
+  // permissions before any key is written. Only the largest value is sent in that pass.
   const largest = entries.reduce((one, other) => (other.value.length > one.value.length ? other : one));
   const trial = (entry: ExportEntry): KeyChange => {
     const {

@@ -21,9 +21,11 @@ export function* assignmentsOf(text: string, warn: (text: string) => void): Gene
     let typed = (space + text.slice(start, end)).replace(/\s#.*/s, "").trim();
     let value = typed;
     if (/["'`]/.test(quote)) {
+      /** Checks whether only spaces or a comment follow the quote at `close` on its line. */
       const isLast = (close: number): boolean =>
         close > start && COMMENT.test(text.slice(close + 1, endOfLine(close)));
-      // The first quote that no backslash protects closes the value. A Windows path may end in a backslash, though.
+      // The first unescaped quote closes the value. But a Windows path may end in a backslash, so the very first quote
+      // counts instead if it is on this line, and the unescaped one is missing, misplaced or on a later line.
       const first = text.indexOf(quote, start + 1);
       let close = first;
       while (text[close - 1] === "\\") close = text.indexOf(quote, close + 1);
@@ -39,7 +41,7 @@ export function* assignmentsOf(text: string, warn: (text: string) => void): Gene
         throw badLine(line, "has a \\n or \\r that may not mean a line break: put a path in single quotes");
       value = parse(`value=${typed}`)["value"] ?? "";
     } else if (/^\s+#\S/.test(space + text.slice(start, end))) warn(looksEmptied(line));
-    // The dialects disagree on these, and keeping them loses nothing.
+    // Dialects of .env disagree on `$`, `#` and backslash escapes, so these are stored as typed, with a warning.
     const [doubt] = (quote === '"' ? /\$(?=[{a-z_])|\\["\\$t]/i : /\$(?=[{a-z_])|#/i).exec(typed) ?? [];
     if (doubt !== undefined && quote !== "'")
       warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);

@@ -15,7 +15,9 @@ const BEGINNINGS = {
 export type Format = keyof typeof BEGINNINGS;
 export const FORMATS: readonly Format[] = ["env", "json", "yaml", "consul", "lines"];
 
-/** Returns the end of a refusal, which names the format that a file seems to have unless that was `tried`. */
+/**
+ * Returns a hint for an error message, which names the file's likely format. It is empty if that is `tried` or unknown.
+ */
 export function formatHint(head: Buffer, tried?: Format): string {
   const encoding = encodingOf(head);
   if (encoding === "UTF-32") return "";

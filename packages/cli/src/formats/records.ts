@@ -1,4 +1,4 @@
-// These two formats have one JSON object for each key.
+// The readers for `--format consul` and `--format lines`, which both have one JSON object for each key.
 import { TTL_MS_MAX } from "@raftkv/client/internal";
 import { parseJson } from "./json.js";
 import { badLine, valueOf } from "./tree.js";
@@ -48,7 +48,7 @@ export function* linePairs(text: string, warn: (text: string) => void): Generato
   }
 }
 
-/** People also keep such records in one JSON list. */
+/** Yields one record for each line, or the items of a single JSON list. */
 function* recordsOf(text: string): Generator<Tree> {
   const whole = /^\s*\[/.test(text) ? parseJson(text) : null;
   if (whole?.kind === "list") {

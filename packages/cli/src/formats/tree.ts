@@ -63,7 +63,10 @@ export interface Pair {
   readonly ttlMs?: number;
 }
 
-/** Turns nested objects into paths. A list stays one value, because a shorter one would otherwise leave old items behind. */
+/**
+ * Turns nested objects into keys such as `a/b`. A list stays one value, because with a key for each item, importing a
+ * shorter list later would leave old items behind.
+ */
 export function* pathsOf(tree: Tree, path = ""): Generator<Pair> {
   if (tree.kind !== "object")
     throw badLine(

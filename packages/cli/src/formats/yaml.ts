@@ -41,11 +41,12 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
   yield* parser.end();
 }
 
+/** Converts the library's nodes to a `Tree`. It resolves aliases and merge keys, and limits size and depth. */
 class Converter {
   readonly #lineAt: (at: number) => number;
   readonly #warn: (text: string) => void;
   readonly #extent = new Extent();
-  /** An alias shares its anchor's tree, and counts as much as a copy. */
+  /** Each anchor's tree and size. An alias shares the tree, but counts towards the limits like a copy. */
   readonly #anchors = new Map<string, { tree: Tree; bytes: number; values: number; height: number }>();
   #deepest = 0;
 

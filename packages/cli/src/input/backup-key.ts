@@ -20,7 +20,9 @@ export function keyFileInSettings(context: Context, config: string): string | nu
   return given ? keyFileOf(given, context) : null;
 }
 
-/** Every command looks at the flag, the variable, the node's settings, and then the client folder's setup directory. */
+/**
+ * Returns the key file from the first of: the flag, the variable, --config, and the client folder's setup directory.
+ */
 export function findKeyFile(context: Context, { backupKeyFile, config }: KeyFileArguments): string {
   if (backupKeyFile !== undefined)
     return keyFileOf({ setting: "--backup-key-file", text: unescapeText(backupKeyFile) }, context);

@@ -36,6 +36,7 @@ const browse = defineCall({
         }
         const [last, { cursor }] = [rows.at(-1), scan];
         if (last?.kind !== "folder" || cursor?.startsWith(last.key) !== true) continue;
+        // The batch has ended inside a folder. Skip the rest of that folder, which the page counts with later calls.
         last.next = cursor;
         scan.moveTo(prefixRange(Buffer.from(last.key, "latin1")).end);
       }
@@ -99,7 +100,10 @@ const exportPage = defineCall({
     }),
 });
 
-/** The page offers only the changes that can succeed. Each change has a compare, so it needs to read too. */
+/**
+ * Returns whether the user may create some key under the prefix, and delete all of them, so that the page offers only
+ * changes that can succeed. Each change has a compare, so it needs permission to read too.
+ */
 function rightsUnder({ rights: { readable, writable } }: View, prefix: Buffer) {
   const range = prefixRange(prefix);
   const remove = writable.covers(range) && readable.covers(range);

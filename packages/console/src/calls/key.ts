@@ -9,7 +9,7 @@ const VERSIONS_PAGE = 20;
 const PREVIEW_BYTES = 120;
 const ASK_MS = 1_000;
 
-/** Reads a key at a revision, or now if that is 0. The value is null if the page has it already (`known`). */
+/** Reads a key at a revision, or now if that is 0. The value is left out if its modRevision equals `known`. */
 const get = defineCall({
   kind: "read",
   takes: { key: "key", revision: "count", known: "count" },

@@ -66,6 +66,7 @@ const locks = defineCall({
     }),
 });
 
+/** Finds the names of locks in the store's index of keys by lease, whose entries are called marks. */
 async function lockNames(view: View, first: number): Promise<{ names: Set<string>; next: number | null }> {
   const names = new Set<string>();
   // The lease numbers between these two spans stand for the expiry times of single keys.
@@ -87,7 +88,10 @@ async function lockNames(view: View, first: number): Promise<{ names: Set<string
   return { names, next: null };
 }
 
-/** The first entry of a line holds the lock or leads. If the prefix has too many keys, that entry may be missing. */
+/**
+ * Returns a lock's "line": its holder or leader first, and then its waiters. If the prefix has too many keys, the
+ * holder may be missing.
+ */
 async function lineOf(view: View, name: string) {
   const { entries, more } = await view.store.range({
     range: entriesOf(name),

@@ -1,3 +1,4 @@
+// The calls that list deletions, and undo or revert changes. `writes` is 0 for a dry run, and `from` is a cursor.
 import type { SkipReason } from "@raftkv/client/internal";
 import { lacksChanges, readHistory, runUndo, tooEarly } from "@raftkv/client/internal";
 import { AHEAD_MS_MAX, agoMsOf, lastMsOf, meansYesterday, momentOf } from "@raftkv/node/internal/moment";
@@ -27,7 +28,7 @@ const deletions = defineCall({
   takes: { prefix: "place", revision: "count" },
   async run(user, { prefix, revision }) {
     const range = prefixRange(prefix);
-    // Somebody who has opened a queue's own folder wants to see its keys.
+    // The internal keys of queues are hidden, unless the user has opened a queue's own folder.
     const filter = { by: null, isFolded: !prefix.includes("queues/") };
     const { hasFolded = false, revisions } = await readHistory(
       (query) => user.read(range, ({ machine, viewer }) => machine.past.history(query, viewer)),
@@ -44,8 +45,8 @@ const deletions = defineCall({
 });
 
 /**
- * Checks or reverts one page of keys, so that the page can show progress. It skips what it must, because the user has
- * seen those keys in the check.
+ * Checks or reverts one batch of keys, so that the browser can show progress. Keys that cannot be reverted are skipped,
+ * because the user has already seen them in the dry run.
  */
 async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
   const needs = query.revision === 0 ? query.range : "login";
@@ -67,7 +68,7 @@ async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
     query,
     { isPartial: true, isDryRun: writes === 0, onProgress: null },
   );
-  // A busy queue would bury the keys that a revert leaves wrong.
+  // A revert does not list skipped keys of queues and streams, which would drown out those that need attention.
   const skipped = all.filter(
     ({ reason }) => query.revision !== 0 || (reason !== "queue" && reason !== "stream"),
   );
@@ -97,7 +98,7 @@ async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
   };
 }
 
-/** Revision 0 would select every change in the history. */
+/** Selects the changes of one revision. It never passes on 0, which would select every change in the history. */
 function ofRevision(revision: number): Omit<UndoQuery, "range"> {
   return {
     revision: Math.max(1, revision),

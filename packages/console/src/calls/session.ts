@@ -3,7 +3,7 @@ import { defineCall } from "../call.js";
 import { modeOf } from "../guard.js";
 import { Refusal } from "../replies.js";
 
-/** Tells the page who its user is, and which other nodes serve a page. A stranger learns only that a login is needed. */
+/** Returns the user, and the other nodes that serve a console. Without a login, it only says that one is needed. */
 const session = defineCall({
   kind: "open",
   takes: {},
@@ -12,9 +12,9 @@ const session = defineCall({
     const users = service.data()?.machine.users;
     if (users === undefined) {
       // This much is in `/v1/status` too, which such a node serves to anybody unless `--status-access` forbids it.
-      const isTold = statusAccess === "anybody";
-      const reason = isTold ? await whyNoData(service) : "it cannot check logins";
-      return { state: "noData" as const, reason, others: isTold ? await othersOf(service) : [] };
+      const isPublic = statusAccess === "anybody";
+      const reason = isPublic ? await whyNoData(service) : "it cannot check logins";
+      return { state: "noData" as const, reason, others: isPublic ? await othersOf(service) : [] };
     }
     const number = login.numberIn(users);
     const rights = users.rightsOf(number);

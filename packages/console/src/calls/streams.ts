@@ -12,7 +12,7 @@ const PREVIEW_BYTES = 200;
 const CHUNKS_BYTES = 2 * 1024 * 1024;
 /** A consumer's position is a short JSON object with this beginning, or a number (docs/reference/streams.md). */
 const POSITION = { start: /^(?:\{"next":|\s*\d+\s*$)/, bytesMax: 512 };
-/** The search looks this many versions back, since every counter looks like a rewound position. */
+/** How many earlier versions `streamOfPosition` reads. It is small, because every counter looks like a position. */
 const REWINDS_MAX = 3;
 
 interface StreamRecord extends StreamRecordBytes {
@@ -164,7 +164,10 @@ function positionIn(entry: KeyValue | null) {
   }
 }
 
-/** A position that was rewound to a number names no stream, so the versions before it are asked. */
+/**
+ * Returns the id of the stream whose consumer keeps its position in this key, or null. A position that was rewound by
+ * hand is a bare number without that id, so the key's earlier versions are read.
+ */
 function streamOfPosition({ store }: View, latest: KeyValue): number | null {
   for (let entry: KeyValue | null = latest, rewinds = 0; entry !== null; rewinds += 1) {
     const [position, revision]: [ReturnType<typeof positionIn>, number] = [

@@ -9,7 +9,7 @@ import { defineCall } from "../call.js";
 /** A person is waiting, so the sample is smaller than that of `raftkv kv usage`. */
 const SAMPLE_BYTES = 8 * 1024 * 1024;
 const ROWS_MAX = 100;
-/** Pages share a sample for this long. A rate is of the time between two samples, unless that exceeds the maximum. */
+/** All open pages share a sample for `min`. Rates are computed between two samples that are at most `max` apart. */
 const SPAN_MS = { min: 1_000, max: 30_000 };
 
 const folderSizes = defineCall({

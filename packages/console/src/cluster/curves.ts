@@ -2,6 +2,7 @@ import type { MemberVitals } from "@raftkv/node";
 
 export type Vitals = Extract<MemberVitals, { state: "answered" }>["vitals"];
 type Sample = Vitals["samples"][number];
+/** An event that the charts mark, such as a member's start or an election. */
 export type Mark = Pick<Vitals["marks"][number], "second" | "kind" | "text">;
 
 export const KEPT_SECONDS = 600;
@@ -18,7 +19,7 @@ export type Point = readonly [
   readP99: number | null,
 ];
 
-/** Adds up the members' samples. It remembers them, so the curves keep the share of a member that dies. */
+/** The time series of the charts, summed over all members. Samples are kept here, so a dead member's still count. */
 export class Curves {
   readonly #members = new Map<string, { samples: Map<number, Sample>; marks: readonly Mark[] }>();
   /** `stampMs` is the time of the update that last computed the point. */

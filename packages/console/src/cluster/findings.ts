@@ -1,4 +1,5 @@
-// This file adds what only the connections between the members show to the findings that their statuses give.
+// Diagnoses the cluster for the console. A "finding" is a problem, with its reason and advice. `findingsOf` derives
+// findings from the members' statuses, and this file adds those about the connections between members.
 import type { NodeStatus } from "@raftkv/node";
 import { findingsOf } from "@raftkv/node/internal/light";
 import type { Finding } from "@raftkv/node/internal/light";
@@ -71,14 +72,14 @@ export function diagnose(situation: Situation) {
   );
 }
 
-/** A member helps the majority only if the leader hears it, so the leader's word comes first. */
+/** A member counts towards the majority only if the leader reaches it, so the leader's view overrides this node's. */
 function isUp({ isHeard, state, vitals }: Member): boolean {
   return vitals?.status.role !== "failed" && (isHeard ?? (state !== "down" && state !== "late"));
 }
 
 function allFindings(situation: Situation): Finding[] {
   const { members, nowMs, writesPerSecond } = situation;
-  const ofLinks = members.flatMap((member) => [...ofLink(member, situation)]);
+  const ofLinks = members.flatMap((member) => [...connectionFindings(member, situation)]);
   const excessiveLag = (name: string): number | null => {
     const lag = members.find((member) => member.name === name)?.lag ?? 0;
     const isExplained = ofLinks.some(({ about }) => about?.name === name);
@@ -99,7 +100,7 @@ function statusOf(member: Member): NodeStatus[] {
     : [{ diskLow: vitals.isDiskLow ? "bytes" : null, certificateEnd, ...vitals.status }];
 }
 
-function* ofLink(member: Member, situation: Situation): Generator<Finding> {
+function* connectionFindings(member: Member, situation: Situation): Generator<Finding> {
   const { error, name, peer, role, state, vitals } = member;
   const { isAuto, members, node } = situation;
   const finding = (

@@ -9,7 +9,10 @@ export interface Member {
   readonly role: "leader" | "follower" | "candidate" | "learner" | "unstarted";
   readonly isWitness: boolean;
   readonly isVoter: boolean;
-  /** A member is `cutOff` if the leader hears it, but this node does not. */
+  /**
+   * How the member responded to this node's request for its vitals. `older` means that its version has no vitals, and
+   * `late` that it missed the deadline. It is `cutOff` rather than `down` if the leader still reaches it.
+   */
   readonly state: "answered" | "older" | "late" | "cutOff" | "down";
   /** Whether the leader hears the member, or null if that is unknown. */
   readonly isHeard: boolean | null;
@@ -31,7 +34,8 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
   const followers = reports.filter(({ status }) => status.term === term && status.leader !== null);
   const named = followers[0]?.status.leader;
   const isOutOfReach = all.some(({ name, state }) => name === named && state === "unreachable");
-  // A node names its leader for a while after it has lost the connection, so only another member's word counts then.
+  // A node still names its leader for a while after losing the connection. So a leader that this node cannot reach
+  // counts only if another member reports a leader too.
   const leader = !isOutOfReach || followers.some((report) => report !== reports[0]) ? named : undefined;
   const leading = reports.find(({ status }) => status.name === leader);
   const roster = (leading ?? reports[0])?.members ?? [];

@@ -11,7 +11,7 @@ import type { Member } from "./members.js";
 /** This is a little less than the pages' interval, so that a single page gets new figures at every poll. */
 const FRESH_MS = 1_900;
 /** A busy member may miss a deadline. Its last report stands in for this long, so that its row does not flicker. */
-const PATIENCE_MS = 3_000;
+const STALE_REPORT_MS = 3_000;
 /** A second is complete once every member's clock has passed it, and the clocks may differ by this much. */
 const SKEW_MS = 500;
 /** Each gathering repeats this many seconds of the one before. */
@@ -23,7 +23,7 @@ export class Overview {
   readonly #curves = new Curves();
   readonly #answers = new Map<string, { readonly answer: MemberVitals; readonly atMs: number }>();
   #latest: { readonly atMs: number; readonly state: Promise<ClusterState> } | null = null;
-  /** True after a member has returned, because it may have samples from the time in which it did not answer. */
+  /** Whether the next gathering asks for all kept seconds. A member that returns may have samples from its absence. */
   #wantsAll = true;
 
   constructor(service: Pick<Service, "options" | "vitals">) {
@@ -50,7 +50,8 @@ export class Overview {
     this.#wantsAll = false;
     const all = gathered.map((answer) => {
       const last = this.#answers.get(answer.name);
-      if (answer.state === "late" && last !== undefined && atMs - last.atMs < PATIENCE_MS) return last.answer;
+      if (answer.state === "late" && last !== undefined && atMs - last.atMs < STALE_REPORT_MS)
+        return last.answer;
       if (answer.state !== "answered") return answer;
       if (last?.atMs !== previousMs && seconds < KEPT_SECONDS) this.#wantsAll = true;
       this.#answers.set(answer.name, { answer, atMs });

@@ -1,12 +1,12 @@
-// `--since 10m` means other changes each time that it is run. A note on this machine lets the same command continue an
-// interrupted revert with the changes that it had selected.
+// `--since 10m` selects different changes each time that it is run. So `kv revert` keeps a note in a local file while
+// it runs. After an interruption, the same command finds the note and continues with the period that it first selected.
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join } from "node:path";
 import type { Context } from "../../base/context.js";
 
-/** A command whose changes begin this long after the interrupted one is about another accident. */
+/** A note is ignored if the new command's period begins this long after the note was written, or later. */
 const CONTINUES_MS = 3_600_000;
 
 export interface Span {
@@ -16,7 +16,7 @@ export interface Span {
   readonly toRevision?: number;
 }
 
-/** `revision` is the cluster's when the revert began. */
+/** A revert that has begun, with the cluster's revision at that moment. */
 export interface Begun {
   readonly span: Span;
   readonly revision: number;
@@ -34,7 +34,9 @@ export class RevertNote {
     this.#typed = JSON.stringify(typed);
   }
 
-  /** Returns the interrupted run, if the command that now means `fresh` continues it. */
+  /**
+   * Returns the interrupted run if this command continues it. `fresh` is the period that the command would select now.
+   */
   read(fresh: Span): Begun | null {
     return attempt(() => {
       const { atMs, begun, typed } = JSON.parse(readFileSync(this.#path(), "utf8"), (name, value: string) =>
@@ -44,7 +46,7 @@ export class RevertNote {
     });
   }
 
-  /** Returns false on a machine without a writable home, where a revert must work all the same. */
+  /** Returns false if the note cannot be written, as without a home directory. The revert must still work then. */
   write(begun: Begun): boolean {
     return (
       attempt(() => {

@@ -1,3 +1,5 @@
+// `raftkv kv revert` takes back the changes of a period, such as those of a bad release. The client library does the
+// work. This file fixes the period, so that an interrupted run can continue, and prints the follow-up commands.
 import type { Client, RevertResult, UndoOptions } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
@@ -31,9 +33,9 @@ type Preview = RevertResult<Uint8Array>["preview"];
 
 /** Long values are shown from this many bytes before their first difference. */
 const CONTEXT_BYTES = 20;
-/** A write this shortly before the period may belong to the same accident. */
+/** A write within this time before the period causes a warning, since it may belong to the same incident. */
 const NEAR_MS = 300_000;
-/** The search for later writes looks past this many of the revert's own. */
+/** The search for later writes reads this many revisions, to get past those that the revert itself has written. */
 const OWN_REVISIONS_MAX = 200;
 
 function revisionsOf({ fromRevision, since, toRevision, until }: RevertArguments): Span {
@@ -82,7 +84,10 @@ function jsonOf({ from, key, to }: Preview[number]): object {
   };
 }
 
-/** A period that cuts a release in two leaves bad values, or even restores them. */
+/**
+ * Yields warnings about writes just before or after the period. A period that covers only a part of a bad release's
+ * writes leaves bad values, or even restores them.
+ */
 async function* writesAround(
   client: Client,
   keys: ReturnType<typeof keyRangeOf>,
@@ -114,9 +119,11 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
   const keys = keyRangeOf(argv);
   const { by, ...times } = selectionOf(argv);
   let span: Span = { ...times, ...revisionsOf(argv) };
-  // A time ago soon covers only the revert itself, and repeating the command would bring the bad values back.
+  // A relative period such as `10m` soon covers only the revert's own writes, and repeating the command would then
+  // bring the bad values back. So a relative time implies --keep-undos.
   const keepUndos = argv.keepUndos || (argv.since !== undefined && isTimeAgo(argv.since));
-  const tell = (line: string): void => void context.err.write(`${line}\n`);
+  const printNote = (line: string): void => void context.err.write(`${line}\n`);
+  /** Returns this command with absolute times and revisions, so that it always selects the same changes. */
   const fixedLine = (): string =>
     lineOnKeys(context, argv, "revert", [
       ...flagsOf(span, by),
@@ -135,14 +142,14 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
     note = new RevertNote(context, { subject: [cluster, keys, by], typed });
     interrupted = note.read(span);
     span = interrupted?.span ?? span;
-    if (interrupted !== null) tell(`this continues an interrupted revert: ${fixedLine()}`);
+    if (interrupted !== null) printNote(`this continues an interrupted revert: ${fixedLine()}`);
     sayTimes(context, span);
     ({ revision } = await client.getRange(keys, { limit: 1, keysOnly: true }));
     if (span.until === undefined && span.toRevision === undefined) span = { ...span, toRevision: revision };
     let isNoted = argv.dryRun || interrupted !== null;
     const onProgress: UndoOptions["onProgress"] = (now) => {
       if (!isNoted && note?.write({ span, revision }) === false)
-        tell(`only this command selects the same changes again: ${fixedLine()}`);
+        printNote(`only this command selects the same changes again: ${fixedLine()}`);
       isNoted = true;
       options.onProgress?.(now);
     };
@@ -156,10 +163,13 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
     ({ preview } = result);
     if (by?.startsWith("undo:") === true) return result;
     try {
-      for await (const line of writesAround(client, keys, { ...span, by }, ownName)) tell(`warning: ${line}`);
+      for await (const line of writesAround(client, keys, { ...span, by }, ownName))
+        printNote(`warning: ${line}`);
     } catch (error) {
       // The revert is done, so its result must still be shown.
-      tell(`warning: the writes before and after the period could not be read: ${(error as Error).message}`);
+      printNote(
+        `warning: the writes before and after the period could not be read: ${(error as Error).message}`,
+      );
     }
     return result;
   };
@@ -168,8 +178,10 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
     throw error;
   });
   if (!argv.dryRun) note?.remove();
-  if (!argv.json && (result.rest?.length ?? 0) > 0) tell(`to select the same changes again: ${fixedLine()}`);
+  if (!argv.json && (result.rest?.length ?? 0) > 0)
+    printNote(`to select the same changes again: ${fixedLine()}`);
 
+  // The revisions that this revert has written, including those of an interrupted run.
   const [fromRevision, toRevision] = [
     interrupted === null ? result.revisions[0] : interrupted.revision + 1,
     result.revisions.at(-1) ?? revision,
@@ -181,12 +193,12 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
       preview.map((one) => rowOf(one, argv)),
     );
     if (result.restored > preview.length)
-      tell(`and ${counted(result.restored - preview.length, "more key")}`);
-    tell(`to do exactly this: ${fixedLine()}`);
+      printNote(`and ${counted(result.restored - preview.length, "more key")}`);
+    printNote(`to do exactly this: ${fixedLine()}`);
   }
   if (!argv.json && !argv.dryRun && fromRevision !== undefined && fromRevision <= toRevision) {
     const own = flagsOf({ fromRevision, toRevision }, `undo:${ownName}`);
-    tell(`to undo this: ${lineOnKeys(context, argv, "revert", own)}`);
+    printNote(`to undo this: ${lineOnKeys(context, argv, "revert", own)}`);
   }
   const hints = [
     "found no such change by a client",

@@ -1,3 +1,4 @@
+// `raftkv kv undo` and `kv undelete`, and the functions `run` and `report`, which `kv revert` shares with them.
 import type { Client, SkipReason, UndoOptions, UndoResult } from "@raftkv/client";
 import type { Argv } from "yargs";
 import type { Chosen, Context } from "../../base/context.js";
@@ -50,7 +51,8 @@ const REASONS: Readonly<Record<SkipReason, string>> = {
 };
 
 /**
- * Returns the result also if keys are in the way, because they are listed before the error.
+ * Runs `revert` with a progress display. An UNDO_CONFLICT is returned as a result, so that `report` can list the
+ * conflicting keys before it fails.
  * @param lineOf returns the command that continues after an interruption, if that is not the same command.
  */
 export async function run(
@@ -60,7 +62,7 @@ export async function run(
   lineOf: ((more: readonly string[]) => string) | null = null,
 ): Promise<Result> {
   let done = 0;
-  const tell = throttled((line) => void context.err.write(`${line}\n`));
+  const reportProgress = throttled((line) => void context.err.write(`${line}\n`));
   const progress = new Progress(context.err, {
     shownFrom: PROGRESS_FROM_KEYS,
     format: (total) => `reverting {bar} {percentage}% of ${total} keys`,
@@ -72,7 +74,7 @@ export async function run(
         `if this is interrupted, continue with${lineOf === null ? " the same command and --partial" : `: ${lineOf(["--partial"])}`}\n`,
       );
     ({ done } = now);
-    if (now.total === null) tell(`checked ${counted(now.checked, "key")}`);
+    if (now.total === null) reportProgress(`checked ${counted(now.checked, "key")}`);
     else progress.at(done, now.total);
   };
   try {
@@ -89,8 +91,8 @@ export async function run(
     const { WORDING } = await import("@raftkv/client/internal");
     const isCompacted = error.code === "COMPACTED" && WORDING.compactedRevision.test(error.message);
     if (!isBegun && !isCompacted) throw error;
-    // A restored key may change before the command is continued, and must not hold up the rest. If no step is known to
-    // have been applied, the undo can still be all or nothing (F14).
+    // The advice includes --partial, because a restored key may change before the command is continued, and must not
+    // block the rest. If no step is known to have been applied, the undo can still be all or nothing (F14).
     const more = argv.partial || done > 0 ? ["--partial"] : [];
     const again = lineOf === null ? ["the same command", ...more].join(" with ") : `\`${lineOf(more)}\``;
     const advice = isBegun
@@ -107,8 +109,9 @@ export async function run(
 }
 
 /**
+ * Prints the result, and throws UNDO_CONFLICT if skipped keys have prevented the undo.
  * @param nothing the message if no key was selected.
- * @param own a revert's rule for the skipped keys that make it fail, and its further fields for --json.
+ * @param own only for `kv revert`: which skipped keys make it fail, and its further fields for --json.
  */
 export async function report(
   context: Context,
@@ -126,7 +129,7 @@ export async function report(
     const listed = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
     sayJson(context, { restored, unchanged, revisions, skipped: listed, ...own?.json });
   } else {
-    // A busy queue would bury the keys that need a look.
+    // A revert only counts the skipped keys of queues and streams, which would drown out those that need attention.
     const listed = skipped.filter(
       ({ reason }) => own === undefined || (reason !== "queue" && reason !== "stream"),
     );

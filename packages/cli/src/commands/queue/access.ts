@@ -1,4 +1,4 @@
-// What the commands of a queue share.
+// Helpers that the `raftkv queue` commands share.
 import type { Client, Queue } from "@raftkv/client";
 import type { Context } from "../../base/context.js";
 import { CliError } from "../../base/errors.js";
@@ -20,6 +20,7 @@ export interface QueueArguments extends QueuesArguments {
 
 export type Texts<Name extends string> = { readonly [Key in Name]?: string | undefined };
 
+/** Looks for the queue in other namespaces, in case --namespace is wrong or missing. See namespace-hint.ts. */
 type Hint = (name: string | null) => Promise<string | null>;
 
 export const STATES = ["waiting", "delayed", "active", "dead"] as const;
@@ -71,7 +72,7 @@ export function withExistingQueue<T>(
     if (!(await exists(client, queue)))
       throw new CliError("QUEUE_NOT_FOUND", EXIT.negative, hinted(noQueue(queue), elsewhere));
     const result = await body(queue, client);
-    // A job that was added without --namespace has begun a second queue of this name.
+    // The hint is useful even now, since a job that was added without --namespace creates a second queue of this name.
     if (argv.namespace === undefined && !argv.json) sayHint(context, elsewhere);
     return result;
   });
@@ -104,14 +105,14 @@ export function jobNotFound(what: string, id: string, hint: string | null = null
   );
 }
 
-/** A pause explains why jobs wait, which the counts alone do not. */
+/** Prints a hint if the queue is paused, since the counts alone do not explain why jobs wait. */
 export async function hintAtPause(
   context: Context,
   { json, namespace }: QueuesArguments,
   client: Client,
   { name }: Queue,
 ): Promise<void> {
-  // An error may follow, and must then be all that standard error holds.
+  // With --json, an error may follow, and must then be the only thing on standard error.
   if (json) return;
   if ((await client.get(`queues/${name}/v1/control/paused`).catch(() => null)) === null) return;
   const words = [name, ...(namespace === undefined ? [] : ["--namespace", namespace])]

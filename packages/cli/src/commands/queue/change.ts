@@ -54,7 +54,8 @@ export async function add(
   };
   const data = await dataOf(context, argv);
   const { added, id } = await withQueue(context, argv, async (queue, hint, client) => {
-    // Only the first job of a queue pays for the search. A user who may not read the stream gets no hint.
+    // Other namespaces are searched only for a new queue, which has no time stream yet. A user who may not read that
+    // stream gets no hint.
     const time = client.stream(`queues/${queue.name}/v1/time`);
     const elsewhere = (await time.info().catch(() => undefined)) === null ? await hint() : null;
     const [result] = await Promise.all([queue.add(data, options), hintAtPause(context, argv, client, queue)]);
@@ -101,7 +102,7 @@ export async function purge(
         (await client.getRange({ prefix: `queues/${queue.name}/v1/dead/` }, { limit: 1, keysOnly: true }))
           .revision;
       const from = (await revision()) + 1;
-      const showWayBack = (...to: number[]): void => {
+      const suggestUnpurge = (...to: number[]): void => {
         const namespace =
           argv.namespace === undefined ? [] : ["--namespace", nonEmptyText("--namespace", argv.namespace)];
         const line = suggested(
@@ -113,10 +114,10 @@ export async function purge(
         if (!argv.json) context.err.write(`to bring the jobs back: ${line}\n`);
       };
       const count = await queue.purge(which).catch(async (error: unknown) => {
-        await revision().then(showWayBack, () => showWayBack());
+        await revision().then(suggestUnpurge, () => suggestUnpurge());
         throw error;
       });
-      if (count > 0) await revision().then(showWayBack, () => showWayBack());
+      if (count > 0) await revision().then(suggestUnpurge, () => suggestUnpurge());
       if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
       return count;
     }

@@ -1,5 +1,5 @@
-// A purge is taken back by an import and not by an undo, because an import writes each job whole, and leaves out one
-// whose id has been taken again (C15, F15).
+// `raftkv queue unpurge` reads the deleted jobs from the history, and writes them back as an import would. It does not
+// use an undo, because an import writes each job whole, and skips one whose id has been taken again (C15, F15).
 import type { Client, Lock, WatchEvent } from "@raftkv/client";
 import { Layout, decodeJob } from "@raftkv/client/queue-layout";
 import type { Context } from "../../base/context.js";
@@ -39,7 +39,7 @@ export async function unpurge(
     const lifetimes = await lifetimesOf(prefix, from - 1);
     const lastChange = async (key: string, toRevision = 0) =>
       (await client.history(key, { toRevision, limit: 1 })).entries[0];
-    // A job must not run again that has come back before, or whose id has been used since.
+    // A job is not restored if it has been restored before, or if its id has been used since.
     const isStillPurged = async ({ key, previous, revision }: WatchEvent<string>): Promise<boolean> => {
       if (!previous || ![dead, due, result].some((kind) => key.startsWith(kind))) return false;
       const { id } = decodeJob(previous.value);
@@ -51,7 +51,7 @@ export async function unpurge(
     for await (const events of deletionsIn(client, prefix, from, to)) {
       const { key: first, revision } = events[0] as WatchEvent<string>;
       if (first.startsWith(`${lock.name}/`)) continue;
-      // Workers finish jobs during a purge too.
+      // Workers also delete jobs during a purge, by finishing them. Only deletions by the command line count.
       if ((await lastChange(first, revision))?.author?.client?.startsWith("raftkv-cli ") !== true) continue;
       hasPurge = true;
       const arePurged = await Promise.all(events.map(isStillPurged));
@@ -75,7 +75,7 @@ export async function unpurge(
     await jobs.end();
     restored -= jobs.leftOutJobs;
   };
-  // A second command could otherwise write a job again that has run since both checked it.
+  // Without the lock, two commands could both find a job purged, and the second could restore it after it has run.
   await withClient(context, argv, (client, timeoutMs) =>
     client.withLock(`${prefix}unpurge`, (lock) => restore(client, timeoutMs, lock)),
   );

@@ -28,10 +28,15 @@ import { someJobs } from "./looks.js";
 import { QUEUE_NAME, readQueue, stateOf } from "./reader.js";
 import type { StoredQueue } from "./reader.js";
 
-/** A change applies to a job only as its user has seen it, which is in `state` at `revision`. */
+/**
+ * The common arguments. A job is changed only if it is as the user saw it: in `state`, and no newer than `revision`.
+ */
 const CHANGE = { ...QUEUE_NAME, action: "text", state: "text", revision: "count" } as const;
 
-/** A hold that is not used delays its job for this long. */
+/**
+ * A "hold" is a short-lived `delay/` key that keeps workers from claiming a job while it is promoted. If the promotion
+ * does not follow, the hold delays the job for this long.
+ */
 const HOLD = { ttlSeconds: 5 };
 
 let order = 0;
@@ -55,13 +60,13 @@ const changeJob = defineCall({
   },
 });
 
-/** Changes one page of the jobs in a state, so that the page can show progress. */
+/** Changes one batch of the jobs in a state, so that the browser can show progress. */
 const changeJobs = defineCall({
   kind: "write",
   takes: { ...CHANGE, nowMs: "count", after: "place" },
   async run(user, given) {
     const state = stateOf(given.state);
-    // A claim leaves the entry's revision as it is, so the jobs that began after the user's look would be changed too.
+    // A worker's claim does not change the entry's revision, so jobs that began after the user looked would match too.
     if (state === "active") throw new Refusal("INVALID_ARGUMENT", "running jobs are removed one by one");
     const size = pageOf({ limits: () => user.service.limits });
     const { changes, next } = await readHeld(user, given, async (queue, holds) => {
@@ -147,7 +152,10 @@ const unschedule = defineCall({
   },
 });
 
-/** Returns null if the action does not apply to the job, or the job is newer than `revision`. */
+/**
+ * Returns the transaction that applies an action to a job, or null if the action does not apply or the job is newer
+ * than `revision`. A promotion that still needs a hold adds it to `holds`, and returns null.
+ */
 function changeOf(
   queue: StoredQueue,
   { id, state }: Pick<JobInfo, "id" | "state">,
@@ -173,7 +181,7 @@ function changeOf(
   if (action === "promote" && state === "delayed") {
     if (stored.isDamaged === true) return "damaged";
     const hold = queue.get(delay + name);
-    // Workers overlook a hold that is older than the entry's version.
+    // Workers ignore a hold that is older than the entry's version.
     if (hold === null || hold.modRevision < kv.modRevision)
       holds.push(unlessChanged([put(delay + name, "", HOLD)]));
     else {
@@ -187,7 +195,10 @@ function changeOf(
   return parsed(data) === undefined ? "damaged" : unlessChanged(revival(queue.layout, id, stored, nameAt(0)));
 }
 
-/** Reads the queue again if `read` has asked for holds. A job that no worker has claimed by then cannot begin (C21). */
+/**
+ * Runs `read`. If that asks for holds, writes them and runs `read` again. A job that no worker has claimed by the
+ * second read cannot begin (C21).
+ */
 async function readHeld<T>(
   user: ConsoleUser,
   given: Parameters<typeof readQueue>[1],

@@ -11,7 +11,7 @@ const PREVIEW_BYTES = 200;
 const SCHEDULES_MAX = 100;
 const STATE_OF_RANGE: Readonly<Record<string, JobState>> = { due: "waiting", dead: "dead" };
 
-/** `cut` lists the states whose count has stopped at its limit. A change of all jobs is of those at `revision`. */
+/** `cut` lists the states whose count has stopped at its limit. The page passes `revision` on to `changeJobs`. */
 const queueStatus = defineCall({
   kind: "read",
   takes: QUEUE_NAME,

@@ -39,19 +39,19 @@ export function readQueue<Result>(
     const loggedMs = machine.calendar.originMs + machine.logTimeMs;
     const cutCounts = new Set<string>();
     const get = (key: string): KeyValue<string> | null => {
-      const found = held.get(Buffer.from(key));
+      const found = pinned.get(Buffer.from(key));
       return found === null ? null : keyValueOf(found);
     };
     const client: QueueReader["client"] = {
       get: (key) => Promise.resolve(get(key)),
       async getRange(bounds, { keysOnly = false, limit = 0 }) {
         const size = limit === 0 ? {} : { limit, maxBytes: PAGE_BYTES };
-        const { entries, more } = await held.range({ range: rangeOf(bounds), keysOnly, isWanted, ...size });
+        const { entries, more } = await pinned.range({ range: rangeOf(bounds), keysOnly, isWanted, ...size });
         return { revision, entries: entries.map(keyValueOf), more };
       },
       async count(bounds) {
         const query = { range: rangeOf(bounds), keysOnly: true, limit: COUNT_MAX, isWanted };
-        const { entries, more } = await held.rangeList(query);
+        const { entries, more } = await pinned.rangeList(query);
         if (more) cutCounts.add(bounds.start);
         return entries.length;
       },
@@ -71,7 +71,7 @@ export function readQueue<Result>(
         get,
       });
     } finally {
-      held.release();
+      pinned.release();
     }
   });
 }
