@@ -18,6 +18,7 @@ export interface Context extends Output {
 /** Runs a command and returns its exit code, which is an `ExitCode` for every command except `lock`. */
 export type Action = () => Promise<number>;
 
+/** Lets a command's yargs handler record which action the command line has chosen. */
 export interface Chosen {
   /** Returns the yargs handler of a command. `run` is called after the parser has finished. */
   runs<Arguments>(run: (context: Context, argv: Arguments) => Promise<number>): (argv: Arguments) => void;

@@ -1,3 +1,4 @@
+// Reads and writes `cluster.json`, which records the nodes of a local cluster that `raftkv cluster start` has created.
 import { existsSync, readFileSync, realpathSync, renameSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { normalAddress } from "../base/address.js";

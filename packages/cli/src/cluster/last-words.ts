@@ -1,3 +1,4 @@
+// Reads the end of a local node's `node.log`, to report why the node exited or how far its startup has come.
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 
 const TAIL_BYTES = 16_000;

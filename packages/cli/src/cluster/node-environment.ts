@@ -21,7 +21,7 @@ export function withLogStyle(
   return logStyle === "auto" && reader === "person" ? { ...env, RAFTKV_LOG_STYLE: "text" } : env;
 }
 
-/** Returns the variables of a backup, with absolute paths. A bucket's credentials are not written down. */
+/** Returns the backup variables to store in cluster.json, with absolute paths and without a bucket's credentials. */
 export function backupVariables(
   env: Environment,
   { backupKeyFile, backupTo }: NodeOptions,
@@ -36,8 +36,9 @@ export function backupVariables(
 }
 
 /**
- * Continues a remembered backup, unless RAFTKV_BACKUP_TO is set, even to nothing. A key's variable alone may be meant
- * for another backup. Without its key the cluster still starts, and its status says that the backup has stopped.
+ * Adds the backup variables from cluster.json, unless RAFTKV_BACKUP_TO is set, even to the empty string. The stored key
+ * file overrides RAFTKV_BACKUP_KEY_FILE, which on its own may be meant for another backup. If that file is missing, the
+ * cluster starts without a backup, and its status says so.
  */
 export function withRememberedBackup(env: Environment, backup: Environment = {}): Environment {
   const { RAFTKV_BACKUP_KEY_FILE = "" } = backup;

@@ -15,7 +15,7 @@ export class Recovery {
   readonly #process: StartedNode;
   readonly #logPath: string;
   readonly #tls: Tls | null;
-  #said: string | null = null;
+  #loggedProgress: string | null = null;
   #status: NodeStatus | null = null;
   /** Whether the node answers but requires a login for its status. */
   #needsLogin = false;
@@ -28,7 +28,7 @@ export class Recovery {
   }
 
   async poll(timeoutMs: number): Promise<void> {
-    this.#said = lastProgress(this.#logPath, this.#process.logFromByte) ?? this.#said;
+    this.#loggedProgress = lastProgress(this.#logPath, this.#process.logFromByte) ?? this.#loggedProgress;
     const status = await probeStatus(this.node.client, { timeoutMs, tls: this.#tls });
     // The pid is compared because another process may be listening on the node's port.
     if (status.ok && status.value.pid === this.#process.pid) this.#status = status.value;
@@ -45,7 +45,7 @@ export class Recovery {
 
   /** Whether the node is known to have opened its data directory. */
   get isInUse(): boolean {
-    return this.listens || this.#said !== null;
+    return this.listens || this.#loggedProgress !== null;
   }
 
   get members(): NodeStatus["members"] {
@@ -61,7 +61,7 @@ export class Recovery {
 
   /** A string that changes whenever the node makes progress. */
   get mark(): string {
-    return `${this.#said} ${this.#status?.appliedIndex}`;
+    return `${this.#loggedProgress} ${this.#status?.appliedIndex}`;
   }
 
   /** A progress message such as `n1 read 120 of 400 segments of the log`, or null. */
@@ -69,7 +69,7 @@ export class Recovery {
     const { name } = this.node;
     const { appliedIndex = 0, lastIndex = 0 } = this.#status ?? {};
     // A node reports a last index of 0 until its store is open.
-    if (lastIndex === 0) return this.#said === null ? null : `${name} ${this.#said}`;
+    if (lastIndex === 0) return this.#loggedProgress === null ? null : `${name} ${this.#loggedProgress}`;
     return appliedIndex < lastIndex ? `${name} applied the log up to ${appliedIndex} of ${lastIndex}` : null;
   }
 }

@@ -9,7 +9,7 @@ import { describeEnding } from "./spawn.js";
 import type { StartedNode } from "./spawn.js";
 import type { StartedCluster } from "./start.js";
 
-const LOOK_EVERY_MS = 300;
+const POLL_EVERY_MS = 300;
 const LISTEN_TIMEOUT_MS = 500;
 
 /** Why `watchNodes` returned: a signal, `raftkv cluster stop`, or a missing or damaged cluster file ("lost"). */
@@ -26,7 +26,7 @@ export async function watchNodes(
   { directory, state: first, started, tls }: StartedCluster,
   known: ReadonlySet<string>,
   signal: AbortSignal,
-  tell: (line: string) => void,
+  report: (line: string) => void,
 ): Promise<WatchEnd> {
   const pids = new Map<string, number | null>(
     started.map(({ name, pid }) => [name, known.has(name) ? null : pid]),
@@ -44,12 +44,12 @@ export async function watchNodes(
       // can include the exit status.
       if (now === null && started.some((own) => own.pid === before && own.ended() === null)) continue;
       pids.set(node.name, now);
-      if (now !== null) tell(`${node.name} is running again, pid ${now}`);
-      else if (!state.stopRequested) tell(goneMessage(directory, node.name, before, started));
+      if (now !== null) report(`${node.name} is running again, pid ${now}`);
+      else if (!state.stopRequested) report(goneMessage(directory, node.name, before, started));
     }
     if (state.stopRequested && [...pids.values()].every((pid) => pid === null))
       return { why: "stopped", nodes };
-    await sleep(LOOK_EVERY_MS, undefined, { signal }).catch(() => undefined);
+    await sleep(POLL_EVERY_MS, undefined, { signal }).catch(() => undefined);
   }
   return { why: "signal", nodes };
 }

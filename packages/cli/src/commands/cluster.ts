@@ -207,10 +207,10 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       chosen.runs(async (context, argv) => {
         const limitMs = parseDuration("--timeout", argv.timeout);
         const name = unescapeText(argv.node);
-        const tell = throttled((line) => void context.err.write(`${line}\n`));
+        const report = throttled((line) => void context.err.write(`${line}\n`));
         const directory = existing(context, argv.dir);
         const reader = argv.json ? "program" : "person";
-        const { pid, client } = await startNode(directory, name, limitMs, context.env, tell, reader);
+        const { pid, client } = await startNode(directory, name, limitMs, context.env, report, reader);
         if (argv.json) sayJson(context, { name, pid, client });
         else say(context, `${name} listens on ${client}, pid ${pid}`);
         return EXIT.done;

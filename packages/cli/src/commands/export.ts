@@ -72,7 +72,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
     const has = (keys: Span, revision: number): Promise<boolean> =>
       client.getRange(keys, { limit: 1, keysOnly: true, revision }).then(
         ({ entries }) => entries.length > 0,
-        // The export is complete, so a hint that the user may not read must not fail it.
+        // This read only serves a hint. The export is complete, so a denied read must not fail it.
         () => false,
       );
     return write(context, argv, { source, span, has, asked, warnings });

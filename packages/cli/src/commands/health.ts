@@ -26,7 +26,7 @@ interface Health {
   readonly reason: string | null;
 }
 
-/** Returns the node's row, and what its `/health` remarks although it passes. */
+/** Returns the node's row, and any warning that its `/health` gives although it passes. */
 async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<[Health, string | null]> {
   const { denial, endpoint, name, reason, route } = row;
   // A node that requires a login for its status can still be probed, because /health and /ready need no login.
@@ -43,8 +43,8 @@ async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promi
       ? null
       : ready.reason
     : (said ?? `HTTP ${health.ok && health.value.status}`);
-  const remark = said === null || said === why ? null : `${name ?? endpoint} says: ${said}`;
-  return [{ name, endpoint, reachable, healthy, ready: ready.ok, reason: why }, remark];
+  const warning = said === null || said === why ? null : `${name ?? endpoint} says: ${said}`;
+  return [{ name, endpoint, reachable, healthy, ready: ready.ok, reason: why }, warning];
 }
 
 function detours(nodes: readonly NodeRow[]): string[] {
@@ -70,8 +70,8 @@ async function run(context: Context, argv: ClusterOptions): Promise<ExitCode> {
     const cells = rows.map((row) => [row.name, row.endpoint, row.healthy, row.ready, row.reason]);
     await sayTable(context, ["name", "client", "healthy", "ready", "why not"], cells);
   }
-  const remarks = reports.flatMap(([, remark]) => remark ?? []);
-  for (const line of [...detours(nodes), ...remarks, ...warningsOf(nodes)]) context.err.write(`${line}\n`);
+  const warnings = reports.flatMap(([, warning]) => warning ?? []);
+  for (const line of [...detours(nodes), ...warnings, ...warningsOf(nodes)]) context.err.write(`${line}\n`);
   requireOneCluster(nodes, wanted);
   if (rows.every((row) => row.ready)) return EXIT.done;
   if (rows.some((row) => row.reachable)) {

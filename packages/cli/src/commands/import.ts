@@ -34,7 +34,7 @@ const SHOWN_FROM_KEYS = 10_000;
 
 interface Lines {
   readonly lines: AsyncIterable<unknown>;
-  /** Only etcd's JSON has a revision that matters. */
+  /** etcd's revision, if the input is JSON from etcdctl. */
   readonly revision?: number;
 }
 
@@ -54,7 +54,7 @@ async function putAll(
   progress: ProgressBar,
 ) {
   let added = 0;
-  // A job's key under `job` is derived, so an export of a part of a queue may not have had it.
+  // `leftOutKeys` can exceed `added`, since it includes `job/` keys that the import derives and the export may lack.
   const written = (): number => Math.max(0, added - keyImport.leftOutKeys);
   let stream: RecordImport | null = null;
   try {

@@ -1,3 +1,4 @@
+// The figures and the table of `raftkv top --clients`.
 import { visible } from "@raftkv/node/visible-text";
 import { loadBetween } from "@raftkv/node/internal/light";
 import type { ClientLoad } from "@raftkv/node/internal/light";

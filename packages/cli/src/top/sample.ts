@@ -16,7 +16,7 @@ export interface NodeSample {
   readonly atMs: number;
   /** Null if the node was unreachable. */
   readonly metrics: MetricsText | null;
-  /** A sample of the clients has these in place of the metrics. */
+  /** With --clients, a sample has these counts instead of the metrics. */
   readonly clients?: Probe<readonly ClientLoad[]>;
 }
 
@@ -83,7 +83,8 @@ export class Sampler {
     for (const row of rows) {
       const { endpoint, name } = row;
       const isWanted = found.get(endpoint)?.isWanted ?? false;
-      // A member that is asked through another is found again each time, and so is one that is down but may need that.
+      // A relayed member is not remembered, because endpoints are only asked directly. Nor is one that is down, which
+      // may need a relay later. Each sample finds both again through the member list.
       if (!found.has(endpoint) && (!row.reachable || throughOf(row) !== null)) continue;
       if (name !== null && members.includes(name)) found.set(endpoint, { address: endpoint, name, isWanted });
     }

@@ -46,7 +46,7 @@ async function createRoot(auth: Auth, options: { readonly timeoutMs: number }): 
 }
 
 export function register(parser: Argv, chosen: Chosen): Argv {
-  const tell = (context: Context, json: boolean, status: { readonly enabled: boolean }): ExitCode =>
+  const sayStatus = (context: Context, json: boolean, status: { readonly enabled: boolean }): ExitCode =>
     sayDone(context, json, `authentication is ${status.enabled ? "on" : "off"}`, status);
   return parser
     .usage("$0 auth <command>\n\nControls whether clients must log in.")
@@ -67,11 +67,12 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           if (argv.createRoot) await createRoot(auth, options);
           await auth.enable({ ...options, force: argv.force });
         });
-        // This is the first command that a new cluster answers, so its folders must form no other from here on.
+        // This is the first command that a new cluster answers. The setup folders now switch to `join`, so that a
+        // reinstalled machine cannot form a second cluster.
         await keepSetupCurrent(context, () =>
           withClient(context, argv, (client, timeoutMs) => client.members.list({ timeoutMs })),
         );
-        return tell(context, argv.json, { enabled: true });
+        return sayStatus(context, argv.json, { enabled: true });
       }),
     )
     .command(
@@ -80,7 +81,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       (command) => clusterOptions(command).example("$0 auth disable --user root", "prompts for the password"),
       chosen.runs(async (context, argv) => {
         await withAuth(context, argv, (auth, options) => auth.disable(options));
-        return tell(context, argv.json, { enabled: false });
+        return sayStatus(context, argv.json, { enabled: false });
       }),
     )
     .command(
@@ -92,7 +93,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           "includes the number of changes to users and roles",
         ),
       chosen.runs(async (context, argv) =>
-        tell(context, argv.json, await withAuth(context, argv, (auth, options) => auth.status(options))),
+        sayStatus(context, argv.json, await withAuth(context, argv, (auth, options) => auth.status(options))),
       ),
     )
     .command(

@@ -1,3 +1,5 @@
+// A cluster records which backup it expects: the location, the key and the retention. That record is its "promise", and
+// a deviation from it is a "finding". `raftkv backup accept` makes the current settings the new promise.
 import type { BackupPromise, NodeStatus } from "@raftkv/node";
 import { formatLongDuration } from "@raftkv/node/duration";
 import { keyIdOf, readBackupKeys } from "@raftkv/node/internal/light";
@@ -12,9 +14,10 @@ import { postToLeader } from "../../connect/post-to-leader.js";
 import { findKeyFile } from "../../input/backup-key.js";
 import { say, sayJson } from "../../output/output.js";
 
+/** The kinds of findings that come from a member's settings. */
 const OF_SETTINGS = ["stopped", "location", "key", "retention"];
 
-/** The leader's settings become the promise, so it must not be a matter of chance who leads. */
+/** Requires that the members agree, because the settings of whichever one leads become the promise. */
 function requireAgreement(rows: readonly NodeRow[]): void {
   const statuses = rows.flatMap(({ status }) => status ?? []);
   if (statuses.some(({ backupPromise }) => backupPromise === undefined))
@@ -40,13 +43,13 @@ function requireAgreement(rows: readonly NodeRow[]): void {
     );
   for (const { backup, backupPromise, name } of statuses) {
     const isMoved = backupPromise?.findings.some(({ kind }) => kind === "location");
-    // Only the acceptance lets a leader go on with a new key.
+    // A BACKUP_KEY failure is expected here, because a leader uses a new key only after it has been accepted.
     if (isMoved && backup?.failure && backup.failure.code !== "BACKUP_KEY")
       throw usageError(`${name} cannot use the new location: ${backup.failure.message}`, "BACKUP_MISSING");
   }
 }
 
-/** Returns the key file that the other commands would take, if it lacks this key. */
+/** Returns the path of the key file that other commands would use if that file lacks the key, and otherwise null. */
 function staleKeyFile(context: Context, keyId: string): string | null {
   try {
     const path = findKeyFile(context, {});

@@ -36,18 +36,18 @@ export async function fetch(context: Context, argv: FetchArguments): Promise<Exi
       return { ...done, bumpRevision: node.revisionAfter(clusters) - done.revision };
     },
   );
-  const told = target.path === "-" ? { ...context, out: context.err } : context;
+  const reportTo = target.path === "-" ? { ...context, out: context.err } : context;
   const { clusterId, index, keys } = fetched;
   if (argv.json) {
-    sayJson(told, { file: target.path, clusterId, index, ...markJson(fetched), keys, bumpRevision });
+    sayJson(reportTo, { file: target.path, clusterId, index, ...markJson(fetched), keys, bumpRevision });
     return EXIT.done;
   }
   const name = context.commandName ?? "raftkv";
   const word = target.path === "-" ? "FILE" : shellWord(file);
-  say(told, `fetched ${counted(keys, "key")} at ${reachedText(fetched, point)}`);
-  say(told, `To take keys out of it: ${name} export --snapshot ${word} KEY`);
+  say(reportTo, `fetched ${counted(keys, "key")} at ${reachedText(fetched, point)}`);
+  say(reportTo, `To take keys out of it: ${name} export --snapshot ${word} KEY`);
   say(
-    told,
+    reportTo,
     `To restore a stopped node: ${name} snapshot restore ${word} --bump-revision ${bumpRevision} --mark-compacted --config SETTINGS`,
   );
   return EXIT.done;

@@ -98,7 +98,7 @@ export function nextSteps(
   ];
 }
 
-function tellSlow(context: Context, limitMs: number): (names: readonly string[]) => void {
+function warnOfSlowNodes(context: Context, limitMs: number): (names: readonly string[]) => void {
   return (names) =>
     void context.err.write(`${names.join(", ")} did not stop within ${formatDuration(limitMs)}: killing\n`);
 }
@@ -111,7 +111,7 @@ async function stopLost(
   limitMs: number,
 ): Promise<never> {
   context.err.write(`the cluster file in ${directory} is gone or damaged: stopping …\n`);
-  const { left } = await stopProcesses(directory, nodes, limitMs, tellSlow(context, limitMs));
+  const { left } = await stopProcesses(directory, nodes, limitMs, warnOfSlowNodes(context, limitMs));
   const stopped = left.length === 0 ? "its nodes were stopped" : "not all of its nodes could be stopped";
   throw new CliError(
     "CLUSTER_LOST",
@@ -127,7 +127,7 @@ async function stopAll(
   limitMs: number,
 ): Promise<ExitCode> {
   if (readClusterOrNull(directory) === null) return stopLost(context, directory, nodes, limitMs);
-  const result = await stopNodes(directory, limitMs, tellSlow(context, limitMs));
+  const result = await stopNodes(directory, limitMs, warnOfSlowNodes(context, limitMs));
   if (result.left.length > 0) {
     throw new CliError("STILL_RUNNING", EXIT.unavailable, `${result.left.join(", ")} could not be stopped`);
   }
@@ -141,7 +141,7 @@ async function startAndStay(
 ): Promise<number> {
   const { signal } = stop;
   const { directory, timeoutMs } = options;
-  const tell = (line: string): void => void context.err.write(`${line}\n`);
+  const report = (line: string): void => void context.err.write(`${line}\n`);
   const cluster = await startCluster(
     directory,
     options.wish,
@@ -149,12 +149,12 @@ async function startAndStay(
     options.json ? "program" : "person",
   );
   const count = cluster.state.nodes.length;
-  tell(
+  report(
     `${cluster.resumed ? "resuming" : "starting"} ${count} ${count === 1 ? "node" : "nodes"} in ${directory} …`,
   );
   let late: string | null = null;
   try {
-    const onRecovering = throttled(tell);
+    const onRecovering = throttled(report);
     late = await waitUntilServing(cluster, { limitMs: timeoutMs, signal, onRecovering });
   } catch (error) {
     await stopAll(context, directory, cluster.state.nodes, timeoutMs);
@@ -165,23 +165,23 @@ async function startAndStay(
   const cutOff = stop.exitCode();
   if (cutOff === null) {
     // A node that is still starting is not an error, because the cluster serves without it.
-    if (late !== null) tell(late);
+    if (late !== null) report(late);
     const ended = endedNodes(cluster);
     await sayServing(context, cluster, ended, options);
     if (options.detach) return EXIT.done;
-    tell("The cluster is up. Ctrl-C stops it.");
+    report("The cluster is up. Ctrl-C stops it.");
     const known = new Set(ended.map(({ node }) => node.name));
-    const end = await watchNodes(cluster, known, signal, tell);
+    const end = await watchNodes(cluster, known, signal, report);
     nodes = end.nodes;
     if (end.why === "lost") return stopLost(context, directory, nodes, timeoutMs);
     if (end.why === "stopped") {
-      tell("the cluster was stopped");
+      report("the cluster was stopped");
       return EXIT.done;
     }
   }
-  tell("stopping …");
+  report("stopping …");
   const code = await stopAll(context, directory, nodes, timeoutMs);
-  tell("stopped");
+  report("stopped");
   return cutOff ?? code;
 }
 

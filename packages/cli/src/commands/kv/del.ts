@@ -69,7 +69,7 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-/** A deletion in steps has several revisions, so it is named by its keys, its author and its time. */
+/** Returns the undo command. A deletion in steps has several revisions, so it is selected by keys, author and time. */
 function undoOf(
   context: Context,
   argv: DelArguments,

@@ -37,6 +37,7 @@ export async function deleteInSteps(context: Context, argv: ClusterOptions, span
     await withClient(context, argv, async (client) => {
       await refuseStreams(client, span);
       total = await countUnlessSlow(client, span);
+      // The first and the last step that deleted anything.
       const ends: Step[] = [];
       for await (const step of steps(client, span)) {
         if (step.deleted > 0) ends[Math.min(ends.length, 1)] = step;

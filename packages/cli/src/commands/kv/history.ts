@@ -105,8 +105,8 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
     throw usageError(`--limit is at most ${LIMIT_MAX}; --revision continues with older changes`);
   const since = argv.since === undefined ? {} : { since: parsePastMoment("--since", argv.since) };
   const by = argv.by === undefined ? {} : { by: textArgument("--by", argv.by) };
-  const tell = (line: string): void => void context.err.write(`${line}\n`);
-  if (since.since !== undefined) tell(`since ${shownMoment(since.since)}`);
+  const printNote = (line: string): void => void context.err.write(`${line}\n`);
+  if (since.since !== undefined) printNote(`since ${shownMoment(since.since)}`);
   const { changes, entries, hasFolded, isComplete, more } = await withClient(
     context,
     argv,
@@ -115,7 +115,7 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
       const read = (fold: boolean) =>
         client.history<Uint8Array>(keys, { ...since, ...by, toRevision, limit, deleted: argv.deleted, fold });
       let found = await read(!argv.json && !argv.all && !isOneKey);
-      // Somebody who names only the keys of a queue or lock wants to see them.
+      // Folding hides the internal keys of queues and locks. If KEY selects only such keys, the user wants to see them.
       if (found.hasFolded && found.entries.length === 0 && argv.key) {
         const all = await read(false);
         const hasJobs = all.entries.some((entry) => Buffer.concat(entry.keys).includes("queues/"));
@@ -134,7 +134,7 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   const lost = "older changes were compacted, or have no time";
   const folded = "the keys of queues and locks are left out; --all lists them";
   if (entries.length === 0 && hasFolded) {
-    tell(folded);
+    printNote(folded);
     return EXIT.done;
   }
   if (entries.length === 0) {
@@ -161,15 +161,15 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
   ]);
   await sayTable(context, ["revision", "time", "author", "change"], rows);
   const older = `for older changes, add --revision ${(entries.at(-1)?.revision ?? 0) - 1}`;
-  if (more) tell(argv.deleted ? older : `${older}; for deletions only, add --deleted`);
-  else if (!isComplete) tell(lost);
-  if (hasFolded) tell(folded);
-  for (const line of waysBack(context, argv)) tell(line);
+  if (more) printNote(argv.deleted ? older : `${older}; for deletions only, add --deleted`);
+  else if (!isComplete) printNote(lost);
+  if (hasFolded) printNote(folded);
+  for (const line of undoSuggestions(context, argv)) printNote(line);
   return EXIT.done;
 }
 
-/** The commands keep to the listed keys, because a revision may hold the writes of many jobs. */
-function waysBack(context: Context, argv: HistoryArguments): string[] {
+/** Returns the undo commands to suggest. They name the listed keys, because a revision may also hold others' writes. */
+function undoSuggestions(context: Context, argv: HistoryArguments): string[] {
   const keys = { ...argv, key: argv.key ?? "PREFIX", prefix: argv.prefix || argv.key === undefined };
   const one =
     argv.key === undefined

@@ -1,3 +1,4 @@
+// Restores one stopped node in place, as described by its settings file (`--config`).
 import { existsSync, writeFileSync } from "node:fs";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
 import { parseMembers, parseNodeOptions } from "@raftkv/node/configuration";
@@ -11,7 +12,10 @@ import type { BackupArguments } from "../../input/backup-source.js";
 import { fileArgument } from "../../input/directory-argument.js";
 import { withNodeErrors } from "../../base/node-errors.js";
 
-/** The default bump exceeds a month of writes at 30,000 a second, and leaves room for 45,000 restores. */
+/**
+ * A restore raises the revision by this much, so that fencing tokens keep rising. It exceeds a month of writes at
+ * 30,000 a second, and leaves room for 45,000 restores.
+ */
 export const BUMP_REVISION = 100_000_000_000;
 
 type Overrides = Readonly<Record<"name" | "dataDir" | "initialCluster", string | undefined>>;
@@ -45,7 +49,7 @@ function whileStopped<T>(name: string, work: Promise<T>): Promise<T> {
   });
 }
 
-/** Finds all that is wrong with the node before a replay, which may take an hour. */
+/** Checks the node's settings, and that it is stopped, before the backup's replay begins, which may take an hour. */
 export async function beforeReplay(
   context: Context,
   config: string,
@@ -86,7 +90,8 @@ export async function restoreWithSettings(
   const { about, aside, formerCluster, formerRevision, revision } = restored;
   const notes = fitSettings(path, members);
   const voters = members.map((member) => member.name).filter((one) => !restored.standbys.includes(one));
-  // Only a cluster with a backup records its standbys, and one that has grown may have had some.
+  // Names the voters whenever they may not be the expected ones. Only a cluster with a continuous backup records its
+  // standbys (permanent learners), and one that has grown may have had some.
   if (voters.length < members.length || members.length > initialCluster.length || members.length % 2 === 0)
     notes.push(
       `the voters are ${voters.join(", ")}${restored.standbys.map((one) => `; ${one} stays a learner`).join("")}`,
@@ -94,7 +99,7 @@ export async function restoreWithSettings(
   if (aside !== null) notes.push(`the earlier data of ${name} is kept in ${aside}`);
   if (formerCluster !== null && formerCluster !== about.clusterId)
     notes.push(`the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}`);
-  // The node may have missed many of its cluster's last writes, so a small lead is not enough.
+  // The node may have missed many of its cluster's last writes, so the new revision must be well above its old one.
   const leadMin = Math.min(restore.bumpRevision, BUMP_REVISION) / 10;
   if (formerRevision > 0 && revision < formerRevision + leadMin) {
     const enough = (Math.round(formerRevision / BUMP_REVISION) + 1) * BUMP_REVISION;
@@ -114,8 +119,9 @@ export async function restoreWithSettings(
 }
 
 /**
- * Removes from the settings what would keep the restored cluster from forming: its old id, and old addresses, which
- * override the restored ones at the first start. `join` keeps an empty node from forming a cluster without any id.
+ * Rewrites the settings that would keep the restored cluster from forming: the old cluster id, and old addresses, which
+ * would override the restored ones at the first start. It sets `join` instead, because a node with neither data nor a
+ * cluster id could otherwise form a new cluster.
  */
 function fitSettings(path: string, members: readonly InitialMember[]): string[] {
   const given = (option: string): string | null =>

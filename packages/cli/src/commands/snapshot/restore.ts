@@ -1,3 +1,5 @@
+// `snapshot restore` and `backup restore`. The source is a snapshot file or the location of a continuous backup. The
+// target is a node with a settings file (--config), one member given by flags (--name), or a whole local cluster.
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import type { InitialMember, RestoreOptions, Restored } from "@raftkv/node";
@@ -43,7 +45,7 @@ export interface RestoreArguments extends BackupArguments, ReadPointArguments {
   readonly holdExpiry: boolean;
   readonly control: boolean;
   readonly json: boolean;
-  /** `backup restore` refuses another cluster's data, which `snapshot restore` has always taken. */
+  /** Set by `backup restore`, which refuses an unrelated cluster's data. `snapshot restore` only warns of it. */
   readonly isStrict?: boolean;
 }
 
@@ -70,7 +72,7 @@ export async function restoreBackup(
   const isFile =
     statSync(resolve(context.cwd, unescapeText(argv.location)), { throwIfNoEntry: false })?.isDirectory() ===
     false;
-  // The errors of a location say more than those of a file that is not there.
+  // An argument that is neither a file nor a backup is opened as a location, for its more helpful error.
   if (!isFile && argv.location !== "-" && !isLocation(context, argv.location))
     await withCatalog(context, argv.location, async ({ clusters, node, url }) =>
       node.choose(url, clusters, { cluster: null, point: null }),
@@ -85,7 +87,10 @@ function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArgumen
     throw usageError(`${odd[0]} applies to a local cluster, and cannot be used with ${flag}`);
 }
 
-/** Keeps a node's cluster from being replaced unasked with one that is not its ancestor (B15). */
+/**
+ * Checks that the backup's cluster, `source`, is the one that --cluster names, or else is in `lineage`: the node's own
+ * cluster and those from which it was restored (B15).
+ */
 function approve(context: Context, argv: RestoreArguments, source: string, lineage: readonly string[]): void {
   const asked = unescapeText(argv.cluster ?? "")
     .trim()
@@ -112,7 +117,7 @@ async function restoreNode(context: Context, argv: RestoreArguments, config: str
       restoreWithSettings(context, config, overrides, options, (...ids) => approve(context, argv, ...ids)),
   );
   const others = members.map((member) => member.name).filter((other) => other !== name);
-  tell(context, argv, restored, dataDir, [
+  report(context, argv, restored, dataDir, [
     `restored ${name} in ${dataDir}`,
     others.length === 0
       ? `${name} is its only member. Start it.`
@@ -143,7 +148,7 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
   const restored = await withOptions(context, { ...argv, own: { clusterId: null, peer } }, (options) =>
     run({ ...options, members, targets }),
   );
-  tell(context, argv, restored, path, [
+  report(context, argv, restored, path, [
     `restored ${own} in ${path}`,
     `Do the same for each member (${members.map((member) => member.name).join(", ")}), with ${sameOptions(argv)}. ` +
       "Put --join in place of any --cluster-id; then start them all.",
@@ -180,7 +185,7 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
     }
   });
   const dir = argv.dir === undefined ? "" : ` --dir ${shellWord(unescapeText(argv.dir))}`;
-  tell(context, argv, restored, directory, [
+  report(context, argv, restored, directory, [
     `restored ${counted(wish.nodes ?? 3, "node")} in ${directory}`,
     "These are the nodes of a local cluster. To restore a deployed node instead, give --config with its settings.\n" +
       `Now type: ${context.commandName ?? "raftkv"} cluster start${dir}`,
@@ -244,7 +249,7 @@ function withOptions<T>(
     try {
       return await untilSignalled(async (signal) => {
         const onProgress = (bytes: number, total: number): void => {
-          // A restore that fails removes its files, which would otherwise block the next one.
+          // Throwing makes the restore remove its files, which would otherwise block the next restore.
           signal.throwIfAborted();
           progress.at(bytes, total);
         };
@@ -260,7 +265,7 @@ function withOptions<T>(
   });
 }
 
-function tell(
+function report(
   context: Context,
   argv: RestoreArguments,
   restored: Restored,
@@ -269,7 +274,8 @@ function tell(
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   const { holdExpiry, json } = argv;
-  // A location knows nothing of a cluster that never stored an object there (B9).
+  // The new revision is above all those in the location. But the location knows nothing of a restored cluster that
+  // never stored an object there, so tokens could still repeat (B9).
   const isAboveLocation = argv.bumpRevision === undefined && isLocation(context, argv.file);
   const repeatsTokens = isAboveLocation || bumpOf(argv) === 0;
   const tokens = isAboveLocation

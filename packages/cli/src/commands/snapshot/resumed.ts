@@ -8,7 +8,8 @@ export type AskAgain = (path: string) => Promise<IncomingMessage>;
 
 /**
  * Yields the pieces of a snapshot. If the connection drops, or nothing comes for `timeoutMs`, it asks the node for the
- * rest over a new one. Earlier releases give no id for that. @throws the first error if the save cannot go on.
+ * rest over a new connection. That needs the save's id, which nodes of earlier releases do not send.
+ * @throws the connection's error if the save cannot be resumed.
  */
 export async function* resumed(
   first: IncomingMessage,
@@ -26,7 +27,7 @@ export async function* resumed(
       }
       return;
     } catch (error) {
-      // A connection that has brought nothing is not replaced, or this could go on for ever.
+      // A connection that delivered no bytes is not retried, or this could loop for ever.
       if (typeof id !== "string" || bytes === from) throw error;
       const path = `/v1/snapshot?resume=${encodeURIComponent(id)}&from=${bytes}`;
       const next = await answerTo(() => askAgain(path), timeoutMs);
@@ -45,7 +46,7 @@ async function* inTime(response: IncomingMessage, timeoutMs: number): AsyncGener
   let silence = expectData();
   try {
     for await (const piece of response as AsyncIterable<Buffer>) {
-      // The time that a slow reader takes is not the node's silence.
+      // The timer is off while the consumer handles a piece, so that a slow consumer causes no timeout.
       clearTimeout(silence);
       yield piece;
       silence = expectData();

@@ -52,7 +52,12 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
     return receive(context, response, { address, askAgain, timeoutMs, check, write });
   });
   // Standard output carries nothing but the snapshot.
-  return tell(target.path === "-" ? { ...context, out: context.err } : context, argv, target.path, received);
+  return report(
+    target.path === "-" ? { ...context, out: context.err } : context,
+    argv,
+    target.path,
+    received,
+  );
 }
 
 /** Rejects a snapshot from the wrong cluster. Another cluster may be using the ports of a stopped local cluster. */
@@ -176,16 +181,16 @@ async function receive(
   );
   const parser = new SnapshotFileParser("the received snapshot");
   let bytes = 0;
-  const held: Buffer[] = [];
+  const unwritten: Buffer[] = [];
   try {
     for await (const piece of resumed(response, askAgain, timeoutMs)) {
       parser.push(piece);
       bytes += piece.length;
       progress.at(bytes);
-      held.push(piece);
+      unwritten.push(piece);
       if (parser.about !== null) {
         check(parser);
-        for (const ready of held.splice(0)) await write(ready);
+        for (const ready of unwritten.splice(0)) await write(ready);
       }
     }
     parser.end();
@@ -211,7 +216,7 @@ function failure(error: NodeJS.ErrnoException, address: string): Error {
   );
 }
 
-function tell(
+function report(
   context: Context,
   { json }: SaveArguments,
   path: string,

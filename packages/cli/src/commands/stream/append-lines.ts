@@ -7,7 +7,7 @@ import { counted } from "../../input/numbers.js";
 import type { Ahead } from "./read-ahead.js";
 
 const STALLED_MS = 5_000;
-const LOOK_MS = 250;
+const POLL_MS = 250;
 
 /** Feeds input lines to a stream writer, counts the acknowledged lines, and keeps the first failure. */
 export class LineAppender {
@@ -64,16 +64,16 @@ export class LineAppender {
   reportOutages(): NodeJS.Timeout {
     const { err } = this.#context;
     let before = { records: 0, waiting: 0 };
-    let isTold = false;
+    let hasWarned = false;
     return setInterval(() => {
       const { records, waiting } = this;
       const isStalled = before.waiting > 0 && records === before.records;
-      if (isStalled && !isTold)
+      if (isStalled && !hasWarned)
         err.write(
           `warning: the cluster is unavailable or overloaded; waiting to append ${counted(waiting, "line")}\n`,
         );
-      if (isTold && !isStalled) err.write("the cluster is accepting lines again\n");
-      isTold = isStalled;
+      if (hasWarned && !isStalled) err.write("the cluster is accepting lines again\n");
+      hasWarned = isStalled;
       before = { records, waiting };
     }, STALLED_MS);
   }
@@ -83,10 +83,10 @@ export class LineAppender {
     let [before, stalledMs] = [0, 0];
     return setInterval(() => {
       const isStalled = !isLive() && this.waiting > 0 && this.records === before;
-      stalledMs = isStalled ? stalledMs + LOOK_MS : 0;
+      stalledMs = isStalled ? stalledMs + POLL_MS : 0;
       before = this.records;
       if (stalledMs > timeoutMs) giveUp();
-    }, LOOK_MS);
+    }, POLL_MS);
   }
 
   async #append(lines: readonly Buffer[]): Promise<void> {

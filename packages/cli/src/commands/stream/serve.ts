@@ -26,7 +26,10 @@ const DEFAULT_ADDRESS = "127.0.0.1:4437";
 const BASE_PATH = "/v1/stream/";
 /** The time that requests in progress get when the command is told to stop. It outlasts the election of a leader. */
 const GRACE_MS = 5_000;
-/** A request is lost if the server closes its idle connection at that moment, so clients and balancers must close first. */
+/**
+ * A request is lost if it arrives just as the server closes its idle connection. This timeout is long so that clients
+ * and load balancers close first.
+ */
 const KEEP_ALIVE_MS = 75_000;
 
 /**
