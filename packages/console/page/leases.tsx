@@ -100,13 +100,16 @@ export function Leases({ params }: { params: Params }) {
   );
 }
 
-/** One call looks at a bounded number of leased keys, none of which need belong to a lock. */
+/** Skips empty pages. One call scans a bounded number of leased keys, and may find no lock among them. */
 async function firstLocks(from: number, signal: AbortSignal): Promise<Result<"locks">> {
   const page = await call("locks", { from }, signal);
   return page.locks.length > 0 || page.next === null ? page : firstLocks(page.next, signal);
 }
 
-/** A lock's entries have empty values, whereas a candidate's entry holds the value that it campaigns with. */
+/**
+ * Shows the holder and the waiters of one lock or election. A lock's entries have empty values, whereas a candidate's
+ * entry has the value that it campaigns with.
+ */
 function Line({ isComplete, length, line, name }: Result<"locks">["locks"][number]) {
   return (
     <>

@@ -17,7 +17,7 @@ const CHANGES = {
   },
   promote: { verb: "Promote", effect: "The member then votes, and counts toward the majority." },
 };
-/** These changes need a machine, a data directory or a password, so the page only shows how they begin. */
+/** These changes need a machine, a data directory or a password, so the page only shows their commands. */
 const COMMANDS = [
   ["Add a member", "raftkv member add NAME --peer HOST:PORT"],
   ["Replace one that has lost its data", "raftkv member replace NAME"],

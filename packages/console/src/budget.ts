@@ -2,8 +2,8 @@ import type { ServerResponse } from "node:http";
 import { Refusal } from "./replies.js";
 
 /**
- * Limits the console's share of a node's HTTP requests, so that slow browsers cannot crowd out probes (C7). Strangers
- * have a share of their own, so that they cannot crowd out users either.
+ * Limits the console's share of a node's HTTP requests, so that slow browsers cannot crowd out probes (C7). Strangers,
+ * who have not logged in, have a share of their own, so that they cannot crowd out users either.
  */
 const SHARES = { strangers: 1 / 8, admitted: 3 / 8 };
 const UNREAD_BYTES_MAX = 64 * 1024 * 1024;
@@ -40,7 +40,10 @@ export class CallBudget {
     });
   }
 
-  /** Must be called before a read's reply is sent. @throws {Refusal} OVERLOADED. */
+  /**
+   * Refuses a read while too many bytes of earlier replies are still unsent.
+   * @throws {Refusal} OVERLOADED.
+   */
   checkUnread(): void {
     let bytes = 0;
     for (const { writableLength } of this.#calls.admitted.keys()) bytes += writableLength;
@@ -48,7 +51,9 @@ export class CallBudget {
   }
 }
 
-/** Cuts the oldest call of the sender who has the most, unless that would leave it with fewer than the newcomer. */
+/**
+ * Aborts the oldest call of the sender with the most calls, unless that would leave it with fewer than the newcomer.
+ */
 function makeRoom(calls: Calls, newcomer: string): boolean {
   const bySender = new Map<string, ServerResponse[]>();
   for (const [response, sender] of calls) {

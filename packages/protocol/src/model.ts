@@ -195,11 +195,11 @@ export interface Permission {
   readonly range: KeyRange;
 }
 
-/** The author is the origin of a change. */
+/** Who made a change. */
 export interface Author {
   /**
-   * A client made it, or the cluster did, because a key or lease expired or a stream was trimmed. It is "hidden" if
-   * another user made it and the reader is not root (A10).
+   * "client", or the cluster's own reason: a key or lease expired, or a stream was trimmed. It is "hidden" if another
+   * user made the change and the reader is not root (A10).
    */
   readonly kind: "client" | "expiry" | "leaseExpiry" | "streamUpkeep" | "hidden";
   /** The user, if the client had logged in. */
@@ -221,7 +221,7 @@ export interface HistoryQuery {
   readonly filter?: { readonly by: string | null; readonly isFolded: boolean };
 }
 
-/** An entry holds one revision's changes to the keys of a range. */
+/** One revision's changes to the keys of a range. */
 export interface RevisionSummary {
   readonly revision: number;
   /** It is null, like the author, for a change from before log format 8. */
@@ -245,7 +245,7 @@ export interface HistoryPage {
   readonly next: Uint8Array | null;
 }
 
-/** The place of a time in the history. */
+/** The result of looking up a time in the history. */
 export interface Moment {
   /** The last revision up to the time. If the time is too early, it is the last revision whose time is unknown. */
   readonly revision: number;
@@ -275,7 +275,7 @@ export interface UndoQuery {
 export interface KeyChange {
   readonly key: Uint8Array;
   readonly revision: number;
-  /** With this, it stands for all changes of the key from `revision` to `last`. */
+  /** If set, this entry stands for all changes of the key from `revision` to `last`. */
   readonly last?: number;
 }
 

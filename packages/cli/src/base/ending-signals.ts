@@ -35,9 +35,9 @@ export function endAsFirstProcessBy(signals: readonly NodeJS.Signals[]): void {
  */
 export async function untilSignalled<T>(body: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const ending = new AbortController();
-  const told: { signal: NodeJS.Signals | null } = { signal: null };
+  const firstReceived: { signal: NodeJS.Signals | null } = { signal: null };
   const onSignal = (signal: NodeJS.Signals): void => {
-    told.signal ??= signal;
+    firstReceived.signal ??= signal;
     ending.abort(new Error(`the process received ${signal}`));
   };
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
@@ -47,7 +47,7 @@ export async function untilSignalled<T>(body: (signal: AbortSignal) => Promise<T
   } finally {
     cleaning -= 1;
     for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
-    if (told.signal !== null) endBy(told.signal);
+    if (firstReceived.signal !== null) endBy(firstReceived.signal);
   }
 }
 

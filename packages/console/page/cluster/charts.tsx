@@ -5,7 +5,7 @@ import { Plot, latency } from "./plot.js";
 
 export const KEPT_SECONDS = 600;
 
-/** `columns` are places in a point. A latency has two: the median and the p99. */
+/** `columns` are indices into a point, the tuple of one second's figures. A latency has two: median and p99. */
 const CHARTS = [
   { title: "Writes per second", columns: [1] },
   { title: "Reads per second", columns: [2] },

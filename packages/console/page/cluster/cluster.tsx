@@ -1,3 +1,4 @@
+// The Cluster view: a verdict on the cluster's health, its members, the charts, and the latest events.
 import { call, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
 import { duration, number, size, time } from "../parts/format.js";
@@ -19,13 +20,13 @@ export function Cluster() {
   return <Await of={loaded}>{(state) => <Overview state={isCurrent ? state : outdated(state)} />}</Await>;
 }
 
-/** The last verdict must not stand as the headline of a page that has lost its node. */
+/** Replaces the verdict after a failed poll, so that a stale one is not the page's headline. */
 function outdated(state: State): State {
   const detail = `These figures are from ${time(state.stampMs).slice(11)}.`;
   return { ...state, level: "warn", text: "The state of the cluster is unknown.", detail };
 }
 
-/** The node sends only the points that are new or corrected, and they replace the end of the page's own. */
+/** The node sends only the chart points that are new or corrected. They replace the tail of the previous points. */
 async function load(signal: AbortSignal, previous: State | undefined): Promise<State> {
   const next = await call("cluster", { since: previous?.stampMs ?? 0 }, signal, TIMEOUT_MS);
   const from = next.points[0]?.[0] ?? Infinity;

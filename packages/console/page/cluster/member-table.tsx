@@ -31,7 +31,7 @@ function Row({ member, state }: { member: Member; state: State }) {
   const { client, isWitness, name, role } = member;
   const finding = state.findings.find(({ about }) => about?.name === name);
   const cells = figuresOf(member, state.stampMs);
-  // The role of a member that is down is only its place in the configuration.
+  // A member that is down follows nobody, so it is shown with its role in the configuration.
   const shownRole =
     role === "follower" && member.state === "down" ? "voter" : role === "unstarted" ? "new" : role;
   return (

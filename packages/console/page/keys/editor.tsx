@@ -1,3 +1,4 @@
+// The forms that edit a key's value and create a key. A value is edited as text or as hex.
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { fromHex, fromText, isJson, toHex, toText } from "../parts/bytes.js";
 import { CallError, call, useAction } from "../parts/calls.js";
@@ -64,7 +65,7 @@ function valueOf(draft: Draft): string {
   return value;
 }
 
-/** Returns the draft in its other form, or null if that form cannot hold the same bytes. */
+/** Converts the draft between text and hex. Returns null if the other form cannot represent the same bytes. */
 function toggled(draft: Draft): Draft | null {
   const { isHex, text } = contentOf(draft);
   const bytes = isHex ? fromHex(text) : valueOf(draft);
@@ -73,7 +74,7 @@ function toggled(draft: Draft): Draft | null {
   return other !== null && (!isHex || valueOf(next) === bytes) ? next : null;
 }
 
-/** Returns what the page says about a draft. The checks go through the whole value. */
+/** Checks whether the draft can switch between text and hex, and whether it is JSON. This reads the whole value. */
 function factsOf(draft: Draft): { mayToggle: boolean; isJson: boolean } {
   const { isHex, text } = contentOf(draft);
   // Every text can be shown as bytes.
@@ -81,7 +82,7 @@ function factsOf(draft: Draft): { mayToggle: boolean; isJson: boolean } {
   return { mayToggle: toggled(draft) !== null, isJson: isJson(toText(fromHex(text) ?? "")) };
 }
 
-/** Follows a short draft at once, and a long one when the typing has paused. */
+/** Debounces a draft: returns a short one at once, and a long one only after the typing has paused. */
 function useSettled(draft: Draft): Draft {
   const settled = useRef(draft);
   const [, redraw] = useState(draft);
@@ -145,7 +146,7 @@ interface EditorProps {
   readonly onSaved: () => void;
 }
 
-/** Saves only over a version that the user has seen. After a conflict, the draft stays beside the other's change. */
+/** Saves only over a version that the user has seen. After a conflict, it shows the draft and the other change. */
 export function Editor({ current, draft, name, onSaved, setDraft }: EditorProps) {
   const { error, isBusy, run } = useAction();
   const theirs = current ?? NOTHING;

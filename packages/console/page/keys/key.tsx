@@ -1,3 +1,4 @@
+// The panel of one key: its value, its versions, and the buttons that edit or delete it.
 import { useState } from "preact/hooks";
 import { CallError, call, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
@@ -16,7 +17,9 @@ interface KeyProps {
   readonly name: string;
   /** The revision of the earlier version that is open, or 0. */
   readonly revision: number;
+  /** The route parameters of the key list, which links must preserve. */
   readonly here: Params;
+  /** The link that closes this panel. */
   readonly closed: string;
   readonly onChanged: () => void;
 }
@@ -39,7 +42,7 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
   const entry = loaded.data?.entry ?? null;
   const mayChange = loaded.data?.mayWrite === true && !isReadOnly;
   const [draft, setDraft] = useDraft(name);
-  const [doomed, setDoomed] = useState<Entry | null>(null);
+  const [entryToDelete, setEntryToDelete] = useState<Entry | null>(null);
   const changed = (): void => {
     loaded.reload();
     onChanged();
@@ -59,7 +62,7 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
       {mayChange && entry !== null && draft === null && (
         <>
           <button onClick={() => setDraft({ base: entry, text: null, isHex: null })}>Edit</button>
-          <button onClick={() => setDoomed(entry)}>Delete…</button>
+          <button onClick={() => setEntryToDelete(entry)}>Delete…</button>
         </>
       )}
       <a class="button" href={closed}>
@@ -103,13 +106,13 @@ export function Key({ closed, here, name, onChanged, revision }: KeyProps) {
           onRestore={mayChange ? restore : null}
         />
       )}
-      {doomed !== null && (
+      {entryToDelete !== null && (
         <Confirm
           title="Delete 1 key?"
           verb="Delete"
           isDangerous
-          act={() => remove(doomed)}
-          onClose={() => setDoomed(null)}
+          act={() => remove(entryToDelete)}
+          onClose={() => setEntryToDelete(null)}
         >
           <p class="mono">
             <Text bytes={name} />

@@ -1,3 +1,5 @@
+// The Keys view. It lists the keys and folders under a prefix, beside a panel that the route selects: one key, a new
+// key, the recent deletions, or the revert form.
 import { useState } from "preact/hooks";
 import type { Row } from "../../src/calls/key-lists.js";
 import { fromText, toLossyText } from "../parts/bytes.js";

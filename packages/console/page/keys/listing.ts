@@ -1,3 +1,4 @@
+// Loads the rows of the Keys view. Each call to the node does bounded work, so a page may take several calls.
 import { useEffect, useState } from "preact/hooks";
 import type { Row } from "../../src/calls/key-lists.js";
 import { call, currentTicket, whileMounted } from "../parts/calls.js";
@@ -5,8 +6,8 @@ import type { CallError } from "../parts/calls.js";
 
 /** This many rows fill a large screen. Each row that is a large folder costs the node a seek. */
 const PAGE_ROWS = 30;
-/** The page scans this many keys on its own for one search or one folder's count, and more only when asked. */
-const UNASKED = { searched: 1_000_000, counted: 50_000 };
+/** The most keys that the page scans for one search or one folder's count, unless the user asks for more. */
+const AUTO_SCAN_MAX = { searched: 1_000_000, counted: 50_000 };
 
 export interface Place {
   readonly prefix: string;
@@ -67,10 +68,11 @@ export function useListing(place: Place, round: number) {
                 ? { ...(await call("browse", given, signal)), searched: 0 }
                 : await call("search", given, signal);
             const [rows, searched] = [[...listing.rows, ...step.rows], listing.searched + step.searched];
-            const isDone = step.next === null || rows.length >= PAGE_ROWS || searched >= UNASKED.searched;
+            const isDone =
+              step.next === null || rows.length >= PAGE_ROWS || searched >= AUTO_SCAN_MAX.searched;
             show({ rows, searched, next: step.next, may: step.may, isDone });
           }
-          for (const row of listing.rows) await countOn(row, UNASKED.counted);
+          for (const row of listing.rows) await countOn(row, AUTO_SCAN_MAX.counted);
         } catch (error) {
           fail(error);
         }

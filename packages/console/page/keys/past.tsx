@@ -11,7 +11,7 @@ import { Undo } from "./undo.js";
 
 type Deletion = Result<"deletions">["rows"][number];
 
-const OWN_AUTHORS = {
+const AUTHOR_LABELS = {
   expiry: "expiry",
   leaseExpiry: "a lease's expiry",
   streamUpkeep: "a stream's trim",
@@ -24,7 +24,7 @@ export function Stamp({ of }: { of: Pick<Deletion, "author" | "isTimeApproximate
   const client = [author.client, author.address].filter(Boolean).join(", ") || "an unknown client";
   const who =
     author.kind !== "client"
-      ? OWN_AUTHORS[author.kind]
+      ? AUTHOR_LABELS[author.kind]
       : author.user === null
         ? client
         : `${author.user} (${client})`;

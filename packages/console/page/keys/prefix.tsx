@@ -1,4 +1,4 @@
-// These two questions are about all keys under a prefix. Both go through the keys at one revision, and show progress.
+// The dialogs that delete or export all keys under a prefix. Both scan the keys at one revision, and show progress.
 import { useState } from "preact/hooks";
 import { download, keyWords, toText } from "../parts/bytes.js";
 import { CallError, call, useLoad } from "../parts/calls.js";

@@ -1,3 +1,4 @@
+// The form that reverts a period's changes under a prefix. The node parses the times, and `Undo` does the rest.
 import { useState } from "preact/hooks";
 import { call, useAction } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
@@ -21,7 +22,8 @@ export function Revert({
     run(async () => {
       const period = ({ sinceMs = Date.now(), untilMs = Date.now() }) =>
         call("period", { since, until: until.trim(), sinceZone: zone(sinceMs), untilZone: zone(untilMs) });
-      // The second call has the zones of those times, which differ from today's after a change of daylight saving.
+      // The first call parses the times with today's UTC offset. The second uses the offsets that applied at those
+      // times, which differ if daylight saving has begun or ended since.
       ask({ ...(await period(await period({}))), by: by.trim() });
     }),
   );

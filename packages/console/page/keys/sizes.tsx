@@ -8,7 +8,9 @@ import { Text } from "../parts/text.js";
 const ROWS_MAX = 30;
 const HEADINGS = ["Folder", "Keys|number count", "Live|number narrow", "History|number narrow"];
 
-/** Lists the largest folders under a prefix. Unlike the list of keys, it has the folders that are left only in the history. */
+/**
+ * Lists the largest folders under a prefix. Unlike the key list, it includes folders that exist only in the history.
+ */
 export function Sizes({ prefix }: { prefix: string }) {
   const sizes = useCall("folderSizes", { prefix });
   return (

@@ -1,4 +1,4 @@
-// This question shows what an undo or a revert would do, and then does it.
+// The dialog that previews an undo or a revert, and carries it out once the user confirms.
 import { useState } from "preact/hooks";
 import { CallError, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
@@ -7,6 +7,7 @@ import { Confirm, Problem, Table } from "../parts/notices.js";
 import { Text } from "../parts/text.js";
 
 type Outcome = Omit<Result<"undo">, "keys" | "next">;
+/** Handles one page of keys, starting at `from`. With `writes: 0` it is a dry run. */
 type Page = (at: { from: string; writes: 0 | 1 }, signal: AbortSignal | null) => Promise<Result<"undo">>;
 
 const REASONS: Readonly<Record<Outcome["skipped"][number]["reason"], string>> = {

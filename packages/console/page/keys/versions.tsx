@@ -1,3 +1,4 @@
+// A key's version history, from which the user can open or restore a version, or undo the last change.
 import { useState } from "preact/hooks";
 import { call, useCall, useLoad } from "../parts/calls.js";
 import type { Result } from "../parts/calls.js";
@@ -13,6 +14,7 @@ interface VersionsProps<Current> {
   readonly name: string;
   /** The revision of the current version, or 0 if the key does not exist. */
   readonly newest: number;
+  /** The revision of the version that is open, or 0. */
   readonly chosen: number;
   readonly current: Current | null;
   readonly onUndone: () => void;
@@ -116,7 +118,7 @@ function Earlier<Current extends { value: string }>({
   onRestore,
 }: VersionsProps<Current>) {
   const loaded = useCall("get", { key: name, revision: chosen, known: 0 });
-  // The question keeps the version that it was asked about, so that a later change is not overwritten unseen.
+  // The dialog remembers the version that was current when it opened, so that no later change is overwritten unseen.
   const [question, ask] = useState<{ readonly over: Current | null } | null>(null);
   const value = loaded.data?.entry?.value ?? null;
   const actions = (

@@ -1,3 +1,4 @@
+// The page's calls to its node, and the hooks that load, poll and change data with them.
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { ArgumentsOf, ResultOf } from "../../src/call.js";
 import type { CALLS } from "../../src/calls/calls.js";
@@ -8,7 +9,10 @@ export type Result<Of extends Name> = ResultOf<(typeof CALLS)[Of]>;
 
 const TICKET = "raftkv-ticket";
 const TIMEOUT_MS = 30_000;
-/** A slow call is repeated less often, so that a page adds little to the load of its node. */
+/**
+ * A slow call is polled less often, so that a page adds little to its node's load. The interval grows by `factor` times
+ * the call's duration, and by at most `pauseMsMax`.
+ */
 const PLAIN = { factor: 4, pauseMsMax: 3_000 };
 const COSTLY = { factor: 50, pauseMsMax: 60_000 };
 
@@ -80,7 +84,8 @@ export interface Loaded<Data> {
 
 /**
  * Runs `load` whenever `identity` changes, and again every `everyMs` while the page is visible. `load` gets its own
- * previous result. An `everyMs` of 0 loads only once. `isCostly` says that a slow call is slow because the node works.
+ * previous result. An `everyMs` of 0 loads only once. `isCostly` marks a call whose duration is work for the node, so
+ * that its polling backs off further.
  */
 export function useLoad<Data>(
   identity: unknown,
@@ -156,7 +161,7 @@ export function useAction() {
   return { ...state, run };
 }
 
-/** A hidden page makes no calls. */
+/** Waits for `ms`, and then until the page is visible, so that a hidden page does not poll. */
 async function pause(ms: number): Promise<void> {
   await new Promise((resolve) => setTimeout(resolve, ms));
   if (document.hidden)

@@ -1,3 +1,4 @@
+// The components that all views share: error notices, panels, tables, paging links and the confirmation dialog.
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef } from "preact/hooks";
 import { useAction } from "./calls.js";
@@ -148,7 +149,7 @@ export function Command({ children }: { children: string }) {
 export interface Question {
   readonly title: ComponentChildren;
   readonly children?: ComponentChildren;
-  /** The label of the button that runs `act`, or null while the question is still being prepared. */
+  /** The label of the button that runs `act`, or null while the dialog is still being prepared. */
   readonly verb: string | null;
   readonly isDangerous?: boolean;
   readonly act: () => Promise<unknown>;
@@ -161,9 +162,9 @@ export function Confirm({ act, children, isDangerous = false, onClose, title, ve
   const { error, isBusy, run } = useAction();
   const close = (): void => dialog.current?.close();
   useEffect(() => dialog.current?.showModal(), []);
-  // A change that has been sent cannot be cancelled, so the question stays in its view until it can show the outcome.
+  // A change that has been sent cannot be cancelled, so the dialog stays open until it can show the outcome.
   useEffect(() => {
-    // A question is about the view behind it, so it ends when the browser's Back leaves that view.
+    // Otherwise it closes when the browser's Back leaves the view that it belongs to.
     if (!isBusy) addEventListener("hashchange", close);
     return () => removeEventListener("hashchange", close);
   }, [isBusy]);

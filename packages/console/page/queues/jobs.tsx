@@ -101,7 +101,7 @@ export function OneJob({ id, ...shared }: Shared & { id: string }) {
   const loaded = useCall("job", { ...queue, id }, POLLING);
   const [copied, copy] = useState<Job | null>(null);
   const onChange = (): void => (loaded.reload(), shared.onChange());
-  // The last view of a job that has ended would look like its present state.
+  // Once the job is gone, the data loaded earlier would be mistaken for its present state.
   if (loaded.error?.code === "JOB_NOT_FOUND") return <Empty>{loaded.error.message}</Empty>;
   return (
     <Await of={loaded}>

@@ -1,4 +1,4 @@
-// The questions before a job is added, and before all jobs of a state are changed.
+// The dialogs that add a job, and that change all jobs in one state.
 import { useRef, useState } from "preact/hooks";
 import { fromText } from "../parts/bytes.js";
 import { CallError, call } from "../parts/calls.js";

@@ -18,7 +18,10 @@ export function Queues({ params }: { params: Params }) {
   );
 }
 
-/** A page begins at the key `from` in one namespace, or behind the time stream `after` among the other namespaces. */
+/**
+ * Where a page of the list begins: at the key `from` within `namespace`, or, if `after` is set, among the other
+ * namespaces' queues. Those are found by their time streams, and `after` is such a stream's name.
+ */
 interface Place {
   readonly namespace: string;
   readonly from: string;
@@ -83,7 +86,7 @@ function QueueList({ after, from, namespace }: Place) {
   );
 }
 
-/** Without a chosen namespace, the queues of all namespaces follow those that have none. */
+/** If no namespace is chosen, this lists the queues without a namespace first, and then those of all namespaces. */
 async function queuesAt({ after, from, namespace }: Place, signal: AbortSignal): Promise<QueuePage> {
   const own = after === "" ? await queuesFrom(namespace, from, signal) : { names: [], next: null };
   const queues = own.names.map((name) => ({ namespace, name }));

@@ -3,7 +3,9 @@ import { number } from "../parts/format.js";
 import { Text } from "../parts/text.js";
 
 export const STATES = ["waiting", "active", "delayed", "dead", "done"] as const;
-/** These reads pass the deleted keys of all finished jobs that the history still holds. */
+/**
+ * Queue reads are costly, because they scan past the deleted keys of all finished jobs that are still in the history.
+ */
 export const POLLING = { everyMs: 4_000, isCostly: true };
 
 export type State = (typeof STATES)[number];

@@ -7,7 +7,7 @@ import type { Params } from "../parts/route.js";
 import { Text, Value } from "../parts/text.js";
 import { Consumers } from "./consumers.js";
 
-/** The view follows the stream unless the address has `before`. Opening a record stops it, so that the rows stay. */
+/** Follows the stream live unless the route has `before`. Opening a record sets it, so that the rows stop moving. */
 export function Stream({ name, params }: { name: string; params: Params }) {
   const before = countIn(params["before"]);
   const seq = params["seq"] === undefined ? null : countIn(params["seq"]);

@@ -1,4 +1,5 @@
-// The operation `usage` tells what uses the cluster: which folders take its space, or which clients make its load.
+// The operation `usage` reports which folders take the cluster's space, or which clients cause its load. An "author" is
+// a combination of user, client name and IP address.
 import { ProtocolError } from "../errors.js";
 import { Op } from "../op.js";
 import type { WireReply } from "../reply/reply-encode.js";
@@ -10,7 +11,7 @@ export interface ClientLoad {
   readonly member: string;
   /** Null for a client that has not logged in. */
   readonly user: string | null;
-  /** The name and the IP address are null for "others", the authors for whom the member had no room. */
+  /** The name and the address are null in the entry that sums up the authors for whom the member had no room. */
   readonly name: string | null;
   readonly address: string | null;
   readonly reads: number;
@@ -85,7 +86,7 @@ export function loadBetween(
     const [{ address, name, user }, author] = [load, authorOf(load)];
     const old = earlier.get(load.member + author);
     const sum = { user, name, address, reads: 0, writes: 0, bytesIn: 0, bytesOut: 0, ...sums.get(author) };
-    // A count that has fallen began anew, because the member restarted or had forgotten the author.
+    // A counter that has fallen was reset, because the member restarted or had forgotten the author.
     const base = COUNTS.every((count) => load[count] >= (old?.[count] ?? 0)) ? old : undefined;
     for (const count of COUNTS) sum[count] += load[count] - (base?.[count] ?? 0);
     sums.set(author, sum);

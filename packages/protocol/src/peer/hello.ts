@@ -64,7 +64,9 @@ export interface PeerIdentity {
   readonly auto?: FormingRounds;
   /** The number of voters. Present only if the node is one of them, and has opened its data without finding damage. */
   readonly voters?: number;
-  /** The longest pause between an idle leader's heartbeats that the node accepts. If absent, the usual pace holds. */
+  /**
+   * The longest pause between an idle leader's heartbeats that the node accepts. If absent, the usual interval applies.
+   */
   readonly quietMs?: number;
 }
 

@@ -1,3 +1,6 @@
+// The fast path for encoding a range reply's entries as MessagePack, straight from the buffers that hold them. The
+// tokens are 0x90 | length for an array, 0xc4 to 0xc6 for bytes, 0xcc to 0xce for unsigned integers, and 0xcb for a
+// float 64.
 import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
 import { COLUMNS } from "./key-value-columns.js";

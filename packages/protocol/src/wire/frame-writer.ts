@@ -1,3 +1,5 @@
+// Encodes the protocol's subset of MessagePack (docs/internals/protocol.md) by hand, because a general encoder is two
+// to four times slower and every put and reply passes through here.
 import { WireKeyValues } from "../reply/key-value-columns.js";
 import { writeColumns } from "../reply/write-columns.js";
 import { isByteArray } from "./values.js";
@@ -5,9 +7,6 @@ import { isByteArray } from "./values.js";
 /**
  * The size of a slab, a shared buffer into which small frames are written one after another. Each frame has room in
  * front for the WebSocket header, so that header and frame go out in one write.
- *
- * This file encodes the protocol's subset of MessagePack (docs/internals/protocol.md) by hand, because a general
- * encoder is two to four times slower and every put and reply passes through here.
  */
 const SLAB_BYTES = 64 * 1024;
 /** A frame expected to exceed this size gets its own buffer, because it would often not fit in the rest of a slab. */
