@@ -173,7 +173,7 @@ export function holdsBackup(path: string, { orNothing = false } = {}): boolean {
   }
 }
 
-/** Keeps an earlier cluster from being taken for the last moment, because it may have been given up for a reason. */
+/** Refuses to fall back to an older cluster without --cluster, since that one may have been abandoned on purpose. */
 export function requireLatest({ backup, unfinished }: OpenBackup): void {
   if (unfinished === null) return;
   const advice = `--cluster ${backup.clusterId} takes the one before it`;
