@@ -34,8 +34,8 @@ export function readQueue<Result>(
   const layout = new Layout(name.toString(), namespace.toString());
   const whole = rangeOf({ start: layout.claim, end: endOf(layout.result) });
   return user.read(whole, async ({ isWanted, machine, rights, store }) => {
-    const held = store.hold(store.revision);
-    const { revision } = held;
+    const pinned = store.hold(store.revision);
+    const { revision } = pinned;
     const loggedMs = machine.calendar.originMs + machine.logTimeMs;
     const cutCounts = new Set<string>();
     const get = (key: string): KeyValue<string> | null => {
