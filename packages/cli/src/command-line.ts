@@ -89,27 +89,22 @@ async function buildParser(
   );
 }
 
-/** The boolean flags. `checkFlags` validates their values, because yargs would silently read `--json=yes` as false. */
-const FLAGS = new Set(
-  "json detach embed init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls".split(
-    " ",
-  ),
-);
-
-function checkFlags(args: readonly string[]): void {
+function refusePasswords(args: readonly string[]): void {
   for (const arg of args) {
     const secret = /^--(?:new-)?(?:user-)?password(?==|$)/.exec(arg)?.[0];
     if (secret !== undefined)
       throw usageError(
         `there is no ${secret}, since other processes can read arguments: use --password-file, --new-password-file or the prompt`,
       );
-    // `--listen` is a flag of `elect`, but takes an address in `stream serve`.
-    if (args.includes("stream") && arg.startsWith("--listen=")) continue;
-    const match = /^--([a-z-]+)=(.*)$/s.exec(arg);
-    if (match === null || !FLAGS.has(match[1] ?? "") || match[2] === "true" || match[2] === "false") continue;
-    throw usageError(
-      `--${match[1]} is "${unescapeText(match[2] ?? "")}", but takes no value, or true or false`,
-    );
+  }
+}
+
+/** yargs reads every value of a flag but `true` as false, so `--dry-run=yes` would write. */
+function refuseMisreadFlags(args: readonly string[], parsed: Readonly<Record<string, unknown>>): void {
+  for (const arg of args) {
+    const [, flag = "", name = "", value = ""] = /^(--?([\w-]+))=(.*)$/s.exec(arg) ?? [];
+    if (parsed[name] === false && value !== "true" && !/^(?:false|no?|off|0|)$/i.test(value))
+      throw usageError(`${flag} is "${unescapeText(value)}", but takes no value, or true or false`);
   }
 }
 
@@ -193,6 +188,7 @@ class CommandParsed extends Error implements Chosen {
   override readonly name = "CommandParsed";
   readonly afterDashes: readonly string[];
   action: ((context: Context) => Promise<number>) | null = null;
+  parsed: Readonly<Record<string, unknown>> = {};
   constructor(afterDashes: readonly string[]) {
     super("the command line is understood");
     this.afterDashes = afterDashes;
@@ -200,6 +196,7 @@ class CommandParsed extends Error implements Chosen {
   runs<Arguments>(run: (context: Context, argv: Arguments) => Promise<number>): (argv: Arguments) => void {
     return (argv) => {
       this.action = (context) => run(context, argv);
+      this.parsed = argv as Record<string, unknown>;
       throw this;
     };
   }
@@ -233,7 +230,7 @@ async function choose(given: readonly string[], context: Context): Promise<Actio
   const dashes = typed.includes("--") ? typed.indexOf("--") : typed.length;
   const chosen = new CommandParsed(typed.slice(dashes + 1));
   const escaped = argumentsForParser(typed, dashes);
-  checkFlags(escaped);
+  refusePasswords(escaped);
   let failure: string | null = null;
   let text = "";
   const examples = new Examples();
@@ -247,6 +244,7 @@ async function choose(given: readonly string[], context: Context): Promise<Actio
     if (error !== chosen) throw error;
   }
   if (failure !== null) throw usageError(showKeyOption(explain(failure, text, escaped)));
+  refuseMisreadFlags(escaped, chosen.parsed);
   if (text !== "")
     context.out.write(`${showKeyOption(examples.putInto(groupCommands(text), helpColumns()))}\n`);
   return chosen.action?.bind(null, context) ?? null;

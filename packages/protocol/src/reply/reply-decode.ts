@@ -267,7 +267,7 @@ function toRareReply(requestId: number, fields: readonly unknown[]): Reply {
       tuple(fields, 2, "a reply of two fields");
       return { requestId, op };
     default:
-      throw new ProtocolError(`a reply's operation is ${describe(op)}: 0 to ${Op.undo} are known`);
+      throw new ProtocolError(`a reply's operation is ${describe(op)}, which is unknown`);
   }
 }
 
