@@ -76,7 +76,7 @@ async function runFiles(files, settings, isQuick) {
   const totals = await runPool(batchesOf(files, recordedTimes()), {
     ...settings,
     nodeArgs: engineFlags(),
-    args: ["--forbid-only"],
+    args: ["--forbid-only", ...(isQuick ? [] : ["--require", "./scripts/suite/only-long.mjs"])],
     // Node.js 20 spends 0.1 s reading the extra certificates at each start, and no test needs them.
     env: { ...process.env, NODE_EXTRA_CA_CERTS: "", RAFTKV_TEST_QUICK: isQuick ? "1" : "" },
     say: console.log,
