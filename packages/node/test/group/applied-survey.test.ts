@@ -1,3 +1,5 @@
+// A linearizable read may skip a committed entry that no member has applied yet. To find that out, the reading member
+// runs a survey: it asks the others how far they have applied the log (R29).
 import { expect } from "chai";
 import { decodeDataMessage, encodeSurveyMessage } from "@raftkv/protocol";
 import type { SurveyMessage } from "@raftkv/protocol";
@@ -8,7 +10,7 @@ import { PendingReads } from "../../dist/group/reads/pending-reads.js";
 import { UnappliedEntries } from "../../dist/group/reads/unapplied-entries.js";
 
 const TERM = 3;
-/** Every store stands here, before an entry that takes long. */
+/** Every store has applied the log up to here. The next entry, `COMMITTED`, is slow to apply. */
 const APPLIED = 10;
 const COMMITTED = 11;
 const LEADER = serverId("leader");
@@ -30,7 +32,10 @@ interface Sent {
   readonly bytes: Buffer;
 }
 
-/** The reads of one run of a server, beside a store and a core whose state the test sets. */
+/**
+ * The `PendingReads` of one server process. The test sets its store's position (`applied`) and its Raft status
+ * (`standing`).
+ */
 class Member {
   applied = { index: APPLIED, term: TERM };
   standing = {
@@ -62,7 +67,7 @@ class Member {
     this.reads = new PendingReads({ leaseHolds: () => true, unapplied, survey });
   }
 
-  /** Grants the read that the server makes at its start. */
+  /** Grants the read index that a server requests at startup, which bounds what it applied before a restart. */
   started(readIndex: number): this {
     this.reads.tick(0);
     for (const readId of this.ownReads.splice(0)) this.grant(readId, readIndex);
@@ -74,7 +79,7 @@ class Member {
     this.reads.granted(grant, logIndex(this.applied.index));
   }
 
-  /** A read of everything comes, and waits for the long entry. */
+  /** Starts a read whose read index is the slow entry. It names no key, so only a survey lets it skip that entry. */
   read(grantTerm = TERM): { isGranted: boolean } {
     const read = { isGranted: false };
     this.reads.add({ granted: () => (read.isGranted = true), refused: () => expect.fail("it is refused") });
@@ -82,6 +87,7 @@ class Member {
     return read;
   }
 
+  /** Ticks twice without progress of the store, which makes waiting reads start a survey. */
   standStill(): void {
     this.reads.tick(0);
     this.reads.tick(0);
@@ -94,6 +100,7 @@ class Cluster {
   reader = new Member(READER, this.network).started(1);
   learner = new Member(LEARNER, this.network).started(1);
 
+  /** Delivers messages by one hop, so a survey takes two calls: one for the requests and one for the responses. */
   deliver(messages = this.network.splice(0)): void {
     const members = new Map([
       [LEADER, this.leader],
@@ -106,7 +113,7 @@ class Cluster {
     }
   }
 
-  /** Whether a new read is granted once every question has its answer. */
+  /** Starts a read, delivers all survey messages, and returns whether the read was granted. */
   passes(grantTerm = TERM): boolean {
     const read = this.reader.read(grantTerm);
     this.reader.standStill();
@@ -115,14 +122,14 @@ class Cluster {
   }
 }
 
-describe("a linearizable read behind an entry that no member has applied (R29)", () => {
+describe("AppliedSurvey (R29)", () => {
   let cluster: Cluster;
 
   beforeEach(() => {
     cluster = new Cluster();
   });
 
-  it("goes when the last member with data has said so, and a later one asks without waiting for a tick", () => {
+  it("grants a read once all data members have responded, and surveys for the next read at once", () => {
     const first = cluster.reader.read();
     expect(cluster.network, "nobody is asked while the store may still be moving").to.have.length(0);
     cluster.reader.standStill();
@@ -138,14 +145,14 @@ describe("a linearizable read behind an entry that no member has applied (R29)",
     expect([second.isGranted, cluster.reader.reads.size]).to.deep.equal([true, 0]);
   });
 
-  it("goes at once in a cluster of one", () => {
+  it("grants a read without asking anybody in a single-node cluster", () => {
     const configuration = { ...CONFIGURATION, voters: [READER], learners: [], witnesses: [] };
     Object.assign(cluster.reader.standing, { configuration, leader: READER });
     expect(cluster.passes()).to.equal(true);
   });
 
   for (const name of ["leader", "learner"] as const) {
-    it(`waits, and stops asking, once the ${name} has applied the entry`, () => {
+    it(`keeps a read waiting, and stops asking, once the ${name} has applied the entry`, () => {
       cluster[name].applied = { index: COMMITTED, term: TERM };
       expect(cluster.passes()).to.equal(false);
       cluster.reader.standStill();
@@ -153,7 +160,7 @@ describe("a linearizable read behind an entry that no member has applied (R29)",
     });
   }
 
-  it("does not go by answers that were given before it came", () => {
+  it("does not grant a read on responses that were sent before the read arrived", () => {
     const early = cluster.reader.read();
     cluster.reader.standStill();
     cluster.deliver();
@@ -164,7 +171,7 @@ describe("a linearizable read behind an entry that no member has applied (R29)",
     expect([early.isGranted, late.isGranted]).to.deep.equal([true, false]);
   });
 
-  it("does not go by answers to this server's last run", () => {
+  it("ignores responses to a survey from before this server's restart", () => {
     cluster.reader.read();
     cluster.reader.standStill();
     cluster.deliver();
@@ -176,7 +183,7 @@ describe("a linearizable read behind an entry that no member has applied (R29)",
     expect(read.isGranted).to.equal(false);
   });
 
-  it("asks again when a question is lost, and nobody while a member is out of reach", () => {
+  it("asks nobody while a member is unreachable, and asks again if the requests are lost", () => {
     const read = cluster.reader.read();
     cluster.reader.unreachable.add(LEARNER);
     cluster.reader.standStill();
@@ -190,40 +197,40 @@ describe("a linearizable read behind an entry that no member has applied (R29)",
     expect(read.isGranted).to.equal(true);
   });
 
-  it("waits if a member may have applied the entry before a restart", () => {
+  it("keeps a read waiting if another member may have applied the entry before a restart", () => {
     cluster.learner = new Member(LEARNER, cluster.network);
     expect(cluster.passes(), "before it has a read index").to.equal(false);
     cluster.learner.started(COMMITTED);
     expect(cluster.passes()).to.equal(false);
   });
 
-  it("waits if this server may have applied the entry before a restart", () => {
+  it("keeps a read waiting if this server may have applied the entry before a restart", () => {
     cluster.reader = new Member(READER, cluster.network).started(COMMITTED);
     expect(cluster.passes()).to.equal(false);
   });
 
-  it("waits while the leader has a configuration that may name another member", () => {
+  it("keeps a read waiting while the leader has a newer configuration, which may add a member", () => {
     cluster.leader.standing.configurationIndex = logIndex(COMMITTED + 1);
     expect(cluster.passes()).to.equal(false);
   });
 
-  it("waits for an entry that an earlier leader may have sent to servers that are no members", () => {
+  it("keeps a read waiting until this store has applied an entry of the current term", () => {
     cluster.reader.applied = { index: APPLIED, term: TERM - 1 };
     expect(cluster.passes()).to.equal(false);
   });
 
-  it("waits if a member is in another term, or the read is of one", () => {
+  it("keeps a read waiting if its read index or a response is from another term", () => {
     expect(cluster.passes(TERM - 1)).to.equal(false);
     cluster.leader.standing.currentTerm = term(TERM + 1);
     expect(cluster.passes()).to.equal(false);
   });
 
-  it("waits while the leader is not among those who are asked", () => {
+  it("keeps a read waiting while the leader is not in this server's configuration", () => {
     cluster.reader.standing.leader = serverId("removed");
     expect(cluster.passes()).to.equal(false);
   });
 
-  it("has a server ask for its first read index when it knows a leader, and again only after a refusal", () => {
+  it("requests its first read index once a leader is known, and again only after a rejection", () => {
     const member = new Member(READER, []);
     member.standing.leader = null;
     member.standStill();
@@ -238,7 +245,7 @@ describe("a linearizable read behind an entry that no member has applied (R29)",
     expect(member.ownReads).to.have.length(0);
   });
 
-  it("C6: refuses a message of a survey whose fields are not counts", () => {
+  it("cannot decode a message with a negative round number (C6)", () => {
     const bytes = encodeSurveyMessage({ kind: "surveyRequest", group: groupId(1), round: -1 });
     expect(() => decodeDataMessage(Buffer.from(bytes))).to.throw("the round");
   });

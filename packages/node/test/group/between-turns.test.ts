@@ -1,3 +1,5 @@
+// The Raft core processes a message at once, but the group writes the result to the log only in the next turn of the
+// event loop. These tests run timed work in that gap, while the core and the log disagree.
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
@@ -17,18 +19,19 @@ import { FIRST_GROUP, openGroup } from "../../dist/group/open-group.js";
 import type { OpenedGroup } from "../../dist/group/open-group.js";
 import { Timings } from "../../dist/base/timings.js";
 
+// The member under test, and its two peers. Where the peers lead, OLD does so in term 1 and NEW in term 2.
 const [SELF, OLD, NEW] = [serverId("1".repeat(16)), serverId("2".repeat(16)), serverId("3".repeat(16))];
 const KEY = Buffer.from("key");
-const ANY_KEYS = { lease: 0, wantPrevious: false } as const;
+const PUT_DEFAULTS = { lease: 0, wantPrevious: false } as const;
 const put = (key: string, value = ""): Command => ({
   kind: "put",
   key: Buffer.from(key),
   value: Buffer.from(value),
-  ...ANY_KEYS,
+  ...PUT_DEFAULTS,
 });
 const DELETION: Command = { kind: "delete", range: prefixRange(Buffer.from("k")), wantPrevious: false };
 
-/** One real member with its log and store. The test plays its peers and its clock, so it decides what falls between two turns. */
+/** A real member with its log and store. The test plays its peers and drives its ticks. */
 class Member {
   readonly sent: PeerMessage[] = [];
   readonly #directory = temporaryDirectory();
@@ -96,12 +99,13 @@ class Member {
     rmSync(this.#directory, { recursive: true });
   }
 
-  /** The core steps the message at once, and the log hears of it in the next turn. */
+  /** Delivers a peer's message. The core processes it at once, and the log follows in the next turn. */
   hears(from: typeof SELF, inTerm: number, body: object): void {
     const messages = [{ from, to: SELF, term: term(inTerm), ...body } as PeerMessage];
     this.group.receive({ group: FIRST_GROUP, messages });
   }
 
+  /** Delivers an append that carries these commands. */
   gets(from: typeof SELF, inTerm: number, place: Place, commands: readonly Command[]): void {
     const frames = commands.map((command, at) => {
       const body = Buffer.alloc(encodedSize(command, NO_SESSION));
@@ -118,7 +122,7 @@ class Member {
     this.group.happened({ kind: "snapshotReceived", from: NEW, term: base.term, base });
   }
 
-  /** Lets the parts of the group do their timed work, while no tick of the core falls due. */
+  /** Runs the timed work of the group's parts, without ticking the Raft core. */
   look(nowMs = 0): void {
     this.group.tick(nowMs, 0);
   }
@@ -129,7 +133,7 @@ class Member {
     return this.sent.findLast((message) => message.kind === kind) as Extract<PeerMessage, { kind: Kind }>;
   }
 
-  /** Wins term 1, and has its first entry sent. */
+  /** Wins the election of term 1, and waits until the first append is sent. */
   async leads(): Promise<void> {
     while (this.group.status.role === "follower") this.group.tick(0, 1);
     this.hears(OLD, 1, { kind: "preVoteResponse", granted: true });
@@ -145,7 +149,7 @@ interface Place {
   readonly commitIndex: number;
 }
 
-describe("a tick that falls between a step of the core and its turn", () => {
+describe("Group, between a step of the Raft core and the next turn", () => {
   let member: Member;
   beforeEach(() => {
     member = new Member();
@@ -153,7 +157,8 @@ describe("a tick that falls between a step of the core and its turn", () => {
   afterEach(() => member.close());
 
   /**
-   * Commits "old" at index 1, leaves entries 2 and 3 uncommitted, and starts a get that waits for the new leader's 3.
+   * Commits "old" at index 1, and leaves the old leader's entries 2 and 3 uncommitted. Then starts a get, to which the
+   * new leader gives read index 3. Returns the array that will receive the get's answer.
    */
   async function waitingGet(): Promise<string[]> {
     await member.open();
@@ -174,7 +179,7 @@ describe("a tick that falls between a step of the core and its turn", () => {
     const { bootEpoch, readRound } = await member.sends("readIndexRequest");
     member.hears(NEW, 2, { kind: "readIndexResponse", bootEpoch, readRound, readIndex: 3 });
     await nextTurn();
-    // The second look finds that the store stands still.
+    // The second call finds that the store has made no progress, so reads may now bypass unapplied entries.
     member.look();
     member.look();
     expect(answers).to.deep.equal([]);
@@ -185,7 +190,7 @@ describe("a tick that falls between a step of the core and its turn", () => {
     ["puts its key", [put("other"), put("key", "new")], "new"],
     ["deletes a range with its key", [DELETION, put("other")], ""],
   ] as const) {
-    it(`lets no get pass by overwritten entries, when a new one ${what} (R28)`, async () => {
+    it(`makes a get wait if an entry that overwrites the log ${what} (R28)`, async () => {
       const answers = await waitingGet();
       member.gets(NEW, 2, { prevLogIndex: 1, prevLogTerm: 1, commitIndex: 3 }, commands);
       member.look();
@@ -194,7 +199,7 @@ describe("a tick that falls between a step of the core and its turn", () => {
     });
   }
 
-  it("lets no get pass by entries that a snapshot replaces (R28, R23)", async () => {
+  it("does not let a get bypass entries that a snapshot replaces (R28, R23)", async () => {
     const answers = await waitingGet();
     member.takesSnapshot({
       index: logIndex(3),
@@ -206,38 +211,38 @@ describe("a tick that falls between a step of the core and its turn", () => {
     expect(answers).to.deep.equal(["refused"]);
   });
 
-  /** Has the leader take a change of the members, and returns what its requester is told. */
-  async function changing(expiresAtMs: number): Promise<string[]> {
+  /** Makes the member the leader and starts adding n4. Returns the array that will receive the outcome. */
+  async function startMemberChange(expiresAtMs: number): Promise<string[]> {
     await member.leads();
     const { group } = member;
     const ack = { kind: "appendResponse", success: true, prevLogIndex: 0, hintIndex: 0, hintTerm: 0 };
     member.hears(OLD, 1, { ...ack, matchIndex: 1 });
     await until("its first entry is committed", () => group.status.commitIndex === 1);
-    const told: string[] = [];
+    const outcomes: string[] = [];
     const { lastIndex } = group.status;
     group.members.change(
       { kind: "add", name: "n4", peer: "127.0.0.1:9", witness: false, learnerOnly: true },
-      { expiresAtMs, done: () => told.push("done"), refused: ({ code }) => told.push(code) },
+      { expiresAtMs, done: () => outcomes.push("done"), refused: ({ code }) => outcomes.push(code) },
     );
-    expect(group.status.configurationIndex, `the change, told ${told.join()}`).to.be.above(lastIndex);
-    return told;
+    expect(group.status.configurationIndex, `the change, told ${outcomes.join()}`).to.be.above(lastIndex);
+    return outcomes;
   }
 
-  it("does not call a change of the members undone that the core has appended (C1)", async () => {
+  it("reports OUTCOME_UNKNOWN if a membership change times out just after its append (C1)", async () => {
     await member.open();
-    const told = await changing(100);
+    const outcomes = await startMemberChange(100);
     member.look(100);
-    expect(told).to.deep.equal(["OUTCOME_UNKNOWN"]);
+    expect(outcomes).to.deep.equal(["OUTCOME_UNKNOWN"]);
   });
 
-  it("does not call a change of the members done that a snapshot has replaced (C1, R23)", async () => {
+  it("reports OUTCOME_UNKNOWN if a snapshot replaces a membership change (C1, R23)", async () => {
     await member.open();
     const { configuration } = member.group.status;
-    const told = await changing(Infinity);
+    const outcomes = await startMemberChange(Infinity);
     await nextTurn();
     member.takesSnapshot({ index: logIndex(9), term: term(2), configuration });
     member.group.members.observe();
     member.group.halt();
-    expect(told).to.deep.equal(["OUTCOME_UNKNOWN"]);
+    expect(outcomes).to.deep.equal(["OUTCOME_UNKNOWN"]);
   });
 });

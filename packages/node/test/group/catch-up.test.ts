@@ -1,3 +1,5 @@
+// `CatchUp` queues the leader's appends on a member that lags by more than 20,000 entries, and passes them to its
+// callback at a throttled pace. `holds` returns false if the caller must process the message itself.
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { CatchUp } from "../../dist/group/catch-up.js";
@@ -6,6 +8,7 @@ import { CpuThrottle } from "../../dist/pace/cpu-throttle.js";
 
 type Append = Parameters<ConstructorParameters<typeof CatchUp>[1]>[0];
 
+/** Returns an append from n1 to a member that lags by `commitIndex - prevLogIndex` entries. */
 function append(prevLogIndex: number, commitIndex: number, fields: object = {}): Append {
   return {
     kind: "appendRequest",
@@ -18,12 +21,12 @@ function append(prevLogIndex: number, commitIndex: number, fields: object = {}):
   } as unknown as Append;
 }
 
-describe("Entries for a member that was away", () => {
+describe("CatchUp", () => {
   const logger = createLogger("silent", "n2", () => ({ group: 1, term: 1 }));
-  /** Nobody falls silent, unless a test says so. */
+  /** The timeout is so long that the leader never counts as silent. */
   const pace = { electionTimeoutMs: 60_000 };
 
-  it("are taken one message after the other, in their order, and so is what comes behind them", async () => {
+  it("queues the appends of a lagging member, and passes them on in order", async () => {
     const taken: number[] = [];
     const catchUp = new CatchUp(
       { pace, cpuThrottle: new CpuThrottle(), unapplied: () => 0, logger },
@@ -39,7 +42,7 @@ describe("Entries for a member that was away", () => {
     expect(catchUp.holds(append(100_000, 100_001))).to.equal(false);
   });
 
-  it("wait while what came before them is not applied", async () => {
+  it("passes nothing on while too many entries are unapplied", async () => {
     const taken: number[] = [];
     let unapplied = 100_000;
     let asked = 0;
@@ -57,7 +60,7 @@ describe("Entries for a member that was away", () => {
     await until("all are taken", () => taken.length === 2);
   });
 
-  it("C7: are held once, however often the leader sends them, and no more than a leader has on its way", async () => {
+  it("queues a resent append only once, and at most 16 MiB in total (C7)", async () => {
     const taken: number[] = [];
     const options = { pace, cpuThrottle: new CpuThrottle(), logger, unapplied: () => 0 };
     const catchUp = new CatchUp(options, ({ prevLogIndex }) => taken.push(prevLogIndex));
@@ -69,7 +72,7 @@ describe("Entries for a member that was away", () => {
     expect(catchUp.holds(append(99_999, 100_000))).to.equal(false);
   });
 
-  it("are held however large one is, and behind one without entries in the same place", async () => {
+  it("accepts one oversized append, and does not take entries after an empty append for a resend", async () => {
     const taken: number[] = [];
     const options = { pace, cpuThrottle: new CpuThrottle(), logger, unapplied: () => 0 };
     const catchUp = new CatchUp(options, ({ entries }) => taken.push(entries.length));
@@ -82,7 +85,7 @@ describe("Entries for a member that was away", () => {
     expect(taken.slice(1)).to.deep.equal([0, 10]);
   });
 
-  it("R4: are dropped when another leader sends, or the connection to this one is lost", async () => {
+  it("drops its queue when the leader's connection is lost, or a new leader sends (R4)", async () => {
     const taken: string[] = [];
     let unapplied = 100_000;
     const options = { pace, cpuThrottle: new CpuThrottle(), logger, unapplied: () => unapplied };
@@ -99,7 +102,7 @@ describe("Entries for a member that was away", () => {
     expect(taken).to.deep.equal(["2/2"]);
   });
 
-  it("R4: are dropped when their leader fell silent, though its connection is there", async () => {
+  it("drops its queue when the leader is silent for an election timeout (R4)", async () => {
     const taken: number[] = [];
     let unapplied = 100_000;
     const options = { pace: { electionTimeoutMs: 20 }, cpuThrottle: new CpuThrottle(), logger };
@@ -107,26 +110,27 @@ describe("Entries for a member that was away", () => {
       taken.push(prevLogIndex),
     );
     catchUp.holds(append(1, 100_000));
-    // The same once more is held as long as the first one is, and of another it is no sign of life.
+    // This append probes the queue: `holds` returns true for it until the queue is empty. It comes from n3, so it is no
+    // sign of life from the leader.
     await until("it is dropped", () => (catchUp.holds(append(1, 2, { from: "n3" })) ? null : true));
     unapplied = 0;
     expect(taken).to.deep.equal([]);
   });
 
-  it("come to an end under load: small ones near the end of the log are taken together", async () => {
+  it("empties its queue under load, by passing small appends on in batches", async () => {
     let last = 30_000;
     let taken = 0;
     const options = { pace, cpuThrottle: new CpuThrottle(), logger, unapplied: () => 0 };
     const catchUp = new CatchUp(options, () => (taken += 1));
     catchUp.holds(append(0, last));
-    // As many are on their way as a leader may have, and each turn brings more.
+    // The leader has 256 appends in flight, and keeps sending more.
     const sends = (): boolean => catchUp.holds(append(last, (last += 1)));
     for (let i = 0; i < 256; i++) sends();
     await until("one passes by", () => Array.from({ length: 20 }, sends).includes(false));
     expect(taken).to.be.above(256);
   });
 
-  it("C6: that are not what they claim to be are dropped, with all behind them", async () => {
+  it("drops a malformed append together with the rest of the queue (C6)", async () => {
     let tries = 0;
     const catchUp = new CatchUp({ pace, cpuThrottle: new CpuThrottle(), unapplied: () => 0, logger }, () => {
       tries += 1;

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { ClientActivity } from "../../dist/group/client-activity.js";
 
-describe("The activity of clients", () => {
+describe("ClientActivity", () => {
   let [appliedIndex, nowMs] = [0, 0];
   let activity: ClientActivity;
   beforeEach(() => {
@@ -9,7 +9,7 @@ describe("The activity of clients", () => {
     activity = new ClientActivity({ appliedIndex: () => appliedIndex, nowMs: () => nowMs });
   });
 
-  /** Lets three seconds pass with a read at the given interval, and returns whether the last second was quiet. */
+  /** Reads at the given interval for three seconds. Returns the distinct results of `isQuiet` in the last second. */
   function quietWithReadsEvery(intervalMs: number): boolean[] {
     const answers = new Set<boolean>();
     for (const endMs = nowMs + 3_000; nowMs < endMs; nowMs += intervalMs) {
@@ -20,7 +20,7 @@ describe("The activity of clients", () => {
     return [...answers];
   }
 
-  it("lasts for a second after a write", () => {
+  it("becomes quiet one second after a write", () => {
     expect(activity.isQuiet()).to.equal(true);
     appliedIndex += 1;
     activity.tick(nowMs);
@@ -30,14 +30,14 @@ describe("The activity of clients", () => {
     expect(activity.isQuiet()).to.equal(true);
   });
 
-  it("includes a single long read, and never ends in an embedded node", () => {
+  it("is not quiet after a single long read, and never in an embedded node", () => {
     activity.noteLongRead();
     expect(activity.isQuiet()).to.equal(false);
     const embedded = new ClientActivity({ appliedIndex: () => 0, nowMs: () => 5_000, isEmbedded: true });
     expect(embedded.isQuiet()).to.equal(false);
   });
 
-  it("includes steady reads, but not the few of health probes", () => {
+  it("counts 20 reads a second as activity, but not 5, which may be health probes", () => {
     expect(quietWithReadsEvery(200)).to.deep.equal([true]);
     expect(quietWithReadsEvery(50)).to.deep.equal([false]);
     expect(quietWithReadsEvery(200)).to.deep.equal([true]);

@@ -6,8 +6,8 @@ import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
 import { proposalOf, told } from "../support/proposals.js";
 import { groupOver } from "./group-over.js";
 
-describe("the core's clock (R8, R19)", () => {
-  it("is told with every step, in whole microseconds above 0", async () => {
+describe("Group's clock for the Raft core (R8, R19)", () => {
+  it("passes a positive, non-decreasing time in whole microseconds with every step", async () => {
     const steps: [RaftEvent<LogProposal>["kind"], number | undefined][] = [];
     const group = groupOver({
       step: ({ kind }: RaftEvent<LogProposal>, nowMicros?: number) => steps.push([kind, nowMicros]),

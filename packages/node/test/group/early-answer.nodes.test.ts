@@ -9,7 +9,10 @@ import { expect } from "chai";
 import { nodeFileSystem } from "raft-ts";
 import { WaitingNode } from "../support/waiting-node.js";
 
-/** From when a node listens it cannot read its log, and so not open its group, until `opens` resolves. */
+/**
+ * Returns parts with which a node listens and dials its peers, but cannot open its group until `opens` resolves. They
+ * block its reads of the log.
+ */
 function partsThatOpen(opens: Promise<void>): NodeParts {
   let listens = false;
   return {
@@ -20,7 +23,7 @@ function partsThatOpen(opens: Promise<void>): NodeParts {
         return nodeFileSystem.open(path, access);
       },
     },
-    // Asked for the first time between the recovery of the log and the opening of the group.
+    // The node first calls `statfs` after it has recovered the log, and before it opens the group.
     statfs: (path) => {
       listens = true;
       return statfs(path);
@@ -28,7 +31,7 @@ function partsThatOpen(opens: Promise<void>): NodeParts {
   };
 }
 
-describe("a node that was added, and answers before the leader has opened its log (R25)", () => {
+describe("adding a member (R25)", () => {
   let nodes: LocalNodes;
   let n2: WaitingNode | null = null;
   let open: () => void = () => undefined;
@@ -42,13 +45,13 @@ describe("a node that was added, and answers before the leader has opened its lo
     n2?.close();
   });
 
-  it("is taken in all the same: nobody greets it a second time", async () => {
+  it("records the new server's id even if its only handshake came before the leader's group opened", async () => {
     const [port = 0] = await freePorts(1);
     await nodes.launch("n1");
     const client = await nodes.connect();
     await client.members.add("n2", { peer: `127.0.0.1:${port}` });
     await client.close();
-    // No checkpoint is made: the next start has to read the log.
+    // A kill leaves no checkpoint, so the next start has to read the log.
     await nodes.kill("n1");
 
     const node = await WaitingNode.listen("n2", port);

@@ -10,10 +10,11 @@ import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
 
-describe("a log whose sync failed (W1)", () => {
+describe("a node whose log fails to sync (W1)", () => {
   let nodes: LocalNodes;
   const disks = new Map<string, FailingDisk>();
 
+  /** Starts a cluster on disks that the test can break, and returns the leader's name. */
   async function start(count: number, settings: Record<string, string> = {}): Promise<string> {
     nodes = await planCluster({ disk: true, nodes: count, settings });
     for (const { name } of nodes.options) {
@@ -33,17 +34,18 @@ describe("a log whose sync failed (W1)", () => {
     });
   }
 
+  /** Resolves with the error that ends the node. */
   const endOf = (name: string): Promise<unknown> =>
     Promise.resolve(nodes.running.get(name)?.ended).then(
       () => null,
       (error: unknown) => error,
     );
 
-  it("ends the leader with status 74, reads refused, and another leads on with all that was acknowledged", async () => {
+  it("exits with 74 and refuses requests, and the next leader has the acknowledged writes", async () => {
     const leader = await start(3, { walSealAfterMs: "60000" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
     await client.ask([putRequest(1, 0, KEY, Buffer.from("kept"))]);
-    // That was answered by the followers' syncs, perhaps before this node's own (§10.2.1).
+    // The followers' syncs may have committed that put before the leader's own sync finished (§10.2.1).
     await until(
       "its log is at rest",
       async () => (await metricOf(nodes.endpoint(leader), "raftkv_wal_queued_appends")) === 0,
@@ -75,12 +77,12 @@ describe("a log whose sync failed (W1)", () => {
     client.close();
   });
 
-  it("ends the node also when nobody waits for the batch that failed, as with the one that seals (W3)", async () => {
+  it("exits even if no request waits for the failed write, as with the seal of an idle log (W3)", async () => {
     const leader = await start(1, { walSealAfterMs: "300" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
     const disk = disks.get(leader) as FailingDisk;
     const value = Buffer.from("the last that is synced");
-    // The disk breaks at the first write behind the put's sync. By the time of the answer, the log may be sealed already.
+    // Break the disk at the first write after the put's sync. Waiting for the put's reply could miss the seal.
     let syncedBefore = Infinity;
     disk.onWrite = (buffers) => {
       if (disk.synced > syncedBefore) breakDisk(leader);

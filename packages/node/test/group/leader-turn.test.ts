@@ -6,19 +6,20 @@ import { ROOM } from "../../dist/base/room.js";
 import { carryOut } from "../../dist/group/carry-out.js";
 import { LeaderDuties } from "../../dist/group/leader-duties.js";
 
-describe("the entries that a leader appends in one turn (C1)", () => {
-  it("tell a membership change and a new term their own index, not a neighbour's", () => {
-    const told: string[] = [];
-    const idle = new Proxy({}, { get: () => () => () => {} });
+describe("carryOut (C1)", () => {
+  it("reports the right indexes for a no-op and a membership change that share a Ready with commands", () => {
+    const reported: string[] = [];
+    // This stands in for the other parts. Each of its methods returns a function that does nothing.
+    const stub = new Proxy({}, { get: () => () => () => {} });
     const parts = {
-      members: { appended: (index: number) => told.push(`change ${index}`) },
-      duties: { began: (index: number) => told.push(`term ${index}`), stampMs: () => 0 },
+      members: { appended: (index: number) => reported.push(`change ${index}`) },
+      duties: { began: (index: number) => reported.push(`term ${index}`), stampMs: () => 0 },
       data: null,
-      bodies: idle,
-      writes: idle,
-      snapshotTasks: idle,
-      logWrites: idle,
-      outgoing: idle,
+      bodies: stub,
+      writes: stub,
+      snapshotTasks: stub,
+      logWrites: stub,
+      outgoing: stub,
     };
     const appended = ["noop", "commands", "configuration", "commands"].map((kind, at) => ({
       kind,
@@ -33,12 +34,15 @@ describe("the entries that a leader appends in one turn (C1)", () => {
       refused: [],
       appended,
     };
-    carryOut(ready as never, parts as never, idle as never);
-    expect(told).to.deep.equal(["term 1", "change 3"]);
+    carryOut(ready as never, parts as never, stub as never);
+    expect(reported).to.deep.equal(["term 1", "change 3"]);
   });
 });
 
-/** Returns the duties of a leader that has caught up, and has no work apart from its settings and expired keys. */
+/**
+ * Returns the duties of a leader that has caught up, and has no work apart from its settings and expired keys.
+ * `inForce` has the replicated settings, and `own` has those with which this node was started.
+ */
 function elected(inForce: Partial<Settings>, own: Partial<Settings>): LeaderDuties {
   const machine = {
     settings: inForce,
@@ -65,8 +69,8 @@ function elected(inForce: Partial<Settings>, own: Partial<Settings>): LeaderDuti
   return duties;
 }
 
-describe("a leader's look for expired keys (F9)", () => {
-  it("begins with the log format that has them", () => {
+describe("LeaderDuties: key expiry (F9)", () => {
+  it("scans for expired keys only from STREAMS_FORMAT on", () => {
     const scans = (logFormat: number): boolean => {
       const duties = elected({ logFormat }, {});
       duties.next();
@@ -76,18 +80,18 @@ describe("a leader's look for expired keys (F9)", () => {
   });
 });
 
-describe("a leader's own settings (F1)", () => {
+describe("LeaderDuties: settings (F1)", () => {
   const inForce = { ...DEFAULT_SETTINGS, logFormat: STREAMS_FORMAT, streamsMax: 5 };
   const { logFormat: _, ...older } = DEFAULT_SETTINGS;
   const proposed = (own: Partial<Settings>) => elected(inForce, own).next()?.command ?? null;
 
-  it("are proposed if they differ from those in force", () => {
+  it("proposes the leader's settings only if they differ from the replicated ones", () => {
     const settings = { ...older, streamsMax: 6 };
     expect(proposed(settings)).to.deep.equal({ kind: "settingsChange", settings });
     expect(proposed({ ...older, streamsMax: 5 })).to.equal(null);
   });
 
-  it("leave the limit on streams alone if they have none", () => {
+  it("leaves streamsMax alone if the leader's settings do not include it", () => {
     expect(proposed(older)).to.equal(null);
   });
 });

@@ -10,20 +10,20 @@ import { exitCodeOf } from "../../dist/base/errors.js";
 import { formatOfAll } from "../../dist/group/log-format.js";
 import { RawClient } from "../support/raw-client.js";
 
-/** A version that knows nothing of formats: it understands the first. */
+/** These parts make a node act as an old version, which supports only log format 1. */
 const OLDER = { logFormat: 1 };
 
-describe("the format of the log (upgrades of one node after the other)", () => {
-  it("is understood by all when each member says so, and nobody comes or goes", () => {
+describe("log formats in a rolling upgrade", () => {
+  it("formatOfAll returns the lowest format, or null if one is unknown or the members are changing", () => {
     const [a, b, c] = [serverId("a"), serverId("b"), serverId("c")];
     const configuration = { voters: [a], outgoing: [b], learners: [c], witnesses: [], autoLeave: false };
-    const standing = {
+    const raftState = {
       configuration: { ...configuration, lease: null },
       configurationIndex: logIndex(4),
       commitIndex: logIndex(4),
     };
     const formats = new Map([a, b, c].map((server) => [server, 5]));
-    const found = (): number | null => formatOfAll(standing, (server) => formats.get(server) ?? null);
+    const found = (): number | null => formatOfAll(raftState, (server) => formats.get(server) ?? null);
     expect(found()).to.equal(5);
     for (const server of [a, b, c]) {
       formats.set(server, 3);
@@ -32,10 +32,10 @@ describe("the format of the log (upgrades of one node after the other)", () => {
       expect(found(), `${server} has not said`).to.equal(null);
       formats.set(server, 5);
     }
-    expect(formatOfAll({ ...standing, configurationIndex: logIndex(5) }, () => 5)).to.equal(null);
+    expect(formatOfAll({ ...raftState, configurationIndex: logIndex(5) }, () => 5)).to.equal(null);
   });
 
-  describe("in a cluster", () => {
+  describe("a node that meets a newer format", () => {
     let nodes: LocalNodes;
 
     async function put(count: number): Promise<void> {
@@ -76,7 +76,7 @@ describe("the format of the log (upgrades of one node after the other)", () => {
       expect(exitCodeOf(failure)).to.equal(2);
     }
 
-    /** A command at the end of the log of a node that does not run. */
+    /** Appends an entry with these command bytes to the log of a stopped node. */
     async function appendTo(name: string, command: readonly number[]): Promise<void> {
       const log = await LogWriter.open({ dir: join(nodes.option(name).dataDir, "wal") });
       const last = (log.shapes(groupId(1))?.to ?? 1) - 1;
@@ -95,24 +95,24 @@ describe("the format of the log (upgrades of one node after the other)", () => {
       await log.close();
     }
 
-    it("is found newer than what a node understands when that opens its log, before it takes part", async () => {
+    it("exits with NEWER_FORMAT at startup if its log or its checkpoint has that format", async () => {
       nodes = await planCluster({ nodes: 1 });
       await nodes.launch("n1");
       await formatIs(["n1"], LOG_FORMAT);
-      // No checkpoint was made: it stands in the log alone.
+      // A kill leaves no checkpoint, so only the log has the newer format.
       await nodes.kill("n1");
       nodes.parts.set("n1", OLDER);
       expectNewer(await failureOf("n1"), LOG_FORMAT, 1);
       nodes.parts.delete("n1");
       await nodes.start("n1");
       await put(1);
-      // From here on it stands in the checkpoint.
+      // A clean stop takes a checkpoint, which then has the newer format.
       await nodes.stop("n1");
       nodes.parts.set("n1", OLDER);
       expectNewer(await failureOf("n1"), LOG_FORMAT, 1);
     });
 
-    it("is found to be of a version that is yet to come by its first byte, also with nobody there to commit it", async () => {
+    it("exits with NEWER_FORMAT for an uncommitted entry whose first byte names that format", async () => {
       nodes = await startCluster({ nodes: 2 });
       await put(1);
       await nodes.stop("n1");
@@ -121,7 +121,7 @@ describe("the format of the log (upgrades of one node after the other)", () => {
       expectNewer(await failureOf("n1"), LOG_FORMAT + 1, LOG_FORMAT);
     });
 
-    it("is what ends a node that is sent what it does not understand, not the store that met it", async () => {
+    it("exits with NEWER_FORMAT, not a store failure, if the leader sends it such an entry", async () => {
       nodes = await planCluster({ nodes: 2 });
       for (const name of ["n1", "n2"]) nodes.parts.set(name, OLDER);
       await nodes.start();

@@ -18,7 +18,7 @@ const checksOf = (cluster: SimulatedCluster, name: string) =>
   cluster.metric(name, "raftkv_hash_checks_total");
 
 describe("the format of the log while members are upgraded one by one", () => {
-  it("is raised only once the last member was upgraded; what older ones do not know is not proposed before", () =>
+  it("is raised only after the last upgrade, and hash checks wait for it", () =>
     simulate({ settings, partsOf: { n2: { logFormat: 1 } } }, async (cluster) => {
       expect(await formatsLater(cluster)).to.deep.equal([1, 1, 1]);
       expect(await checksOf(cluster, "n1")).to.equal(0);
@@ -35,7 +35,7 @@ describe("the format of the log while members are upgraded one by one", () => {
       expect(await checksOf(cluster, "n3")).to.be.above(0);
     }));
 
-  it("that older members understand has replicas compared as a whole, and not part by part", () =>
+  it("allows hash checks at format 4, where each check covers the whole store", () =>
     simulate({ settings, partsOf: { n2: { logFormat: 4 } } }, async (cluster) => {
       expect(await formatsLater(cluster)).to.deep.equal([4, 4, 4]);
       for (const name of cluster.names) expect(await checksOf(cluster, name), name).to.be.above(1);

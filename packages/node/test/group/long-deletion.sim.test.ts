@@ -22,8 +22,11 @@ const RANGE = rangeRequest(1, 0, { ...SELECTION, linearizable: true, revision: 0
 const TXN = txnRequest(1, 0, { compares: [], then: [{ kind: "get", ...SELECTION }], else: [] });
 const STREAM = streamInfoRequest(1, 0, Buffer.from("events"), true);
 
-/** Stops the node's next deletion when its changes are written but not yet visible, until its release is called. */
-function holdDeletion(service: Service, releases: Map<string, () => void>): void {
+/**
+ * Pauses the node's next deletion when its changes are written but not yet visible. At that moment, the function that
+ * resumes it is added to `releases`.
+ */
+function pauseDeletion(service: Service, releases: Map<string, () => void>): void {
   const store = service.data()?.store ?? expect.fail("the node has no store");
   const writeAhead = store.writeAhead.bind(store);
   store.writeAhead = async (batch, changes) => {
@@ -33,7 +36,7 @@ function holdDeletion(service: Service, releases: Map<string, () => void>): void
 }
 
 describe("linearizable reads during a long deletion, on three nodes (R28, R29)", () => {
-  it("all pass it while no node has finished; then only the get of another key does", () =>
+  it("all bypass the deletion until one node has applied it, and then only gets of other keys do", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const [follower = ""] = cluster.others(leader);
       const version = (name: string, key: string) =>
@@ -43,16 +46,17 @@ describe("linearizable reads during a long deletion, on three nodes (R28, R29)",
       const release = (name: string) => cluster.inNode(name, () => releases.get(name)?.());
       for (const key of ["kept", "old/1", "old/2"])
         await asProtocol(cluster, leader, (connection) => write(connection, put(key)));
-      // Each node then has a read index from before the deletion, however late its own came.
+      // These reads give each node its first read index before the deletion, which a survey needs (R29).
       for (const name of cluster.names) await version(name, "kept");
       const { revision } = await cluster.settled();
       for (const name of cluster.names)
-        await cluster.inNode(name, (_node, service) => holdDeletion(service, releases));
+        await cluster.inNode(name, (_node, service) => pauseDeletion(service, releases));
       const deletion = asProtocol(cluster, leader, (connection) =>
         write(connection, { kind: "delete", range: OLD, wantPrevious: false }),
       );
       await until("all nodes apply the deletion", () => releases.size === 3);
 
+      // No node has finished the deletion, so every kind of read is served from the state before it.
       for (const name of [leader, follower]) {
         expect(await ask(cluster, name, RANGE)).to.include({ op: Op.range, revision, count: 2 });
         expect(await ask(cluster, name, TXN)).to.nested.include({ revision, "results[0].count": 2 });
@@ -60,6 +64,7 @@ describe("linearizable reads during a long deletion, on three nodes (R28, R29)",
         expect(await version(name, "old/1"), "by another protocol").to.equal(1);
       }
 
+      // The leader finishes and answers. The follower may no longer show the deleted keys.
       await release(leader);
       expect(await deletion).to.include({ deleted: 2, revision: revision + 1 });
       const [range, deleted] = [ask(cluster, follower, RANGE), get("old/1")];

@@ -1,3 +1,5 @@
+// A linearizable read may bypass committed entries that are not applied yet, if they cannot change its result (R28).
+// Each test starts all the reads in `SUBJECTS`, and checks which of them have to wait.
 import { expect } from "chai";
 import { NO_SESSION, encodeInto, encodedSize, rangeOfKey } from "@raftkv/fsm";
 import type { Command, Op as TxnOp } from "@raftkv/fsm";
@@ -9,6 +11,7 @@ import type { ReadSubject } from "../../dist/group/reads/unapplied-entries.js";
 
 const APPLIED = 10;
 const REVISION = 7;
+/** The two keys that have a lease, and their lease ids. */
 const LEASES: Readonly<Record<string, number>> = { "lease 3": 3, "lease 4": 4 };
 
 const bytes = (text: string): Buffer => Buffer.from(text);
@@ -21,6 +24,7 @@ const put = (key: string): TxnOp & Command => ({
 });
 const DELETION: Command = { kind: "delete", range: prefixRange(bytes("old/")), wantPrevious: false };
 
+/** The reads, by name. The first seven are gets of the key of that name. Revision 0 means the latest. */
 const SUBJECTS: Readonly<Record<string, ReadSubject | null>> = {
   ...Object.fromEntries(
     ["a", "b", "old/", "old/1", "old0", "lease 3", "lease 4"].map((key) => [
@@ -34,11 +38,14 @@ const SUBJECTS: Readonly<Record<string, ReadSubject | null>> = {
   "next revision": { revision: REVISION + 1 },
   other: null,
 };
-/** These wait for any entry. */
-const ALWAYS = ["latest range", "next revision", "other"];
+/** These reads never bypass an entry. */
+const ALWAYS_WAITING = ["latest range", "next revision", "other"];
 
-/** Reads beside a store that stands still before `commands`. */
-function standing(commands: readonly Command[]) {
+/**
+ * Builds `PendingReads` over a store that has yet to apply `commands`. Reads may bypass them after `tickTwice`, which
+ * shows that the store is making no progress.
+ */
+function stalledBefore(commands: readonly Command[]) {
   const frames = commands.map((command, at) => {
     const body = Buffer.alloc(encodedSize(command, NO_SESSION));
     encodeInto(command, NO_SESSION, 0, body, 0);
@@ -66,7 +73,7 @@ function standing(commands: readonly Command[]) {
     cached: (from, to) => frames.filter(({ index }) => index >= from && index < to),
   });
   const reads = new PendingReads({ leaseHolds: () => true, unapplied });
-  /** Asks for all subjects, and returns the names of those that wait. Each goes from there when it is granted. */
+  /** Starts all reads with this read index. Returns their names in a set, from which each is removed when granted. */
   const ask = (index = lastIndex): Set<string> => {
     const waiting = new Set(Object.keys(SUBJECTS));
     for (const [name, subject] of Object.entries(SUBJECTS)) {
@@ -87,25 +94,26 @@ function standing(commands: readonly Command[]) {
   return { ask, reads, state, tickTwice };
 }
 
+/** Returns the reads that wait for `commands`, apart from those that always wait. */
 function waitingBehind(...commands: Command[]): string[] {
-  const { ask, tickTwice } = standing(commands);
+  const { ask, tickTwice } = stalledBefore(commands);
   const waiting = ask();
   tickTwice();
-  return [...waiting].filter((name) => !ALWAYS.includes(name));
+  return [...waiting].filter((name) => !ALWAYS_WAITING.includes(name));
 }
 
 describe("a linearizable read behind entries that are not applied yet (R28)", () => {
-  it("waits for a deletion only if it reads a key in its range, or tells the latest revision", () => {
-    const { ask, reads, tickTwice } = standing([DELETION]);
+  it("waits for a deletion only if it gets a key in the range, or depends on the latest revision", () => {
+    const { ask, reads, tickTwice } = stalledBefore([DELETION]);
     const waiting = ask();
     tickTwice();
-    expect([...waiting]).to.have.members(["old/", "old/1", ...ALWAYS]);
+    expect([...waiting]).to.have.members(["old/", "old/1", ...ALWAYS_WAITING]);
     expect([...ask()], "later ones need no tick").to.have.members([...waiting]);
     reads.applied(logIndex(APPLIED + 1));
     expect([waiting.size, reads.size]).to.deep.equal([0, 0]);
   });
 
-  it("waits for what stands behind the deletion, in any branch of a transaction", () => {
+  it("waits if any of the entries writes its key, in any branch of a transaction", () => {
     expect(waitingBehind(DELETION, put("a"))).to.have.members(["old/", "old/1", "a"]);
     const deletion = { kind: "delete", range: rangeOfKey(bytes("b")), wantPrevious: false } as const;
     const nested = { kind: "txn", compares: [], then: [], else: [deletion] } as const;
@@ -115,7 +123,7 @@ describe("a linearizable read behind entries that are not applied yet (R28)", ()
     ]);
   });
 
-  it("waits for the end of a lease only if its key may go with it", () => {
+  it("waits for a lease's revocation or expiry only if that may delete its key", () => {
     expect(waitingBehind({ kind: "leaseRevoke", lease: 3 })).to.have.members(["lease 3"]);
     expect(waitingBehind({ kind: "clock" })).to.have.members(["lease 3", "lease 4"]);
     expect(
@@ -123,16 +131,16 @@ describe("a linearizable read behind entries that are not applied yet (R28)", ()
     ).to.deep.equal([]);
   });
 
-  it("waits for a compaction if it reads the past, and for any command whose effects are not followed", () => {
+  it("waits for a compaction if it reads a past revision, and always for an untracked command", () => {
     expect(waitingBehind({ kind: "compact", revision: 1 })).to.have.members(["past range", "past old/1"]);
-    const all = Object.keys(SUBJECTS).filter((name) => !ALWAYS.includes(name));
+    const all = Object.keys(SUBJECTS).filter((name) => !ALWAYS_WAITING.includes(name));
     expect(
       waitingBehind({ kind: "settingsChange", settings: { answerBytesMax: 1_000_000 } }),
     ).to.have.members(all);
   });
 
-  it("waits on a follower until that knows its entries to be the committed ones", () => {
-    const { ask, state, tickTwice } = standing([DELETION, put("a")]);
+  it("waits on a follower until the commit index has reached its read index", () => {
+    const { ask, state, tickTwice } = stalledBefore([DELETION, put("a")]);
     state.commitIndex -= 1;
     const waiting = ask();
     tickTwice();
@@ -142,8 +150,8 @@ describe("a linearizable read behind entries that are not applied yet (R28)", ()
     expect(waiting).not.to.include("b");
   });
 
-  it("of any kind goes once the store has its index, though the applier's batch goes on", () => {
-    const { ask, state, tickTwice } = standing([put("a"), DELETION]);
+  it("is granted once the store has reached its read index, even in the middle of a batch", () => {
+    const { ask, state, tickTwice } = stalledBefore([put("a"), DELETION]);
     const waiting = ask(APPLIED + 1);
     tickTwice();
     expect(waiting).to.include("a");

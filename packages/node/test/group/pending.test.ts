@@ -8,6 +8,7 @@ import { PendingWrites } from "../../dist/group/writes/pending-writes.js";
 import { notLeader } from "../../dist/base/refusals.js";
 import { proposalOf, told as toldOf } from "../support/proposals.js";
 
+/** Returns a factory of proposals, and the list of their outcomes, such as "1 applied" for request 1. */
 function told() {
   const { answers, origin } = toldOf();
   const proposal = (requestId: number, expiresAtMs = 1_000): ClientProposal =>
@@ -17,7 +18,7 @@ function told() {
 
 const RESULT = { kind: "put", revision: 9, previous: null } as const;
 
-describe("writes that wait (C1)", () => {
+describe("PendingWrites (C1)", () => {
   const appended = (firstIndex: number, inTerm: number, proposals: ClientProposal[]) =>
     ({
       firstIndex: logIndex(firstIndex),
@@ -27,7 +28,7 @@ describe("writes that wait (C1)", () => {
       configuration: null,
     }) as const;
 
-  it("are answered when their entry is applied, each once", () => {
+  it("answers a write once, when its entry is applied", () => {
     const { answers, proposal } = told();
     const writes = new PendingWrites();
     writes.add(appended(5, 2, [proposal(1), proposal(2)]));
@@ -38,7 +39,7 @@ describe("writes that wait (C1)", () => {
     expect(writes.size).to.equal(1);
   });
 
-  it("never happened once an entry of another term is applied in their place", () => {
+  it("reports a write as lost when an entry of another term is applied at its index", () => {
     const { answers, proposal } = told();
     const writes = new PendingWrites();
     writes.add(appended(5, 2, [proposal(1)]));
@@ -46,7 +47,7 @@ describe("writes that wait (C1)", () => {
     expect(answers).to.deep.equal(["1 UNAVAILABLE"]);
   });
 
-  it("are unknown, not lost, when this server appends in their place again: another may yet commit them", () => {
+  it("reports OUTCOME_UNKNOWN if this server reuses a write's index, as another may still commit it", () => {
     const { answers, proposal } = told();
     const writes = new PendingWrites();
     writes.add(appended(5, 2, [proposal(1)]));
@@ -56,7 +57,7 @@ describe("writes that wait (C1)", () => {
     expect(answers).to.deep.equal(["1 OUTCOME_UNKNOWN", "2 applied"]);
   });
 
-  it("are unknown as far as a snapshot reaches, its last entry included, and those behind it are answered", () => {
+  it("reports OUTCOME_UNKNOWN for exactly the writes that a snapshot covers", () => {
     for (const last of [9, 10, 11, 12, 13]) {
       const { answers, proposal } = told();
       const writes = new PendingWrites();
@@ -72,7 +73,7 @@ describe("writes that wait (C1)", () => {
     }
   });
 
-  it("of one batch are judged one by one when another leader has kept only the first of them", () => {
+  it("answers each write of a batch separately if a new leader kept only the first", () => {
     const { answers, proposal } = told();
     const writes = new PendingWrites();
     writes.add(appended(5, 2, [proposal(1), proposal(2), proposal(3)]));
@@ -83,7 +84,7 @@ describe("writes that wait (C1)", () => {
     expect(answers).to.deep.equal(["1 applied", "2 UNAVAILABLE", "3 UNAVAILABLE"]);
   });
 
-  it("are unknown when nobody waits any more, and those that are waited for stay", () => {
+  it("reports OUTCOME_UNKNOWN at a write's deadline, and for all writes when the node stops", () => {
     const { answers, proposal } = told();
     const writes = new PendingWrites();
     writes.add(appended(5, 2, [proposal(1, 100), proposal(2, 200)]));
@@ -95,7 +96,7 @@ describe("writes that wait (C1)", () => {
   });
 });
 
-describe("reads that wait (R18)", () => {
+describe("PendingReads (R18)", () => {
   const grant = (readId: number, index: number, leaseEndMicros: number | null = null) => ({
     readId,
     index: logIndex(index),
@@ -111,7 +112,7 @@ describe("reads that wait (R18)", () => {
     };
   }
 
-  it("share one id a turn, and are served once their index is applied, not before", () => {
+  it("gives the reads of one turn one id, and grants them once their read index is applied", () => {
     const answers: string[] = [];
     const reads = pending();
     expect(reads.takeTurn()).to.deep.equal({ readId: null, byMajorityId: null });
@@ -129,7 +130,7 @@ describe("reads that wait (R18)", () => {
     expect(answers).to.have.length(3);
   });
 
-  it("each wait for their own index, however many wait and in whatever order they were granted", () => {
+  it("makes each read wait for its own read index, in whatever order the indexes arrive", () => {
     for (const indexes of [
       [4, 8],
       [8, 4],
@@ -152,7 +153,7 @@ describe("reads that wait (R18)", () => {
     }
   });
 
-  it("that go on together are each answered under the lease that granted them (R19)", () => {
+  it("checks each read against its own leader lease, even if several are granted together (R19)", () => {
     const nowMicros = 1_500;
     const reads = new PendingReads({ leaseHolds: ({ leaseEndMicros }) => (leaseEndMicros ?? 0) > nowMicros });
     const held: boolean[] = [];
@@ -165,7 +166,7 @@ describe("reads that wait (R18)", () => {
     expect(held).to.deep.equal([true, false, true, false, true]);
   });
 
-  it("of a turn that is rejected are all refused, and those of other turns are not", () => {
+  it("refuses all reads of a rejected read id, and no others", () => {
     const answers: string[] = [];
     const reads = pending();
     for (const names of [["a"], ["b", "c"], ["d"]]) {
@@ -177,7 +178,7 @@ describe("reads that wait (R18)", () => {
     expect(answers).to.deep.equal(["b refused", "c refused", "a granted", "d granted"]);
   });
 
-  it("are refused when their time is over, whatever they wait for, and those beside them are not", () => {
+  it("refuses a read at its deadline, with or without a read index, and keeps the others", () => {
     const answers: string[] = [];
     const reads = pending();
     const expiring = (name: string, expiresAtMs: number) => ({
@@ -202,7 +203,7 @@ describe("reads that wait (R18)", () => {
     expect(answers.slice(2)).to.deep.equal(["d granted", "b granted"]);
   });
 
-  it("are refused with their turn, and all of them when the node stops", () => {
+  it("refuses the reads at every stage when the node stops", () => {
     const answers: string[] = [];
     const reads = pending();
     reads.add(read(answers, "a"));
@@ -218,16 +219,16 @@ describe("reads that wait (R18)", () => {
     expect(answers).to.deep.equal(["a refused", "d refused", "c refused", "b refused"]);
   });
 
-  it("those that no lease may grant have an id of their own; what is confirmed by a majority lasts (R19)", () => {
+  it("gives addByMajority reads their own id, and permits that outlast the leader lease (R19)", () => {
     const answers: string[] = [];
-    let isHeld = true;
-    const leaves: ReadPermit[] = [];
-    const reads = pending(() => isHeld);
+    let isLeaseValid = true;
+    const permits: ReadPermit[] = [];
+    const reads = pending(() => isLeaseValid);
     const asked = (name: string) => ({
       ...read(answers, name),
       granted: (permit: ReadPermit) => {
         answers.push(`${name} granted`);
-        leaves.push(permit);
+        permits.push(permit);
       },
     });
     reads.add(asked("a"));
@@ -239,10 +240,10 @@ describe("reads that wait (R18)", () => {
     reads.granted(grant(2, 6), logIndex(6));
     reads.applied(logIndex(7));
     expect(answers).to.deep.equal(["c granted", "a granted", "b granted"]);
-    expect(leaves.map((permit) => permit.isValid())).to.deep.equal([true, true, true]);
+    expect(permits.map((permit) => permit.isValid())).to.deep.equal([true, true, true]);
     expect(reads.leases).to.deep.equal({ granted: 2, ended: 0 });
-    isHeld = false;
-    expect(leaves.map((permit) => permit.isValid())).to.deep.equal([true, false, false]);
+    isLeaseValid = false;
+    expect(permits.map((permit) => permit.isValid())).to.deep.equal([true, false, false]);
     expect(reads.leases).to.deep.equal({ granted: 2, ended: 2 });
     reads.addByMajority(asked("d"));
     reads.abandon();

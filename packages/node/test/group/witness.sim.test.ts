@@ -8,6 +8,7 @@ import { clusterIdOf } from "../../dist/data-dir/identity.js";
 import { ask, putMany, segmentsOf } from "../support/simulated.js";
 
 const KEY = Buffer.from("k");
+/** n1 and n2 have data, and n3 is the witness. */
 const WITH_WITNESS = { witnesses: 1 };
 const SHORT_LOG = {
   walSegmentBytes: "16KiB",
@@ -28,7 +29,7 @@ async function expectToServe(cluster: SimulatedCluster, name: string, text: stri
 }
 
 describe("a witness (R24)", () => {
-  it("stores the log and nothing else, shows no data, and sends writes to the leader", () =>
+  it("stores only the log, refuses reads, and redirects writes to the leader", () =>
     simulate(WITH_WITNESS, async (cluster, { name }) => {
       await expectToServe(cluster, name, "v");
       const { lastIndex } = await cluster.settled();
@@ -47,7 +48,7 @@ describe("a witness (R24)", () => {
       expect(refused).to.nested.include({ code: "NOT_LEADER", "leader.name": name });
     }));
 
-  it("with either member with data gone, the other serves", () =>
+  it("lets either data member serve while the other is down", () =>
     simulate(WITH_WITNESS, async (cluster) => {
       for (const gone of ["n1", "n2"]) {
         await cluster.stop(gone);
@@ -56,7 +57,7 @@ describe("a witness (R24)", () => {
       }
     }));
 
-  it("alone with the newest entry, it wins, brings the other member up to date, and hands over", () =>
+  it("wins the election if only it has the newest entry, replicates that entry, and hands over", () =>
     simulate(WITH_WITNESS, async (cluster, { name: leader }) => {
       const behind = other(leader);
       await cluster.stop(behind);
@@ -72,7 +73,7 @@ describe("a witness (R24)", () => {
       await expectToServe(cluster, behind, "and on");
     }));
 
-  it("is what its directory says, whatever it is told later", () =>
+  it("stays a witness without --witness, and a data member refuses to start with that flag", () =>
     simulate(WITH_WITNESS, async (cluster) => {
       await cluster.stop("n3");
       cluster.configure("n3", { witness: false, init: false, initialCluster: undefined });
@@ -85,7 +86,7 @@ describe("a witness (R24)", () => {
       expect(failure.message).to.contain("--witness");
     }));
 
-  it("shortens its log, but keeps what a member with data lacks until that one has it", () =>
+  it("compacts its log only once every data member has the entries", () =>
     simulate({ ...WITH_WITNESS, settings: SHORT_LOG }, async (cluster, { name: leader }) => {
       await cluster.stop(other(leader));
       const needed = segmentsOf(cluster, "n3").at(-1);
@@ -104,8 +105,8 @@ describe("a witness (R24)", () => {
     }));
 });
 
-describe("the cluster's id (R25)", () => {
-  it("is made of who is a witness too: nodes that disagree on it are not of one cluster (R24)", () => {
+describe("clusterIdOf (R25)", () => {
+  it("depends on which members are witnesses (R24)", () => {
     const member = (name: string, witness: boolean) => ({
       name,
       serverId: `${name}${name}`,

@@ -12,6 +12,7 @@ const N1 = serverId("1111111111111111");
 const N2 = serverId("2222222222222222");
 const LEADER: LeaderHint = { name: "n1", address: "127.0.0.1:7401", term: 1 };
 
+/** Returns a member's directory entry. `id` is null until the name is bound to the server that answers for it. */
 const entry = (name: string, id: ServerId | null, more: Partial<MemberEntry> = {}): MemberEntry => ({
   name,
   id,
@@ -22,7 +23,7 @@ const entry = (name: string, id: ServerId | null, more: Partial<MemberEntry> = {
   ...more,
 });
 
-/** A core that leads or not, and writes down what it is told. */
+/** A Raft core of n1 that only records its steps. `state`, `recentlyActive` and `lag` apply to every other member. */
 class FakeRaft {
   isLeader = true;
   commitIndex = logIndex(5);
@@ -31,7 +32,7 @@ class FakeRaft {
   state: ProgressState = "replicate";
   recentlyActive = true;
   lastIndex = 10;
-  /** Entries that all others lack. */
+  /** The number of entries by which the other members lag. */
   lag = 0;
   readonly steps: RaftEvent<LogProposal>[] = [];
 
@@ -65,14 +66,16 @@ class FakeRaft {
   }
 }
 
-/** Where n2 answered. */
+/** Returns n2's handshake, as received from this peer address. */
 const n2At = (peer: string): Answered => ({ id: N2, peer, client: "127.0.0.1:7402" });
 
 /**
- * @param formats what is in force, null while nobody can say, and what everybody who was met understands.
- * @param answered who answered where a member is said to be, by its name.
+ * Builds `Members` over a fake core.
+ * @param formats `inForce` is the current log format, or null while it may change. `met` is the newest that the peers
+ * support.
+ * @param answered the server that answered at each member's address, by the member's name.
  */
-function over(
+function membersOver(
   raft: FakeRaft,
   formats: { inForce: number | null; met: number } = { inForce: 1, met: 1 },
   answered: ReadonlyMap<string, Answered> = new Map(),
@@ -100,8 +103,8 @@ function over(
   });
 }
 
-/** Asks, and tells what came of it at once. */
-function asked(ask: (requester: Parameters<Members["change"]>[1]) => void): string {
+/** Makes a request, and returns its immediate outcome: "done", an error code, or "nothing yet". */
+function outcomeOf(ask: (requester: Parameters<Members["change"]>[1]) => void): string {
   let said = "nothing yet";
   ask({
     expiresAtMs: Number.POSITIVE_INFINITY,
@@ -111,40 +114,40 @@ function asked(ask: (requester: Parameters<Members["change"]>[1]) => void): stri
   return said;
 }
 
-describe("the members of a group, as they are changed", () => {
-  const bound = (raft: FakeRaft): number =>
+describe("Members", () => {
+  const bindCount = (raft: FakeRaft): number =>
     raft.steps.filter(
       (step) => step.kind === "changeMembership" && step.change.members[0]?.kind === "addLearner",
     ).length;
 
-  it("a node that was met is taken in also when the entry that took it in is truncated (R21)", () => {
+  it("binds a new member's server again if the first binding was truncated (R21)", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null, { willVote: true })]);
-    const members = over(raft, undefined, new Map([["n2", n2At("127.0.0.1:7502")]]));
+    const members = membersOver(raft, undefined, new Map([["n2", n2At("127.0.0.1:7502")]]));
     members.tick(1_000);
-    expect(bound(raft)).to.equal(1);
+    expect(bindCount(raft)).to.equal(1);
     members.appended(logIndex(6), term(1));
     raft.isLeader = false;
     members.observe();
     raft.isLeader = true;
     members.tick(2_000);
-    expect(bound(raft)).to.equal(2);
+    expect(bindCount(raft)).to.equal(2);
   });
 
-  it("a node that was met where the name stood before is not taken in (R25)", () => {
+  it("does not bind a server that answered at the member's former address (R25)", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null, { peer: "127.0.0.1:7592" })]);
     const answered = new Map([["n2", n2At("127.0.0.1:7502")]]);
-    const members = over(raft, undefined, answered);
+    const members = membersOver(raft, undefined, answered);
     members.tick(1_000);
     expect(raft.steps).to.deep.equal([]);
     answered.set("n2", n2At("127.0.0.1:7592"));
     members.tick(2_000);
-    expect(bound(raft)).to.equal(1);
+    expect(bindCount(raft)).to.equal(1);
   });
 
-  it("a node that does not understand the log's format is not taken in, nor anybody while that is about to change", () => {
+  it("binds no server that lacks the current log format, and none while the format may change", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null)]);
     const formats: { inForce: number | null; met: number } = { inForce: 2, met: 1 };
-    const members = over(raft, formats, new Map([["n2", n2At("127.0.0.1:7502")]]));
+    const members = membersOver(raft, formats, new Map([["n2", n2At("127.0.0.1:7502")]]));
     members.tick(1_000);
     formats.met = 2;
     formats.inForce = null;
@@ -152,29 +155,29 @@ describe("the members of a group, as they are changed", () => {
     expect(raft.steps).to.deep.equal([]);
     formats.inForce = 2;
     members.tick(3_000);
-    expect(bound(raft)).to.equal(1);
+    expect(bindCount(raft)).to.equal(1);
   });
 
-  it("a learner that has acknowledged nothing yet gets no vote, however short the log is (R22)", () => {
+  it("does not promote a learner in the probe or snapshot state, even with force (R22)", () => {
     for (const state of ["probe", "snapshot", "replicate"] as const) {
       const raft = new FakeRaft([entry("n1", N1), entry("n2", N2, { willVote: true })], [N2]);
       raft.state = state;
-      const members = over(raft);
+      const members = membersOver(raft);
       for (let nowMs = 1_000; nowMs < 3_000 && raft.steps.length === 0; nowMs += 100) members.tick(nowMs);
       expect(raft.steps.length, `by itself, ${state}`).to.equal(state === "replicate" ? 1 : 0);
       if (state === "replicate") continue;
       const promote = { kind: "promote", name: "n2", force: true } as const;
-      expect(asked((requester) => members.change(promote, requester))).to.equal("MEMBER_LAGS");
+      expect(outcomeOf((requester) => members.change(promote, requester))).to.equal("MEMBER_LAGS");
     }
   });
 
-  it("a learner that is far away gets its vote while clients write on, though not as soon as a near one (R22)", () => {
+  it("promotes a learner with a constant small lag, though later than one that keeps up (R22)", () => {
     const votesAfterMs = (lag: number): number => {
       const raft = new FakeRaft([entry("n1", N1), entry("n2", N2, { willVote: true })], [N2]);
       raft.lag = lag;
-      const members = over(raft);
+      const members = membersOver(raft);
       let nowMs = 0;
-      // An entry each 10 ms.
+      // The log grows by one entry every 10 ms.
       for (; nowMs < 60_000 && raft.steps.length === 0; nowMs += 10) {
         raft.lastIndex += 1;
         members.tick(nowMs);
@@ -186,19 +189,19 @@ describe("the members of a group, as they are changed", () => {
     expect(votesAfterMs(2_000), "it lacks too much").to.equal(60_000);
   });
 
-  it("leadership is not handed to who does not answer: writes would wait an election timeout for nothing (R20)", () => {
+  it("refuses a transfer to a silent member, which would block writes for an election timeout (R20)", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
     raft.recentlyActive = false;
-    const members = over(raft);
-    expect(asked((requester) => members.transfer("n2", requester))).to.equal("TRANSFER_FAILED");
+    const members = membersOver(raft);
+    expect(outcomeOf((requester) => members.transfer("n2", requester))).to.equal("TRANSFER_FAILED");
     expect(raft.steps).to.deep.equal([]);
   });
 
-  it("one member more than there may be is refused, naming the limit; who is there already is found (C7)", () => {
+  it("refuses a member beyond MEMBERS_MAX with TOO_LARGE, but accepts a repeated add (C7)", () => {
     const all = Array.from({ length: MEMBERS_MAX }, (_, at) => entry(`n${at + 1}`, at === 0 ? N1 : null));
     const add = (raft: FakeRaft, name: string) => {
       let said: Partial<RequestRefusal> | null = null;
-      over(raft).change(
+      membersOver(raft).change(
         { kind: "add", name, peer: `127.0.0.1:750${name.slice(1)}`, witness: false, learnerOnly: true },
         {
           expiresAtMs: Number.POSITIVE_INFINITY,
@@ -215,11 +218,11 @@ describe("the members of a group, as they are changed", () => {
     expect(add(new FakeRaft(all.slice(1)), "n99")).to.deep.equal({ said: null, steps: 1 });
   });
 
-  it("a member that was added as a learner is not said to have been added as a voter", () => {
+  it("refuses a repeated add with MEMBER_EXISTS if its learnerOnly differs", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null), entry("n3", null, { willVote: true })]);
-    const members = over(raft);
+    const members = membersOver(raft);
     const add = (name: string, learnerOnly: boolean): string =>
-      asked((requester) =>
+      outcomeOf((requester) =>
         members.change(
           { kind: "add", name, peer: `127.0.0.1:750${name.slice(1)}`, witness: false, learnerOnly },
           requester,
@@ -239,45 +242,45 @@ describe("the members of a group, as they are changed", () => {
     learnerOnly: true,
   } as const;
 
-  it("a leader that stops reports an unknown outcome only for the change that is in its log (C1)", () => {
-    const toldAtStop = (isAppended: boolean): string[] => {
-      const members = over(new FakeRaft([entry("n1", N1), entry("n2", N2)]));
-      const told: string[] = [];
+  it("reports OUTCOME_UNKNOWN at a stop only for the change that is in the log (C1)", () => {
+    const outcomesAtStop = (isAppended: boolean): string[] => {
+      const members = membersOver(new FakeRaft([entry("n1", N1), entry("n2", N2)]));
+      const outcomes: string[] = [];
       for (const name of ["active", "queued"]) {
         members.change(ADD_N3, {
           expiresAtMs: Infinity,
-          done: () => told.push(`${name} done`),
-          refused: ({ code }) => told.push(`${name} ${code}`),
+          done: () => outcomes.push(`${name} done`),
+          refused: ({ code }) => outcomes.push(`${name} ${code}`),
         });
       }
       if (isAppended) members.appended(logIndex(6), term(1));
       members.abandon();
-      return told;
+      return outcomes;
     };
-    expect(toldAtStop(false)).to.deep.equal(["queued UNAVAILABLE", "active UNAVAILABLE"]);
-    expect(toldAtStop(true)).to.deep.equal(["queued UNAVAILABLE", "active OUTCOME_UNKNOWN"]);
+    expect(outcomesAtStop(false)).to.deep.equal(["queued UNAVAILABLE", "active UNAVAILABLE"]);
+    expect(outcomesAtStop(true)).to.deep.equal(["queued UNAVAILABLE", "active OUTCOME_UNKNOWN"]);
   });
 
-  it("only the leader makes a change wait for an uncommitted one: a follower redirects it at once (R21)", () => {
+  it("queues a change behind an uncommitted one on the leader, but redirects it on a follower (R21)", () => {
     const said = [true, false].map((isLeader) => {
       const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
       [raft.isLeader, raft.configurationIndex] = [isLeader, logIndex(6)];
-      return asked((requester) => over(raft).change(ADD_N3, requester));
+      return outcomeOf((requester) => membersOver(raft).change(ADD_N3, requester));
     });
     expect(said).to.deep.equal(["nothing yet", "NOT_LEADER"]);
   });
 
-  it("only the leader says whether a member is alive, and how far it lags", () => {
+  it("lists a member's liveness and lag only on the leader", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
-    expect(over(raft).list()[1]).to.include({ alive: true, lag: 0 });
+    expect(membersOver(raft).list()[1]).to.include({ alive: true, lag: 0 });
     raft.isLeader = false;
-    expect(over(raft).list()[1]).to.include({ alive: null, lag: null });
+    expect(membersOver(raft).list()[1]).to.include({ alive: null, lag: null });
   });
 
-  it("an empty server is told to ask for its replacement only if the leader lacks --auto (R30)", () => {
+  it("recommends `member replace` to an empty server only if the leader lacks --auto (R30)", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)], [N2]);
     const why = (isAuto: boolean) =>
-      over(raft, undefined, undefined, { isAuto, reaches: false }).whyNotReplaced("n2", false);
+      membersOver(raft, undefined, undefined, { isAuto, reaches: false }).whyNotReplaced("n2", false);
     expect(why(true)).to.equal(null);
     expect(why(false)).to.contain("`raftkv member replace n2`");
   });

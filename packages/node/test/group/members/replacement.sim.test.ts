@@ -27,7 +27,7 @@ function starve(cluster: SimulatedCluster, name: string): () => void {
 const becomesLearner = (cluster: SimulatedCluster, name: string) =>
   until(`${name} is a learner`, async () => (await memberOf(cluster, name))?.role === "learner", SLOWLY);
 
-/** Adds a member that has the founders' list, which does not include it. */
+/** Starts and adds a further member. It gets the founders' --initial-cluster, which does not list it. */
 async function grow(cluster: SimulatedCluster, name: string, learner: boolean): Promise<void> {
   cluster.plan(name, { initialCluster: cluster.settings.get("n1")?.initialCluster });
   cluster.launch(name);
@@ -35,6 +35,7 @@ async function grow(cluster: SimulatedCluster, name: string, learner: boolean): 
   await until(`${name} is ready`, async () => (await cluster.page(name, "/ready")).status === 200, SLOWLY);
 }
 
+/** Kills a node and flips a bit in its first log segment. */
 function damageLog(cluster: SimulatedCluster, name: string): void {
   cluster.kill(name);
   const [first = ""] = cluster
@@ -67,7 +68,7 @@ describe("replacing a member with --auto (R30)", () => {
       await allVote(cluster);
     }));
 
-  it("replaces a wiped member after the silence, also with users, and its old disk then exits", () =>
+  it("replaces a wiped member after replaceAfterMs, with auth on, and its old disk gets REMOVED", () =>
     simulate(OPTIONS, async (cluster, leader) => {
       const client = await cluster.connect();
       await client.put("k", "v");
@@ -89,7 +90,7 @@ describe("replacing a member with --auto (R30)", () => {
       expect(await cluster.failureOf(name)).to.include({ code: "REMOVED" });
     }));
 
-  it("does not tell an empty node to move before the members have dialled its address again", () =>
+  it("does not report a wrong address while an empty node waits for the members to redial", () =>
     simulate(OPTIONS, async (cluster, leader) => {
       const name = followerOf(cluster, leader.name);
       cluster.kill(name);
@@ -104,7 +105,7 @@ describe("replacing a member with --auto (R30)", () => {
       expect(answers.join()).to.contain("is empty").and.not.contain("does not answer at");
     }));
 
-  it("removes nobody for silence alone, nor for an empty node that has gone again", () =>
+  it("removes no member that is merely silent, even if an empty node briefly ran in its place", () =>
     simulate({ settings: { ...AUTO, replaceAfterMs: 6_000 } }, async (cluster, leader) => {
       const name = followerOf(cluster, leader.name);
       const { disk } = cluster.machine(name);
@@ -148,7 +149,7 @@ describe("replacing a member with --auto (R30)", () => {
       await allVote(cluster);
     }));
 
-  it("replaces a witness only with a witness, and no member that would leave half of the voters witnesses", () =>
+  it("replaces a witness only with a witness, and never lets witnesses become half of the voters", () =>
     simulate({ ...OPTIONS, witnesses: 1 }, async (cluster, leader) => {
       const settings = cluster.settings.get("n3") ?? {};
       cluster.configure("n3", {
@@ -164,6 +165,7 @@ describe("replacing a member with --auto (R30)", () => {
       await allVote(cluster);
       expect(await memberOf(cluster, "n3")).to.include({ witness: true, role: "voter" });
 
+      // Replacing a data member would leave two voters, one of them the witness.
       const name = followerOf(cluster, (await cluster.leader()).name);
       const old = await idOf(cluster, name);
       restartEmpty(cluster, name);

@@ -4,13 +4,16 @@ import { PEER_PORT, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 
-/** Nothing commits while the followers' logs are held, so any deadline shows the same. */
+/** Nothing commits while the followers' log writes are blocked, so a short deadline is as good as a long one. */
 const SHORT = { timeoutMs: 300 };
 const UNDECIDED = ["TIMEOUT", "UNAVAILABLE", "OUTCOME_UNKNOWN"];
 
 const freePeer = (cluster: SimulatedCluster): string => `${cluster.newMachine("spare").address}:${PEER_PORT}`;
 
-/** Has the leader append the change, asks for the list, and lets the change commit only then. Returns the listed names. */
+/**
+ * Keeps a change uncommitted in the leader's log, and checks that `members.list` gives no result meanwhile. Then lets
+ * the change commit, and returns the listed names.
+ */
 async function listedOnceCommitted(
   cluster: SimulatedCluster,
   change: (members: Client["members"]) => Promise<unknown>,
@@ -34,8 +37,8 @@ async function listedOnceCommitted(
   return one;
 }
 
-describe("a change of the members that is not committed, and may yet be truncated (R21, C8)", () => {
-  it("a new member is in no linearizable list", () =>
+describe("an uncommitted membership change, which may still be truncated (R21, C8)", () => {
+  it("makes members.list wait until an added member is committed", () =>
     simulate({}, async (cluster) => {
       const listed = await listedOnceCommitted(cluster, (members) =>
         members.add("n4", { peer: freePeer(cluster) }),
@@ -43,7 +46,7 @@ describe("a change of the members that is not committed, and may yet be truncate
       expect(listed).to.have.members([...cluster.names, "n4"]);
     }));
 
-  it("a removal is in no linearizable list", () =>
+  it("makes members.list wait until a removal is committed", () =>
     simulate({}, async (cluster, { name }) => {
       const [leaving = ""] = cluster.others(name);
       const listed = await listedOnceCommitted(cluster, (members) => members.remove(leaving));
@@ -51,7 +54,7 @@ describe("a change of the members that is not committed, and may yet be truncate
     }));
 
   for (const kind of ["add", "update"] as const) {
-    it(`an ${kind} that is asked for again is not told as done`, () =>
+    it(`does not make a retry of the same ${kind} succeed`, () =>
       simulate({}, async (cluster, { name: leader }) => {
         const client = await cluster.connect();
         await client.put("k", "v");

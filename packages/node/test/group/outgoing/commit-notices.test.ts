@@ -1,3 +1,5 @@
+// A commit notice gives a follower the new commit index. `CommitNotices` delays it, because the next append usually
+// carries the same index.
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
 import type { Message } from "raft-ts";
@@ -42,7 +44,8 @@ function readIndex(to: string): Message {
   };
 }
 
-describe("notices of what is committed", () => {
+describe("CommitNotices", () => {
+  // `sift` returns the messages to send at once. `late` collects the notices that are sent after their delay.
   function notices() {
     const late: string[] = [];
     const target = new CommitNotices((messages) => {
@@ -54,7 +57,7 @@ describe("notices of what is committed", () => {
   const shown = (message: Message): string =>
     `${message.kind} to ${message.to}${"commitIndex" in message ? ` ${message.commitIndex}` : ""}`;
 
-  it("are spared when an append tells the same follower as much, and not by one that tells less", async () => {
+  it("drops a notice if an append carries its commit index, but not if it carries a lower one", async () => {
     const { late, sift } = notices();
     expect(sift(notice("b", 4), notice("c", 4))).to.deep.equal([]);
     expect(sift(append("b", 9, 4), append("c", 9, 3))).to.deep.equal([
@@ -65,7 +68,7 @@ describe("notices of what is committed", () => {
     expect(late).to.deep.equal(["commitNotice to c 4"]);
   });
 
-  it("leave by themselves when nothing follows, and only the last of several", async () => {
+  it("sends only a follower's latest notice after the delay", async () => {
     const { late, sift } = notices();
     sift(append("b", 9, 0), notice("b", 3));
     sift(notice("b", 4));
@@ -76,14 +79,14 @@ describe("notices of what is committed", () => {
     expect(late).to.deep.equal(["commitNotice to b 4", "commitNotice to b 5"]);
   });
 
-  it("leave for every follower that one is held for, each with its own index", async () => {
+  it("sends each follower the notice with its own commit index", async () => {
     const { late, sift } = notices();
     sift(notice("b", 3), notice("c", 4), notice("d", 5));
     await until("the held ones to leave", () => late.length > 0);
     expect(late).to.deep.equal(["commitNotice to b 3", "commitNotice to c 4", "commitNotice to d 5"]);
   });
 
-  it("leave at once before the answer to a follower that reads: it must have applied them (R18)", () => {
+  it("sends a notice at once ahead of a read index, which the follower must apply (R18)", () => {
     const { late, sift } = notices();
     expect(sift(notice("b", 4), notice("c", 4), readIndex("b"))).to.deep.equal([
       "commitNotice to b 4",
@@ -92,7 +95,7 @@ describe("notices of what is committed", () => {
     expect(late).to.deep.equal([]);
   });
 
-  it("are not spared by an append of an earlier term", () => {
+  it("keeps a notice despite an append of an earlier term", () => {
     const { sift } = notices();
     sift(notice("b", 4));
     sift(append("b", 9, 5, 2));

@@ -7,7 +7,10 @@ import { HeldAppends } from "../../../dist/group/outgoing/held-appends.js";
 const KIB = 1024;
 const NEVER_MS = 1e9;
 
-/** Messages are their names here. Everything up to index 5 is committed. */
+/**
+ * Builds a `HeldAppends` that delays appends for up to `maxMs`, with commit index 5. Strings stand in for the messages,
+ * and `left` records those that were released.
+ */
 function heldAppends(maxMs: number) {
   const left: string[] = [];
   const take = (peer: string): string => (held.take(serverId(peer)) as unknown as string[]).join(" ");
@@ -21,15 +24,15 @@ function heldAppends(maxMs: number) {
   return { hold, left, take };
 }
 
-describe("appends that are held for several members (C5)", () => {
-  it("all leave when their time is over, each member's in their order", async () => {
+describe("HeldAppends (C5)", () => {
+  it("releases each member's appends in order after maxMs", async () => {
     const { hold, left } = heldAppends(2);
     for (const name of ["1", "2"]) for (const peer of ["b", "c", "d"]) hold(peer, `${peer}${name}`);
     await until("all have left", () => left.length === 3);
     expect(left).to.deep.equal(["b: b1 b2", "c: c1 c2", "d: d1 d2"]);
   });
 
-  it("leave early only for the member whose entries a commit waits for", async () => {
+  it("releases appends early only if their entries are still uncommitted", async () => {
     const { hold, left, take } = heldAppends(NEVER_MS);
     hold("b", "b1");
     hold("c", "c1", { lastIndex: 6 });
@@ -43,7 +46,7 @@ describe("appends that are held for several members (C5)", () => {
     }
   });
 
-  it("are bounded for each member, over all of its appends", () => {
+  it("delays at most 256 KiB for each member", () => {
     const { hold, take } = heldAppends(NEVER_MS);
     const large = { bytes: 100 * KIB };
     const areHeld = ["b", "b", "c", "b", "c"].map((peer, at) => hold(peer, `${at}`, large));

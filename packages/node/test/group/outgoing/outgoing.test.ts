@@ -40,6 +40,7 @@ function entry(index: number, inTerm: number, bytes: number): Frame {
   return encodeFrame(header, Buffer.alloc(bytes, index));
 }
 
+/** Builds an `Outgoing` over a fake log. `sent` collects its frames, decoded, and `failed` its fatal errors. */
 function outgoing(
   log: Partial<LogWriter>,
   {
@@ -72,8 +73,9 @@ function outgoing(
   return { sent, failed, target, send: (messages) => target.send(messages) };
 }
 
-function append(to: string, from: number, until_: number, inTerm = 3): AppendRequest {
-  const range = { from: logIndex(from), to: logIndex(until_) };
+/** Returns an append, sent in term 3, of the entries [from, end). `inTerm` is the term of those entries. */
+function append(to: string, from: number, end: number, inTerm = 3): AppendRequest {
+  const range = { from: logIndex(from), to: logIndex(end) };
   return {
     kind: "appendRequest",
     from: SELF,
@@ -86,7 +88,7 @@ function append(to: string, from: number, until_: number, inTerm = 3): AppendReq
   };
 }
 
-/** For each frame the peer and the indexes of the entries in it, as "b: 1 2". */
+/** Describes each frame by its peer and the indexes of its entries, as in "b: 1 2". */
 function entriesOf(sent: readonly Sent[]): string[] {
   return sent.map(({ peer, messages }) => {
     const frames = messages.flatMap((one) => (one.kind === "appendRequest" ? readFrames(one.entries) : []));
@@ -114,10 +116,10 @@ const vote = (to: string): Message => ({
   granted: true,
 });
 
-describe("messages on their way out", () => {
+describe("Outgoing", () => {
   const KIB = 1024;
 
-  it("go as one frame a peer and lane; votes and heartbeats never behind entries (C5)", () => {
+  it("sends one frame per peer and lane, so that votes never queue behind entries (C5)", () => {
     const frames = [entry(1, 3, 10), entry(2, 3, 10)];
     const { sent, send } = outgoing({ cached: () => frames });
     send([append("b", 1, 3), vote("b"), append("c", 1, 3), ack("b"), vote("b")]);
@@ -133,7 +135,7 @@ describe("messages on their way out", () => {
     ]);
   });
 
-  it("carry the entries as they stand in the log, to the byte (W2)", () => {
+  it("sends entries byte for byte as the log has them (W2)", () => {
     const frames = [entry(1, 3, 10), entry(2, 3, 300)];
     const { sent, send } = outgoing({ cached: () => frames });
     send([append("b", 1, 3)]);
@@ -143,7 +145,7 @@ describe("messages on their way out", () => {
     );
   });
 
-  it("are split so that no frame holds more than 1 MiB of entries, save one larger entry alone", () => {
+  it("puts at most 1 MiB of entries in a frame, unless a single entry is larger", () => {
     const sizes: Record<number, number> = { 1: 600 * KIB, 2: 600 * KIB, 3: 3_000 * KIB, 4: 10 };
     const { sent, send } = outgoing({ cached: (_group, from) => [entry(from, 3, sizes[from] ?? 0)] });
     send([append("b", 1, 2), append("b", 2, 3), append("b", 3, 4), append("b", 4, 5), ack("b")]);
@@ -151,7 +153,7 @@ describe("messages on their way out", () => {
     expect(sent[2]?.bytes).to.be.within(3_000 * KIB, 3_001 * KIB);
   });
 
-  it("that need the disk leave when it was read, and not if another leader's entries stand there by then", async () => {
+  it("reads uncached entries from disk, and drops the append if their term has changed", async () => {
     const onDisk = [entry(1, 2, 10), entry(2, 2, 10)];
     const log: Partial<LogWriter> = {
       cached: () => null,
@@ -165,42 +167,42 @@ describe("messages on their way out", () => {
     expect(failed).to.deep.equal([]);
   });
 
-  it("that need the disk do not leave if only their later entries are another leader's by then (W2)", async () => {
+  it("drops an append even if only its later entries were overwritten before the read (W2)", async () => {
     const runs = [
       { term: term(1), from: logIndex(1), to: logIndex(3) },
       { term: term(2), from: logIndex(3), to: logIndex(5) },
     ];
     const wanted = append("b", 1, 5);
-    const leaves = async (terms: readonly number[]): Promise<boolean> => {
+    const isSentWithTerms = async (terms: readonly number[]): Promise<boolean> => {
       const onDisk = [...terms, 3].map((inTerm, at) => entry(at + 1, inTerm, 10));
       const { sent, failed, send } = outgoing({
         cached: () => null,
         read: async (_group, { from, to }) => onDisk.slice(from - 1, Math.min(from + 2, to - 1)),
       });
-      // The second append is read when the first has left or was dropped.
+      // The second append is read only after the first has been sent or dropped.
       send([{ ...wanted, entries: { ...wanted.entries, runs } }, append("b", 5, 6)]);
       await until("the second leaves", () => entriesOf(sent).at(-1) === "b: 5");
       expect(failed).to.deep.equal([]);
       return sent.length === 2;
     };
-    expect(await leaves([1, 1, 2, 2])).to.equal(true);
+    expect(await isSentWithTerms([1, 1, 2, 2])).to.equal(true);
     for (const replaced of [
       [1, 1, 2, 4],
       [1, 1, 4, 4],
       [1, 4, 4, 4],
       [1, 2, 2, 2],
     ])
-      expect(await leaves(replaced), `with the terms ${replaced.join()} in the log`).to.equal(false);
+      expect(await isSentWithTerms(replaced), `with the terms ${replaced.join()} in the log`).to.equal(false);
   });
 
-  it("carry each peer's own entries where the appends of several overlap (W2)", () => {
+  it("sends each peer its own range of entries when the ranges overlap (W2)", () => {
     const frames = [1, 2, 3, 4].map((index) => entry(index, 3, 10));
     const { sent, send } = outgoing({ cached: (_group, from, to) => frames.slice(from - 1, to - 1) });
     send([append("b", 1, 4), append("c", 1, 3), append("d", 2, 4), append("e", 2, 4), append("f", 2, 5)]);
     expect(entriesOf(sent)).to.deep.equal(["b: 1 2 3", "c: 1 2", "d: 2 3", "e: 2 3", "f: 2 3 4"]);
   });
 
-  it("do not overtake the second of two that wait for the disk when the first has left (R12)", async () => {
+  it("keeps a cached append queued until the last of the peer's disk reads is done (R12)", async () => {
     const reads: (() => void)[] = [];
     const { sent, send } = outgoing({
       cached: (_group, from) => (from >= 3 ? [entry(from, 3, 10)] : null),
@@ -222,7 +224,7 @@ describe("messages on their way out", () => {
     ]);
   });
 
-  it("do not overtake those to the same peer that wait for the disk: it would refuse them (R12)", async () => {
+  it("queues appends behind a disk read for the same peer only, and drops empty ones (R12)", async () => {
     let read: () => void = () => undefined;
     const wait = new Promise<void>((resolve) => (read = resolve));
     const log: Partial<LogWriter> = {
@@ -252,7 +254,7 @@ describe("messages on their way out", () => {
     expect(shown(), "at once again").to.have.lengthOf(4);
   });
 
-  it("that are dropped for that do not take the place of what tells how far the log is committed", async () => {
+  it("still sends a commit notice if the empty append that would replace it is dropped", async () => {
     let read: () => void = () => undefined;
     const wait = new Promise<void>((resolve) => (read = resolve));
     const log: Partial<LogWriter> = {
@@ -279,7 +281,7 @@ describe("messages on their way out", () => {
     await until("the entries leave", () => sent.length === 2);
   });
 
-  it("of an earlier term are not read any more", async () => {
+  it("skips the disk reads of appends from an earlier term", async () => {
     const reads: number[] = [];
     const log: Partial<LogWriter> = {
       cached: () => null,
@@ -294,7 +296,7 @@ describe("messages on their way out", () => {
     expect(reads).to.deep.equal([5]);
   });
 
-  it("are dropped when their entries are gone by the time the disk is read, which is no failure (R17)", async () => {
+  it("drops an append without failing if its entries are gone or the log is closed (R17)", async () => {
     const gone = [
       new LogRangeError(GROUP, 1, 3, 0),
       new LogCompactedError(GROUP, logIndex(1), logIndex(2)),
@@ -315,7 +317,7 @@ describe("messages on their way out", () => {
     expect(sent).to.deep.equal([]);
   });
 
-  it("of a witness take every entry from the disk: its log keeps none in memory (R24)", async () => {
+  it("reads every entry from disk on a witness, whose log has no cache (R24)", async () => {
     const onDisk = [entry(1, 1, 10), entry(2, 1, 10)];
     const log: Partial<LogWriter> = { read: async (_group, { from, to }) => onDisk.slice(from - 1, to - 1) };
     const { sent, failed, send } = outgoing(log, { cached: false });
@@ -328,8 +330,11 @@ describe("messages on their way out", () => {
     expect(failed).to.deep.equal([]);
   });
 
-  describe("for a member that no commit waits for", () => {
-    /** Everything of `log` is in memory; `b` answers first, so `c` can wait. */
+  describe("with a spare follower, which the quorum does not need", () => {
+    /**
+     * Builds a leader of three. Follower b has acknowledged first, so c is spare. `shown` returns the frames sent since
+     * its last call, with the first index of each append: "c: 1 3" is one frame with two appends.
+     */
     function withSpare() {
       const raft = { commitIndex: logIndex(0), configuration: THREE };
       const log: Partial<LogWriter> = {
@@ -348,7 +353,7 @@ describe("messages on their way out", () => {
           return `${peer}: ${kinds.join(" ")}`;
         });
       const both = (from: number, to: number): Message[] => [append("b", from, to), append("c", from, to)];
-      // Entries come often: those before these were sent just now.
+      // Appends are delayed only if they are frequent, so send one beforehand.
       made.send(both(1, 2));
       made.sent.splice(0);
       return { ...made, acked, both, raft, shown };
@@ -361,7 +366,7 @@ describe("messages on their way out", () => {
       commitIndex: logIndex(1),
     });
 
-    it("wait a moment, and leave as one frame in their order", async () => {
+    it("delays the spare follower's appends, and sends them in order as one frame", async () => {
       const { both, raft, send, sent, shown } = withSpare();
       send(both(1, 3));
       send(both(3, 4));
@@ -371,11 +376,12 @@ describe("messages on their way out", () => {
       expect(shown()).to.deep.equal(["c: 1 3"]);
     });
 
-    it("do not leave early if exactly their entries are committed", async () => {
+    it("keeps delaying appends whose last index equals the commit index", async () => {
       const { both, raft, send, sent, shown } = withSpare();
       await withSetClock(async (pass) => {
         send(both(1, 3));
         pass(6);
+        // Wait until the periodic check has read the commit index, which is 2.
         await new Promise<void>((checked) => {
           Object.defineProperty(raft, "commitIndex", { get: () => (checked(), 2) });
         });
@@ -384,7 +390,7 @@ describe("messages on their way out", () => {
       await until("the others leave", () => sent.length > 0);
     });
 
-    it("leave before whatever else it is told, heartbeats excepted", () => {
+    it("sends the delayed appends ahead of any other message, except a heartbeat", () => {
       const { both, send, shown } = withSpare();
       const heartbeat: Message = {
         kind: "heartbeatRequest",
@@ -406,7 +412,7 @@ describe("messages on their way out", () => {
       expect(shown(), "it has more to catch up with").to.deep.equal(["b: 3", "c: 3", "c: 4"]);
     });
 
-    it("leave once the commit does wait: whoever is needed has not answered", async () => {
+    it("sends the delayed appends if the other follower is silent, and then swaps the two", async () => {
       const { acked, both, send, sent, shown } = withSpare();
       send(both(1, 3));
       shown();
@@ -419,8 +425,8 @@ describe("messages on their way out", () => {
       expect(shown(), "they have changed places").to.deep.equal(["c: 3"]);
     });
 
-    it("take with them what is committed, where that would have left alone", async () => {
-      // On a busy machine the one may be due before the other is told: then they are two.
+    it("sends a commit notice in the same frame as the delayed appends", async () => {
+      // On a busy machine, the appends may fall due before the notice does. The test then tries again.
       await until("both leave as one", async () => {
         const { both, raft, send, sent, shown } = withSpare();
         send(both(1, 3));
@@ -433,7 +439,7 @@ describe("messages on their way out", () => {
     });
   });
 
-  it("end the server when the log cannot be read (R17)", async () => {
+  it("reports a fatal error if the log cannot be read (R17)", async () => {
     const broken = new Error("damaged");
     const { sent, failed, send } = outgoing({
       cached: () => null,

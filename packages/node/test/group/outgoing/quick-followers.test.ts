@@ -1,3 +1,5 @@
+// The "quick" followers are the fastest ones, just enough for a majority with the leader, which is "a" here. The others
+// are "spare", and their appends may be delayed.
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
 import type { Configuration, Message } from "raft-ts";
@@ -30,7 +32,9 @@ function append(to: string, from: number, end: number): Message {
   };
 }
 
-describe("whom a leader needs for a majority", () => {
+describe("QuickFollowers", () => {
+  // `acked` takes [follower, matchIndex] pairs. `spare` returns the followers that are spare for the given appends, as
+  // in "ce" for c and e. `toAll` does the same for one identical append to each named follower.
   function followers(configuration: Configuration) {
     const state = { configuration, nowMs: 10_000 };
     const target = new QuickFollowers(
@@ -41,7 +45,7 @@ describe("whom a leader needs for a majority", () => {
       for (const [follower, index] of acks) target.acked(serverId(follower), logIndex(index), term(3));
     };
     const spare = (...messages: Message[]): string => {
-      // Entries come often: those before these were sent just now.
+      // Followers are spare only while appends are frequent, so send twice, 1 ms apart.
       target.spareAmong(messages);
       state.nowMs += 1;
       return [...target.spareAmong(messages)].join("");
@@ -50,7 +54,7 @@ describe("whom a leader needs for a majority", () => {
     return { acked, spare, state, target, toAll };
   }
 
-  it("are as few as make one with it: whoever answered first, and nobody is spare before that", () => {
+  it("makes the other followers spare once enough for a majority have acknowledged", () => {
     const three = followers(members("a b c"));
     expect(three.toAll("b c")).to.equal("");
     three.acked(["c", 4], ["b", 4]);
@@ -62,7 +66,7 @@ describe("whom a leader needs for a majority", () => {
     expect(five.toAll("b c d e")).to.equal("ce");
   });
 
-  it("change places with who is ahead of them, and not with who is as far", () => {
+  it("swaps a spare follower with a quick one when it overtakes it, but not on a tie", () => {
     const { acked, toAll } = followers(members("a b c"));
     acked(["b", 8], ["c", 8]);
     expect(toAll("b c")).to.equal("c");
@@ -70,7 +74,7 @@ describe("whom a leader needs for a majority", () => {
     expect(toAll("b c")).to.equal("b");
   });
 
-  it("get the very same entries: who has something else to catch up with is not held up, nor is anybody while they have", () => {
+  it("makes a follower spare only if it is sent the same entries as all quick followers", () => {
     const { acked, spare } = followers(members("a b c d"));
     acked(["b", 4], ["c", 4]);
     expect(spare(append("b", 5, 9), append("c", 5, 9), append("d", 2, 9))).to.equal("");
@@ -80,7 +84,7 @@ describe("whom a leader needs for a majority", () => {
     expect(spare(append("b", 5, 9), append("c", 5, 9), append("d", 5, 9))).to.equal("d");
   });
 
-  it("are everybody while the configuration is joint (§4.3), and two of two", () => {
+  it("has no spare follower in joint consensus (§4.3), or in a cluster of two", () => {
     const { acked, state, toAll } = followers(members("a b c"));
     acked(["b", 4], ["c", 4]);
     state.configuration = members("a b c", { outgoing: [SELF, serverId("b"), serverId("c")] });
@@ -92,7 +96,7 @@ describe("whom a leader needs for a majority", () => {
     expect(toAll("b c")).to.equal("c");
   });
 
-  it("are members with data: a witness alone would have what nobody else has (R24)", () => {
+  it("never picks a witness as a quick follower (R24)", () => {
     const { acked, toAll } = followers(members("a b c w x", { witnesses: [serverId("w"), serverId("x")] }));
     acked(["w", 9], ["b", 4], ["c", 4]);
     expect(toAll("b c w x"), "nobody could take the place of b or c").to.equal("");
@@ -101,7 +105,7 @@ describe("whom a leader needs for a majority", () => {
     expect(five.toAll("b c d w")).to.equal("dw");
   });
 
-  it("are everybody where entries come seldom: there is nothing that they could wait for", () => {
+  it("has no spare follower when appends are too far apart to be merged", () => {
     const { acked, state, target, toAll } = followers(members("a b c"));
     acked(["b", 4]);
     expect(toAll("b c")).to.equal("c");
@@ -109,7 +113,7 @@ describe("whom a leader needs for a majority", () => {
     expect([...target.spareAmong([append("b", 5, 9), append("c", 5, 9)])]).to.deep.equal([]);
   });
 
-  it("are also those that read: they wait for the entries (R18)", () => {
+  it("does not make a follower spare that has recently requested a read index (R18)", () => {
     const { acked, state, target, toAll } = followers(members("a b c"));
     acked(["b", 4]);
     target.reads(serverId("c"));
@@ -118,7 +122,7 @@ describe("whom a leader needs for a majority", () => {
     expect(toAll("b c")).to.equal("c");
   });
 
-  it("are one more where the leader itself has no vote", () => {
+  it("needs one more quick follower if the leader is not a voter", () => {
     const { acked, toAll } = followers(members("b c d"));
     acked(["b", 4]);
     expect(toAll("b c d")).to.equal("");
@@ -126,7 +130,7 @@ describe("whom a leader needs for a majority", () => {
     expect(toAll("b c d")).to.equal("d");
   });
 
-  it("are found anew in another term: what they had may be gone", () => {
+  it("forgets the acknowledgements when the term changes", () => {
     const { acked, target, toAll } = followers(members("a b c"));
     acked(["b", 90]);
     target.acked(serverId("c"), logIndex(5), term(4));

@@ -5,13 +5,14 @@ import { until } from "@raftkv/kit";
 import { Applier } from "../../../dist/group/replica/applier.js";
 import type { ApplierOptions } from "../../../dist/group/replica/applier.js";
 
-describe("the applier", () => {
-  it("tells the answers of a batch that was cut short before there are more of them (C7)", async () => {
+describe("Applier", () => {
+  it("reports the results of a partly applied batch before it applies the rest (C7)", async () => {
     const header = { group: groupId(1), term: term(1), kind: "command" } as const;
     const frames = [1, 2, 3, 4, 5].map((index) =>
       encodeFrame({ ...header, index: logIndex(index) }, Buffer.alloc(32)),
     );
     const told: string[] = [];
+    // This state machine applies two entries per call, as if their results had reached the size limit.
     const machine = {
       apply: async (entries: readonly { readonly index: number }[], answerBytesMax: number) => {
         told.push(`apply ${entries.map(({ index }) => index).join()}`);
@@ -52,8 +53,11 @@ describe("the applier", () => {
     ]);
   });
 
-  describe("beside snapshots (S10)", () => {
-    /** Each batch lasts until the test calls what it finds in `ends`. An entry's result names its index. */
+  describe("while snapshots are installed (S10)", () => {
+    /**
+     * Builds an applier whose batches block until the test calls their function in `ends`. `results` collects [index,
+     * term, result], where entry 1 has the term 11 and the result "of 1".
+     */
     function gated() {
       const batches: string[] = [];
       const results: unknown[] = [];
@@ -85,7 +89,7 @@ describe("the applier", () => {
       return { add, applier, batches, ends, results };
     }
 
-    it("applies nothing until the last of several is installed, and goes on behind that one", async () => {
+    it("stays suspended until the last snapshot is installed, and continues after its index", async () => {
       for (const bases of [[10], [10, 20], [10, 20, 30]]) {
         const { add, applier, batches } = gated();
         const last = bases.at(-1) ?? 0;
@@ -101,7 +105,7 @@ describe("the applier", () => {
       }
     });
 
-    it("tells all who wait for the batch under way when it has ended, and each entry's own result before that", async () => {
+    it("resolves suspend() and stop() only after the running batch has reported its results", async () => {
       const { add, applier, ends, results } = gated();
       add(1, 3);
       await nextTurn();
@@ -120,7 +124,8 @@ describe("the applier", () => {
     });
   });
 
-  describe("while nobody looks at the state", () => {
+  describe("while no client waits for the state", () => {
+    // `applied` collects the last index of each batch.
     function idle() {
       const applied: number[] = [];
       const readers = { isThere: false };
@@ -145,7 +150,7 @@ describe("the applier", () => {
       return { add, applied, applier, readers };
     }
 
-    it("applies what comes within a moment together", async () => {
+    it("merges entries that are committed in quick succession into one batch", async () => {
       const { add, applied, applier } = idle();
       add(1, 5);
       add(5, 9);
@@ -154,7 +159,7 @@ describe("the applier", () => {
       await applier.stop();
     });
 
-    it("applies many at once, and few as soon as somebody is about to read", async () => {
+    it("applies at once if there are many entries, after hurry(), or when a reader appears", async () => {
       const { add, applied, applier, readers } = idle();
       add(1, 500);
       expect(await settled(applied)).to.deep.equal([499]);

@@ -7,6 +7,7 @@ import { createLogger } from "../../../dist/log-lines/logger.js";
 /** Longer than any test takes. */
 const INTERVAL_MS = 1_000_000;
 
+/** Returns a `Checkpointer` as `one`, and its checkpoints' indexes as `made`. `hasSpare` is false on a low disk. */
 function checkpointer(hasSpare: () => boolean, checkpoint = () => Promise.resolve(logIndex(7))) {
   const made: number[] = [];
   const one = new Checkpointer({
@@ -26,8 +27,8 @@ function checkpointer(hasSpare: () => boolean, checkpoint = () => Promise.resolv
   return { made, one };
 }
 
-describe("when a checkpoint is due", () => {
-  it("is after a while, if anything was applied", async () => {
+describe("Checkpointer", () => {
+  it("takes a checkpoint after the interval, but only if an entry was applied", async () => {
     const { made, one } = checkpointer(() => true);
     const laterMs = performance.now() + 2 * INTERVAL_MS;
     one.tick(laterMs);
@@ -42,7 +43,7 @@ describe("when a checkpoint is due", () => {
     expect(made).to.deep.equal([7]);
   });
 
-  it("is when several batches together reach a bound, of bytes or of entries, counted anew from each checkpoint", async () => {
+  it("takes a checkpoint when the bytes or entries since the last one reach their limit", async () => {
     for (const [bytes, entries] of [
       [350, 1],
       [1, 350],
@@ -58,7 +59,7 @@ describe("when a checkpoint is due", () => {
     }
   });
 
-  it("is without entries too where room is short, since a full disk takes none: the log may have to give up what it had to keep before (W12)", async () => {
+  it("takes a checkpoint without new entries if space is low, so that the log can shrink (W12)", async () => {
     const { made, one } = checkpointer(() => false);
     one.tick(performance.now() + 2 * INTERVAL_MS);
     await one.idle();
@@ -66,8 +67,8 @@ describe("when a checkpoint is due", () => {
   });
 });
 
-describe("checkpoints that are asked for during another one (S2)", () => {
-  it("share the next one, which has what was applied until then, and never run side by side", async () => {
+describe("Checkpointer.now (S2)", () => {
+  it("lets all calls during a running checkpoint share the next one, which starts afterwards", async () => {
     let appliedIndex = 1;
     const ends: (() => void)[] = [];
     const { made, one } = checkpointer(

@@ -12,7 +12,7 @@ const [A, B, C] = [serverId("a"), serverId("b"), serverId("c")];
 const OWN = "1".repeat(64);
 const OTHER = "2".repeat(64);
 
-describe("a replica that is compared with others (promise 4)", () => {
+describe("HashChecks", () => {
   let members: ServerId[];
   let sent: number;
   let differs: ReplicaDiffersError[];
@@ -50,29 +50,30 @@ describe("a replica that is compared with others (promise 4)", () => {
   });
   afterEach(() => checks.stop());
 
+  /** Runs a check at index 7 on replica A, and waits until A has sent its hash. */
   async function hashed(): Promise<void> {
     checks.begin({ index: 7, revision: 3, floor: 0, start: null, state: () => [] });
     await until("it has a hash", async () => sent > 0);
   }
 
-  function tell(from: ServerId, version: string): void {
+  function reportOtherHash(from: ServerId, version: string): void {
     const facts = { group: groupId(1), index: logIndex(7), hash: OTHER, asks: false, version };
     checks.received(from, { kind: "stateHash", ...facts });
   }
 
-  it("is not judged by what members of another version say: they may write the same state in other bytes", async () => {
+  it("ignores hashes from another version, which may encode the same state differently", async () => {
     await hashed();
-    for (const peer of [B, C]) tell(peer, "1.3.0");
+    for (const peer of [B, C]) reportOtherHash(peer, "1.3.0");
     expect(differs).to.deep.equal([]);
     expect(checks.state.alarm).to.equal(null);
-    for (const peer of [B, C]) tell(peer, "1.2.3");
+    for (const peer of [B, C]) reportOtherHash(peer, "1.2.3");
     expect(differs.length).to.equal(1);
   });
 
-  it("has no alarm any more once nobody is left to differ from", async () => {
+  it("clears the alarm when the member with the other hash is removed", async () => {
     members = [A, B];
     await hashed();
-    tell(B, "1.2.3");
+    reportOtherHash(B, "1.2.3");
     expect(checks.state.alarm).to.contain("no majority");
     members = [A];
     expect(checks.state.alarm).to.equal(null);

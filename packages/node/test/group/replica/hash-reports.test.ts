@@ -11,14 +11,14 @@ const [A, B, C, D] = ["a", "b", "c", "d"].map(serverId) as [
 ];
 const AT = logIndex(7);
 
-describe("what a comparison of replicas says (promise 4)", () => {
-  const verdictOf = (told: readonly (readonly [typeof A, string])[], voters: readonly (typeof A)[]) => {
+describe("Reports of the replicas' hashes", () => {
+  const verdictOf = (hashes: readonly (readonly [typeof A, string])[], voters: readonly (typeof A)[]) => {
     const reports = new Reports();
-    for (const [server, hash] of told) reports.add(AT, server, hash);
+    for (const [server, hash] of hashes) reports.add(AT, server, hash);
     return reports.verdict(AT, voters);
   };
 
-  it("is right what a majority of all voters has, whoever has not told yet", () => {
+  it("accepts a hash as right once a majority of all voters has reported it", () => {
     const right = { kind: "right", hash: "x" };
     expect(
       verdictOf(
@@ -43,7 +43,7 @@ describe("what a comparison of replicas says (promise 4)", () => {
     expect(verdictOf([[A, "x"]], [A])).to.deep.equal(right);
   });
 
-  it("is a tie when voters differ and none has a majority: two of two, one against one of three, half of four", () => {
+  it("finds a tie if the voters' hashes differ and none has a majority", () => {
     const tie = { kind: "tie" };
     expect(
       verdictOf(
@@ -76,7 +76,7 @@ describe("what a comparison of replicas says (promise 4)", () => {
     ).to.deep.equal(tie);
   });
 
-  it("does not count what learners and strangers say", () => {
+  it("does not count the hashes of servers that are not voters", () => {
     expect(
       verdictOf(
         [
@@ -89,7 +89,7 @@ describe("what a comparison of replicas says (promise 4)", () => {
     ).to.deep.equal({ kind: "open" });
   });
 
-  it("asks members with data: learners are judged and do not judge, witnesses do neither (R24)", () => {
+  it("counts learners among dataMembers but not dataVoters, and witnesses among neither (R24)", () => {
     const configuration: Configuration = {
       voters: [A, B],
       outgoing: [A, C],
@@ -102,7 +102,7 @@ describe("what a comparison of replicas says (promise 4)", () => {
     expect(dataMembers(configuration)).to.deep.equal([A, C, D]);
   });
 
-  it("keeps the last few checks, however many a peer makes up (C7)", () => {
+  it("keeps only the last four checks, however many a peer reports (C7)", () => {
     const reports = new Reports();
     for (let index = 1; index <= 1_000; index += 1) reports.add(logIndex(index), A, "x");
     expect(reports.at(logIndex(1_000)).size).to.equal(1);

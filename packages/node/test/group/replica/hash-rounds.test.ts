@@ -1,3 +1,5 @@
+// One hash check compares one key range of the replicas, called a part. A round of checks covers all keys. Here a part
+// has two keys, so the parts of a round start at "", "c" and "e".
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { decodeDataMessage } from "@raftkv/protocol";
@@ -12,13 +14,13 @@ import { createLogger } from "../../../dist/log-lines/logger.js";
 const INTERVAL_MS = 1_000_000;
 const KEYS = ["a", "b", "c", "d", "e"];
 
-/** Keys of one letter, and a value for each: two of them are a part. */
+/** A real `HashChecks` over a fake store that holds `KEYS`. */
 class Replica {
   readonly id: ServerId;
   readonly values = new Map(KEYS.map((key) => [key, "right"]));
   readonly checks: HashChecks;
   differs: ReplicaDiffersError | null = null;
-  /** While it reads for the last check. */
+  /** While this is true, the replica does not finish hashing. */
   isReading = false;
   /** The number of keys that the store claims to have. */
   keys = KEYS.length;
@@ -71,12 +73,12 @@ class Replica {
   }
 }
 
-describe("replicas that are compared part by part (promise 4)", () => {
+describe("HashChecks over several parts", () => {
   let replicas: Replica[];
   let leader: Replica;
   let index: number;
 
-  function begin(count: number): void {
+  function createReplicas(count: number): void {
     index = 10;
     replicas = [];
     replicas = Array.from({ length: count }, (_, i) => new Replica(`n${i + 1}`, () => replicas));
@@ -90,15 +92,15 @@ describe("replicas that are compared part by part (promise 4)", () => {
     return start === null ? null : Buffer.from(start).toString();
   }
 
-  /** The entry is applied by all. */
+  /** Makes every replica apply the check entry for the part that begins at `start`. */
   function apply(start: string): void {
     index += 1;
     const point = { index, revision: index, floor: 0, start: Buffer.from(start), state: () => [] };
     for (const { checks } of replicas) checks.begin(point);
   }
 
-  /** All parts from the next one on up to where the leader waits; where each began. */
-  async function goOn(): Promise<string[]> {
+  /** Runs the check that is due after the interval, and all that follow at once. Returns their start keys. */
+  async function runDueChecks(): Promise<string[]> {
     const starts: string[] = [];
     for (let start = due(INTERVAL_MS); start !== null; start = due()) {
       starts.push(start);
@@ -113,20 +115,20 @@ describe("replicas that are compared part by part (promise 4)", () => {
     return starts;
   }
 
-  it("come to all keys without a rest, and to the first one again after the interval", async () => {
-    begin(3);
+  it("checks all parts without a pause, and starts the next round after the interval", async () => {
+    createReplicas(3);
     expect(due()).to.equal(null);
     for (let round = 0; round < 2; round += 1) {
-      expect(await goOn()).to.deep.equal(["", "c", "e"]);
+      expect(await runDueChecks()).to.deep.equal(["", "c", "e"]);
       expect(due()).to.equal(null);
     }
   });
 
-  it("wait for one that is slow, for the interval at most; whoever leads then goes on there", async () => {
-    begin(3);
+  it("waits at most one interval for a slow replica, and a new leader continues the round", async () => {
+    createReplicas(3);
     const [, next, slow] = replicas as [Replica, Replica, Replica];
     slow.isReading = true;
-    expect(await goOn()).to.deep.equal([""]);
+    expect(await runDueChecks()).to.deep.equal([""]);
     expect([due(), due(INTERVAL_MS)]).to.deep.equal([null, "c"]);
     slow.isReading = false;
     await until("it has told", () => (due() === null ? null : true));
@@ -134,12 +136,12 @@ describe("replicas that are compared part by part (promise 4)", () => {
     expect(due()).to.equal("c");
   });
 
-  it("read a tenth of the values of ten million keys, another tenth each time, and then clear no alarm", async () => {
-    begin(2);
+  it("samples a changing tenth of the values of ten million keys, and so clears no alarm", async () => {
+    createReplicas(2);
     const [, other] = replicas as [Replica, Replica];
     for (const replica of replicas) replica.keys = 10_000_000;
     other.values.set("a", "wrong");
-    await goOn();
+    await runDueChecks();
     other.values.set("a", "right");
     for (let round = 0; round < 8; round += 1) {
       for (const start of ["", "c", "e"]) {
@@ -153,11 +155,11 @@ describe("replicas that are compared part by part (promise 4)", () => {
     expect(leader.checks.state.alarm).to.contain("differ");
   });
 
-  it("are told in which keys they differ, and the alarm stays until a whole round finds none", async () => {
-    begin(2);
+  it("names the differing key range in its alarm, which stays until a whole round agrees", async () => {
+    createReplicas(2);
     const [, other] = replicas as [Replica, Replica];
     other.values.set("d", "wrong");
-    expect(await goOn()).to.deep.equal(["", "c"]);
+    expect(await runDueChecks()).to.deep.equal(["", "c"]);
     const { alarm } = leader.checks.state;
     expect(alarm).to.contain('differ at index 12, in the keys from "c" to "e", and no majority');
     other.values.set("d", "right");
@@ -170,11 +172,11 @@ describe("replicas that are compared part by part (promise 4)", () => {
     expect(alarms).to.deep.equal([alarm, alarm, alarm, null]);
   });
 
-  it("name the keys in which they differ from a majority", async () => {
-    begin(3);
+  it("names the key range in the error of a replica that differs from the majority", async () => {
+    createReplicas(3);
     const [, , wrong] = replicas as [Replica, Replica, Replica];
     wrong.values.set("e", "wrong");
-    await goOn();
+    await runDueChecks();
     const { differs } = await until("it knows", () => (wrong.differs === null ? null : wrong));
     expect(differs?.message).to.contain('(n1, n2) at index 13, in the keys from "e" on: expected');
   });

@@ -17,10 +17,11 @@ const SHORT_LOG = {
 };
 
 /**
- * Puts until the members have dropped the segments below `first`, and returns the last revision. A leader keeps what a
- * slow follower lacks at a checkpoint, and without further entries there is no next checkpoint.
+ * Puts keys until the members have deleted the segments below `first`, and returns the last revision. Waiting alone
+ * would not do: a leader keeps the entries that a slow follower lacks at a checkpoint, and only new entries cause
+ * another checkpoint.
  */
-async function putUntilCut(
+async function putUntilCompacted(
   cluster: SimulatedCluster,
   names: readonly string[],
   first: number,
@@ -34,10 +35,10 @@ async function putUntilCut(
   return expect.fail(`${names.join(", ")} keep the segments below ${first}`);
 }
 
-describe("the log is cut after a checkpoint (W5, S4)", () => {
-  it("on every node, and what is left still opens to the same contents", () =>
+describe("log compaction after a checkpoint (W5, S4)", () => {
+  it("happens on every node, and the nodes restart with equal contents", () =>
     simulate(SHORT_LOG, async (cluster) => {
-      const revision = await putUntilCut(cluster, cluster.names, 15);
+      const revision = await putUntilCompacted(cluster, cluster.names, 15);
       await expectEqual(cluster, revision);
       for (const name of cluster.names) await cluster.stop(name);
       await cluster.start();
@@ -45,20 +46,20 @@ describe("the log is cut after a checkpoint (W5, S4)", () => {
       await expectEqual(cluster, revision + BATCH);
     }));
 
-  it("also while a member is away, which then catches up through a snapshot, whoever leads", () =>
+  it("continues while a member is down, which then catches up from one snapshot", () =>
     simulate(SHORT_LOG, async (cluster, { name: leader }) => {
       const [away = ""] = cluster.others(leader);
       const lastSegment = (name: string): number => segmentsOf(cluster, name).at(-1) ?? 0;
       await putMany(cluster, BATCH, VALUE_BYTES);
       await cluster.stop(away);
-      const missed = await putUntilCut(
+      const missed = await putUntilCompacted(
         cluster,
         cluster.running,
         Math.max(...cluster.names.map(lastSegment)) + 6,
       );
       cluster.launch(away);
       await expectEqual(cluster, missed);
-      const revision = await putUntilCut(cluster, [away], lastSegment(away) + 1);
+      const revision = await putUntilCompacted(cluster, [away], lastSegment(away) + 1);
       await expectEqual(cluster, revision);
       expect(await cluster.metric(away, "raftkv_snapshots_received_total")).to.equal(1);
       await cluster.stop(away);
@@ -66,9 +67,9 @@ describe("the log is cut after a checkpoint (W5, S4)", () => {
       await expectEqual(cluster, revision);
     }));
 
-  it("so a store that lost its checkpoint waits for a snapshot, and is not rebuilt from a log that begins later", () =>
+  it("makes a store that lost its checkpoint wait for a snapshot, instead of replaying a partial log", () =>
     simulate(SHORT_LOG, async (cluster) => {
-      const revision = await putUntilCut(cluster, ["n1"], 6);
+      const revision = await putUntilCompacted(cluster, ["n1"], 6);
       for (const name of cluster.names) await cluster.stop(name);
       cluster.machine("n1").disk.remove(`${DATA_DIR}/groups/1/checkpoint`);
       cluster.launch("n1");

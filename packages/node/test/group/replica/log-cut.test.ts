@@ -13,8 +13,9 @@ interface Case {
   /** For a witness, the index up to which the data members have the log. */
   readonly dataDurableIndex?: number;
   readonly progress?: readonly Readonly<Record<string, unknown>>[];
-  /** By the member, what the snapshot covers that it is being sent. */
+  /** The index of the snapshot that is being sent to each member. */
   readonly covered?: Readonly<Record<string, number>>;
+  // `hasSpare` is false on a low disk. `stranded` names a member that has no room for the log.
   readonly hasSpare?: boolean;
   readonly isFull?: boolean;
   readonly stranded?: string;
@@ -22,10 +23,12 @@ interface Case {
 }
 
 /**
- * Where a log of 100 entries, a byte each, is cut after a checkpoint, by default at its end. Kept for members: 10 bytes, 50 for a
- * snapshot.
+ * Returns the index up to which a log is compacted after a checkpoint, which is at index 100 by default.
+ *
+ * The log has 100 entries of one byte, so keeping N bytes means compacting up to 100 - N. By default it keeps at most
+ * 10 bytes for a lagging member, and 50 for one that gets a snapshot. A segment holds 8 bytes, and the last one has 3.
  */
-async function cutAt(given: Case) {
+async function compactedTo(given: Case) {
   const { appliedIndex, checkpoint = 100, covered = {}, dataDurableIndex, hasSpare = true } = given;
   const { policy, progress = [], warned = [] } = given;
   const status = {
@@ -72,13 +75,13 @@ async function cutAt(given: Case) {
   return at;
 }
 
-describe("the log is cut as far as the core knows it to be applied (S4)", () => {
-  it("also when the checkpoint lies further, in the middle of a range that is being applied", async () => {
-    expect(await cutAt({ appliedIndex: 7 })).to.equal(7);
+describe("LogCompaction and the applied index (S4)", () => {
+  it("stops at the core's applied index, even if the checkpoint is beyond it", async () => {
+    expect(await compactedTo({ appliedIndex: 7 })).to.equal(7);
   });
 });
 
-describe("the log gives up its optional tail as space runs out (W15)", () => {
+describe("LogCompaction as disk space runs out (W15)", () => {
   const ample = {
     appliedIndex: 100,
     policy: { logKeepEntries: 60, logKeepBytes: 60, logKeepActiveBytes: 90 },
@@ -86,39 +89,39 @@ describe("the log gives up its optional tail as space runs out (W15)", () => {
   const progress = [{ id: "b", matchIndex: 20, recentlyActive: true, state: "replicate" }];
 
   it("keeps a segment's worth on a low disk, and only the last segment on a full one", async () => {
-    expect(await cutAt(ample)).to.equal(40);
-    expect(await cutAt({ ...ample, hasSpare: false })).to.equal(92);
-    expect(await cutAt({ ...ample, hasSpare: false, isFull: true })).to.equal(97);
+    expect(await compactedTo(ample)).to.equal(40);
+    expect(await compactedTo({ ...ample, hasSpare: false })).to.equal(92);
+    expect(await compactedTo({ ...ample, hasSpare: false, isFull: true })).to.equal(97);
   });
 
   it("keeps what a lagging member needs until the disk is full, or that member has no room for it", async () => {
-    expect(await cutAt({ ...ample, progress, hasSpare: false })).to.equal(20);
-    expect(await cutAt({ ...ample, progress, hasSpare: false, isFull: true })).to.equal(92);
-    expect(await cutAt({ ...ample, progress, stranded: "b" })).to.equal(100);
+    expect(await compactedTo({ ...ample, progress, hasSpare: false })).to.equal(20);
+    expect(await compactedTo({ ...ample, progress, hasSpare: false, isFull: true })).to.equal(92);
+    expect(await compactedTo({ ...ample, progress, stranded: "b" })).to.equal(100);
   });
 });
 
-describe("the log is never cut behind its checkpoint (W5, S4)", () => {
-  it("however much was applied since, and however little of a tail is to be kept", async () => {
+describe("LogCompaction and the checkpoint (W5, S4)", () => {
+  it("never compacts beyond the checkpoint, however much was applied since", async () => {
     for (const checkpoint of [3, 60, 99]) {
       for (const logKeepEntries of [0, 1_000]) {
         const given = { appliedIndex: 100, checkpoint, policy: { logKeepBytes: 0, logKeepEntries } };
-        expect(await cutAt(given)).to.equal(checkpoint);
-        expect(await cutAt({ ...given, dataDurableIndex: 100 }), "at a witness").to.equal(checkpoint);
+        expect(await compactedTo(given)).to.equal(checkpoint);
+        expect(await compactedTo({ ...given, dataDurableIndex: 100 }), "at a witness").to.equal(checkpoint);
       }
     }
   });
 
-  it("and keeps the shorter of the two tails that its bounds allow", async () => {
+  it("keeps the shorter of the tails that logKeepEntries and logKeepBytes allow", async () => {
     const withTail = (logKeepEntries: number, logKeepBytes: number) =>
-      cutAt({ appliedIndex: 100, checkpoint: 60, policy: { logKeepEntries, logKeepBytes } });
+      compactedTo({ appliedIndex: 100, checkpoint: 60, policy: { logKeepEntries, logKeepBytes } });
     expect([await withTail(5, 70), await withTail(30, 50), await withTail(30, 20)]).to.deep.equal([
       55, 50, 60,
     ]);
   });
 });
 
-describe("the log of a leader with several members that are behind (R23)", () => {
+describe("LogCompaction with several lagging members (R23)", () => {
   const member = (id: string, matchIndex: number, more: object = {}) => ({
     id,
     matchIndex,
@@ -129,42 +132,42 @@ describe("the log of a leader with several members that are behind (R23)", () =>
   });
   const sentSnapshot = (id: string) => member(id, 0, { state: "snapshot", catchingUp: true });
 
-  it("stays for the one that needs most, wherever that stands among them", async () => {
+  it("keeps the entries for the member that lags most", async () => {
     for (const indexes of [
       [93, 97],
       [97, 93],
       [100, 95, 93, 98],
     ]) {
       const progress = indexes.map((matchIndex, at) => member(`m${at}`, matchIndex));
-      expect(await cutAt({ appliedIndex: 100, progress }), indexes.join()).to.equal(93);
+      expect(await compactedTo({ appliedIndex: 100, progress }), indexes.join()).to.equal(93);
     }
   });
 
-  it("stays for each within its own bound, and not for one that is away", async () => {
+  it("applies each member's own limit, and keeps nothing for an inactive member", async () => {
     const progress = [member("b", 20), member("c", 10, { recentlyActive: false }), sentSnapshot("d")];
-    expect(await cutAt({ appliedIndex: 100, progress, covered: { d: 70 } })).to.equal(70);
-    expect(await cutAt({ appliedIndex: 100, progress, covered: { d: 96 } })).to.equal(90);
+    expect(await compactedTo({ appliedIndex: 100, progress, covered: { d: 70 } })).to.equal(70);
+    expect(await compactedTo({ appliedIndex: 100, progress, covered: { d: 96 } })).to.equal(90);
   });
 
-  it("stays for the older of two snapshots, and each one that is in vain is named", async () => {
+  it("keeps the entries after the oldest snapshot, and warns of each member beyond the limit", async () => {
     const progress = ["b", "c", "d"].map(sentSnapshot);
-    expect(await cutAt({ appliedIndex: 100, progress, covered: { b: 80, c: 60, d: 70 } })).to.equal(60);
+    expect(await compactedTo({ appliedIndex: 100, progress, covered: { b: 80, c: 60, d: 70 } })).to.equal(60);
     const warned: string[] = [];
-    expect(await cutAt({ appliedIndex: 100, progress, covered: { b: 30, c: 60, d: 40 }, warned })).to.equal(
-      50,
-    );
+    expect(
+      await compactedTo({ appliedIndex: 100, progress, covered: { b: 30, c: 60, d: 40 }, warned }),
+    ).to.equal(50);
     expect(warned.map((line) => line.split(" ")[0])).to.deep.equal(["b", "d"]);
   });
 });
 
-describe("the log behind a snapshot (R23)", () => {
+describe("LogCompaction while a member catches up from a snapshot (R23)", () => {
   const member = { id: "b", matchIndex: 0, recentlyActive: true, state: "snapshot", catchingUp: true };
   const sent = (covered: number, more: Partial<Case> = {}) =>
-    cutAt({ appliedIndex: 100, progress: [member], covered: { b: covered }, ...more });
+    compactedTo({ appliedIndex: 100, progress: [member], covered: { b: covered }, ...more });
   const installed = (matchIndex: number, catchingUp = true) =>
-    cutAt({ appliedIndex: 100, progress: [{ ...member, matchIndex, catchingUp, state: "replicate" }] });
+    compactedTo({ appliedIndex: 100, progress: [{ ...member, matchIndex, catchingUp, state: "replicate" }] });
 
-  it("stays while that is under way, up to a bound of its own, and it is said that the snapshot is in vain beyond", async () => {
+  it("keeps the entries after the snapshot up to logKeepSnapshotBytes, and warns beyond that", async () => {
     const warned: string[] = [];
     expect(await sent(70, { warned })).to.equal(70);
     expect(warned).to.deep.equal([]);
@@ -173,20 +176,25 @@ describe("the log behind a snapshot (R23)", () => {
     expect(warned[0]).to.match(/^b will need another snapshot: .* index 30 /);
   });
 
-  it("stays until the member has what came behind it, then no more than for any that is behind", async () => {
+  it("falls back to logKeepActiveBytes once the member has caught up", async () => {
     expect(await installed(70)).to.equal(70);
     expect(await installed(70, false)).to.equal(90);
     expect(await installed(95, false)).to.equal(95);
   });
 
-  it("goes when the snapshot was given up, or its member is not heard any more", async () => {
-    expect(await cutAt({ appliedIndex: 100, progress: [{ ...member, catchingUp: false }] })).to.equal(100);
+  it("keeps nothing if the transfer was abandoned, or the member is inactive", async () => {
+    expect(await compactedTo({ appliedIndex: 100, progress: [{ ...member, catchingUp: false }] })).to.equal(
+      100,
+    );
     expect(
-      await cutAt({ appliedIndex: 100, progress: [{ ...member, state: "probe", recentlyActive: false }] }),
+      await compactedTo({
+        appliedIndex: 100,
+        progress: [{ ...member, state: "probe", recentlyActive: false }],
+      }),
     ).to.equal(100);
   });
 
-  it("goes before writes are refused for want of room (W12)", async () => {
+  it("falls back to logKeepActiveBytes when disk space is low (W12)", async () => {
     expect(await sent(70, { hasSpare: false })).to.equal(90);
   });
 });

@@ -13,6 +13,7 @@ const [N1, ANOTHER] = [serverId("1111111111111111"), serverId("2222222222222222"
 const NOBODY: Configuration = { voters: [], outgoing: [], learners: [], witnesses: [], autoLeave: false };
 const WITHOUT_NAMES: Configuration = { ...NOBODY, voters: [N1, ANOTHER] };
 const n2 = { name: "n2", peer: "127.0.0.1:7502", client: null, witness: false, willVote: false };
+/** In this configuration, the name n2 belongs to another server than the one that restarts. */
 const WITH_NAMES: Configuration = {
   ...WITHOUT_NAMES,
   directory: { members: [{ ...n2, id: ANOTHER }], removed: [] },
@@ -24,15 +25,15 @@ const baseAt = (index: number, configuration: Configuration): LogBase => ({
   configuration,
 });
 
-describe("a member that was killed while it got the log (R25)", () => {
+describe("recover, on a joining member that has only part of the log (R25)", () => {
   let dir: string;
 
   beforeEach(() => (dir = temporaryDirectory()));
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
   /**
-   * The next start of n2, which the configuration at `membersIndex` took in.
-   * @param entry a configuration that it got behind the base.
+   * Writes a log, and recovers n2 from it. n2 joined with the configuration at `membersIndex`.
+   * @param entry a configuration to append after the log's base, or null.
    */
   async function restart(
     membersIndex: number,
@@ -58,7 +59,7 @@ describe("a member that was killed while it got the log (R25)", () => {
     }
   }
 
-  it("goes on, whoever had its name before, or when it begins behind the base that witnesses get", async () => {
+  it("accepts configurations from before it joined, even if another server had its name", async () => {
     const empty = baseAt(0, NOBODY);
     expect((await restart(9, empty, WITH_NAMES)).entries.to).to.equal(2);
     rmSync(dir, { recursive: true });
@@ -67,18 +68,19 @@ describe("a member that was killed while it got the log (R25)", () => {
     expect((await restart(9, baseAt(7, WITHOUT_NAMES), null)).entries.to).to.equal(8);
   });
 
-  it("is refused when its own members' part of the log has another server under its name", async () => {
+  it("throws DAMAGED if a configuration since it joined gives its name to another server", async () => {
     const error = await restart(1, baseAt(0, NOBODY), WITH_NAMES).catch((reason: unknown) => reason as Error);
     expect(error).to.include({ code: "DAMAGED" });
   });
 });
 
-describe("the first start of a restored founder (F10)", () => {
+describe("recover, at the first start of a restored founder (F10)", () => {
+  // A restored cluster begins with an entry that moves its lease ids (F12), unless a founder is too old to apply it.
   for (const [format, entries] of [
     [LEASE_BASE_FORMAT - 1, 0],
     [LEASE_BASE_FORMAT, 1],
   ] as const) {
-    it(`logs ${entries} lease bases if the founder in the middle knows format ${format}`, async () => {
+    it(`appends ${entries} lease-base entries if the second founder supports format ${format}`, async () => {
       const dir = temporaryDirectory();
       const log = await LogWriter.open({ dir });
       try {

@@ -24,12 +24,12 @@ interface TablesModule {
   };
 }
 
-/** The store's own modules, which it does not export. */
+/** Imports a module that the store package does not export. */
 function storeModule<Module>(path: string): Promise<Module> {
   return import(new URL(`../../../../store/dist/${path}`, import.meta.url).href) as Promise<Module>;
 }
 
-/** Changes the last byte of a short value behind the back of the node, which is stopped. No checksum tells it. */
+/** Changes the last byte of a short value in a stopped node's store, in a way that no checksum detects. */
 async function tamper(dataDir: string, key: string): Promise<void> {
   const { SortedTables } = await storeModule<TablesModule>("tables/sorted-tables.js");
   const { nodeFileSystem } = await storeModule<{ readonly nodeFileSystem: unknown }>("disk/file-system.js");
@@ -50,7 +50,7 @@ async function statusOf(endpoint: string): Promise<NodeStatus> {
   return JSON.parse((await ask(endpoint, "/v1/status")).text) as NodeStatus;
 }
 
-describe("replicas are compared in the background (promise 4)", () => {
+describe("background hash checks", () => {
   let nodes: LocalNodes;
   const settings = { hashCheckIntervalMs: "100", hashCheckPercent: "100" };
 
@@ -58,7 +58,7 @@ describe("replicas are compared in the background (promise 4)", () => {
     nodes = await startCluster({ nodes: count, witnesses, settings });
   }
 
-  /** Through the client library, which asks again when leadership moves meanwhile. */
+  /** Puts keys through the client library, which retries if the leader changes. */
   async function put(count: number): Promise<void> {
     const client = await nodes.connect();
     try {
@@ -68,14 +68,16 @@ describe("replicas are compared in the background (promise 4)", () => {
     }
   }
 
+  /** Waits until the node has matched a majority at an index beyond `above`, and returns that index. */
   const compared = (name: string, above: number): Promise<number> =>
     until(`${name} was compared`, async () => {
       const { hashComparedIndex } = await statusOf(nodes.endpoint(name));
       return hashComparedIndex > above ? hashComparedIndex : null;
     });
 
-  it("goes on while writes come in; one that differs stops for good and says so everywhere; the others serve on and name it; it never comes back", async () => {
+  it("quarantine a replica that differs, for good, while the others name it and keep serving", async () => {
     await started(3);
+    // Equal replicas raise no alarm, even under writes.
     let index = 0;
     for (let round = 0; round < 2; round += 1) {
       await put(300);
@@ -86,6 +88,7 @@ describe("replicas are compared in the background (promise 4)", () => {
       expect(status).to.include({ hashAlarm: null, failure: null });
       expect(await metricOf(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
     }
+    // One replica gets a wrong value.
     const bad = (await nodes.leader()).name;
     const good = ["n1", "n2", "n3"].filter((name) => name !== bad);
     await nodes.stop(bad);
@@ -128,6 +131,7 @@ describe("replicas are compared in the background (promise 4)", () => {
     );
     await put(10);
 
+    // The quarantine survives a restart, and the node no longer counts towards a majority.
     await nodes.stop(bad);
     await nodes.launch(bad);
     await expectStopped();
@@ -139,10 +143,10 @@ describe("replicas are compared in the background (promise 4)", () => {
     expect((await statusOf(nodes.endpoint(bad))).lastIndex).to.be.at.most(lastIndex);
   });
 
-  it("two that differ cannot tell who is wrong: both say so, and serve on (a witness has no say, R24)", async () => {
+  it("raise an alarm but stop neither of two differing replicas, as a witness has no hash (R24)", async () => {
     await started(3, 1);
     await put(100);
-    // A check behind the puts: n2 has applied them, and will not do so again when it is started.
+    // Wait for a check after the puts. n2 has then applied them, and will not replay them over the changed value.
     await compared("n1", (await statusOf(nodes.endpoint("n1"))).lastIndex);
     await nodes.stop("n2");
     await tamper(nodes.option("n2").dataDir, "key 5");

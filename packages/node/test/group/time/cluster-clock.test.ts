@@ -7,10 +7,14 @@ import { LeaderCalendar } from "../../../dist/group/time/leader-calendar.js";
 const START_MS = 1_800_000_000_000;
 const YEAR_MS = 365 * 86_400_000;
 
-/** The leader `a` and the other members, in made-up time. Answers take 10 ms. */
+/**
+ * The `ClusterClock` of leader "a" in simulated time. Each letter of `voters` is a member, and responses take 10 ms.
+ * `errors` says by how many milliseconds each wall clock is off. Members in `older` run a version without clock
+ * requests.
+ */
 class Members {
   nowMs = 5_000;
-  /** The time for which the machine of the leader was suspended: its monotonic clock has not seen it. */
+  /** How long the leader's machine was suspended. Its monotonic clock does not count that time. */
   suspendedMs = 0;
   readonly errors: Record<string, number> = {};
   readonly down = new Set<string>();
@@ -48,7 +52,7 @@ class Members {
     return START_MS + this.nowMs + (this.errors[name] ?? 0);
   }
 
-  /** Lets time pass, and returns the largest error of the cluster's time in it. */
+  /** Lets time pass, and returns the largest error of the cluster's time during that period. */
   pass(ms: number): number {
     let worstMs = 0;
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
@@ -60,6 +64,7 @@ class Members {
     return worstMs;
   }
 
+  /** Returns the cluster's time minus the true time. */
   errorMs(notBeforeMs = 0): number {
     return this.clock.nowMs(notBeforeMs) - START_MS - this.nowMs;
   }
@@ -69,10 +74,10 @@ class Members {
   }
 }
 
-describe("the time on which a majority of the voters agree (F11)", () => {
+describe("ClusterClock (F11)", () => {
   for (const errorMs of [YEAR_MS, -YEAR_MS, 3_600_000, -5_000]) {
     for (const name of ["a", "b"]) {
-      it(`is not moved by the clock of ${name} that is off by ${errorMs} ms, which an alarm names`, () => {
+      it(`ignores the clock of ${name} if it is off by ${errorMs} ms, and names it in an alarm`, () => {
         for (const fromStart of [true, false]) {
           const members = new Members("abc");
           if (!fromStart) members.pass(2_500);
@@ -93,7 +98,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     }
   }
 
-  it("is unsettled from the moment in which the leader's clock jumps until the others have answered", () => {
+  it("is unsettled after a jump of the leader's clock, until the others have responded", () => {
     const members = new Members("abc");
     expect(members.clock.isSettled).to.equal(false);
     members.pass(100);
@@ -105,7 +110,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     expect(members.errorMs()).to.equal(YEAR_MS);
   });
 
-  it("is not made by two of five, by learners, or by one half of a joint configuration", () => {
+  it("does not follow two voters of five, learners, or one half of a joint configuration", () => {
     for (const [members, agreed] of [
       [new Members("abcde"), true],
       [new Members("acd", { learners: "bxy" }), true],
@@ -118,7 +123,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     }
   });
 
-  it("runs on from the last agreement while there is none, and says so", () => {
+  it("extrapolates the last agreed time while no majority agrees, and raises an alarm", () => {
     for (const spoil of [
       (members: Members) => members.down.add("b"),
       (members: Members) => (members.errors["b"] = -YEAR_MS),
@@ -135,7 +140,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     }
   });
 
-  it("gives records the earliest clock that is not behind the log, if this leader never found a majority", () => {
+  it("uses the earliest clock that is not before the log's time, if no majority ever agreed", () => {
     for (const errors of [{ a: YEAR_MS }, { a: -YEAR_MS }, { b: YEAR_MS }, { b: -YEAR_MS }]) {
       const members = new Members("abc");
       members.down.add("c");
@@ -146,7 +151,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     }
   });
 
-  it("takes no answer that was long under way", () => {
+  it("ignores a response that took longer than a round", () => {
     const members = new Members("abc");
     members.down.add("b").add("c");
     members.pass(10);
@@ -156,14 +161,14 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     expect(members.isAgreed).to.equal(false);
   });
 
-  it("is the leader's own beside voters of an older version, which are not asked", () => {
+  it("uses the leader's clock if the other voters are too old to be asked", () => {
     const members = new Members("abc");
     members.older.add("b").add("c");
     expect(members.pass(3_000)).to.equal(0);
     expect([members.isAgreed, members.asked.size]).to.deep.equal([true, 0]);
   });
 
-  it("is not the leader's own beside an older voter while a newer one contradicts it", () => {
+  it("does not fall back on the leader's clock for an older voter if a newer one contradicts it", () => {
     const members = new Members("abcde");
     members.older.add("e");
     members.errors["a"] = YEAR_MS;
@@ -173,7 +178,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     expect(members.isAgreed).to.equal(false);
   });
 
-  it("is never guessed to be before the time in the log, even if every clock says so", () => {
+  it("never guesses a time before the log's, even if all known clocks are earlier", () => {
     const members = new Members("abc");
     members.errors["a"] = -YEAR_MS;
     members.down.add("b").add("c");
@@ -181,12 +186,12 @@ describe("the time on which a majority of the voters agree (F11)", () => {
     expect(members.clock.nowMs(START_MS)).to.equal(START_MS);
   });
 
-  it("is unknown to a member that does not lead, so that it deletes nothing by age", () => {
+  it("gives a follower's LeaderCalendar no agreed time, so that it deletes nothing by age", () => {
     const calendar = new LeaderCalendar({ machine: () => null, wallMs: () => START_MS } as never);
     expect([calendar.agreedMs(), calendar.nowMs()]).to.deep.equal([null, START_MS]);
   });
 
-  it("is the new leader's own if the cluster has never had one, since log time alone is no date", () => {
+  it("gives a new leader its own clock if the cluster has never agreed on a time", () => {
     const machine = { calendar: { originMs: 0 }, logTimeMs: 60_000 };
     const calendar = new LeaderCalendar({
       machine: () => machine,
@@ -208,7 +213,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
   });
 
   describe("in a cluster of one", () => {
-    it("follows a jump only once the clock has kept to it for five minutes", () => {
+    it("follows a jump of the clock only after five minutes without another jump", () => {
       const members = new Members("a");
       members.pass(1_000);
       members.errors["a"] = YEAR_MS;
@@ -220,7 +225,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
       expect([members.isAgreed, members.errorMs()]).to.deep.equal([true, 2 * YEAR_MS]);
     });
 
-    it("goes on at once when the clock comes back", () => {
+    it("agrees again at once when the clock jumps back", () => {
       const members = new Members("a");
       members.pass(1_000);
       members.errors["a"] = -YEAR_MS;
@@ -230,7 +235,7 @@ describe("the time on which a majority of the voters agree (F11)", () => {
       expect(members.isAgreed).to.equal(true);
     });
 
-    it("takes the time for which the machine was suspended at once", () => {
+    it("does not take a suspension of the machine for a jump", () => {
       const members = new Members("a");
       members.pass(1_000);
       members.nowMs += 8 * 3_600_000;

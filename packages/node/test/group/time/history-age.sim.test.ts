@@ -4,11 +4,11 @@ import { expect } from "chai";
 
 const KEEP_MS = 300;
 
-describe("history that is kept for a time", () => {
+describe("history older than historyKeepMs", () => {
   for (const logFormat of [6, 7]) {
     const partsOf = { n1: { logFormat }, n2: { logFormat }, n3: { logFormat } };
 
-    it(`is compacted on every member by whoever leads, in log format ${logFormat} (S8)`, () =>
+    it(`is compacted on every member, also after a leader change, in log format ${logFormat} (S8)`, () =>
       simulate({ settings: { historyKeepMs: KEEP_MS }, partsOf }, async (cluster) => {
         const client = await cluster.connect();
         for (const leaders of [1, 2]) {

@@ -4,7 +4,7 @@ import { KeyExpiry } from "../../../dist/group/upkeep/key-expiry.js";
 
 const order = (a: DueKey, b: DueKey): number => a.dueMs - b.dueMs || Buffer.compare(a.key, b.key);
 
-describe("the leader's look for keys that are due (F9)", () => {
+describe("KeyExpiry (F9)", () => {
   let keys: DueKey[];
   let expiry: KeyExpiry;
   let earliestMs: number;
@@ -26,7 +26,10 @@ describe("the leader's look for keys that are due (F9)", () => {
     expiry = new KeyExpiry(source as ExpiringKeys);
   });
 
-  /** Asks again once a look that the first question began has ended. */
+  /**
+   * Returns the command that the leader would propose, after waiting for a scan if one starts. `appliedMs` is the time
+   * of the last applied entry.
+   */
   async function next(nowMs: number, appliedMs: number): Promise<Command | null> {
     const command = expiry.next(nowMs, appliedMs);
     if (command !== null) return command;
@@ -34,24 +37,24 @@ describe("the leader's look for keys that are due (F9)", () => {
     return expiry.next(nowMs, appliedMs);
   }
 
-  it("tells an idle log the time while a key waits, so that the next leader goes on from there", async () => {
+  it("proposes clock entries while a TTL runs, so that a new leader resumes from a recent time", async () => {
     keys = [{ key: Buffer.from("k"), dueMs: 10_000 }];
     expect(await next(100, 0)).to.equal(null);
     expect(await next(300, 0)).to.deep.equal({ kind: "clock" });
   });
 
-  it("proposes nothing while no key has a time", async () => {
+  it("proposes nothing while no key has a TTL", async () => {
     expect(await next(1_000_000, 0)).to.equal(null);
   });
 
-  it("finds a key that is put before one which it has named ahead of the applied time", async () => {
+  it("finds a new key that sorts before one that it has expired ahead of the applied time", async () => {
     keys = [{ key: Buffer.from("z"), dueMs: 101 }];
     expect(await next(500, 100)).to.deep.equal({ kind: "expire", keys: [Buffer.from("z")] });
     keys = [{ key: Buffer.from("a"), dueMs: 101 }];
     expect(await next(600, 600)).to.deep.equal({ kind: "expire", keys: [Buffer.from("a")] });
   });
 
-  it("names each of many keys of one due time, also those of an entry that was lost", async () => {
+  it("expires all of 2,500 keys with one due time, even if one of its entries is lost", async () => {
     keys = Array.from({ length: 2_500 }, (_, at) => ({ key: Buffer.from(String(10_000 + at)), dueMs: 50 }));
     for (let entry = 0; entry < 100; entry += 1) {
       const command = await next(100 + entry, 100 + entry);
@@ -62,7 +65,7 @@ describe("the leader's look for keys that are due (F9)", () => {
     expect(keys).to.have.length(0);
   });
 
-  it("finds a key whose put was applied after a look that went past its time, and again if its entry was lost", async () => {
+  it("finds a key that was put after a scan passed its due time, and again if the entry is lost", async () => {
     await next(500, 100);
     keys = [{ key: Buffer.from("k"), dueMs: 101 }];
     earliestMs = 101;

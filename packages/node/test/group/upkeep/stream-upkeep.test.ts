@@ -2,8 +2,8 @@ import { expect } from "chai";
 import type { StreamReads } from "@raftkv/fsm";
 import { StreamUpkeep } from "../../../dist/group/upkeep/stream-upkeep.js";
 
-describe("the leader's upkeep of streams", () => {
-  it("shares its time between a long trim and many streams that always need a little", async () => {
+describe("StreamUpkeep", () => {
+  it("divides its entries between one long trim and 99 streams that always need a short one", async () => {
     const names = Array.from({ length: 100 }, (_, at) => Uint8Array.of(at));
     const [long] = names;
     const commandOf = (name: Uint8Array) =>
@@ -15,7 +15,7 @@ describe("the leader's upkeep of streams", () => {
     };
     const upkeep = new StreamUpkeep(streams as StreamReads, () => 0);
     const entries = { long: 0, others: 0 };
-    // An entry takes 10 ms, so a round takes longer than the time between two.
+    // An entry takes 10 ms, so a round over all streams outlasts the 500 ms after which the next round is due.
     for (let nowMs = 0; nowMs < 10_000; nowMs += 10) {
       const command = upkeep.next(nowMs);
       if (command?.kind === "streamUpkeep") entries[command.name === long ? "long" : "others"] += 1;

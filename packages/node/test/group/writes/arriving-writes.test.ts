@@ -1,3 +1,5 @@
+// `ArrivingWrites` collects writes into batches. A write may wait up to 3 ms for the leader's busy disk. It may also
+// "linger" for clients that were just answered, since they are likely to write again.
 import { NO_SESSION } from "@raftkv/fsm";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
@@ -6,7 +8,7 @@ import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
 
 const WAIT_MS_MAX = 5;
 
-describe("writes that arrive", () => {
+describe("ArrivingWrites", () => {
   let nowMs = 0;
   let refused = 0;
   let woken = 0;
@@ -17,6 +19,10 @@ describe("writes that arrive", () => {
     envelope: NO_SESSION,
   } as unknown as LogProposal;
 
+  /**
+   * `taken` runs one turn, and returns the size of the proposed batch, or null if there is none. Its argument is the
+   * number of earlier writes that are still unanswered.
+   */
   function arriving(): { target: ArrivingWrites; taken: (unanswered?: number) => number | null } {
     nowMs = 100;
     refused = 0;
@@ -29,7 +35,7 @@ describe("writes that arrive", () => {
     return { target, taken: (unanswered = 0) => target.take(unanswered)?.length ?? null };
   }
 
-  it("are proposed at once while nothing is being synced: a lone client never waits", () => {
+  it("proposes writes at once while the disk is idle", () => {
     const { target, taken } = arriving();
     expect(taken()).to.equal(null);
     target.add(write);
@@ -38,7 +44,7 @@ describe("writes that arrive", () => {
     expect(taken()).to.equal(null);
   });
 
-  it("are no more at one time than the log takes, however large they may be", () => {
+  it("proposes at most 128 MiB in a turn, or one larger write alone", () => {
     const { target, taken } = arriving();
     const large = { ...write, bytes: 100 * 1024 * 1024 };
     for (let i = 0; i < 3; i += 1) target.add({ ...large });
@@ -50,7 +56,7 @@ describe("writes that arrive", () => {
     expect(taken()).to.equal(null);
   });
 
-  it("C2: keep those that came in while others were refused for their deadline", () => {
+  it("keeps a write that is added while an expired one is being refused (C2)", () => {
     const { target, taken } = arriving();
     const large = { ...write, bytes: 100 * 1024 * 1024 };
     const late = { ...write, expiresAtMs: nowMs, refused: () => target.add({ ...write }) };
@@ -60,7 +66,7 @@ describe("writes that arrive", () => {
     expect(taken()).to.equal(null);
   });
 
-  it("are proposed together when this server's disk is done with what is before them", () => {
+  it("collects writes until the disk has synced all earlier ones", () => {
     const { target, taken } = arriving();
     target.writing();
     target.writing();
@@ -73,14 +79,14 @@ describe("writes that arrive", () => {
     expect(taken()).to.equal(2);
   });
 
-  it("do not wait for a disk that is slow: the followers may be enough (thesis §10.2.1)", () => {
+  it("waits at most 3 ms for the disk, since the followers can commit without it (thesis §10.2.1)", () => {
     const { target, taken } = arriving();
     target.writing();
     target.add(write);
     expect(taken()).to.equal(null);
     nowMs += 3;
     expect(taken()).to.equal(1);
-    // Each batch anew, however long the disk takes.
+    // The next batch waits its own 3 ms.
     target.writing();
     target.add(write);
     expect(taken()).to.equal(null);
@@ -88,7 +94,7 @@ describe("writes that arrive", () => {
     expect(taken()).to.equal(1);
   });
 
-  it("wait for those that were answered together with them, and a turn is asked for when that is over", async () => {
+  it("lingers for the other clients of the last batch, and requests a turn when the wait ends", async () => {
     const { target, taken } = arriving();
     for (let i = 0; i < 16; i++) target.add(write);
     expect(taken()).to.equal(16);
@@ -103,12 +109,13 @@ describe("writes that arrive", () => {
     expect(taken()).to.equal(2);
   });
 
-  for (const [who, before, now, expected] of [
-    ["a pipeline that is alone does not wait for company", [7], 7, 1],
-    ["a pipeline waits for those of other clients that were answered with it", [7, 8], 7, null],
-    ["a pipeline waits for another that was just answered", [7], 8, null],
+  // Each row has a title, the sessions of the last batch, the session that writes next, and the result of `taken`.
+  for (const [title, before, now, expected] of [
+    ["does not linger if one pipelining session is the only writer", [7], 7, 1],
+    ["lingers if a pipelining session shared the last batch with another", [7, 8], 7, null],
+    ["lingers if the last batch came from another pipelining session", [7], 8, null],
   ] as const) {
-    it(who, () => {
+    it(title, () => {
       const { target, taken } = arriving();
       const batchOf = (session: number) => ({
         ...write,
@@ -124,8 +131,9 @@ describe("writes that arrive", () => {
     });
   }
 
-  describe("passed on by members", () => {
+  describe("with writes that other members forward", () => {
     const passedOn = { ...write, isPassedOn: true };
+    // Proposes a batch of this many forwarded writes, and then adds one more write.
     function behind(writes: number): ReturnType<typeof arriving> {
       const made = arriving();
       for (let i = 0; i < writes; i++) made.target.add(passedOn);
@@ -134,7 +142,7 @@ describe("writes that arrive", () => {
       return made;
     }
 
-    it("wait for the answers of a crowd that is under way, but only so long", () => {
+    it("waits a limited time for a large forwarded batch to be answered", () => {
       const { taken } = behind(16);
       expect(taken(16)).to.equal(null);
       nowMs += WAIT_MS_MAX - 1;
@@ -143,17 +151,17 @@ describe("writes that arrive", () => {
       expect(taken(16)).to.equal(1);
     });
 
-    it("do not wait behind a few", () => {
+    it("does not wait for a batch of fewer than eight", () => {
       expect(behind(7).taken(7)).to.equal(1);
     });
 
-    it("do not hold up a write of the node's own protocol", () => {
+    it("stops waiting when a write arrives directly from a client", () => {
       const { target, taken } = behind(16);
       target.add(write);
       expect(taken(16)).to.equal(2);
     });
 
-    it("linger for a crowd as long as its batch took, however often part of it stays away", () => {
+    it("lingers for a full batch latency, even if fewer clients return each time", () => {
       const { target, taken } = behind(64);
       for (const writes of [50, 40, 32, 25, 20, 16]) {
         nowMs += 4;
@@ -168,7 +176,7 @@ describe("writes that arrive", () => {
     });
   });
 
-  it("a turn is asked for when the disk has held them up for long enough, whatever else happens", async () => {
+  it("requests a turn when the wait for the disk ends", async () => {
     const { target, taken } = arriving();
     target.writing();
     target.add(write);
@@ -176,7 +184,7 @@ describe("writes that arrive", () => {
     await until("somebody asks for a turn", () => woken > 0);
   });
 
-  it("those that nobody waits for any more are refused: nothing of them was begun (C1)", () => {
+  it("refuses a write whose deadline has passed, instead of proposing it (C1)", () => {
     const { target, taken } = arriving();
     target.writing();
     target.add({ ...write, expiresAtMs: nowMs + 1 });
@@ -191,7 +199,7 @@ describe("writes that arrive", () => {
     expect(refused).to.equal(2);
   });
 
-  it("are refused when the node stops, while they wait for others too: nothing of them was begun (C4)", () => {
+  it("refuses lingering writes when the node stops (C4)", () => {
     const { target, taken } = arriving();
     for (let i = 0; i < 16; i++) target.add(write);
     expect(taken()).to.equal(16);
@@ -206,7 +214,7 @@ describe("writes that arrive", () => {
     expect(woken).to.equal(0);
   });
 
-  it("are refused when the node stops: nothing of them was begun (C4)", () => {
+  it("refuses writes that wait for the disk when the node stops (C4)", () => {
     const { target, taken } = arriving();
     target.writing();
     target.add(write);

@@ -5,7 +5,7 @@ import { EntryBodies } from "../../../dist/group/writes/entry-bodies.js";
 
 const group = groupId(1);
 
-/** Frames [from, to) of one term, as a leader's append has them; `mark` tells those of two appends apart. */
+/** Encodes the entries [from, to) of one term. Each body is `mark` and the index, which tells appends apart. */
 function append(inTerm: number, from: number, to: number, mark: string): Buffer {
   const frames: Buffer[] = [];
   for (let index = from; index < to; index += 1) {
@@ -19,24 +19,26 @@ function run(inTerm: number, from: number, to: number) {
   return { term: term(inTerm), from: logIndex(from), to: logIndex(to) };
 }
 
+/** Describes frames as term/body. "1/a5" is entry 5 of term 1, from the append marked "a". */
 function shown(frames: readonly Frame[]): string {
   return frames.map((frame) => `${frame.term}/${frame.body.toString()}`).join(" ");
 }
 
-describe("The bodies of entries that came in one turn", () => {
+describe("EntryBodies.collect", () => {
+  // Stages the appends of one turn, each given as [term, from, to, mark].
   function received(...appends: Parameters<typeof append>[]): EntryBodies {
     const bodies = new EntryBodies(group);
     for (const one of appends) bodies.receive(logIndex(one[1]), append(...one));
     return bodies;
   }
 
-  it("are collected in order over the appends that brought them", () => {
+  it("returns a range in order across several appends", () => {
     const bodies = received([1, 5, 8, "a"], [1, 8, 9, "b"], [1, 9, 11, "c"]);
     expect(shown(bodies.collect([run(1, 5, 11)]))).to.equal("1/a5 1/a6 1/a7 1/b8 1/c9 1/c10");
     expect(shown(bodies.collect([run(1, 6, 10)]))).to.equal("1/a6 1/a7 1/b8 1/c9");
   });
 
-  it("are those of the last append where two bring the same, and of the named term where they differ", () => {
+  it("takes each entry from the last append that has it in the requested term", () => {
     const again = received([1, 5, 9, "a"], [1, 7, 8, "b"], [1, 8, 11, "c"]);
     expect(shown(again.collect([run(1, 5, 11)]))).to.equal("1/a5 1/a6 1/b7 1/c8 1/c9 1/c10");
     const replaced = received([1, 5, 9, "a"], [2, 7, 10, "b"]);
@@ -44,7 +46,7 @@ describe("The bodies of entries that came in one turn", () => {
     expect(shown(replaced.collect([run(1, 5, 9)]))).to.equal("1/a5 1/a6 1/a7 1/a8");
   });
 
-  it("are those of the leader that the core took, where another one brought the same indexes before or behind it", () => {
+  it("picks the requested term if several leaders sent the same indexes, in any order", () => {
     for (const terms of [
       [1, 2],
       [2, 1],
@@ -56,14 +58,14 @@ describe("The bodies of entries that came in one turn", () => {
     }
   });
 
-  it("change the append in the middle, where a later one goes on with another leader's entries", () => {
+  it("switches to an earlier append where the later one continues in another term", () => {
     const bodies = received([1, 5, 9, "a"]);
     bodies.receive(logIndex(5), Buffer.concat([append(1, 5, 7, "b"), append(2, 7, 9, "b")]));
     expect(shown(bodies.collect([run(1, 5, 9)]))).to.equal("1/b5 1/b6 1/a7 1/a8");
     expect(shown(bodies.collect([run(1, 5, 7), run(2, 7, 9)]))).to.equal("1/b5 1/b6 2/b7 2/b8");
   });
 
-  it("must be at hand when they are written", () => {
+  it("throws if a requested entry was not staged", () => {
     const bodies = received([1, 5, 9, "a"], [1, 9, 10, "b"]);
     expect(() => bodies.collect([run(1, 5, 11)])).to.throw("entry 10 of term 1 is staged");
     expect(() => bodies.collect([run(2, 5, 6)])).to.throw("entry 5 of term 2 is staged");

@@ -1,23 +1,26 @@
+// Clients usually write again as soon as they are answered. `Linger` decides how long the first of those writes wait
+// for the rest, so that all form one batch.
 import { expect } from "chai";
 import { Linger } from "../../../dist/group/writes/linger.js";
 
 const MAX_MS = 5;
+/** The latency of a batch, from its proposal to its replies. */
 const TOOK_MS = 4;
 const WAIT_MS = TOOK_MS / 2;
 
-/** Clients that wait for their answers, as the leader sees them: which have arrived, and which have left and wait. */
+/** Drives a `Linger` in simulated time. Writes `arrive`, `leave` as a proposed batch, and are then `answered`. */
 class Clients {
   readonly linger = new Linger(MAX_MS);
   nowMs = 1_000;
   arrived = 0;
   unanswered = 0;
 
-  /** For how long those that arrived had better wait now. */
+  /** Returns how much longer the arrived writes should wait. */
   waitMs(): number {
     return this.linger.waitMs(this.arrived, this.unanswered, this.nowMs);
   }
 
-  /** `writes` more arrive; the wait. */
+  /** Adds `writes` writes, and returns how long they should wait. */
   arrive(writes: number): number {
     this.arrived += writes;
     return this.waitMs();
@@ -37,7 +40,7 @@ class Clients {
     this.waitMs();
   }
 
-  /** So many were just answered together. */
+  /** Returns the state just after a batch of `count` writes was answered. */
   static who(count: number): Clients {
     const clients = new Clients();
     clients.arrive(count);
@@ -46,7 +49,7 @@ class Clients {
     return clients;
   }
 
-  /** One batch that waits as long as it should, while `coming` writes come at once and none later; how many left. */
+  /** Takes `coming` writes through their wait, proposal and replies. No other write arrives meanwhile. */
   batch(coming: number): { readonly writes: number; readonly waitedMs: number } {
     const beganMs = this.nowMs;
     const waitMs = this.arrive(coming);
@@ -59,13 +62,13 @@ class Clients {
   }
 }
 
-describe("a batch that lingers for others", () => {
-  it("does not while nobody else was there lately: a lone client never waits", () => {
+describe("Linger", () => {
+  it("never makes a single client wait", () => {
     const clients = new Clients();
     for (let i = 0; i < 200; i++) expect(clients.batch(1)).to.deep.equal({ writes: 1, waitedMs: 0 });
   });
 
-  it("does until nearly all who were answered together are back", () => {
+  it("waits until 90% of the clients that were answered together have written again", () => {
     const clients = Clients.who(64);
     expect(clients.arrive(1)).to.equal(WAIT_MS);
     clients.nowMs += 1;
@@ -77,7 +80,7 @@ describe("a batch that lingers for others", () => {
     expect(clients.arrive(1)).to.equal(0);
   });
 
-  it("does not for those that are still under way: two clients that never come together go as they come", () => {
+  it("does not wait for a client whose write is still in flight", () => {
     const clients = Clients.who(2);
     clients.arrive(1);
     clients.nowMs += TOOK_MS;
@@ -90,7 +93,7 @@ describe("a batch that lingers for others", () => {
     }
   });
 
-  it("adds up those who are answered one shortly after the other", () => {
+  it("expects the clients of two batches that were answered in quick succession", () => {
     const clients = new Clients();
     clients.arrive(10);
     clients.leave();
@@ -102,7 +105,7 @@ describe("a batch that lingers for others", () => {
     expect(clients.arrive(1)).to.equal(0);
   });
 
-  it("does half as long behind the answers as a batch takes to be answered, and no longer than it may", () => {
+  it("waits until half a batch's latency after the replies, and at most maxMs", () => {
     const clients = Clients.who(64);
     clients.nowMs += 1;
     expect(clients.batch(40)).to.deep.equal({ writes: 40, waitedMs: WAIT_MS - 1 });
@@ -114,7 +117,7 @@ describe("a batch that lingers for others", () => {
     expect(clients.batch(1)).to.deep.equal({ writes: 1, waitedMs: 0 });
   });
 
-  it("does no longer when others are answered in the moment in which it is over", () => {
+  it("does not extend a wait when more writes are answered at its end", () => {
     const clients = new Clients();
     clients.arrive(10);
     clients.leave();
@@ -126,7 +129,7 @@ describe("a batch that lingers for others", () => {
     expect(clients.waitMs()).to.equal(0);
   });
 
-  it("does not where a batch is answered sooner than a timer would end", () => {
+  it("does not wait if the wait would be shorter than a timer's 1 ms", () => {
     const clients = new Clients();
     clients.arrive(64);
     clients.leave();
@@ -134,7 +137,7 @@ describe("a batch that lingers for others", () => {
     expect(clients.arrive(1)).to.equal(0);
   });
 
-  it("gives it up for 64 batches where those that are expected do not come, then for twice as many", () => {
+  it("stops waiting for 64 batches if the expected writes do not come, and then doubles that pause", () => {
     const clients = new Clients();
     const waits: number[] = [];
     for (let batches = 0; batches < 600; batches += 2) {
@@ -148,7 +151,7 @@ describe("a batch that lingers for others", () => {
     expect(waits.map((at, index) => at - (waits[index - 1] ?? at))).to.deep.equal([0, 2, 66, 130, 258]);
   });
 
-  it("gives it up where three of four come back, too: waiting for the fourth would cost them more than it brings", () => {
+  it("also stops waiting if only three quarters of the expected writes come", () => {
     const clients = new Clients();
     let waits = 0;
     for (let batches = 0; batches < 64; batches += 2) {
@@ -161,7 +164,7 @@ describe("a batch that lingers for others", () => {
     expect(waits).to.equal(2);
   });
 
-  it("leaves a fast client alone that is answered together with a slower one", () => {
+  it("hardly delays a fast client that shares batches with a slower one", () => {
     const clients = new Clients();
     const SLOWER_MS = 3;
     let waitedMs = 0;
@@ -183,7 +186,7 @@ describe("a batch that lingers for others", () => {
     expect(waitedMs / 1_000, "milliseconds of each of its writes").to.be.below(0.2);
   });
 
-  it("does not at all when it may not", () => {
+  it("never waits if maxMs is 0", () => {
     const linger = new Linger(0);
     linger.waitMs(64, 0, 0);
     linger.leave(64, 0);

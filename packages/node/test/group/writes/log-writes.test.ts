@@ -3,10 +3,10 @@ import type { LogWriter, StorageWrite } from "raft-ts";
 import { LogWrites } from "../../../dist/group/writes/log-writes.js";
 import type { LogWritesOptions } from "../../../dist/group/writes/log-writes.js";
 
-describe("writes on their way to the log", () => {
+describe("LogWrites", () => {
   const write = { hardState: null, base: null, entries: [] } as unknown as StorageWrite;
 
-  it("W12: stall when the disk finishes none of them for long, and not while there are none", () => {
+  it("is stalled only if writes are pending and the disk has finished none for many ticks (W12)", () => {
     const waiting: ((error: Error | null) => void)[] = [];
     const log = {
       durability: { wait: (_seq: number, done: (error: Error | null) => void) => waiting.push(done) },
