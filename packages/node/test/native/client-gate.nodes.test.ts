@@ -35,12 +35,12 @@ describe("the client address (C6, C7)", () => {
     endpoint = nodes.endpoint("n1");
   });
   after(() => nodes.close());
-  // The node learns later than a client that their connection has ended, and it has room for three only.
+  // The node notices a closed connection later than the client does, and it accepts only three connections.
   afterEach(() =>
     until("all clients are gone", async () => (await metricOf(endpoint, "raftkv_client_connections")) === 0),
   );
 
-  it("cuts a connection that begins with garbage, and serves the next one", async () => {
+  it("closes a connection that begins with garbage, and serves the next one", async () => {
     const client = await RawClient.open(endpoint);
     client.socket.send(Buffer.from("GET / HTTP/1.0"));
     expect((await client.closed).code).to.equal(CLOSE_PROTOCOL_ERROR);
@@ -50,7 +50,7 @@ describe("the client address (C6, C7)", () => {
     await next.closed;
   });
 
-  it("says why in as many bytes as fit, whatever letters a stranger sent, and lives on (C6)", async () => {
+  it("truncates a long close reason at a character boundary (C6)", async () => {
     const client = await RawClient.open(endpoint);
     const versionMin = "版本".repeat(30) as unknown as number;
     client.socket.send(encodeHello({ versionMin, versionMax: 1, clusterId: null, clientName: "test" }));
@@ -59,19 +59,19 @@ describe("the client address (C6, C7)", () => {
     expect(reason).to.match(/^the lowest version is "(?:版本)+版?$/);
   });
 
-  it("cuts a connection whose frame cannot be decoded", async () => {
+  it("closes a connection whose frame cannot be decoded", async () => {
     const client = await RawClient.greeted(endpoint);
     client.socket.send(Buffer.from([0xc1, 0xff, 0x00]));
     expect((await client.closed).code).to.equal(CLOSE_PROTOCOL_ERROR);
   });
 
-  it("cuts a connection whose frame is too large", async () => {
+  it("closes a connection whose frame is too large", async () => {
     const client = await RawClient.greeted(endpoint);
     client.socket.send(Buffer.alloc(70 * 1024));
     expect((await client.closed).code).to.be.oneOf([1009, 1006]);
   });
 
-  it("refuses an oversized key or value alone, naming the limit", async () => {
+  it("refuses an oversized key or value with TOO_LARGE, and serves the rest of the frame", async () => {
     const client = await RawClient.greeted(endpoint);
     const replies = await client.ask([
       putRequest(1, 0, Buffer.alloc(17), Buffer.from("v")),
@@ -85,7 +85,7 @@ describe("the client address (C6, C7)", () => {
     await client.closed;
   });
 
-  it("refuses a client of another cluster, naming both", async () => {
+  it("refuses a client that expects another cluster id", async () => {
     const client = await RawClient.open(endpoint);
     const answer = await client.hello("another");
     expect(answer.accepted).to.equal(false);
@@ -106,7 +106,7 @@ describe("the client address (C6, C7)", () => {
     await Promise.all(open.map((client) => client.closed));
   });
 
-  it("lets in no page that somebody's browser shows", async () => {
+  it("refuses a WebSocket from a foreign web page with 403", async () => {
     const page = new WebSocket(`ws://${endpoint}${CLIENT_PATH}`, { origin: "https://example.org" });
     const [error] = (await once(page, "error")) as [Error];
     expect(error.message).to.contain("403");
@@ -125,18 +125,18 @@ describe("the client address (C6, C7)", () => {
     await new Promise<void>((resolve) => socket.once("close", () => resolve()));
   }
 
-  it("lives on when a client resets its connection while it is being refused (C6)", async () => {
+  it("survives a client that resets its connection while it is being refused (C6)", async () => {
     for (let i = 0; i < 20; i += 1) await askAndReset("/wrong");
     const open = await Promise.all([1, 2, 3].map(() => RawClient.greeted(endpoint)));
     for (let i = 0; i < 20; i += 1) await askAndReset(CLIENT_PATH);
-    // An error of a socket that nobody listens to would have ended this process by the time of the answer.
+    // An unhandled socket error would have ended this process before this reply arrives.
     const replies = await open[0]?.ask([getRequest(1, 0, Buffer.from("k"), false)]);
     expect(replies?.get(1)?.op).to.equal(2);
     for (const client of open) client.close();
     await Promise.all(open.map((client) => client.closed));
   });
 
-  it("refuses gets whose values would not fit into the bound of unread replies, and keeps the connection (C7)", async () => {
+  it("refuses gets beyond --max-unread-bytes with OVERLOADED, and keeps the connection (C7)", async () => {
     const client = await RawClient.greeted(endpoint);
     await client.ask([putRequest(1, 0, Buffer.from("k"), Buffer.alloc(1024))]);
     const gets = Array.from({ length: 2_000 }, (_, i) => getRequest(i + 2, 0, Buffer.from("k"), i % 2 === 0));
@@ -151,7 +151,7 @@ describe("the client address (C6, C7)", () => {
     await client.closed;
   });
 
-  it("answers HTTP also where another protocol is offered with it, as Java does with each request", async () => {
+  it("answers an HTTP request that offers an upgrade to h2c, as Java's client does", async () => {
     const offer = { connection: "Upgrade, HTTP2-Settings", upgrade: "h2c", "http2-settings": "AAMAAABk" };
     const asked = get({ ...nodes.option("n1").listenClient, path: "/health", headers: offer });
     const [response] = (await once(asked, "response")) as [IncomingMessage];
@@ -159,7 +159,7 @@ describe("the client address (C6, C7)", () => {
     expect(response.statusCode).to.equal(200);
   });
 
-  /** The status of an answer to a request as nobody's library would write it. */
+  /** Sends a raw request, whose target an HTTP library might reject or normalize, and returns the status. */
   async function statusFor(target: string): Promise<number> {
     const { host, port } = nodes.option("n1").listenClient;
     const socket = connect(port, host);
@@ -169,7 +169,7 @@ describe("the client address (C6, C7)", () => {
     return Number(/^HTTP\/1\.1 (\d+) /.exec(answer)?.[1]);
   }
 
-  it("answers every target of a request, and none as if it had failed itself (C6)", async () => {
+  it("answers odd and malformed request targets with 200, 400 or 404, never with 500 (C6)", async () => {
     const answers: Readonly<Record<number, readonly string[]>> = {
       200: ["/health?%zz", "/health#there", "http://n1:7401/health"],
       400: ["http://[/health", "http://n1:99999/health", "http:///health%", "nothing"],
@@ -179,7 +179,7 @@ describe("the client address (C6, C7)", () => {
       for (const target of targets) expect(await statusFor(target), target).to.equal(Number(status));
   });
 
-  it("answers HTTP: health, readiness, status, metrics, and says what there is for the rest", async () => {
+  it("serves the probes, status, metrics and checkpoint, and lists its paths in a 404", async () => {
     const get = (path: string): Promise<Response> => fetch(`http://${endpoint}${path}`);
     expect((await get("/health")).status).to.equal(200);
     expect((await get("/ready")).status).to.equal(200);

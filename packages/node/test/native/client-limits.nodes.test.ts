@@ -13,11 +13,11 @@ import { RawClient } from "../support/raw-client.js";
 const FRAME_BYTES = 64 * 1024;
 
 /** The TCP socket under a WebSocket. */
-function under(client: RawClient): Socket {
+function tcpSocketOf(client: RawClient): Socket {
   return (client.socket as unknown as { readonly _socket: Socket })._socket;
 }
 
-describe("what strangers may take of a node (C7)", () => {
+describe("the limits on connections to the client address (C7)", () => {
   let nodes: LocalNodes;
   let endpoint: string;
   const open: { close(): void }[] = [];
@@ -44,7 +44,7 @@ describe("what strangers may take of a node (C7)", () => {
   });
 
   const clients = (): Promise<number> => metricOf(endpoint, "raftkv_client_connections");
-  const cut = (): Promise<number> => metricOf(endpoint, "raftkv_connections_cut_total");
+  const cutCount = (): Promise<number> => metricOf(endpoint, "raftkv_connections_cut_total");
 
   async function greeted(): Promise<RawClient> {
     const client = await RawClient.greeted(endpoint);
@@ -59,6 +59,7 @@ describe("what strangers may take of a node (C7)", () => {
     return said;
   }
 
+  /** Opens a TCP connection. When it closes, `said` resolves with everything that the node sent. */
   function plain(): { readonly socket: Socket; readonly said: Promise<string> } {
     const { host, port } = nodes.option("n1").listenClient;
     const socket = connect(port, host);
@@ -79,23 +80,23 @@ describe("what strangers may take of a node (C7)", () => {
     await restartWith(1_000);
   }
 
-  it("a connection that sends nothing, or no end of a head, is answered with 408 and cut", async () => {
+  it("a connection that does not finish its HTTP headers in time gets 408 and is closed", async () => {
     await shorten("handshakeTimeoutMs");
     expect(await plain().said).to.match(/^HTTP\/1\.1 408 /);
     expect(await answerTo("GET /metrics HTTP/1.1\r\n")).to.match(/^HTTP\/1\.1 408 /);
   });
 
-  it("what is no HTTP is answered with 400 and cut", async () => {
+  it("a connection that sends something other than HTTP gets 400 and is closed", async () => {
     expect(await answerTo("\u0000\u0001\u0002 nothing\r\n\r\n")).to.match(/^HTTP\/1\.1 400 /);
   });
 
-  it("of requests that come without waiting for answers none is looked at once they are too many (C5)", async () => {
+  it("at most 16 of a flood of pipelined HTTP requests are answered (C5)", async () => {
     const probe = "GET /health HTTP/1.1\r\nhost: n1\r\n\r\n";
     const answered = (await answerTo(probe.repeat(2_000))).match(/^HTTP\/1\.1 200 /gm)?.length ?? 0;
     expect(answered).to.be.at.most(16);
   });
 
-  it("a client without a hello is cut", async () => {
+  it("a client that sends no hello in time is disconnected", async () => {
     await shorten("handshakeTimeoutMs");
     const silent = await RawClient.open(endpoint);
     expect(await silent.closed).to.deep.equal({
@@ -104,13 +105,14 @@ describe("what strangers may take of a node (C7)", () => {
     });
   });
 
-  it("a client that pings without end is cut", async () => {
+  it("a client that floods the node with pings is disconnected", async () => {
     const pinging = await greeted();
     for (let i = 0; i < 5_000; i += 1) pinging.socket.ping();
     expect((await pinging.closed).code).to.equal(CLOSE_PROTOCOL_ERROR);
   });
 
-  it("a client that answers pings which nobody sent is cut: between the parts of a message they would hold memory that nobody counts", async () => {
+  it("a client that floods the node with unsolicited pongs is disconnected", async () => {
+    // Pongs between the fragments of a message would retain memory that no limit counts.
     const ponging = await greeted();
     for (let i = 0; i < 5_000; i += 1) ponging.socket.pong();
     expect(await ponging.closed).to.deep.equal({
@@ -119,18 +121,18 @@ describe("what strangers may take of a node (C7)", () => {
     });
   });
 
-  it("a client that answers no ping is cut, one that does stays", async () => {
+  it("a client that answers no ping is disconnected, and one that answers stays", async () => {
     await shorten("clientSilenceMs");
     const stays = await greeted();
-    const before = await cut();
+    const before = await cutCount();
     const halfOpen = await greeted();
-    under(halfOpen).pause();
-    await until("it is cut", async () => (await cut()) === before + 1);
+    tcpSocketOf(halfOpen).pause();
+    await until("it is cut", async () => (await cutCount()) === before + 1);
     const reply = await stays.one(getRequest(1, 0, Buffer.from("k"), true));
     expect(reply.op).to.equal(2);
   });
 
-  it("of those who are no clients yet the oldest gives way and is told why, and a client comes through", async () => {
+  it("a new connection beyond --max-waiting-connections evicts the oldest with 503", async () => {
     const ended: number[] = [];
     const waiting = [0, 1, 2].map((at) => {
       const one = plain();
@@ -145,7 +147,7 @@ describe("what strangers may take of a node (C7)", () => {
     expect(ended[0]).to.equal(0);
   });
 
-  it("an HTTP request too many is refused with 503, and those whose socket is gone count no more", async () => {
+  it("a request beyond --max-http-requests gets 503, and those of closed sockets do not count", async () => {
     const ask = "GET /v1/status?hash=true HTTP/1.1\r\nhost: n1\r\n\r\n";
     for (let i = 0; i < 5; i += 1) {
       const { socket, said } = plain();
@@ -156,30 +158,30 @@ describe("what strangers may take of a node (C7)", () => {
     await until("both places are free again", async () => {
       return (await askHttp(endpoint, "/v1/status")).status === 200;
     });
-    // A probe is answered among them: an orchestrator would end a node that is only busy.
+    // A health probe is exempt from the limit, because an orchestrator would otherwise kill a node that is only busy.
     const probe = "GET /health HTTP/1.1\r\nhost: n1\r\n\r\n";
     const text = await answerTo(ask.repeat(2) + probe + ask.repeat(6));
     expect(text.match(/^HTTP\/1\.1 200 /gm)?.length).to.equal(3);
     expect(text.match(/^HTTP\/1\.1 503 /gm)?.length).to.be.at.least(1);
   });
 
-  it("frames that do not become whole cost bounded memory: those that hold most are cut", async () => {
-    const before = await cut();
+  it("clients with incomplete frames are disconnected until the rest fit --max-partial-bytes", async () => {
+    const before = await cutCount();
     const part = Buffer.alloc(FRAME_BYTES - 4_096);
-    // The head of a masked frame of 64 KiB - 1, and less than that.
+    // This header announces a masked WebSocket frame of 65,535 bytes, which is more than `part` delivers.
     const head = Buffer.from([0x82, 0xfe, 0xff, 0xff, 0, 0, 0, 0]);
-    for (let i = 0; i < 40; i += 1) under(await greeted()).write(Buffer.concat([head, part]));
+    for (let i = 0; i < 40; i += 1) tcpSocketOf(await greeted()).write(Buffer.concat([head, part]));
     const most = 40 - Math.floor((1024 * 1024) / part.length);
-    await until("enough are cut", async () => (await cut()) - before >= most);
+    await until("enough are cut", async () => (await cutCount()) - before >= most);
   });
 
-  it("idle clients that answer pings have no frame that is not whole, however long they are idle", () => {
+  it("the pongs of an idle client never count as bytes of an incomplete frame", () => {
     let asked = 0;
     const webSocket = { ping: () => (asked += 1) } as unknown as WebSocket;
     const socket = { bytesRead: 500 };
     const keepAlive = new KeepAlive(webSocket, socket as Socket);
     keepAlive.heardMessage();
-    // As many as in months.
+    // This many pings stand for months of idleness. Each pong has 6 bytes of header and 100 of payload.
     let taken = 0;
     for (let at = 0; at < 100_000; at += 1) {
       keepAlive.silence(performance.now() + 600_000, false, 1_000_000);
@@ -190,7 +192,7 @@ describe("what strangers may take of a node (C7)", () => {
     expect(keepAlive.partialBytes).to.equal(0);
   });
 
-  it("one client more than --max-connections is told to come later, also when both came before either said hello", async () => {
+  it("a hello beyond --max-connections gets CLOSE_TRY_LATER, even if there was room at the upgrade", async () => {
     for (let count = await clients(); count < 59; count = await clients())
       for (; count < 59; count += 1) await greeted();
     const [first, second] = [await RawClient.open(endpoint), await RawClient.open(endpoint)];
@@ -204,22 +206,19 @@ describe("what strangers may take of a node (C7)", () => {
 describe("a client behind a slow link", () => {
   let nodes: LocalNodes;
 
-  itLong(
-    "is not taken for gone while an answer is on its way, which the node's pings wait behind",
-    async () => {
-      const value = Buffer.alloc(24 * 1024 * 1024);
-      const sizes = { maxValueBytes: "24MiB", maxFrameBytes: "28MiB" };
-      nodes = await startCluster({ nodes: 1, settings: { ...sizes, clientSilenceMs: "2000" } });
-      const client = await RawClient.greeted(nodes.endpoint("n1"));
-      expect((await client.one(putRequest(1, 0, Buffer.from("k"), value))).op).to.equal(1);
-      const socket = under(client);
-      socket.on("data", () => {
-        socket.pause();
-        setTimeout(() => socket.resume(), 10);
-      });
-      const reply = await client.one(getRequest(2, 0, Buffer.from("k"), true));
-      expect(reply.op === 2 && reply.value?.length).to.equal(value.length);
-      client.close();
-    },
-  );
+  itLong("is not disconnected for silence while the node's pings queue behind a large reply", async () => {
+    const value = Buffer.alloc(24 * 1024 * 1024);
+    const sizes = { maxValueBytes: "24MiB", maxFrameBytes: "28MiB" };
+    nodes = await startCluster({ nodes: 1, settings: { ...sizes, clientSilenceMs: "2000" } });
+    const client = await RawClient.greeted(nodes.endpoint("n1"));
+    expect((await client.one(putRequest(1, 0, Buffer.from("k"), value))).op).to.equal(1);
+    const socket = tcpSocketOf(client);
+    socket.on("data", () => {
+      socket.pause();
+      setTimeout(() => socket.resume(), 10);
+    });
+    const reply = await client.one(getRequest(2, 0, Buffer.from("k"), true));
+    expect(reply.op === 2 && reply.value?.length).to.equal(value.length);
+    client.close();
+  });
 });

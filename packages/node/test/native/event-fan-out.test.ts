@@ -1,3 +1,5 @@
+// `EventFanOut` packs the events for one connection's watches into frames, and `Outbox` orders those frames among the
+// replies. The last argument of `add` and `events` says whether more events of the same revision follow.
 import {
   EncodedEvent,
   Op,
@@ -37,47 +39,47 @@ function decoded(frames: readonly Buffer[]): EventsFrame[] {
   });
 }
 
-describe("what several watches of a connection are told (F6)", () => {
-  let told: EventFanOut;
+describe("EventFanOut (F6)", () => {
+  let fanOut: EventFanOut;
   beforeEach(() => {
-    told = new EventFanOut(FRAME_BYTES);
-    told.isShared = true;
+    fanOut = new EventFanOut(FRAME_BYTES);
+    fanOut.isShared = true;
   });
 
-  it("is one frame when it is the same, and one for each when it is not", () => {
+  it("shares one frame among the watches that get identical events", () => {
     const [a, b] = [event(1), event(2)];
-    for (const watchId of [1, 2, 3]) told.add(watchId, [a, b], false);
-    told.add(4, [a], false);
-    told.add(5, [a], false);
-    told.add(6, [a], true);
-    expect(decoded(told.take()).map((frame) => [frame.watchIds, frame.revision])).to.deep.equal([
+    for (const watchId of [1, 2, 3]) fanOut.add(watchId, [a, b], false);
+    fanOut.add(4, [a], false);
+    fanOut.add(5, [a], false);
+    fanOut.add(6, [a], true);
+    expect(decoded(fanOut.take()).map((frame) => [frame.watchIds, frame.revision])).to.deep.equal([
       [[1, 2, 3], 2],
       [[4, 5], 1],
       [[6], 1],
     ]);
-    expect(told.isEmpty).to.equal(true);
-    expect(told.bytes).to.equal(0);
+    expect(fanOut.isEmpty).to.equal(true);
+    expect(fanOut.bytes).to.equal(0);
   });
 
-  it("is a frame for each of them with a client of version 1, which knows no others", () => {
-    told.isShared = false;
+  it("sends a frame per watch to a client of protocol version 1, which cannot read shared frames", () => {
+    fanOut.isShared = false;
     const a = event(1);
-    told.add(1, [a], false);
-    told.add(2, [a], false);
-    expect(decoded(told.take()).map(({ watchIds }) => watchIds)).to.deep.equal([[1], [2]]);
+    fanOut.add(1, [a], false);
+    fanOut.add(2, [a], false);
+    expect(decoded(fanOut.take()).map(({ watchIds }) => watchIds)).to.deep.equal([[1], [2]]);
   });
 
-  it("fits into a frame, however many they are (C7)", () => {
+  it("keeps within the frame limit, however many watches share an event (C7)", () => {
     const large = event(1, 500);
-    for (let watchId = 1; watchId <= 300; watchId += 1) told.add(watchId * 1_000_000, [large], false);
-    const frames = told.take();
+    for (let watchId = 1; watchId <= 300; watchId += 1) fanOut.add(watchId * 1_000_000, [large], false);
+    const frames = fanOut.take();
     for (const frame of frames) expect(frame.length).to.be.at.most(FRAME_BYTES);
     expect(frames.length).to.be.below(10);
     expect(decoded(frames).flatMap(({ watchIds }) => watchIds)).to.have.length(300);
     expect(eventsFrameBytes(1, 0)).to.be.below(FRAME_BYTES);
   });
 
-  it("comes to each in its order, whatever it shares with whom", () => {
+  it("keeps each watch's events in order, with random overlaps between the watches", () => {
     const { below, replay } = seededRandom();
     for (let round = 0; round < 200; round += 1) {
       const events = Array.from({ length: 6 }, (_, at) => event(at + 1, 1 + below(300)));
@@ -89,18 +91,18 @@ describe("what several watches of a connection are told (F6)", () => {
         const piece = events.slice(from, from + 1 + below(3));
         if (piece.length === 0) continue;
         next.set(watchId, from + piece.length);
-        told.add(watchId, piece, false);
+        fanOut.add(watchId, piece, false);
         wanted.set(watchId, [...(wanted.get(watchId) ?? []), ...piece.map(({ modRevision }) => modRevision)]);
       }
       const got = new Map<number, number[]>();
-      for (const { watchIds, events: came } of decoded(told.take()))
+      for (const { watchIds, events: came } of decoded(fanOut.take()))
         for (const watchId of watchIds)
           got.set(watchId, [...(got.get(watchId) ?? []), ...came.map(({ modRevision }) => modRevision)]);
       expect(Object.fromEntries(got), `${replay} round ${round}`).to.deep.equal(Object.fromEntries(wanted));
     }
   });
 
-  it("leaves before a progress mark that comes behind it: that promises that nothing below follows", () => {
+  it("is flushed before a later progress mark, which promises that no older event follows", () => {
     const outbox = new Outbox(FRAME_BYTES);
     outbox.shareEvents();
     outbox.events(1, [event(7)], false);
@@ -114,7 +116,7 @@ describe("what several watches of a connection are told (F6)", () => {
     ]);
   });
 
-  it("leaves before the reply to a cancellation that comes behind it, and after those before it", () => {
+  it("keeps events in order with the replies to cancellations before and after them", () => {
     const outbox = new Outbox(FRAME_BYTES);
     outbox.shareEvents();
     outbox.reply(watchCancelReply(1), 0);

@@ -8,7 +8,7 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { pemFile } from "@raftkv/kit";
 
-describe("a connection to a node with TLS that gives way to a newer one (C7)", () => {
+describe("a waiting connection that a node with TLS evicts for a newer one (C7)", () => {
   let cluster: LocalNodes;
   let address: { readonly host: string; readonly port: number };
 
@@ -21,7 +21,7 @@ describe("a connection to a node with TLS that gives way to a newer one (C7)", (
   after(() => cluster.close());
 
   /** Opens a connection that evicts `socket`, and returns the data that `socket` receives before it is closed. */
-  async function lastWords(socket: Socket): Promise<string> {
+  async function evict(socket: Socket): Promise<string> {
     let said = "";
     socket.on("error", () => {}).on("data", (data: Buffer) => (said += data.toString("latin1")));
     const newer = connect(address).on("error", () => {});
@@ -30,17 +30,17 @@ describe("a connection to a node with TLS that gives way to a newer one (C7)", (
     return said;
   }
 
-  it("is told over TLS that there are too many", async () => {
+  it("gets a 503 over TLS if its handshake is complete", async () => {
     const socket = connectSecurely({ ...address, ca: readFileSync(pemFile("ca")) });
     // An answer shows that the node has finished the handshake too.
     socket.write("HEAD /health HTTP/1.1\r\nhost: n1\r\n\r\n");
     await once(socket, "data");
-    expect(await lastWords(socket)).to.match(/^HTTP\/1\.1 503 Too Many Connections\r\n/);
+    expect(await evict(socket)).to.match(/^HTTP\/1\.1 503 Too Many Connections\r\n/);
   });
 
-  it("is told nothing before TLS is agreed on: plain HTTP would make a client give the node up", async () => {
+  it("gets nothing before the handshake, since plain HTTP would make a client give up on the node", async () => {
     const socket = connect(address);
     await once(socket, "connect");
-    expect(await lastWords(socket)).to.equal("");
+    expect(await evict(socket)).to.equal("");
   });
 });

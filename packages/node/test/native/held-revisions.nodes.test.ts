@@ -1,3 +1,5 @@
+// While a client reads a range page by page, `HeldRevisions` pins that revision in the store, so that a compaction
+// cannot break off the read (S8).
 import { expect } from "chai";
 import { startCluster } from "@raftkv/kit/cluster";
 import { CompactedError } from "@raftkv/store";
@@ -10,7 +12,7 @@ const SECOND_MS = 1_000;
 const MINUTE_MS = 60 * SECOND_MS;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
-/** Tells what is held. */
+/** A store that lists its pinned revisions in `held`. Raising `floor` stands for a compaction. */
 class FakeStore {
   floor = 0;
   readonly held: number[] = [];
@@ -32,7 +34,7 @@ class FakeStore {
   }
 }
 
-describe("a revision that a client reads page by page (S8)", () => {
+describe("HeldRevisions (S8)", () => {
   const [reader, other] = [{}, {}];
   let store: FakeStore;
   let held: HeldRevisions<object>;
@@ -45,12 +47,12 @@ describe("a revision that a client reads page by page (S8)", () => {
   const read = (revision: number, by = reader, from = store): Promise<RangeList> =>
     held.rangeList(by, from as unknown as Store, { range: RANGE, revision });
 
-  /** It is so much later. */
+  /** Ticks as if `ms` had passed. `hasSpare` is false if disk space is low. */
   function pass(ms: number, hasSpare = true): void {
     held.tick(performance.now() + ms, hasSpare);
   }
 
-  it("is there for that client when it is compacted, and for nobody else, until it is gone", async () => {
+  it("keeps a compacted revision readable for its reader only, until that client disconnects", async () => {
     await read(5);
     store.floor = 8;
     expect(await read(5)).to.include({ revision: 5 });
@@ -61,7 +63,7 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect(store.held).to.deep.equal([]);
   });
 
-  it("is held in the store that serves, when a snapshot took the place of the one before (S10)", async () => {
+  it("releases the old store's pins, and pins in the new store, after a snapshot (S10)", async () => {
     await read(5);
     await read(6, other);
     const next = new FakeStore();
@@ -69,7 +71,7 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect([store.held, next.held]).to.deep.equal([[], [5]]);
   });
 
-  it("is let go when the client does not go on for a minute, but not while a page is read", async () => {
+  it("releases a revision after a minute without a read, but not while a page is being read", async () => {
     let end = (): void => undefined;
     store.reading = new Promise((resolve) => (end = resolve));
     const slow = read(5);
@@ -85,7 +87,7 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect(store.held).to.deep.equal([]);
   });
 
-  it("is not let go while the last of several pages is read", async () => {
+  it("keeps a revision until the last of several concurrent pages has been read", async () => {
     const ends: (() => void)[] = [];
     const pages = [1, 2, 3].map(() => {
       store.reading = new Promise((resolve) => ends.push(resolve));
@@ -101,7 +103,7 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect(store.held).to.deep.equal([]);
   });
 
-  it("is held once for each client that reads it, and a client that is gone lets go of all of its own and no other", async () => {
+  it("pins a revision once per client, and a disconnect releases only that client's pins", async () => {
     const third = {};
     for (const revision of [5, 6, 7]) await read(revision);
     for (const revision of [6, 8]) await read(revision, other);
@@ -116,7 +118,7 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect(store.held).to.deep.equal([]);
   });
 
-  it("is let go after a day, though the client reads it without a pause: what is compacted is gone then", async () => {
+  it("releases a revision after a day, even while it is being read", async () => {
     let end = (): void => undefined;
     store.reading = new Promise((resolve) => (end = resolve));
     const page = read(5);
@@ -129,13 +131,13 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect(await page).to.include({ revision: 5 });
   });
 
-  it("is let go when the client reads many others (C7)", async () => {
+  it("releases a client's least recently read revision when it pins a 17th (C7)", async () => {
     const revisions = Array.from({ length: 16 }, (_, i) => i + 1);
     for (const revision of [...revisions, 1, 17]) await read(revision);
     expect(store.held).to.deep.equal([1, ...revisions.slice(2), 17]);
   });
 
-  it("is let go where the disk has no room to spare: who compacts history wants it (W12)", async () => {
+  it("releases a revision when disk space is low, so that a compaction can free space (W12)", async () => {
     await read(5);
     pass(SECOND_MS);
     expect(store.held).to.deep.equal([5]);
@@ -143,7 +145,7 @@ describe("a revision that a client reads page by page (S8)", () => {
     expect(store.held).to.deep.equal([]);
   });
 
-  it("is read to its end by a loop over a range, whatever is compacted meanwhile", async () => {
+  it("lets client.range() finish at its revision despite a compaction in between", async () => {
     const nodes = await startCluster({ nodes: 1 });
     const client = await nodes.connect();
     const keys = Array.from({ length: 9 }, (_, i) => `k${i}`);
@@ -152,7 +154,7 @@ describe("a revision that a client reads page by page (S8)", () => {
     let revision = 0;
     for await (const kv of client.range({ prefix: "k" }, { pageSize: 2 })) {
       found.push(`${kv.key} ${kv.text()}`);
-      // In the middle of the second page: from then on it is known that there are several.
+      // Compact during the second page, because only then does the node know that the read has several pages.
       if (found.length !== 3) continue;
       for (const key of keys) ({ revision } = await client.put(key, "new"));
       await client.compact(revision);

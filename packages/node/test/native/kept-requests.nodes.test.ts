@@ -12,20 +12,21 @@ const KIB = 1024;
 const frameOf = (...requests: WireRequest[]): Buffer => Buffer.from(encodeRequests(requests));
 const largePut = putRequest(99, 0, Buffer.from("key"), Buffer.alloc(512 * KIB));
 
+/** Returns a decoded get, whose key still points into a frame of over 512 KiB. */
 function get(id: number, keyBytes: number): ClientRequest & { readonly key: Buffer } {
   const frame = frameOf(getRequest(id, 0, Buffer.alloc(keyBytes, "k"), true), largePut);
   return decodeClientFrame(frame, DEFAULT_LIMITS).requests[0] as ReturnType<typeof get>;
 }
 
-describe("what a request of the node's own protocol makes it keep (C7)", () => {
-  it("is not the large frame that it came in", () => {
+describe("the memory that pending native requests retain (C7)", () => {
+  it("KeptRequests copies a key out of its large frame", () => {
     const request = get(1, 3);
     expect(new KeptRequests(new KeptBytes(0).account()).keep(request)).to.equal(null);
     expect(request.key.toString()).to.equal("kkk");
     expect(request.key.buffer.byteLength).to.be.below(128 * KIB);
   });
 
-  it("is copied out of a large frame unless that holds nothing but writes", () => {
+  it("Inbox marks a request as pinning its frame if the frame is large and has more than writes", () => {
     const pinsOf = (frame: Buffer): boolean[] => {
       const pins: boolean[] = [];
       const inbox = new Inbox({
@@ -46,7 +47,7 @@ describe("what a request of the node's own protocol makes it keep (C7)", () => {
     expect(pinsOf(frameOf(small, largePut))[0]).to.equal(true);
   });
 
-  it("is counted until its answer or the end of its connection, also under a number that is given twice", () => {
+  it("KeptRequests counts a request until its reply or the close, even with a duplicate id", () => {
     const all = new KeptBytes(512 * KIB);
     const kept = new KeptRequests(all.account());
     for (const id of [1, 2, 2, 3]) expect(kept.keep(get(id, 64 * KIB))).to.equal(null);
@@ -58,7 +59,7 @@ describe("what a request of the node's own protocol makes it keep (C7)", () => {
     expect(all.bytes).to.equal(0);
   });
 
-  it("is counted for a watch until that ends", async () => {
+  it("a watch's key counts until the watch ends, and a watch beyond the limit gets TOO_LARGE", async () => {
     const cluster = await startCluster({
       nodes: 1,
       settings: { maxKeptBytes: "8MiB", maxFrameBytes: "2MiB" },

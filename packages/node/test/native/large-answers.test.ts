@@ -19,6 +19,7 @@ function getOf(requestId: number, key: string): GetRequest {
   return { ...head, key: Buffer.from(key), revision: 0, linearizable: false };
 }
 
+/** Returns a request that counts all keys. */
 function countOf(requestId: number, deadlineMs: number): RangeRequest {
   const range = { start: Buffer.alloc(0), end: null };
   const head = { op: Op.range, requestId, deadlineMs, revision: 0, linearizable: false } as const;
@@ -26,8 +27,8 @@ function countOf(requestId: number, deadlineMs: number): RangeRequest {
   return { ...head, range, limit: 0, order: "ascending", keysOnly: false, countOnly: true, ...bounds };
 }
 
-describe("reads with large answers (C5, C7)", () => {
-  it("are no more in one turn than its bytes allow; what waits goes on by itself, one owner after the other", async () => {
+describe("scheduling reads with large replies (C5, C7)", () => {
+  it("starts reads until turnBytesMax is reached, and the others in later turns", async () => {
     const order: string[] = [];
     const queue = new ReadScheduler<{ name: string }>({
       concurrency: 16,
@@ -55,7 +56,7 @@ describe("reads with large answers (C5, C7)", () => {
     expect(order).to.deep.equal(["a", "a", "a", "b"]);
   });
 
-  it("get one turn's bytes in a turn, however many replies the turn before had (C5)", async () => {
+  it("resets the byte budget once per turn, however many replies the previous turn had (C5)", async () => {
     const limits = { concurrency: 10, waitingMax: 10, turnBytesMax: 100 };
     const queue = new ReadScheduler<object>({ ...limits, otherRequests: () => 0, onFailed: () => {} });
     for (let i = 0; i < 3; i += 1) queue.answered(100);
@@ -64,7 +65,7 @@ describe("reads with large answers (C5, C7)", () => {
     expect(queue.waiting).to.equal(2);
   });
 
-  it("leave nothing behind, though their client always asks for the next one before the last is done (C7)", async () => {
+  it("retains no finished read, even if its client's queue never empties (C7)", async () => {
     const queue = new ReadScheduler<object>({
       concurrency: 1,
       waitingMax: 10,
@@ -83,14 +84,14 @@ describe("reads with large answers (C5, C7)", () => {
         expect(request.number).to.equal(i);
         await turn();
       });
-      // The one before is under way, this one waits: the line is never empty.
+      // One read runs while the next one waits, so the queue is never empty.
       while (queue.waiting > 1) await turn();
     }
     collectGarbage();
     expect(begun.filter((request) => request.deref() !== undefined).length).to.be.below(200);
   });
 
-  it("are put off from the second one on, also gets, and the first one of a new client; who reads little is answered at once", async () => {
+  it("defers the gets of heavy and new clients, but answers a known light client at once", async () => {
     const values = new Map([
       ["large", Buffer.alloc(512 * 1024)],
       ["small", Buffer.from("s")],
@@ -133,7 +134,7 @@ describe("reads with large answers (C5, C7)", () => {
     expect(answered.length).to.equal(12);
   });
 
-  it("that take long end with their deadline, and with their client: nobody waits behind what was given up", async () => {
+  it("aborts a long read at its deadline, or when its client disconnects", async () => {
     const turnsMax = 100_000;
     const seen = { reading: 0, turns: 0 };
     const store = {
@@ -164,17 +165,17 @@ describe("reads with large answers (C5, C7)", () => {
         throw error as Error;
       },
     });
-    const told: unknown[] = [];
+    const outcomes: unknown[] = [];
     const requester = {
       closed: false,
       isBehind: false,
       largeAnswerAtMs: null,
-      answer: () => told.push("an answer"),
-      refused: (_id: number, { code }: { code: string }) => told.push(code),
+      answer: () => outcomes.push("an answer"),
+      refused: (_id: number, { code }: { code: string }) => outcomes.push(code),
     };
     reads.serve(countOf(1, 5), requester as unknown as Requester);
-    while (told.length === 0) await turn();
-    expect(told).to.deep.equal(["TIMEOUT"]);
+    while (outcomes.length === 0) await turn();
+    expect(outcomes).to.deep.equal(["TIMEOUT"]);
     reads.serve(countOf(2, 0), requester as unknown as Requester);
     await turn();
     expect(seen.reading).to.equal(1);
@@ -184,14 +185,15 @@ describe("reads with large answers (C5, C7)", () => {
   });
 });
 
-describe("what all clients together leave in memory (C7)", () => {
+describe("ConnectionMonitor (C7)", () => {
   interface Fake {
     unsentBytes: number;
     partialBytes: number;
     cut: string | null;
   }
 
-  function watchmanOver(clients: readonly Fake[]): ConnectionMonitor {
+  /** Allows all clients together 1,000 bytes of each kind. A disconnected client gets the reason in `cut`. */
+  function monitorOver(clients: readonly Fake[]): ConnectionMonitor {
     const connections = clients.map((client) =>
       Object.assign(client, {
         look: () => undefined,
@@ -208,7 +210,9 @@ describe("what all clients together leave in memory (C7)", () => {
     );
   }
 
-  /** Sizes are summed up again at most so often. */
+  /**
+   * Calls `feed` until a client is disconnected. One call may not do, since the monitor limits how often it recounts.
+   */
   async function untilCut(clients: readonly Fake[], feed: () => void): Promise<void> {
     for (let tries = 0; clients.every(({ cut }) => cut === null); tries += 1) {
       if (tries > 100_000) throw new Error("nobody was cut");
@@ -217,10 +221,10 @@ describe("what all clients together leave in memory (C7)", () => {
     }
   }
 
-  it("is found out when it comes, not at the next look: of frames that are not whole those are cut that hold most", async () => {
+  it("disconnects the client with the largest incomplete frame, without waiting for a tick", async () => {
     const clients = [300, 600, 200].map((bytes) => ({ unsentBytes: 0, partialBytes: bytes, cut: null }));
-    const watchman = watchmanOver(clients);
-    await untilCut(clients, () => watchman.received(1_100));
+    const monitor = monitorOver(clients);
+    await untilCut(clients, () => monitor.received(1_100));
     expect(clients.map(({ cut }) => cut)).to.deep.equal([
       null,
       "incomplete frames use too much memory, and this client has the most",
@@ -228,20 +232,20 @@ describe("what all clients together leave in memory (C7)", () => {
     ]);
   });
 
-  it("is found out the same way for replies that nobody reads; what was counted twice is nobody's fault", async () => {
+  it("disconnects the client with the most unread replies, but only if a recount confirms the excess", async () => {
     const clients = [300, 400].map((bytes) => ({
       unsentBytes: bytes,
       partialBytes: 0,
       cut: null as string | null,
     }));
-    const watchman = watchmanOver(clients);
-    watchman.sent(5_000);
-    expect(watchman.isCrowded).to.equal(true);
-    watchman.look(performance.now(), 250);
-    expect(watchman.isCrowded, "700 of 1,000 is more than half").to.equal(true);
+    const monitor = monitorOver(clients);
+    monitor.sent(5_000);
+    expect(monitor.isCrowded).to.equal(true);
+    monitor.look(performance.now(), 250);
+    expect(monitor.isCrowded, "700 of 1,000 is more than half").to.equal(true);
     expect(clients.map(({ cut }) => cut)).to.deep.equal([null, null]);
     (clients[1] as Fake).unsentBytes = 800;
-    await untilCut(clients, () => watchman.sent(1));
+    await untilCut(clients, () => monitor.sent(1));
     expect(clients.map(({ cut }) => cut !== null)).to.deep.equal([false, true]);
   });
 });

@@ -38,8 +38,8 @@ async function switchOn(cluster: SimulatedCluster): Promise<void> {
   await leaseBegins(cluster);
 }
 
-describe("leader leases in the nodes (R19)", () => {
-  it("are off at first; switched on, the leader answers reads that nobody confirms; switched off, a majority does", () =>
+describe("leader leases (R19)", () => {
+  it("are off by default, and serve reads only while they are switched on", () =>
     simulate({}, async (cluster, { name }) => {
       expect(await leases(cluster)).to.deep.equal({ settings: null, remainingMs: 0 });
       await ask(cluster, name, GET);
@@ -63,7 +63,7 @@ describe("leader leases in the nodes (R19)", () => {
       expect(await leaseReads(cluster, name)).to.equal(off);
     }));
 
-  it("a read by a lease needs no other node: it is answered while those are stopped, until the lease ends", () =>
+  it("let the leader serve reads without any follower, until its lease ends", () =>
     simulate({}, async (cluster, { name }) => {
       await switchOn(cluster);
       for (const other of cluster.others(name)) cluster.kill(other);
@@ -74,7 +74,7 @@ describe("leader leases in the nodes (R19)", () => {
       expect(await ask(cluster, name, GET)).to.include({ code: "UNAVAILABLE" });
     }));
 
-  it("stand in the log: restarts, compactions and snapshots keep them (R8, R21)", () =>
+  it("keep their settings across restarts, log compaction and snapshots (R8, R21)", () =>
     simulate({ settings: { checkpointEntries: 50, logKeepEntries: 10 } }, async (cluster, { name }) => {
       const [away = ""] = cluster.others(name);
       await switchOn(cluster);
@@ -92,7 +92,7 @@ describe("leader leases in the nodes (R19)", () => {
       for (const { leaderLeases } of await cluster.statuses()) expect(leaderLeases).to.deep.equal(SETTINGS);
     }));
 
-  it("are refused while a member is of an older version, which would forget what it promised, and with too large a margin", () =>
+  it("are refused while a member is too old to honour them, or if the margin is too large", () =>
     simulate({ partsOf: { n2: { logFormat: 2 } } }, async (cluster) => {
       const refused = await setLeases(cluster, 20);
       expect(refused).to.include({ op: 0, code: "LEASES_REFUSED" });
@@ -114,7 +114,7 @@ describe("leader leases in the nodes (R19)", () => {
       expect((await leases(cluster)).settings).to.deep.equal(SETTINGS);
     }));
 
-  it("a transfer ends the lease at once; the next leader has one of its own", () =>
+  it("end at once on a leadership transfer, and the next leader gets its own", () =>
     simulate({}, async (cluster, { name }) => {
       const [next = ""] = cluster.others(name);
       await switchOn(cluster);

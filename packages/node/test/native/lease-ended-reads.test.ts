@@ -51,8 +51,11 @@ const READS: Record<string, ReadOperation> = {
   "a lease that is not there": { ...TIME_TO_LIVE, lease: 4 },
 };
 
-/** A leader whose state is old until a majority was asked: then `state` is what it should have told. */
-class Scene {
+/**
+ * The real `Reads` over a fake leader. Its `state` is stale until a majority confirms a read. The replies contain
+ * `state` or its length, so a stale reply differs from a current one. `granted` records how each attempt was confirmed.
+ */
+class FakeLeader {
   state = "old";
   readonly told: unknown[] = [];
   readonly granted: ("lease" | "majority")[] = [];
@@ -132,25 +135,26 @@ class Scene {
   }
 }
 
-describe("reads whose lease ended before they were answered (R19)", () => {
+describe("Reads, when the leader lease expires before the reply (R19)", () => {
   for (const [what, request] of Object.entries(READS)) {
-    it(`${what} is asked for again, by majority, once`, async () => {
-      const confirmed = new Scene();
+    it(`repeats the read once, confirmed by a majority, for ${what}`, async () => {
+      // A leader with the current state and a valid lease gives the expected reply.
+      const confirmed = new FakeLeader();
       confirmed.state = "the new one";
       const wanted = await confirmed.answerTo(request);
       expect(confirmed.granted).to.deep.equal(["lease"]);
 
-      const scene = new Scene();
-      scene.leaseHolds = false;
-      expect(await scene.answerTo(request)).to.deep.equal(wanted);
-      expect(scene.granted).to.deep.equal(["lease", "majority"]);
+      const expired = new FakeLeader();
+      expired.leaseHolds = false;
+      expect(await expired.answerTo(request)).to.deep.equal(wanted);
+      expect(expired.granted).to.deep.equal(["lease", "majority"]);
     });
   }
 
-  it("a serializable read asks nobody", async () => {
-    const scene = new Scene();
-    scene.leaseHolds = false;
-    await scene.answerTo({ ...HEAD, op: Op.get, key: KEY, revision: 0, linearizable: false });
-    expect(scene.granted).to.deep.equal([]);
+  it("needs neither the lease nor a majority for a serializable read", async () => {
+    const expired = new FakeLeader();
+    expired.leaseHolds = false;
+    await expired.answerTo({ ...HEAD, op: Op.get, key: KEY, revision: 0, linearizable: false });
+    expect(expired.granted).to.deep.equal([]);
   });
 });

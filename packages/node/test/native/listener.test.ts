@@ -6,6 +6,7 @@ import { expect } from "chai";
 import { NativeListener } from "../../dist/native/listener.js";
 import type { NativeListenerOptions } from "../../dist/native/listener.js";
 
+/** Returns the reason for which the listener turns away a WebSocket upgrade at this path. */
 function refusalOf(url: string): string {
   let refusal = "";
   const address = { turnAway: (why: string) => (refusal = why) };
@@ -17,8 +18,8 @@ function refusalOf(url: string): string {
   return refusal;
 }
 
-describe("an upgrade for another protocol at the client address", () => {
-  it("is blamed on a wrong peer address only if a member sent it", () => {
+describe("NativeListener.upgrade", () => {
+  it("blames a wrong peer address only if the upgrade is for the peer protocol", () => {
     expect(refusalOf(PEER_PATH)).to.match(/^a member dialled .* client address .*raftkv member update/);
     expect(refusalOf("/other")).to.equal("the upgrade is not for the client protocol");
   });

@@ -4,8 +4,8 @@ import { codeOf } from "@raftkv/kit";
 
 const BRIEF = { timeoutMs: 1_000 };
 
-describe("locks and elections over outages of a cluster", () => {
-  it("a lock that is asked for without a leader is had once there is one, and nothing is left behind", () =>
+describe("locks and elections during outages", () => {
+  it("lock() waits out a lost majority, and a call that timed out leaves no key behind", () =>
     simulate({}, async (cluster, { name }) => {
       const [patient, impatient] = [await cluster.connect(BRIEF), await cluster.connect(BRIEF)];
       await patient.put("k", "1");
@@ -17,12 +17,12 @@ describe("locks and elections over outages of a cluster", () => {
       expect(await givenUp).to.equal("TIMEOUT");
       await cluster.start();
       await (await waiting).release();
-      // A place in the queue that was left behind would have to expire first.
+      // This call would time out if the impatient client had left its key in the lock's queue.
       await (await patient.lock("job", BRIEF)).release();
       expect(await patient.count({ prefix: "job/" })).to.equal(0);
     }));
 
-  it("an election is observed over a leader that is killed, in its order", () =>
+  it("observe() yields every value in order, although the Raft leader is killed", () =>
     simulate({}, async (cluster, { name }) => {
       const [candidate, observer] = [await cluster.connect(), await cluster.connect()];
       const [anna, bert] = [candidate.election("boss"), candidate.election("boss")];

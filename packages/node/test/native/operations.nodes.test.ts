@@ -28,7 +28,7 @@ const text = (value: Uint8Array): string => Buffer.from(value).toString();
 
 type Query = Partial<Omit<RangeRequest, "requestId" | "op" | "deadlineMs">>;
 
-describe("the operations of a node", () => {
+describe("the operations of the native protocol", () => {
   let nodes: LocalNodes;
   let client: RawClient;
   let lastId = 0;
@@ -67,14 +67,14 @@ describe("the operations of a node", () => {
     return reply;
   }
 
-  it("puts tell what was there before, when they are asked", async () => {
+  it("put returns the previous value only on request", async () => {
     await put("previous", "one");
     const reply = await put("previous", "two", 0, true);
     expect(reply.op === 1 && reply.previous !== null && text(reply.previous.value)).to.equal("one");
     expect(await put("previous", "three")).to.deep.include({ previous: null });
   });
 
-  it("a get at a revision shows what was there then; one above the latest is refused with the latest (S8)", async () => {
+  it("get reads a past revision, and refuses a future one with FUTURE_REVISION (S8)", async () => {
     const first = await put("past", "one");
     const revision = first.op === 1 ? first.revision : 0;
     await put("past", "two");
@@ -90,7 +90,7 @@ describe("the operations of a node", () => {
     });
   });
 
-  it("ranges come in pages at one revision, whatever is written meanwhile", async () => {
+  it("range returns its pages at one revision, whatever is written meanwhile", async () => {
     const keys = Array.from({ length: 25 }, (_, i) => `page/${String(i).padStart(2, "0")}`);
     for (const key of keys) await put(key, "before");
     const all = prefixRange(bytes("page/"));
@@ -108,7 +108,7 @@ describe("the operations of a node", () => {
     expect(new Set(found.map(({ value }) => text(value)))).to.deep.equal(new Set(["before"]));
   });
 
-  it("ranges count, leave values out, go backwards and keep to bounds and limits", async () => {
+  it("range supports countOnly, keysOnly, descending order, a limit and revision filters", async () => {
     const revisions: number[] = [];
     for (const key of ["a", "b", "c"]) {
       const reply = await put(`select/${key}`, key);
@@ -127,7 +127,7 @@ describe("the operations of a node", () => {
     expect(await names({ maxCreateRevision: revisions[0] ?? 0 })).to.deep.equal(["select/a=a"]);
   });
 
-  it("answers every range of a frame, many more than are read at one time", async () => {
+  it("all of 100 ranges in one frame are answered, although fewer run at a time", async () => {
     await put("many", "v");
     const query = { ...EVERYTHING, range: singleKey(bytes("many")), revision: 0 };
     const asked = Array.from({ length: 100 }, (_, i) =>
@@ -139,7 +139,7 @@ describe("the operations of a node", () => {
     );
   });
 
-  it("deletes a range at one revision and tells what it was", async () => {
+  it("delete removes a range and returns the previous values", async () => {
     for (const key of ["x", "y"]) await put(`gone/${key}`, key);
     const reply = await client.one(deleteRangeRequest(id(), 0, prefixRange(bytes("gone/")), true));
     expect(reply).to.deep.include({ op: 3, deleted: 2 });
@@ -147,7 +147,7 @@ describe("the operations of a node", () => {
     expect([...(await range("gone/")).entries]).to.deep.equal([]);
   });
 
-  it("carries a transaction out as its compares say, and its answer has one result an operation", async () => {
+  it("txn runs the branch that its compares select, with one result per operation", async () => {
     const txn = (version: number): Txn => ({
       compares: [{ range: singleKey(bytes("t")), target: "version", relation: "=", operand: version }],
       then: [
@@ -166,7 +166,7 @@ describe("the operations of a node", () => {
     ]);
   });
 
-  it("refuses an answer above --max-answer-bytes, which went into the log (F1), of a transaction that only reads as well", async () => {
+  it("txn refuses a reply above --max-answer-bytes, whether it writes or only reads (F1)", async () => {
     for (let i = 0; i < 5; i += 1) await put(`big/${i}`, "v".repeat(1_000));
     const get = { kind: "get", ...EVERYTHING, range: prefixRange(bytes("big/")) } as const;
     const gone = { kind: "delete", range: singleKey(bytes("none")), wantPrevious: false } as const;
@@ -176,7 +176,7 @@ describe("the operations of a node", () => {
     }
   });
 
-  it("grants, lists, keeps alive and revokes leases; what is attached goes with them", async () => {
+  it("leases are granted, listed and renewed, and revoking one deletes its keys", async () => {
     const granted = await client.one(leaseGrantRequest(id(), 0, 60_000));
     const lease = granted.op === 6 ? granted.lease : 0;
     expect(granted).to.deep.include({ op: 6, ttlMs: 60_000 });
@@ -203,14 +203,14 @@ describe("the operations of a node", () => {
     }
   });
 
-  it("a lease that nobody keeps alive ends in log time, with nothing else being written (F5)", async () => {
+  it("a lease that is not renewed expires, even if nothing else is written (F5)", async () => {
     const granted = await client.one(leaseGrantRequest(id(), 0, 50));
     await put("short", "v", granted.op === 6 ? granted.lease : 0);
     await until("the key is gone", async () => (await range("short")).entries.length === 0);
     expect(await client.one(leaseGrantRequest(id(), 0, 1))).to.deep.include({ code: "INVALID_ARGUMENT" });
   });
 
-  it("compacts: reads below the floor are refused with it, reads at it work (S8)", async () => {
+  it("compact makes reads below the floor fail with COMPACTED, but not reads at the floor (S8)", async () => {
     await put("old", "one");
     const second = await put("old", "two");
     const floor = second.op === 1 ? second.revision : 0;
@@ -230,7 +230,7 @@ describe("the operations of a node", () => {
     expect(ahead).to.deep.include({ code: "FUTURE_REVISION", revision: floor });
   });
 
-  it("changes the catalog from the version that was read, and refuses another one with it", async () => {
+  it("catalogChange refuses an outdated version, and routes that leave a gap", async () => {
     const before = await client.one(catalogRequest(id(), 0));
     if (before.op !== 15) throw new Error("the catalog is read");
     const [route] = before.routes;
@@ -249,7 +249,7 @@ describe("the operations of a node", () => {
   });
 
   for (const groups of [[1, 2], [2, 1], [7], [1, 2 ** 31, 1]]) {
-    it(`refuses routes to the groups ${groups.join(", ")}, of which one is not there, and serves all keys as before`, async () => {
+    it(`catalogChange refuses routes to the groups ${groups.join(", ")} with UNKNOWN_GROUP`, async () => {
       const before = await client.one(catalogRequest(id(), 0));
       if (before.op !== 15) throw new Error("the catalog is read");
       const starts = ["", "h", "q"].slice(0, groups.length);

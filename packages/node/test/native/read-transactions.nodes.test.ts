@@ -14,7 +14,7 @@ import { RawClient } from "../support/raw-client.js";
 
 const bytes = (text: string): Buffer => Buffer.from(text);
 const key = (name: string): TxnGet => ({ kind: "get", ...EVERYTHING, range: singleKey(bytes(name)) });
-const below: TxnGet = { kind: "get", ...EVERYTHING, range: prefixRange(bytes("k/")) };
+const getPrefix: TxnGet = { kind: "get", ...EVERYTHING, range: prefixRange(bytes("k/")) };
 const versionIs = (operand: number): Compare => {
   return { range: singleKey(bytes("k/1")), target: "version", relation: "=", operand };
 };
@@ -24,20 +24,20 @@ const valuesAre = (operand: string): Compare => {
 
 const READS: Readonly<Record<string, Txn>> = {
   "single keys": { compares: [], then: [key("k/1"), key("k/2"), key("none")], else: [] },
-  "a range and a key": { compares: [], then: [below, key("k/1")], else: [] },
-  "a part of a range": { compares: [], then: [{ ...below, limit: 1, order: "descending" }], else: [] },
-  "the number of keys": { compares: [], then: [{ ...below, countOnly: true }], else: [] },
-  "what is there if all hold": { compares: [versionIs(1), valuesAre("v")], then: [key("k/1")], else: [] },
-  "what is there if not all hold": { compares: [valuesAre("w")], then: [], else: [below] },
+  "a range and a key": { compares: [], then: [getPrefix, key("k/1")], else: [] },
+  "a part of a range": { compares: [], then: [{ ...getPrefix, limit: 1, order: "descending" }], else: [] },
+  "the number of keys": { compares: [], then: [{ ...getPrefix, countOnly: true }], else: [] },
+  "the then branch": { compares: [versionIs(1), valuesAre("v")], then: [key("k/1")], else: [] },
+  "the else branch": { compares: [valuesAre("w")], then: [], else: [getPrefix] },
   "compares alone": { compares: [versionIs(2)], then: [], else: [] },
-  "another transaction": {
+  "a nested transaction": {
     compares: [],
     then: [{ kind: "txn", compares: [versionIs(1)], then: [key("k/2")], else: [] }],
     else: [],
   },
 };
 
-describe("transactions that write nothing", () => {
+describe("read-only transactions", () => {
   let nodes: LocalNodes;
   let leader: RawClient;
   const clients = new Map<string, RawClient>();
@@ -59,11 +59,11 @@ describe("transactions that write nothing", () => {
   });
 
   for (const [what, txn] of Object.entries(READS)) {
-    it(`but read ${what}: every node answers, with what an entry of the log would bring (R18)`, async () => {
+    it(`get the same reply from every node as through the log, for ${what} (R18)`, async () => {
       const opened = await leader.one(sessionOpenRequest(id(), 0, 60_000));
       const session = opened.op === 11 ? opened.session : 0;
       const number = id();
-      // In a session it is an entry.
+      // Within a session, even a read-only transaction goes through the log. That gives the expected reply.
       const entry = await leader.one(txnRequest(number, 0, txn), { session, answeredBelow: number });
       expect(entry).to.include({ op: 5, revision: 3 });
       for (const [name, client] of clients) {
@@ -74,7 +74,7 @@ describe("transactions that write nothing", () => {
     });
   }
 
-  it("begin what client.stm reads: all of one revision, whatever others write meanwhile", async () => {
+  it("let client.stm read all keys at one revision, whatever is written meanwhile", async () => {
     const client = await nodes.connect();
     try {
       await client.put("seen/1", "old");

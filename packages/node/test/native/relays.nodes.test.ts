@@ -8,7 +8,10 @@ import { expect } from "chai";
 import { WebSocket } from "ws";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls } from "../support/certificates.js";
 
-/** Starts three nodes that all advertise the address of another cluster. Returns them and a follower's name. */
+/**
+ * Starts three nodes that all advertise the client address of another cluster. A client therefore cannot reach the
+ * leader directly, and a follower must relay its connection.
+ */
 async function hiddenCluster(settings: Readonly<Record<string, string>>) {
   const other = await startCluster({ nodes: 1, settings });
   const cluster = await planCluster({ settings: { ...settings, advertiseClient: other.endpoint("n1") } });
@@ -24,7 +27,7 @@ function failureOf(call: Promise<unknown>): Promise<{ code?: string; message?: s
 }
 
 describe("a relayed client (C13)", () => {
-  it("is the user of its certificate, with that user's permissions, and writes to its own cluster", async () => {
+  it("acts as its certificate's user, and writes to its own cluster instead of the advertised one", async () => {
     const { cluster, follower, other } = await hiddenCluster({ ...CLIENT_MUTUAL_TLS, ...PEER_TLS });
     const options = { endpoints: [cluster.endpoint(follower)], tls: clientTls() };
     const { auth } = await cluster.connect({ ...options, user: "root", password: "of root" });
@@ -57,7 +60,7 @@ describe("a relayed client (C13)", () => {
     });
   });
 
-  it("is accepted from a member of the cluster only", async () => {
+  it("is accepted only if the relaying server is a member of the cluster", async () => {
     const cluster: LocalNodes = await startCluster({ nodes: 1 });
     const { clusterId, serverId } = await cluster.status("n1");
     const { host, port } = cluster.option("n1").listenPeer;

@@ -1,3 +1,6 @@
+// A session makes retries safe: the cluster remembers each write's result under its request id, the first argument of a
+// request. With `answeredBelow`, the client confirms the results of all lower ids. A transaction may name a predecessor
+// as its last argument, which is a request that must be applied first.
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
@@ -35,7 +38,7 @@ async function openSession(client: RawClient, ttlMs = TTL_MS): Promise<number> {
 }
 
 describe("sessions (F3)", () => {
-  it("give a retry its first answer, also over another leader, and carry nothing out again", () =>
+  it("answer a retry with the first result, even under a new leader, and apply the write once", () =>
     withClient(async (client, cluster, leader) => {
       const session = await openSession(client);
       const write = putRequest(2, 0, key, bytes("v"), 0, true);
@@ -48,7 +51,7 @@ describe("sessions (F3)", () => {
       expect(read.op === 2 && read.version, "put once").to.equal(1);
     }));
 
-  it("forget answers that the client has, and say so of a retry (C1)", () =>
+  it("forget confirmed results, and answer a retry of one with OUTCOME_UNKNOWN (C1)", () =>
     withClient(async (client) => {
       const session = await openSession(client);
       const write = putRequest(2, 0, key, bytes("v"));
@@ -58,7 +61,7 @@ describe("sessions (F3)", () => {
       expect(reply).to.deep.include({ op: 0, code: "OUTCOME_UNKNOWN", retryable: false });
     }));
 
-  it("refuse a batch until its predecessor is carried out, and take it then (F3)", () =>
+  it("refuse a transaction with OUT_OF_ORDER until its predecessor has been applied (F3)", () =>
     withClient(async (client) => {
       const place = { session: await openSession(client), answeredBelow: 2 };
       const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
@@ -72,7 +75,7 @@ describe("sessions (F3)", () => {
       });
     }));
 
-  it("take a batch behind one that only read: that is an entry as well (F3)", () =>
+  it("accept a read-only transaction as a predecessor (F3)", () =>
     withClient(async (client) => {
       const place = { session: await openSession(client), answeredBelow: 2 };
       const get = { kind: "get", ...EVERYTHING, range: singleKey(key) } as const;
@@ -84,7 +87,7 @@ describe("sessions (F3)", () => {
         expect(await client.one(request, place)).to.deep.include({ op: 5, succeeded: true });
     }));
 
-  it("refuse a batch for good when its predecessor was, also when that is answered meanwhile (F3)", () =>
+  it("answer PREDECESSOR_FAILED after a refused predecessor, even once that result is confirmed (F3)", () =>
     withClient(async (client) => {
       const session = await openSession(client);
       const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
@@ -96,7 +99,7 @@ describe("sessions (F3)", () => {
       expect(await client.one(second, { session, answeredBelow: 3 })).to.deep.include(failed);
     }));
 
-  it("end when they are closed, and when nobody keeps them alive; what comes then is not carried out", () =>
+  it("end when closed or not renewed, and later writes get SESSION_EXPIRED", () =>
     withClient(async (client, cluster, leader) => {
       const closed = await openSession(client);
       const place = { session: closed, answeredBelow: 2 };
@@ -116,7 +119,7 @@ describe("sessions (F3)", () => {
       expect(await cluster.metric(leader, "raftkv_leases")).to.equal(0);
     }));
 
-  it("outlive a change of leader: nobody could keep them alive without one (F5)", () =>
+  it("do not expire while there is no leader to renew them (F5)", () =>
     withClient(async (client, cluster, leader) => {
       const ttlMs = 1_500;
       const session = await openSession(client, ttlMs);

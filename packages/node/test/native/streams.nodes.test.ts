@@ -40,7 +40,7 @@ function append(name: string, given: Partial<TxnAppend> = {}): TxnAppend {
   };
 }
 
-function putFor(key: string, ttlMs: number): TxnPut {
+function putWithTtl(key: string, ttlMs: number): TxnPut {
   return {
     kind: "put",
     key: bytes(key),
@@ -51,7 +51,7 @@ function putFor(key: string, ttlMs: number): TxnPut {
   };
 }
 
-describe("streams, counters and keys that expire, at a node", () => {
+describe("a node's streams, counters and expiring keys", () => {
   let nodes: LocalNodes;
   let client: RawClient;
   let lastId = 0;
@@ -65,6 +65,7 @@ describe("streams, counters and keys that expire, at a node", () => {
     await nodes.close();
   });
 
+  /** Builds a request with `make`, under the next request id, and returns its reply. */
   function ask<Rest extends unknown[]>(
     make: (id: number, deadlineMs: number, ...rest: Rest) => WireRequest,
     ...rest: Rest
@@ -81,9 +82,9 @@ describe("streams, counters and keys that expire, at a node", () => {
 
   const create = (name: string, settings: Partial<StreamSettings>): Promise<Reply> =>
     ask(streamChangeRequest, bytes(name), { kind: "create", settings, ifExists: "update", startSeq: 0 });
-  const figure = (name: string): Promise<number> => metricOf(nodes.endpoint("n1"), name);
+  const metric = (name: string): Promise<number> => metricOf(nodes.endpoint("n1"), name);
 
-  it("F10: stamps an append with the leader's clock from a cluster's first moment, and caps a client's own time", async () => {
+  it("an append keeps a client's past timestamp, and caps a future one at the leader's clock (F10)", async () => {
     const beganMs = Date.now();
     const own = await ask(appendRequest, append("time", { timestampMs: 5 }));
     expect(own).to.include({ op: Op.append, first: 0, next: 1, timestampMs: 5 });
@@ -95,7 +96,7 @@ describe("streams, counters and keys that expire, at a node", () => {
     expect((await infoOf("time"))?.lastTimestampMs).to.be.within(beganMs, Date.now());
   });
 
-  it("tells the number and the fence that an append has met, and why a delete is refused", async () => {
+  it("APPEND_CONDITION reports nextSeq and the fence, and deleting chunks gets RESERVED_KEY", async () => {
     await ask(streamChangeRequest, bytes("fenced"), { kind: "fence", fence: bytes("é") });
     await ask(appendRequest, append("fenced"));
     expect(await ask(appendRequest, append("fenced", { matchSeq: 0 }))).to.include({
@@ -113,7 +114,7 @@ describe("streams, counters and keys that expire, at a node", () => {
     expect(listed).to.have.property("streams").with.length(1);
   });
 
-  it("F3: carries an append out only behind its predecessor", async () => {
+  it("an append is applied only after its predecessor has succeeded (F3)", async () => {
     const opened = await ask(sessionOpenRequest, HOUR_MS);
     const place = { session: opened.op === Op.sessionOpen ? opened.session : 0, answeredBelow: 1 };
     const second = appendRequest(2, 0, append("ordered"), 1);
@@ -122,19 +123,19 @@ describe("streams, counters and keys that expire, at a node", () => {
     expect(await client.one(second, place)).to.include({ code: "PREDECESSOR_FAILED" });
   });
 
-  it("counts below zero, and grants a chosen id", async () => {
+  it("a counter can go below zero, and a chosen lease id is granted only once", async () => {
     expect(await ask(incrementRequest, bytes("n"), -3)).to.include({ op: Op.increment, value: -3 });
     expect(await ask(leaseGrantRequest, HOUR_MS, -7n)).to.include({ lease: leaseOfId(-7n) });
     expect(await ask(leaseGrantRequest, HOUR_MS, -7n)).to.include({ code: "LEASE_EXISTS" });
   });
 
-  it("trims by the settings, deletes the chunks behind, and ends a stream that stays empty", async () => {
+  it("streams are trimmed, deleted when they stay empty, and limited by --max-streams", async () => {
     await create("kept", { keepRecords: 5 });
     await create("brief", { keepMs: 1, deleteEmptyMs: 1 });
     const then = Array.from({ length: 1_000 }, () => append("kept"));
     await client.ask([1, 2, 3].map((id) => txnRequest(id, 0, { compares: [], then, else: [] })));
     await until("the stream is trimmed", async () => (await infoOf("kept"))?.first === 2_995);
-    await until("its chunks are gone", async () => (await figure("raftkv_stream_chunks_waiting")) === 0);
+    await until("its chunks are gone", async () => (await metric("raftkv_stream_chunks_waiting")) === 0);
     await until("the other is gone", async () => (await infoOf("brief")) === null);
     const names = Array.from({ length: 50 }, (_, at) => append(`many/${at}`));
     expect(await ask(txnRequest, { compares: [], then: names, else: [] })).to.include({
@@ -143,20 +144,20 @@ describe("streams, counters and keys that expire, at a node", () => {
     });
   });
 
-  it("F9: deletes keys that are due, also before one that it waits for, and shows no lease", async () => {
+  it("short TTLs expire although a longer one was set first, and a TTL shows as no lease (F9)", async () => {
     await ask(putRequest, bytes("long"), bytes("v"), 0, false, { ...PLAIN_PUT, ttlMs: HOUR_MS });
     await ask(txnRequest, {
       compares: [],
-      then: Array.from({ length: 450 }, (_, at) => putFor(`short/${at}`, 1 + (at % 50))),
+      then: Array.from({ length: 450 }, (_, at) => putWithTtl(`short/${at}`, 1 + (at % 50))),
       else: [],
     });
-    await until("they have expired", async () => (await figure("raftkv_keys_expired_total")) === 450);
+    await until("they have expired", async () => (await metric("raftkv_keys_expired_total")) === 450);
     expect(await ask(getRequest, bytes("long"), true)).to.include({ version: 1, lease: 0 });
   });
 
-  it("lists the keys that expire in pages", async () => {
+  it("expiryList returns every expiring key once, in pages", async () => {
     for (const page of ["a", "b"]) {
-      const then = Array.from({ length: 600 }, (_, at) => putFor(`listed/${page}${at}`, HOUR_MS));
+      const then = Array.from({ length: 600 }, (_, at) => putWithTtl(`listed/${page}${at}`, HOUR_MS));
       await ask(txnRequest, { compares: [], then, else: [] });
     }
     const names: string[] = [];

@@ -5,6 +5,7 @@ import type { Group } from "../../dist/group/group.js";
 import { ClusterSpace } from "../../dist/service/writes/cluster-space.js";
 import type { ClusterSpaceOptions } from "../../dist/service/writes/cluster-space.js";
 
+// These levels say what a disk still has room for: all writes, then only deletes and upkeep, then only upkeep.
 const { deletes, upkeep, writes } = ROOM;
 
 interface Given {
@@ -12,11 +13,14 @@ interface Given {
   readonly configuration?: object;
   readonly lagging?: string;
   readonly inflightBytes?: number;
-  /** A member that reports nothing by itself gives this answer. */
+  /** The vitals with which a member of an earlier release answers. Such a member sends no report on its room. */
   readonly vitals?: object;
 }
 
-/** Returns what the leader "a" admits after two seconds, and to whom it would hand over. */
+/**
+ * Runs leader "a" for two seconds, with the room that each follower has reported (null for no report). Returns [the
+ * level that the leader admits, the member to which it would hand over or null].
+ */
 async function verdictOn(
   reported: Readonly<Record<string, Room | null>>,
   given: Given = {},
@@ -50,7 +54,7 @@ async function verdictOn(
 }
 
 describe("ClusterSpace (W14)", () => {
-  it("admits what the roomiest majority of five has room for, without a member that lags", async () => {
+  it("admits what the majority with the most room can store, not counting a lagging member", async () => {
     const rooms = { b: writes, c: upkeep, d: writes, e: deletes };
     expect(await verdictOn(rooms)).to.deep.equal([writes, null]);
     expect(await verdictOn(rooms, { lagging: "d" })).to.deep.equal([deletes, null]);

@@ -15,6 +15,7 @@ const LEADER = {
   diskFreeBytes: 2 ** 26,
 } as unknown as NodeStatus;
 
+/** Returns the findings, as printed, for a healthy leader and a follower n2 whose status has these changes. */
 function linesOf(changes: Partial<NodeStatus>): string[] {
   return findingsOf([LEADER, { ...LEADER, name: "n2", role: "follower", ...changes }], { nowMs: 0 }).map(
     findingLine,

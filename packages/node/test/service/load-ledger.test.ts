@@ -1,10 +1,12 @@
+// The ledger counts requests by author: a client's user, name and address. Each connection has a `Meter`, and
+// `request(true)` counts a write.
 import { expect } from "chai";
 import { Login } from "../../dist/auth/login.js";
 import { LoadLedger, Meter } from "../../dist/service/vitals/load-ledger.js";
 
 const LOGIN = new Login("10.0.0.7", 0);
 
-describe("The ledger of the clients' load", () => {
+describe("LoadLedger", () => {
   const meterOf = (ledger: LoadLedger, name: string): Meter => new Meter(ledger, `10.0.0.7 ${name}`);
   const writesOf = (ledger: LoadLedger, name: string | null) =>
     ledger.list().find((load) => load.name === name)?.writes;
@@ -29,7 +31,7 @@ describe("The ledger of the clients' load", () => {
     ]);
   });
 
-  it("counts authors beyond 1,000 as others, until idle ones have made room", () => {
+  it("counts authors beyond 1,000 under the name null, until idle authors are evicted", () => {
     const ledger = new LoadLedger("n1", () => null);
     const [busy, late] = [meterOf(ledger, "busy"), meterOf(ledger, "late")];
     busy.of(LOGIN).request(true);

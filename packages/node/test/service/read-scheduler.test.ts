@@ -2,8 +2,8 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { ReadScheduler } from "../../dist/service/reads/read-scheduler.js";
 
-describe("large replies (C5)", () => {
-  it("get one turn's bytes in the next turn, however many the last turn had", async () => {
+describe("ReadScheduler (C5)", () => {
+  it("resets the byte budget once per turn, however many replies the previous turn had", async () => {
     const scheduler = new ReadScheduler({
       concurrency: 9,
       waitingMax: 9,
@@ -13,6 +13,7 @@ describe("large replies (C5)", () => {
     });
     scheduler.answered(5);
     scheduler.answered(5);
+    // The two replies above have used up this turn's budget. Each of these reads uses up a whole turn's.
     for (const owner of [{}, {}, {}]) scheduler.add(owner, () => Promise.resolve(scheduler.answered(10)));
     for (const waiting of [3, 2, 1, 0]) {
       expect(scheduler.waiting).to.equal(waiting);

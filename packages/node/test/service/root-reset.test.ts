@@ -9,7 +9,8 @@ import { checkedJson } from "../../dist/data-dir/checked-json.js";
 
 const OLD_SETTING = `$scrypt$ln=2,r=8,p=1$${"A".repeat(22)}$`;
 
-describe("a reset of root's password (A8)", () => {
+describe("resetting root's password (A8)", () => {
+  // Starts a `RootReset` on a data directory in which 0.2.0 has prepared a reset to this password.
   function startWith(password: string): { proposed: number; logged: string } {
     const dataDir = temporaryDirectory();
     const hash = hashWith(OLD_SETTING, Buffer.from(password));
@@ -20,7 +21,7 @@ describe("a reset of root's password (A8)", () => {
     return seen;
   }
 
-  it("takes no empty password", async () => {
+  it("prepareRootReset rejects an empty password", async () => {
     const dataDir = temporaryDirectory();
     mkdirSync(join(dataDir, "wal"));
     for (const password of ["", "\0"]) {
@@ -31,7 +32,7 @@ describe("a reset of root's password (A8)", () => {
     }
   });
 
-  it("that 0.2.0 has left is carried out, unless its password is empty", () => {
+  it("RootReset proposes a reset that 0.2.0 prepared, unless its password is empty", () => {
     expect(startWith("found again")).to.deep.equal({ proposed: 1, logged: "" });
     for (const { logged, proposed } of ["", "\0"].map(startWith)) {
       expect(proposed).to.equal(0);

@@ -16,8 +16,8 @@ function watchOf(prefix: string, fromRevision: number): WatchSpec {
   return { range, fromRevision, wantPrevious: false, noPut: false, noDelete: false };
 }
 
-/** A sink that notes what it is told. */
-function noting() {
+/** Returns a watch sink that records the events in `told`, by watch id. */
+function recordingSink() {
   const told = new Map<number, WatchEvent[]>();
   return {
     unsentBytes: 0,
@@ -29,7 +29,7 @@ function noting() {
   };
 }
 
-describe("a node that is lent to another protocol", () => {
+describe("Service, the interface that a node offers to protocols", () => {
   let cluster: ServiceNodes;
   let leader: string;
   let follower: string;
@@ -43,7 +43,7 @@ describe("a node that is lent to another protocol", () => {
   });
   after(() => cluster.close());
 
-  it("knows a lease when it tells of the grant, and asks the leader for the time that is left", async () => {
+  it("has applied a lease when a follower reports its grant, and asks the leader for its TTL", async () => {
     const connection = cluster.connect(follower);
     const ask = (request: WireRequest) => askLeader(connection, request);
     const { term } = cluster.node(follower);
@@ -63,7 +63,7 @@ describe("a node that is lent to another protocol", () => {
     expect(await ask(catalogRequest(1, 0))).to.include({ code: "INVALID_ARGUMENT" });
   });
 
-  it("repeats a read written for 0.2.0 that returns null, but only until its deadline", async () => {
+  it("repeats a read whose run() returns null, as in 0.2.0, but only until its deadline", async () => {
     let endMs = Infinity;
     let lateRuns = 0;
     const read = (deadlineMs: number, nulls: number) =>
@@ -84,7 +84,7 @@ describe("a node that is lent to another protocol", () => {
     expect(await endless).to.be.oneOf(["TIMEOUT", "UNAVAILABLE"]);
   });
 
-  it("holds back what a client sends beyond its share, and begins all of it later (C7)", async () => {
+  it("queues a client's writes beyond its share, and runs all of them later (C7)", async () => {
     const fullness: boolean[] = [];
     const connection = cluster.connect(follower, (isFull) => fullness.push(isFull));
     const writes = keysOf("flood", 1_200).map((key) => write(connection, put(key)));
@@ -93,9 +93,9 @@ describe("a node that is lent to another protocol", () => {
     expect(fullness).to.deep.equal([true, false]);
   });
 
-  it("begins a watch from now behind the write just answered, and gives watches the same objects", async () => {
+  it("starts a new watch after the last acknowledged write, and shares events among watches", async () => {
     const connection = cluster.connect(follower);
-    const sink = noting();
+    const sink = recordingSink();
     const watches = connection.watches(sink);
     const before = revisionOf(await write(connection, put("now/a")));
     expect([1, 2].map((id) => watches.open(id, watchOf("now/", 0)))).to.deep.equal([before, before]);
@@ -106,9 +106,9 @@ describe("a node that is lent to another protocol", () => {
     connection.close();
   });
 
-  it("names no revision as told that a watch has still to see (F6)", async () => {
+  it("reports no revision as synced before its events have been delivered (F6)", async () => {
     const connection = cluster.connect(follower);
-    const sink = noting();
+    const sink = recordingSink();
     const ahead: string[] = [];
     const watches = connection.watches({
       ...sink,
@@ -136,9 +136,9 @@ describe("a node that is lent to another protocol", () => {
     connection.close();
   });
 
-  it("lets a watch be cancelled, and its id be used again, while it is told events", async () => {
+  it("lets a sink cancel a watch and reuse its id during a delivery", async () => {
     const connection = cluster.connect(leader);
-    const sink = noting();
+    const sink = recordingSink();
     const watches = connection.watches({
       ...sink,
       tell(id, events) {
@@ -157,7 +157,7 @@ describe("a node that is lent to another protocol", () => {
     connection.close();
   });
 
-  it("begins a watch at the compacted revision, and ends one that begins below it", async () => {
+  it("serves a watch from the compaction floor, and ends one that starts below it", async () => {
     const connection = cluster.connect(follower);
     await write(connection, put("floor/a"));
     const revision = revisionOf(await write(connection, put("floor/b")));
@@ -166,7 +166,7 @@ describe("a node that is lent to another protocol", () => {
       "it is compacted here",
       () => cluster.node(follower).data()?.store.compactionFloor === revision,
     );
-    const sink = noting();
+    const sink = recordingSink();
     const ended: number[][] = [];
     const watches = connection.watches({ ...sink, compacted: (...end) => void ended.push(end) });
     watches.open(1, watchOf("floor/", revision - 1));
@@ -177,7 +177,7 @@ describe("a node that is lent to another protocol", () => {
     connection.close();
   });
 
-  it("hands out a whole snapshot file", async () => {
+  it("streams a complete snapshot file from saveSnapshot", async () => {
     const parser = new SnapshotFileParser("the snapshot");
     const refusal = await cluster
       .node(follower)

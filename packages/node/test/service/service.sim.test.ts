@@ -18,6 +18,7 @@ const writeAll = (cluster: SimulatedCluster, name: string, keys: readonly string
     Promise.all(keys.map(async (key) => revisionOf(await write(connection, put(key))))),
   );
 
+/** Checks that each key was written exactly once. */
 async function expectOnce(cluster: SimulatedCluster, name: string, keys: readonly string[]): Promise<void> {
   const versions = await asProtocol(cluster, name, (connection) =>
     Promise.all(keys.map((key) => versionOf(connection, key, true))),
@@ -41,8 +42,8 @@ async function writeUnanswered(cluster: SimulatedCluster, leader: string, follow
   return { revisions, loseAnswers };
 }
 
-describe("the writes and reads of another protocol, while members lag or fail", () => {
-  it("dial no lane for writes before there is one", () =>
+describe("Service, while members lag or fail", () => {
+  it("opens the forwarding connection only at a follower's first write", () =>
     simulate({}, async (cluster, { name }) => {
       await pause(1_000);
       expect(forwardSockets(cluster)).to.have.length(0);
@@ -50,7 +51,7 @@ describe("the writes and reads of another protocol, while members lag or fail", 
       expect(forwardSockets(cluster), "the two ends of one connection").to.have.length(2);
     }));
 
-  it("are refused before the log if no replica could apply them (C6)", () =>
+  it("refuses an invalid or oversized write before it reaches the log (C6)", () =>
     simulate({}, async (cluster, { name, revision }) => {
       const one = put("k") as TxnOp;
       const twice = { kind: "txn", compares: [], then: [one, one], else: [] } as const;
@@ -66,7 +67,7 @@ describe("the writes and reads of another protocol, while members lag or fail", 
       expect((await cluster.status(name)).revision).to.equal(revision);
     }));
 
-  it("are taken at every member, which shows them at once to every kind of read (C10)", () =>
+  it("accepts writes at every member, and shows them at once to both kinds of read there (C10)", () =>
     simulate({}, async (cluster, { name: leader }) => {
       // The leader's answer reaches the second follower before the entry does.
       for (const [at, name] of cluster.others(leader).entries())
@@ -87,7 +88,7 @@ describe("the writes and reads of another protocol, while members lag or fail", 
       }
     }));
 
-  it("are carried out once when they are sent again over a new connection, and give their permits back (F3, C2)", () =>
+  it("applies writes once if they are resent over a new connection, and frees their budget (F3, C2)", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const [follower = ""] = cluster.others(leader);
       const { loseAnswers, revisions } = await writeUnanswered(cluster, leader, follower);
@@ -98,7 +99,7 @@ describe("the writes and reads of another protocol, while members lag or fail", 
         expect(await cluster.metric(name, "raftkv_append_inflight_bytes"), name).to.equal(0);
     }));
 
-  it("are carried out once when a killed leader left them unanswered, or when they came without a leader (F3)", () =>
+  it("applies writes once if the leader died before answering, or there was no leader (F3)", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const [follower = ""] = cluster.others(leader);
       const { loseAnswers, revisions } = await writeUnanswered(cluster, leader, follower);
@@ -108,7 +109,7 @@ describe("the writes and reads of another protocol, while members lag or fail", 
       await expectOnce(cluster, follower, [...KEYS, "between"]);
     }));
 
-  it("are carried out once when the leader itself took them while it handed over", () =>
+  it("applies writes once that the leader accepts during a leadership transfer", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const keys: string[] = [];
       await asProtocol(cluster, leader, async (connection) => {
@@ -127,7 +128,7 @@ describe("the writes and reads of another protocol, while members lag or fail", 
       await expectOnce(cluster, leader, keys);
     }));
 
-  it("learn the time that a lease has left while large reads fill the leader's queue (C5)", () =>
+  it("answers a request for a lease's TTL while large reads fill the leader's queue (C5)", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const granted = await asProtocol(cluster, leader, (connection) =>
         write(connection, { kind: "leaseGrant", ttlMs: 600_000 }),
@@ -151,7 +152,7 @@ describe("the writes and reads of another protocol, while members lag or fail", 
       expect(reply).to.include({ ttlMs: 600_000 });
     }));
 
-  it("never send what was read while the leader's lease ran out (R19)", () => {
+  it("never sends a value that was read while the leader lease expired (R19)", () => {
     const parts = { protocols: [toyProtocol] };
     return simulate({ partsOf: { n1: parts, n2: parts, n3: parts } }, async (cluster, { name }) => {
       const client = await cluster.connect();

@@ -10,11 +10,12 @@ describe("a protocol that is added without a change to the node", () => {
   let leader: string;
   let follower: string;
 
-  /** This second protocol has only a page, so the list has two entries. */
+  /** A second protocol with a single HTTP page. It shows that a node can host several protocols. */
   function spy(): Protocol {
     return { handler: { page: ({ url }, response) => url === "/spy" && Boolean(response.end("here")) } };
   }
 
+  /** Sends a GET, or a PUT if there is a body. `user` has the form "name:password". */
   function ask(node: string, path: string, user?: string, body?: string): Promise<Response> {
     const headers = user === undefined ? {} : { authorization: `Basic ${btoa(user)}` };
     const init = body === undefined ? {} : { method: "PUT", body };
@@ -46,6 +47,7 @@ describe("a protocol that is added without a change to the node", () => {
     await admin.auth.enable();
     const ann = "ann:ann-pw";
 
+    // Ann must log in, and may use only the keys under app/.
     expect(await answer(follower, "app/k")).to.equal("401 UNAUTHENTICATED");
     expect(await answer(follower, "app/k", "ann:wrong")).to.equal("401 LOGIN_FAILED");
     for (const request of [
@@ -55,6 +57,7 @@ describe("a protocol that is added without a change to the node", () => {
     ] as const)
       expect(await answer(follower, request[0], request[1], request[2])).to.equal("403 PERMISSION_DENIED");
 
+    // Her watch sees the writes at both members, and ends when she loses her role.
     const watch = await ask(follower, "app/k?watch", ann);
     expect(await answer(follower, "app/k", ann, "1")).to.equal("204");
     expect(await answer(leader, "app/k", ann)).to.equal("200 1");

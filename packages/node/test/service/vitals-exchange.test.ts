@@ -5,6 +5,7 @@ import { expect } from "chai";
 import { serverId } from "raft-ts";
 import { VitalsExchange } from "../../dist/service/vitals/vitals-exchange.js";
 
+/** The smallest valid vitals, which are a member's report on itself. */
 const REPORT = {
   status: { name: "n2" },
   boundsMs: [],
@@ -15,8 +16,8 @@ const REPORT = {
   wallMs: 0,
 };
 
-describe("a member's vitals (C6)", () => {
-  it("are refused if any field of their outline is missing", () => {
+describe("VitalsExchange (C6)", () => {
+  it("throws ProtocolError for a member's report that lacks any top-level field", () => {
     const asked: VitalsMessage[] = [];
     const exchange = new VitalsExchange({
       formation: { record: { name: "n1" }, members: [{ name: "n2", serverId: "b" }] },

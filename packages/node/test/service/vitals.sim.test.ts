@@ -1,3 +1,5 @@
+// Vitals are a member's report on itself, which the console shows: its status, samples of its recent load, and "marks"
+// for events such as elections. Any member can gather the vitals of all.
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -22,8 +24,8 @@ const writes = ({ vitals }: Answered): number => sum(vitals.samples.flatMap(({ w
 const othersOf = (cluster: SimulatedCluster, name: string) =>
   cluster.names.filter((other) => other !== name) as [string, string];
 
-describe("the members' vitals", () => {
-  it("count a forwarded write once, where its client is, and leave out older seconds on request", () =>
+describe("Service.vitals", () => {
+  it("counts a forwarded write only at its client's member, and returns only the requested seconds", () =>
     simulate({ nodes: 3 }, async (cluster, leader) => {
       const [follower, idle] = othersOf(cluster, leader.name);
       await putMany(cluster, 20);
@@ -37,7 +39,7 @@ describe("the members' vitals", () => {
       expect(answered(await ask(cluster, idle, 2)).map(writes)).to.deep.equal([0, 0, 0]);
     }));
 
-  it("count linearizable and serializable reads, and time only the first kind", () =>
+  it("counts linearizable and serializable reads, but times only the linearizable ones", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const client = await cluster.connect();
       await client.get("key");
@@ -49,7 +51,7 @@ describe("the members' vitals", () => {
       expect(sum(samples.flatMap(({ readTimes }) => readTimes))).to.equal(2);
     }));
 
-  it("name a dead leader's last error, mark the next election, and come without a majority", () =>
+  it("reports why a dead leader is unreachable, marks the election, and works without a majority", () =>
     simulate({ nodes: 3 }, async (cluster, leader) => {
       const [asking, other] = othersOf(cluster, leader.name);
       await pause(1_500);
@@ -70,14 +72,14 @@ describe("the members' vitals", () => {
       });
     }));
 
-  it("do not wait for a member whose answer is lost, and are given to and by a witness", () =>
+  it("reports a member as late if its response is lost, and works on a witness", () =>
     simulate({ nodes: 3, witnesses: 1 }, async (cluster) => {
       await until("all answer the witness", async () => answered(await ask(cluster, "n3")).length === 3);
       cluster.cut("n2", "n1", "snapshot");
       expect(states(await ask(cluster, "n1"))).to.deep.equal({ n1: "answered", n2: "late", n3: "answered" });
     }));
 
-  it("have the store's size of the last seconds, although it is otherwise measured once a minute", () =>
+  it("refreshes the store's size, which is otherwise measured once a minute", () =>
     simulate({ nodes: 1, settings: { checkpointEntries: 10 } }, async (cluster) => {
       const storeBytes = async () => answered(await ask(cluster, "n1"))[0]?.vitals.status.history?.storeBytes;
       await pause(21_000);
@@ -88,13 +90,13 @@ describe("the members' vitals", () => {
       expect(await storeBytes()).to.be.above(before ?? Infinity);
     }));
 
-  it("are not asked of an older version (F10)", () =>
+  it("does not ask a member of an older version (F10)", () =>
     simulate({ nodes: 3, partsOf: { n2: { logFormat: 6 } } }, async (cluster) => {
       await pause(2_000);
       expect(states(await ask(cluster, "n1"))).to.deep.equal({ n1: "answered", n2: "older", n3: "answered" });
     }));
 
-  it("include the clients of the members that can be asked, and name the others (F10)", () =>
+  it("lets clientsOf name the members that are too old or down as missing (F10)", () =>
     simulate({ nodes: 3, partsOf: { n2: { logFormat: 7 } } }, async (cluster) => {
       await pause(2_000);
       const missing = async () =>
@@ -104,7 +106,7 @@ describe("the members' vitals", () => {
       expect(await missing()).to.deep.equal(["n2", "n3"]);
     }));
 
-  it("measure a wrong clock, and date its member's marks by the clock of the node that asks", () =>
+  it("measures a member's clock error, and converts its marks to the asking node's clock", () =>
     simulate({ nodes: 3 }, async (cluster) => {
       cluster.kill("n2");
       cluster.machine("n2").wallErrorMs += 3_600_000;
@@ -117,7 +119,7 @@ describe("the members' vitals", () => {
       expect(marks(all).filter((text) => text.endsWith("found a wrong clock"))).to.have.length.above(0);
     }));
 
-  it("mark a snapshot, but not the old election that a restarted member hears of", () =>
+  it("marks a restarted member's snapshot, but not an election from before its start", () =>
     simulate(
       { nodes: 3, settings: { walSegmentBytes: "16KiB", checkpointEntries: 50, logKeepEntries: 10 } },
       async (cluster, leader) => {

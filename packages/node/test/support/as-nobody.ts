@@ -1,4 +1,4 @@
-/** For root every file is open: what begins in `act`, up to where it waits, is done as a user who owns nothing. */
+/** Runs the synchronous part of `act` as the user nobody if this process is root, which ignores file permissions. */
 export function asNobody<T>(act: () => T): T {
   if (process.getuid?.() !== 0) return act();
   process.seteuid?.(65_534);

@@ -27,7 +27,7 @@ export interface HttpsAnswer {
   readonly server: string;
 }
 
-/** One question over a connection of its own. */
+/** Sends one HTTPS GET over a new connection. */
 export function getSecurely(
   endpoint: string,
   path: string,

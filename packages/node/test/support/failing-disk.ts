@@ -1,13 +1,13 @@
 import { nodeFileSystem } from "raft-ts";
 import type { Completion, FileSystem, LogFile } from "raft-ts";
 
-/** The real file system, save that its syncs fail when they are told to. */
+/** The real file system, except that a test can make its syncs fail. */
 export class FailingDisk {
   /** If set, subsequent syncs fail with this error. */
   failure: Error | null = null;
-  /** Syncs of batches that are done. */
+  /** The number of completed `datasync` calls. */
   synced = 0;
-  /** Is told what is written, before the write begins. */
+  /** Called with the data before each write begins. */
   onWrite: ((buffers: readonly Uint8Array[]) => void) | null = null;
   readonly fileSystem: FileSystem = {
     ...nodeFileSystem,

@@ -6,12 +6,12 @@ import { DurationHistogram } from "../../dist/base/duration-histogram.js";
 import type { RequestRefusal } from "../../dist/base/refusals.js";
 
 export interface Told {
-  /** "1 applied", "2 OVERLOADED", in the order in which the client was told. */
+  /** The replies in order, such as "1 applied" or "2 OVERLOADED". */
   readonly answers: string[];
   readonly origin: WriteOrigin;
 }
 
-/** A client that notes what it is told. */
+/** Returns a fake client that records the replies to its writes. */
 export function told(): Told {
   const answers: string[] = [];
   const origin = {

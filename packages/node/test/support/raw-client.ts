@@ -12,7 +12,7 @@ import {
 } from "@raftkv/protocol";
 import type { Reply, SessionPlace, Welcome, WireRequest } from "@raftkv/protocol";
 
-/** The client protocol by hand: what a client library would hide is visible here. It also works in a simulation. */
+/** A bare client of the native protocol, which shows what the library would hide. It also works in a simulation. */
 export class RawClient {
   readonly socket: WebSocket;
   readonly closed: Promise<{ code: number; reason: string }>;
@@ -48,6 +48,7 @@ export class RawClient {
     return client;
   }
 
+  /** Opens a connection and completes the hello. */
   static async greeted(endpoint: string, tls: ClientOptions | null = null): Promise<RawClient> {
     const client = await RawClient.open(endpoint, tls);
     const answer = await client.hello(null);

@@ -5,7 +5,7 @@ import { connectTo } from "./service-calls.js";
 
 const IDLE_BORROWER = { leaderChanged: () => undefined, tick: () => undefined, flush: () => undefined };
 
-/** A cluster whose nodes are lent to the test. */
+/** A cluster that gives the test each node's `Service`, as a protocol would get it. */
 export class ServiceNodes {
   readonly nodes: LocalNodes;
   readonly #lent = new Map<string, Service>();

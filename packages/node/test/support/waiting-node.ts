@@ -3,10 +3,10 @@ import { PEER_VERSION_MAX, encodePeerWelcome } from "@raftkv/protocol";
 import type { PeerIdentity } from "@raftkv/protocol";
 import { WebSocketServer } from "ws";
 
-/** A node that waits to be taken in: it answers whoever dials it, and takes part in nothing. */
+/** A fake node that waits to be added to a cluster. It answers peer handshakes, and does nothing else. */
 export class WaitingNode {
   readonly identity: PeerIdentity;
-  /** Connections over which its answer was read. */
+  /** The number of connections on which the other side has processed this node's welcome. */
   greeted = 0;
   readonly #sockets: WebSocketServer;
 
@@ -53,7 +53,7 @@ export class WaitingNode {
     return this.#sockets.clients.size;
   }
 
-  /** Ends all connections; others may come. */
+  /** Closes all connections, but keeps listening. */
   cut(): void {
     for (const socket of this.#sockets.clients) socket.terminate();
   }

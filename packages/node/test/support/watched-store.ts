@@ -11,7 +11,7 @@ import type { WatchedStore } from "../../dist/service/watch/watches.js";
 /** A put of a key with a value, or, with null, a delete. */
 export type Write = readonly [key: string, value: Buffer | null];
 
-/** A store of which a test says when the results of what is applied may be told. */
+/** An in-memory store. `apply` makes changes readable, and `tell` later publishes them to the watches. */
 export class ScriptedStore implements WatchedStore {
   revision = 0;
   floor = 0;
@@ -20,10 +20,10 @@ export class ScriptedStore implements WatchedStore {
   onChanges: WatchedStore["onChanges"] = null;
   readonly all: Change[] = [];
   readonly #latest = new Map<string, Change>();
-  /** Batches that were applied and not told; null: nobody was listening when it began. */
-  readonly #untold: (Change[] | null)[] = [];
+  /** The batches that are applied but not published. A batch is null if nobody was watching when it was applied. */
+  readonly #unpublished: (Change[] | null)[] = [];
 
-  /** One batch of transactions. */
+  /** Applies one batch of transactions, each at its own revision. */
   apply(transactions: readonly (readonly Write[])[]): void {
     const batch: Change[] = [];
     for (const writes of transactions) {
@@ -31,12 +31,12 @@ export class ScriptedStore implements WatchedStore {
       for (const [sub, [name, value]] of writes.entries()) batch.push(this.#change(sub, name, value));
     }
     this.all.push(...batch);
-    this.#untold.push(this.onChanges === null ? null : batch);
+    this.#unpublished.push(this.onChanges === null ? null : batch);
   }
 
-  /** The results of every batch so far may be told. */
+  /** Publishes all batches applied so far. */
   tell(): void {
-    for (const batch of this.#untold.splice(0)) if (batch !== null) this.onChanges?.(batch);
+    for (const batch of this.#unpublished.splice(0)) if (batch !== null) this.onChanges?.(batch);
   }
 
   get(key: Uint8Array, options?: { readonly revision?: number }): KeyValue | null {
@@ -103,15 +103,15 @@ export class ScriptedOutlet implements NativeSink {
   readonly replies: WireReply[] = [];
   readonly refusals: RequestRefusal[] = [];
   readonly #frames: NodeFrame[] = [];
-  readonly #told = new EventFanOut(FRAME_BYTES);
+  readonly #fanOut = new EventFanOut(FRAME_BYTES);
   #unsentBytes = 0;
 
   constructor() {
-    this.#told.isShared = true;
+    this.#fanOut.isShared = true;
   }
 
   get unsentBytes(): number {
-    return this.reads ? 0 : this.#unsentBytes + this.#told.bytes;
+    return this.reads ? 0 : this.#unsentBytes + this.#fanOut.bytes;
   }
 
   /** All frames so far. Reading this flushes any events that are waiting to be merged into one frame. */
@@ -125,7 +125,7 @@ export class ScriptedOutlet implements NativeSink {
   }
 
   tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
-    this.#told.add(watchId, events, moreOfRevision);
+    this.#fanOut.add(watchId, events, moreOfRevision);
     this.unsentBytesMost = Math.max(this.unsentBytesMost, this.unsentBytes);
   }
 
@@ -157,7 +157,7 @@ export class ScriptedOutlet implements NativeSink {
   }
 
   #flush(): void {
-    for (const frame of this.#told.take()) this.#sent(frame);
+    for (const frame of this.#fanOut.take()) this.#sent(frame);
   }
 
   #sent(frame: Buffer): void {

@@ -12,7 +12,7 @@ export class WatchLog {
   readonly revisions: number[] = [];
   readonly events: WatchEvent[] = [];
   readonly marks: number[] = [];
-  /** Where it goes on after a lost connection: behind the last whole revision or mark. */
+  /** The revision at which to resume after a lost connection: the one after the last complete revision or mark. */
   next: number;
   end: Refusal | null = null;
 
@@ -54,7 +54,7 @@ export class WatchingClient {
     return new WatchingClient(await RawClient.greeted(endpoint));
   }
 
-  /** Watches from where each log is; resolves with the replies once all have come. */
+  /** Opens a watch for each log at its `next` revision, and returns the replies. */
   async watch(logs: readonly WatchLog[], settings: WatchSettings = {}): Promise<Reply[]> {
     const requests: WireRequest[] = [];
     for (const log of logs) {

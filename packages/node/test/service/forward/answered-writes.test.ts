@@ -1,3 +1,5 @@
+// A follower that forwards a write may get the leader's result before it has applied the write itself. Its clients must
+// still see their own writes (C10).
 import { expect } from "chai";
 import type { Command, CommandResult } from "@raftkv/fsm";
 import { AnsweredWrites } from "../../../dist/service/forward/answered-writes.js";
@@ -9,7 +11,10 @@ const LEADER = { name: "n1", address: "", term: 1 };
 const EXPIRES_AT_MS = 1e12;
 const WRITE_INDEX = 9;
 
-/** A follower has passed a compaction on, and the leader has answered it with an index that is not applied here. */
+/**
+ * Returns a follower that has forwarded a compaction and got the leader's result, but has not applied that entry.
+ * `told` will receive the client's reply.
+ */
 async function answeredByLeader() {
   const group = {
     hasData: true,
@@ -42,21 +47,21 @@ async function answeredByLeader() {
   return { forwarder, group, told };
 }
 
-describe("a write whose effect is looked up without a read (C10)", () => {
-  it("is told once it is applied at the member that took it", async () => {
+describe("Forwarder, with a compaction that the leader has answered (C10)", () => {
+  it("replies once this member has applied the entry", async () => {
     const { forwarder, group, told } = await answeredByLeader();
     group.appliedIndex = WRITE_INDEX;
     forwarder.answered.look();
     expect(told).to.deep.equal(["compact"]);
   });
 
-  it("is not told as done when its time is over first", async () => {
+  it("replies OUTCOME_UNKNOWN if the deadline passes first", async () => {
     const { forwarder, told } = await answeredByLeader();
     forwarder.tick(EXPIRES_AT_MS);
     expect(told).to.deep.equal(["OUTCOME_UNKNOWN"]);
   });
 
-  it("is told by a member that stops, and by one that has lost its leader", async () => {
+  it("replies with the result at once if this member stops or loses its leader", async () => {
     const [stopping, cutOff] = [await answeredByLeader(), await answeredByLeader()];
     stopping.forwarder.stop();
     cutOff.group.leader = null;
@@ -65,10 +70,11 @@ describe("a write whose effect is looked up without a read (C10)", () => {
   });
 });
 
-describe("a read of local state (C10)", () => {
+describe("AnsweredWrites.whenApplied (C10)", () => {
   it("waits for the latest acknowledged write, even if an earlier one was acknowledged after it", () => {
     const group = { hasData: true, leader: LEADER, appliedIndex: 8, willRead: () => undefined };
     const answered = new AnsweredWrites(() => ({ group }) as never);
+    // The arguments are a write's log index and its revision.
     answered.note(9, 5);
     answered.note(8, 4);
     const told: string[] = [];

@@ -10,8 +10,8 @@ function writeAtWitness(cluster: SimulatedCluster): Promise<unknown> {
   );
 }
 
-describe("a write that a member without data forwards", () => {
-  it("F16: names its client", () =>
+describe("a write that a witness forwards", () => {
+  it("records its client as the author (F16)", () =>
     simulate({ witnesses: 1 }, async (cluster) => {
       const client = await cluster.connect();
       await pause(2_000);
@@ -19,7 +19,7 @@ describe("a write that a member without data forwards", () => {
       expect((await client.history("k")).entries[0]?.author).to.include({ kind: "client", client: "toy" });
     }));
 
-  it("F10: brings no client into the log while a member of an older version would stop at it", () =>
+  it("records no client while a member is too old to apply such an entry (F10)", () =>
     simulate({ witnesses: 1, partsOf: { n2: { logFormat: 7 } } }, async (cluster) => {
       const client = await cluster.connect();
       await until(

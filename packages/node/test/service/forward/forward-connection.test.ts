@@ -10,9 +10,10 @@ import { callsFrame } from "../../../dist/service/forward/calls-frame.js";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
 import { put } from "../../support/service-calls.js";
 
-/** Where the command's format stands in the writes of `frameOf`, behind four varints of one byte. */
+/** The offset of the command's format byte in the writes of `frameOf`. Four one-byte varints precede it. */
 const FORMAT_AT = 4;
 
+/** Returns the frame in which a follower forwards one write. */
 function frameOf(command: Command, hasLightClients = false): PackedFrame {
   const from = { expiresAtMs: 100 } as ConstructorParameters<typeof WriteCall>[1];
   const call = Object.assign(new WriteCall(command, from), {
@@ -22,7 +23,7 @@ function frameOf(command: Command, hasLightClients = false): PackedFrame {
   return callsFrame([call], { hasLightClients, session: 7, answeredBelow: 2 }, 0);
 }
 
-describe("the leader's end of the lane forward (C6, C10)", () => {
+describe("ForwardConnection, the leader's end of forwarded writes (C6, C10)", () => {
   let proposals: LogProposal[];
   let sent: PackedFrame[];
   let lightClients: number;
@@ -46,7 +47,7 @@ describe("the leader's end of the lane forward (C6, C10)", () => {
     return sent.flatMap((frame) => decodeForwardAnswers(frame).replies.flatMap(repliesIn));
   }
 
-  it("proposes a write in the member's session, and tells the throttle of light clients behind it (C5)", () => {
+  it("proposes a write in the member's session, and reports its light clients to the throttle (C5)", () => {
     member.received(frameOf(put("k")));
     expect(proposals[0]?.envelope).to.include({ session: 7, number: 3, answeredBelow: 2, predecessor: 0 });
     expect(lightClients).to.equal(0);
@@ -54,7 +55,7 @@ describe("the leader's end of the lane forward (C6, C10)", () => {
     expect(lightClients).to.equal(1);
   });
 
-  it("refuses what only a leader proposes, and what only a newer version knows", () => {
+  it("refuses a command that only a leader may propose, and one of a newer log format", () => {
     member.received(frameOf({ kind: "hashCheck" }));
     const calls = decodeForwardCalls(frameOf(put("k")));
     calls.writes[FORMAT_AT] = 99;
@@ -65,7 +66,7 @@ describe("the leader's end of the lane forward (C6, C10)", () => {
     expect(proposals).to.deep.equal([]);
   });
 
-  it("proposes nothing of a write that is cut short, and throws an error with a code", () => {
+  it("throws an error with a code for a truncated write, and proposes nothing", () => {
     const calls = decodeForwardCalls(frameOf(put("k")));
     for (let bytes = 1; bytes < calls.writes.length; bytes += 1) {
       const frame = encodeForwardCalls({ ...calls, writes: calls.writes.subarray(0, bytes) });

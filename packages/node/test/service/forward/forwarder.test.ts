@@ -15,6 +15,10 @@ const EXPIRED: CommandResult = { kind: "refused", code: "SESSION_EXPIRED", facts
 const FAR_MS = 1e12;
 const CALLER = { closed: false, permitted: () => undefined, ended: () => undefined };
 
+/**
+ * One transmission of a write to the leader `to`. The leader answers under `id`. A resent write keeps its `session` and
+ * `number`, by which the cluster applies it only once.
+ */
 interface Copy {
   readonly id: number;
   readonly to: string;
@@ -24,7 +28,7 @@ interface Copy {
   readonly answeredBelow: number;
 }
 
-/** A follower's forwarder, whose leaders the test plays. */
+/** A follower's `Forwarder`. The test plays the leaders, and `outcomes` collects the replies to the clients. */
 class Follower {
   readonly outcomes: string[] = [];
   readonly clients: unknown[] = [];
@@ -94,11 +98,12 @@ class Follower {
   }
 }
 
-describe("passing calls to the leader (C10)", () => {
+describe("Forwarder (C10)", () => {
   let follower: Follower;
   let forwarder: Forwarder;
   let first: Copy;
 
+  // Each test starts with one unanswered put, `first`, which was sent to n1 as number 1 of session 7.
   beforeEach(async () => {
     follower = new Follower();
     ({ forwarder } = follower);
@@ -115,7 +120,7 @@ describe("passing calls to the leader (C10)", () => {
     expect(follower.clients).to.deep.equal(["10.0.0.1 etcd to n1"]);
   });
 
-  it("sends a write again under its number when the way breaks, and when the leader changes", async () => {
+  it("resends a write under the same number after a lost connection or a leader change", async () => {
     forwarder.wayLost("n1");
     expect(await follower.one()).to.include({ to: "n1", session: 7, number: 1 });
     follower.elect("n2", 2);
@@ -126,7 +131,7 @@ describe("passing calls to the leader (C10)", () => {
     expect(follower.outcomes).to.deep.equal(["put"]);
   });
 
-  it("confirms results with the next frame, but none behind a write that still waits", async () => {
+  it("advances answeredBelow only up to the oldest unanswered write", async () => {
     follower.write();
     forwarder.result((await follower.one()).id, PUT, 9);
     follower.write();
@@ -137,20 +142,20 @@ describe("passing calls to the leader (C10)", () => {
     expect(follower.outcomes).to.deep.equal(["put", "NO_SPACE"]);
   });
 
-  it("begins a write again in a new session when its only copy met an expired one", async () => {
+  it("resends a write in a new session if its only copy got SESSION_EXPIRED", async () => {
     forwarder.result(first.id, EXPIRED, 9);
     await follower.grantSession(8);
     expect(await follower.one()).to.include({ session: 8, number: 1 });
   });
 
-  it("does not when an earlier copy may have been carried out", async () => {
+  it("reports OUTCOME_UNKNOWN on SESSION_EXPIRED if an earlier copy may have been applied", async () => {
     forwarder.wayLost("n1");
     forwarder.result((await follower.one()).id, EXPIRED, 9);
     expect(await follower.sent()).to.deep.equal([]);
     expect(follower.outcomes).to.deep.equal(["OUTCOME_UNKNOWN"]);
   });
 
-  it("takes no refusal of a later copy for the fate of an earlier one (C1)", async () => {
+  it("does not pass on the refusal of a later copy if an earlier copy may have been applied (C1)", async () => {
     follower.refuse(first, "OUTCOME_UNKNOWN");
     forwarder.tick(0);
     forwarder.result((await follower.one()).id, { kind: "refused", code: "OVERLOADED", facts: {} }, 9);
@@ -165,7 +170,7 @@ describe("passing calls to the leader (C10)", () => {
     ["at the deadline", () => forwarder.tick(FAR_MS)],
     ["when the node stops", () => forwarder.stop()],
   ] as const) {
-    it(`tells ${when} which writes were surely not done`, async () => {
+    it(`reports UNAVAILABLE ${when} only for writes that were certainly not applied`, async () => {
       follower.write();
       follower.refuse(await follower.one(), "NOT_LEADER");
       end();
@@ -173,7 +178,7 @@ describe("passing calls to the leader (C10)", () => {
     });
   }
 
-  it("refuses at once while a member of an older version leads, but for what may be done", async () => {
+  it("refuses new writes while the leader is too old for forwarding, but keeps those already sent", async () => {
     follower.isLeaderOld = true;
     follower.elect("n2", 2);
     follower.write();
@@ -184,7 +189,7 @@ describe("passing calls to the leader (C10)", () => {
     expect(await follower.one()).to.include({ to: "n3", number: 1 });
   });
 
-  it("refuses writes when the cluster has no session left, and still passes keep-alives", async () => {
+  it("refuses writes if no session can be opened, but still forwards lease renewals", async () => {
     forwarder.result(first.id, EXPIRED, 9);
     forwarder.result((await follower.one()).id, { kind: "refused", code: "OVERLOADED", facts: {} }, 10);
     follower.write({ kind: "leaseKeepAlive", leases: [3] });
@@ -192,13 +197,13 @@ describe("passing calls to the leader (C10)", () => {
     expect(follower.outcomes).to.deep.equal(["OVERLOADED"]);
   });
 
-  it("sends a write again that its session had no room for", async () => {
+  it("resends a write that was refused because its session held too many results", async () => {
     forwarder.result(first.id, { kind: "refused", code: "OVERLOADED", facts: { sessionResultsMax: 1 } }, 9);
     forwarder.tick(0);
     expect(await follower.one()).to.include({ session: 7, number: 1 });
   });
 
-  it("never sends a change of members twice", async () => {
+  it("never sends a leadership transfer twice", async () => {
     const replies: unknown[] = [];
     const from = {
       caller: CALLER,

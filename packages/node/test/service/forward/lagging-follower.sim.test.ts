@@ -9,7 +9,7 @@ import { loggedIn, outcome, passwordOf } from "../../auth/support.js";
 import { put, write } from "../../support/service-calls.js";
 import { asProtocol, ask } from "../../support/simulated.js";
 
-/** The follower gets no entries however long a read waits, so any deadline shows the same. */
+/** The follower gets no entries however long a read waits, so a short deadline is as good as a long one. */
 const SHORT_MS = 100;
 
 /** Returns the value that a serializable read finds, or the code of its refusal. */
@@ -40,12 +40,12 @@ async function starveFollower(cluster: SimulatedCluster): Promise<{ follower: st
   return { follower, feed: cluster.cut(name, follower, "bulk") };
 }
 
-describe("a follower that hears its leader and gets no entries", () => {
-  it("refuses a read whose time is over before it has a write that it answered (C10)", () =>
+describe("a follower that gets heartbeats but no entries", () => {
+  it("makes a serializable read wait for a write that it has acknowledged, or time out (C10)", () =>
     simulate({}, async (cluster) => {
       const { feed, follower } = await starveFollower(cluster);
       await asProtocol(cluster, follower, async (connection) => {
-        // The first read of a connection is deferred, and would be refused there.
+        // A connection's first read is deferred, and would time out in that queue. This read gets past that.
         expect(await read(connection, PATIENCE_MS)).to.equal("old");
         await write(connection, put("k", "new"));
         for (const isLarge of [false, true])
@@ -57,7 +57,7 @@ describe("a follower that hears its leader and gets no entries", () => {
       expect(await patient).to.equal("new");
     }));
 
-  it("saves no snapshot without a write that it answered (C10)", () =>
+  it("delays saving a snapshot until it has applied a write that it has acknowledged (C10)", () =>
     simulate({}, async (cluster) => {
       const { feed, follower } = await starveFollower(cluster);
       await asProtocol(cluster, follower, (connection) => write(connection, put("k", "new")));
@@ -72,7 +72,7 @@ describe("a follower that hears its leader and gets no entries", () => {
       expect(revisions[0]).to.equal((await cluster.leader()).revision);
     }));
 
-  it("shows nothing from before a write that it answered before it was killed (C10, S3)", () =>
+  it("serves no state older than a write that it acknowledged before it was killed (C10, S3)", () =>
     simulate({}, async (cluster) => {
       const { feed, follower } = await starveFollower(cluster);
       await asProtocol(cluster, follower, (connection) => write(connection, put("k", "new")));
@@ -91,7 +91,7 @@ describe("a follower that hears its leader and gets no entries", () => {
       expect(await fromNow).to.include({ revision: (await cluster.leader()).revision });
     }));
 
-  it("gives no final denial for what may have been granted meanwhile (A2)", () =>
+  it("answers UNAVAILABLE instead of denying a permission that may have been granted since (A2)", () =>
     simulate({ settings: { statusAccess: "root" } }, async (cluster, { name: leader }) => {
       const [follower = ""] = cluster.others(leader);
       const { auth } = await cluster.connect({ user: "root", password: passwordOf("root") });

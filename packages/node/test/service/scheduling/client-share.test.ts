@@ -2,19 +2,19 @@ import { expect } from "chai";
 import { ClientShare } from "../../../dist/service/scheduling/client-share.js";
 import { RequestScheduler } from "../../../dist/service/scheduling/request-scheduler.js";
 
-describe("a client's queued requests (C5, C7)", () => {
-  it("start one after another, not one inside another, even if each ends at once", () => {
-    const told: string[] = [];
+describe("ClientShare (C5, C7)", () => {
+  it("starts queued requests in order and without recursion, even if each ends synchronously", () => {
+    const events: string[] = [];
     const scheduler = new RequestScheduler({ requests: 100, bytes: 1e6 });
-    const share = new ClientShare(scheduler, (isFull) => told.push(isFull ? "full" : "not full"));
+    const share = new ClientShare(scheduler, (isFull) => events.push(isFull ? "full" : "not full"));
     for (const name of ["a", "b", "c"]) {
       share.wait(1, () => {
         share.ended();
-        told.push(name);
+        events.push(name);
       });
     }
     share.resume();
     share.close();
-    expect(told).to.deep.equal(["full", "a", "b", "c", "not full"]);
+    expect(events).to.deep.equal(["full", "a", "b", "c", "not full"]);
   });
 });

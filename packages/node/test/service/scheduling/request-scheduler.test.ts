@@ -25,6 +25,10 @@ function frame(requests: number, keyBytes = 1): Buffer {
   );
 }
 
+/**
+ * One connection. `begun` counts its requests that were served or refused, and `isFull` says whether others have to
+ * wait. `inbox.sent(n)` reports n replies, which makes room for more.
+ */
 class Client {
   readonly inbox: Inbox;
   begun = 0;
@@ -42,8 +46,8 @@ class Client {
   }
 }
 
-describe("the share of a busy client (C5, C7)", () => {
-  it("is everything when nobody else is busy, and what is beyond it waits, in order", () => {
+describe("RequestScheduler (C5, C7)", () => {
+  it("gives a single busy client the whole capacity, and queues its further requests", () => {
     const client = new Client(new RequestScheduler({ requests: 1_000, bytes: 1e9 }));
     client.inbox.add(frame(600));
     expect(client.isFull).to.equal(false);
@@ -56,11 +60,11 @@ describe("the share of a busy client (C5, C7)", () => {
     expect([client.begun, client.isFull]).to.deep.equal([1_800, false]);
   });
 
-  it("is the same for all who are busy, and 64 requests at least; who is not busy has room", () => {
+  it("leaves room for a light client among busy ones, and gives each at least 64 requests", () => {
     const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
     const busy = Array.from({ length: 4 }, () => new Client(scheduler));
     for (const client of busy) client.inbox.add(frame(4_000));
-    // The first ones began while there were fewer; once those are answered, each has a quarter.
+    // The first clients got larger shares while fewer were busy. After these replies, each has a quarter.
     for (const client of busy) client.inbox.sent(client.begun);
     for (const client of busy) client.inbox.sent(Math.max(0, client.begun - 1_000));
     const little = new Client(scheduler);
@@ -71,7 +75,7 @@ describe("the share of a busy client (C5, C7)", () => {
     expect(Math.min(...many.map(({ begun }) => begun))).to.be.at.least(64);
   });
 
-  it("goes by bytes as well, and the largest request is begun all the same", () => {
+  it("limits bytes too, but always starts at least one request", () => {
     const client = new Client(new RequestScheduler({ requests: 1_000, bytes: 300 * 1024 }));
     client.inbox.add(frame(40, 60 * 1024));
     expect([client.begun, client.isFull]).to.deep.equal([1, true]);
@@ -81,7 +85,7 @@ describe("the share of a busy client (C5, C7)", () => {
     expect(client.begun).to.equal(40);
   });
 
-  it("is measured out to large frames from the first one on, while others are there", () => {
+  it("throttles large frames from their first request, but only while other clients are active", () => {
     const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
     const [modest, one, other] = [new Client(scheduler), new Client(scheduler), new Client(scheduler)];
     modest.inbox.add(frame(1));
@@ -93,7 +97,7 @@ describe("the share of a busy client (C5, C7)", () => {
     expect(alone.begun).to.equal(2);
   });
 
-  it("is measured out to what is refused from the first one on, eight times as little", () => {
+  it("throttles invalid requests to 8 at a time while other clients are active", () => {
     const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
     const [modest, other] = [new Client(scheduler), new Client(scheduler)];
     modest.inbox.add(frame(1));
@@ -102,7 +106,7 @@ describe("the share of a busy client (C5, C7)", () => {
     expect([other.begun, other.isFull]).to.deep.equal([8, true]);
   });
 
-  it("returns to the others when a client is gone", () => {
+  it("gives a closed connection's share to the others", () => {
     const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
     const [one, other] = [new Client(scheduler), new Client(scheduler)];
     one.inbox.add(frame(4_000));
@@ -114,8 +118,8 @@ describe("the share of a busy client (C5, C7)", () => {
   });
 });
 
-describe("the socket throttle (C5)", () => {
-  it("lets a large value through after a rest, but not one after the other", async () => {
+describe("SocketThrottle (C5)", () => {
+  it("lets one large value through after an idle period, and pauses the socket at the second", async () => {
     let nowMs = 0;
     const throttle = new SocketThrottle(() => nowMs);
     const holds: boolean[] = [];
@@ -131,7 +135,7 @@ describe("the socket throttle (C5)", () => {
     while (holds.length < 4) await new Promise((resolve) => setImmediate(resolve));
   });
 
-  it("holds those who send most until the next turns, never those who send little", async () => {
+  it("pauses heavy senders and resumes a few in each turn, but never pauses a light sender", async () => {
     const throttle = new SocketThrottle(() => 0);
     const held = new Set<ThrottledSocket>();
     const socket = (): ThrottledSocket => {
@@ -154,8 +158,8 @@ describe("the socket throttle (C5)", () => {
   });
 });
 
-describe("lines that strangers can cause (C7)", () => {
-  it("are written ten times, then counted, and told once", () => {
+describe("RepeatedLines (C7)", () => {
+  it("logs ten warnings of a kind, and then one line with the count of the rest", () => {
     const written: string[] = [];
     const logger = { warn: (_facts: unknown, line: string) => written.push(line) } as unknown as Logger;
     const lines = new RepeatedLines(logger, 60_000);
@@ -170,12 +174,12 @@ describe("lines that strangers can cause (C7)", () => {
   });
 });
 
-describe("open files (W1, C7)", () => {
+describe("the limit on open files (W1, C7)", () => {
   const limits = { connections: 4_096, waitingConnections: 1_024, httpRequests: 256, silenceMs: 7 };
   const proc = (soft: string): string =>
     `Limit  Soft Limit  Hard Limit  Units\nMax open files  ${soft}  20000  files\n`;
 
-  it("are as many as the system says, where it does", () => {
+  it("openFilesMax returns the soft limit, or null if it is unlimited or unknown", () => {
     expect(openFilesMax(() => proc("1024"))).to.equal(1_024);
     expect(openFilesMax(() => proc("unlimited"))).to.equal(null);
     expect(
@@ -185,7 +189,7 @@ describe("open files (W1, C7)", () => {
     ).to.equal(null);
   });
 
-  it("are kept for the log and the store: strangers get what is left, in proportion", () => {
+  it("withinFiles scales the connection limits down, to leave files for the log and the store", () => {
     expect(withinFiles(limits, null)).to.equal(limits);
     expect(withinFiles(limits, 7_000)).to.equal(limits);
     const few = withinFiles(limits, 1_024);

@@ -1,3 +1,5 @@
+// While other clients are active, `RequestThrottle` lets the heavy senders start only one "slice" of 64 requests at a
+// time, and pauses between slices.
 import { expect } from "chai";
 import type { ServerResponse } from "node:http";
 import { until } from "@raftkv/kit";
@@ -5,10 +7,10 @@ import { RequestScheduler } from "../../../dist/service/scheduling/request-sched
 import { RequestThrottle } from "../../../dist/service/scheduling/request-throttle.js";
 import { HttpThrottle } from "../../../dist/net/http-throttle.js";
 
-/** Others count as there for 100 ms after a request. With this time they stay, also when the process stands still. */
+/** A client counts as active for 100 ms after a request. With this request time it stays active for the whole test. */
 const ALWAYS = Infinity;
 
-/** A connection that has more to send than it may. */
+/** A heavy sender. It starts requests of 100 bytes whenever the throttle is open, up to `max` in total. */
 class Sender {
   begun = 0;
   readonly #throttle: RequestThrottle;
@@ -29,16 +31,16 @@ class Sender {
   }
 }
 
-describe("those who send more than their share (C5, C7)", () => {
+describe("RequestThrottle (C5, C7)", () => {
   const other = {};
 
-  it("are not held up when nobody else is there", () => {
+  it("does not throttle while no other client is active", () => {
     const sender = new Sender(new RequestThrottle());
     sender.resume();
     expect(sender.begun).to.equal(1_000);
   });
 
-  it("are not held up by somebody whose last request is long past", () => {
+  it("does not throttle for a client whose last request is over 100 ms old", () => {
     const throttle = new RequestThrottle();
     throttle.otherClientActive(other, performance.now() - 101);
     const sender = new Sender(throttle);
@@ -46,7 +48,7 @@ describe("those who send more than their share (C5, C7)", () => {
     expect(sender.begun).to.equal(1_000);
   });
 
-  it("do not wait for what a slice before has left unanswered", async () => {
+  it("does not make later slices wait for the unanswered requests of a slice that timed out", async () => {
     const throttle = new RequestThrottle();
     const slow = new Sender(throttle);
     const quick = new Sender(throttle, 10_000);
@@ -57,7 +59,7 @@ describe("those who send more than their share (C5, C7)", () => {
       throttle.leave(slow);
       throttle.wait(quick);
       await until("the slice is over without an answer", () => quick.begun > 0);
-      // By the timer, half a second each, they would take longer than this waits.
+      // If each slice waited for its timeout of half a second, this wait would fail.
       let answered = 0;
       await until("sixty more slices", () => {
         if (quick.begun >= answered + 64) {
@@ -71,7 +73,7 @@ describe("those who send more than their share (C5, C7)", () => {
     }
   });
 
-  it("come in slices beside others, all together, and each slice waits for the one before to be answered", async () => {
+  it("shares one slice among all heavy senders, and starts the next after its replies and a pause", async () => {
     const throttle = new RequestThrottle();
     const [one, two] = [new Sender(throttle), new Sender(throttle)];
     throttle.otherClientActive(other, ALWAYS);
@@ -81,12 +83,12 @@ describe("those who send more than their share (C5, C7)", () => {
     throttle.ended(64);
     expect(two.begun, "it pauses first").to.equal(0);
     await until("the next slice", () => one.begun + two.begun > 64);
-    // Their slices would go on for many seconds behind the test, since the others stay.
+    // The other client stays active, so the slices would continue for many seconds after the test.
     for (const sender of [one, two]) throttle.leave(sender);
     expect(one.begun + two.begun).to.equal(128);
   });
 
-  it("take turns, so that the last of three gets a slice before the first gets another", async () => {
+  it("gives each of three senders a slice before any gets a second one", async () => {
     const throttle = new RequestThrottle();
     const senders = [1, 2, 3].map(() => new Sender(throttle));
     const begun = (): number[] => senders.map((sender) => sender.begun);
@@ -107,7 +109,7 @@ describe("those who send more than their share (C5, C7)", () => {
     }
   });
 
-  it("go on after a while also when their slice is never answered, and at once when the others are gone", async () => {
+  it("continues after a slice that is never answered, and stops throttling when the others are idle", async () => {
     const throttle = new RequestThrottle();
     const sender = new Sender(throttle);
     throttle.otherClientActive(other, performance.now());
@@ -119,14 +121,14 @@ describe("those who send more than their share (C5, C7)", () => {
     await until("all of it", () => sender.begun === 1_000);
   });
 
-  it("are told by bytes as well: one large request is a slice", () => {
+  it("counts bytes too, so that one large request fills a slice", () => {
     const throttle = new RequestThrottle();
     throttle.otherClientActive(other, ALWAYS);
     throttle.began(1024 * 1024, 1);
     expect(throttle.isOpen).to.equal(false);
   });
 
-  it("are those who are busy and have sent on: their own first requests are no sign of others", () => {
+  it("does not take a heavy sender's own first requests for another client's", () => {
     const scheduler = new RequestScheduler({ requests: 100, bytes: 1e9 });
     const window = scheduler.window();
     const owner = { resume: () => undefined };
@@ -145,7 +147,7 @@ describe("those who send more than their share (C5, C7)", () => {
     expect(calm.hasRoom).to.equal(true);
   });
 
-  it("is not throttled any more once all that it sent is answered", () => {
+  it("stops throttling a client once all its requests are answered", () => {
     const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
     const window = scheduler.window();
     for (let i = 0; i < 1_000; i += 1) window.began(100, performance.now(), 1);
@@ -160,8 +162,8 @@ describe("those who send more than their share (C5, C7)", () => {
   });
 });
 
-describe("HTTP requests (C5, C7)", () => {
-  it("are answered one by one, with a pause between; whoever is gone by then is passed over", async () => {
+describe("HttpThrottle (C5, C7)", () => {
+  it("answers requests one at a time with pauses, and skips those whose client has gone", async () => {
     const throttle = new HttpThrottle();
     const answered: number[] = [];
     const response = (destroyed: boolean): ServerResponse => ({ destroyed }) as ServerResponse;

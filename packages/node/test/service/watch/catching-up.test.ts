@@ -3,10 +3,11 @@ import { expect } from "chai";
 import { CatchingUp } from "../../../dist/service/watch/catching-up.js";
 import type { Watcher } from "../../../dist/service/watch/watcher.js";
 
-describe("a watch from the floor", () => {
-  it("is told of the compaction if an earlier version has collected the floor's deletions", async () => {
+describe("CatchingUp", () => {
+  it("ends a watch from the compaction floor if the store cannot read the floor's own changes", async () => {
     const watcher = { keys: { kind: "key", name: "a" }, revision: 5, takesFloor: true } as Watcher;
     let reads = 0;
+    // A store fails like this if an earlier version has already collected the deletions at the floor.
     const changes = (from: number): Promise<never> => {
       reads += 1;
       return Promise.reject(reads === 1 ? new CompactedError(from, 5) : new Error("it is read again"));

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { ProgressMarks } from "../../../dist/service/watch/progress-marks.js";
 
-describe("progress marks (F6)", () => {
-  it("go to at most 500 watches in a tick, and to the others in the next ticks (C5)", () => {
+describe("ProgressMarks (F6)", () => {
+  it("notifies at most 500 watches in a tick, and the others in the next ticks (C5)", () => {
     const marks = new ProgressMarks(100);
     let sent = 0;
     for (let at = 0; at < 1_001; at += 1)

@@ -20,13 +20,13 @@ const changeOf = (name: string): Change => ({
   previousRevision: 0,
 });
 
-function holds({ keys }: Item, name: string): boolean {
+function covers({ keys }: Item, name: string): boolean {
   if (keys.kind === "key") return keys.name === name;
   return keys.start <= name && (keys.end === null || name < keys.end);
 }
 
-describe("the index of watches (F6)", () => {
-  it("finds by a change exactly the keys and ranges that hold it, whatever was added and removed before", () => {
+describe("WatchIndex (F6)", () => {
+  it("finds exactly the watches that cover a changed key, after random additions and removals", () => {
     const { below, replay } = seededRandom();
     const name = (): string => String.fromCharCode(...Array.from({ length: 1 + below(2) }, () => below(256)));
     const index = new WatchIndex<Item>();
@@ -49,7 +49,7 @@ describe("the index of watches (F6)", () => {
       if (step % 10 !== 0) continue;
       const key = name();
       const found = [...index.matching([changeOf(key)], () => true).keys()];
-      const expected = [...items].filter((item) => holds(item, key));
+      const expected = [...items].filter((item) => covers(item, key));
       const missing = expected.filter((item) => !found.includes(item));
       expect(missing, `${replay} step ${step}`).to.deep.equal([]);
       expect(found, replay).to.have.length(expected.length);

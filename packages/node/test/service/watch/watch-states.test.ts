@@ -1,3 +1,5 @@
+// A watch is either live, and gets changes as the store publishes them, or behind, and reads them from the store's
+// history. In the fake store, `apply` makes changes readable and `tell` publishes them.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
@@ -33,7 +35,7 @@ function request(watchId: number, range: KeyRange, more: Partial<WatchRequest> =
 const key = (name: string): KeyRange => singleKey(Buffer.from(name));
 const prefix = (name: string): KeyRange => prefixRange(Buffer.from(name));
 
-describe("a watch between catching up and live (F6)", () => {
+describe("Watches (F6)", () => {
   let store: ScriptedStore;
   let serving: boolean;
   let watches: Watches;
@@ -61,6 +63,7 @@ describe("a watch between catching up and live (F6)", () => {
   });
   afterEach(() => expect(failures).to.deep.equal([]));
 
+  /** Applies and publishes one revision per argument. A write is [key, value], where null deletes the key. */
   function write(...transactions: readonly Write[][]): void {
     store.apply(transactions);
     store.tell();
@@ -73,10 +76,11 @@ describe("a watch between catching up and live (F6)", () => {
       await nextTurn();
     }
   }
+  // Describes a watch's events as "revision kind key".
   const seen = (watchId: number): string[] =>
     sink.events(watchId).map((event) => `${event.modRevision} ${event.kind} ${nameOf(event)}`);
 
-  it("is told what comes after the revision in the reply, at once, and nothing that is not its own", () => {
+  it("sends a live watch its own events after the reply's revision, without reading the store", () => {
     write([["a", small]]);
     native.serve(request(1, key("a")), sink);
     expect(sink.replies).to.deep.equal([[1, Op.watch, 1]]);
@@ -85,28 +89,28 @@ describe("a watch between catching up and live (F6)", () => {
     expect(store.reads).to.equal(0);
   });
 
-  it("is told large transactions of one batch in one piece each", () => {
+  it("keeps each of several large transactions in a batch whole", () => {
     native.serve(request(1, prefix("k")), sink);
     const writes = Array.from({ length: 200 }, (_, i): Write => [`k${i}`, small]);
     write(writes, writes, writes);
     expect(sink.events(1)).to.have.length(600);
-    checkPieces(1, store.all);
+    checkFrames(1, store.all);
   });
 
-  it("C7: has a large transaction to itself and a few others: what all want of it is not noted at once", async () => {
+  it("does not match a huge transaction against all lagging watches in one pass (C7)", async () => {
     let unsentBytes = 0;
     Object.defineProperty(sink, "unsentBytes", { get: () => unsentBytes });
     store.apply([Array.from({ length: 60_000 }, (_, i): Write => [`k${i}`, small])]);
     watches.applied();
     for (let id = 1; id <= 100; id += 1) native.serve(request(id, prefix("k"), { fromRevision: 1 }), sink);
-    // Each is given up as soon as it is its turn.
+    // The connection now looks full, so each watch is set aside as soon as its turn comes.
     unsentBytes = Infinity;
     for (let turn = 0; turn < 500 && store.reads < 2; turn += 1) await nextTurn();
     expect(store.reads).to.equal(2);
   });
 
   for (const turns of [0, 1, 2, 3]) {
-    it(`tells nothing while the store is away from ${turns} turns into catching up, and the rest later`, async () => {
+    it(`pauses while the store is unavailable, ${turns} turns into catching up, and then resumes`, async () => {
       write([["a", small]], [["a", small]]);
       native.serve(request(1, key("a"), { fromRevision: 1, wantPrevious: true }), sink);
       for (let turn = 0; turn < turns; turn += 1) await nextTurn();
@@ -120,7 +124,7 @@ describe("a watch between catching up and live (F6)", () => {
     });
   }
 
-  it("from the past reads the store, and goes on live without a gap or a repeat", async () => {
+  it("replays past revisions from the store, and goes live without a gap or a repeat", async () => {
     write([["a", small]], [["a", small]]);
     native.serve(request(1, prefix("a"), { fromRevision: 2, progress: true }), sink);
     expect(watches.behind).to.equal(1);
@@ -130,7 +134,7 @@ describe("a watch between catching up and live (F6)", () => {
     expect(seen(1)).to.deep.equal(["2 put a", "3 put a1", "4 put a2"]);
   });
 
-  it("that asked for marks is given one as soon as it has caught up, and when it heard nothing for an interval", async () => {
+  it("sends a progress mark, if requested, after catching up and after an idle interval", async () => {
     write([["a", small]], [["b", small]]);
     native.serve(request(1, key("a"), { fromRevision: 1, progress: true }), sink);
     native.serve(request(2, key("b"), { progress: true }), sink);
@@ -151,7 +155,7 @@ describe("a watch between catching up and live (F6)", () => {
     expect([marks(1), marks(2), marks(3)]).to.deep.equal([[2, 4], [4], []]);
   });
 
-  it("is told nothing before the results of it may be, though the store shows it (C8)", async () => {
+  it("sends no change before it is published, although the store already shows it (C8)", async () => {
     write([["a", small]]);
     native.serve(request(1, key("a"), { fromRevision: 1 }), sink);
     store.apply([[["a", small]]]);
@@ -164,7 +168,7 @@ describe("a watch between catching up and live (F6)", () => {
     expect([seen(1), seen(2)]).to.deep.equal([["1 put a", "2 put a"], ["2 put a"]]);
   });
 
-  it("that came while a batch was under way, of which nothing was noted, misses nothing of it", async () => {
+  it("misses nothing of a batch that was being applied when the first watch opened", async () => {
     write([["a", small]]);
     store.apply([[["a", small]]]);
     native.serve(request(1, key("a")), sink);
@@ -175,13 +179,13 @@ describe("a watch between catching up and live (F6)", () => {
     expect(seen(1)).to.deep.equal(["2 put a", "3 delete a"]);
   });
 
-  it("at a revision that this replica has not reached sees nothing before that", async () => {
+  it("sends nothing before a start revision that this replica has not reached yet", async () => {
     native.serve(request(1, key("a"), { fromRevision: 3 }), sink);
     write([["a", small]], [["a", small]], [["a", small]]);
     expect(seen(1)).to.deep.equal(["3 put a"]);
   });
 
-  it("goes on through the store that a snapshot brought, and ends when that does not reach back", async () => {
+  it("continues in a snapshot's new store, and ends the watches that need compacted history", async () => {
     write([["a", small]]);
     native.serve(request(1, key("a")), sink);
     native.serve(request(2, key("a"), { fromRevision: 1 }), sink);
@@ -205,7 +209,7 @@ describe("a watch between catching up and live (F6)", () => {
     expect(seen(1)).to.deep.equal(["2 delete a", "4 put a"]);
   });
 
-  it("whose client does not read costs bounded memory, and goes on in the middle of a transaction when it reads again", async () => {
+  it("bounds the memory for a client that does not read, and resumes within a transaction", async () => {
     sink.reads = false;
     native.serve(request(1, prefix(""), { wantPrevious: true }), sink);
     const writes: Write[] = Array.from({ length: 30 }, (_, i) => [`k${i}`, large]);
@@ -222,10 +226,10 @@ describe("a watch between catching up and live (F6)", () => {
     }
     expect(sink.unsentBytesMost).to.be.below(UNSENT_MAX + 300_000);
     expect(seen(1)).to.deep.equal(store.all.map((change) => `${change.revision} put ${nameOf(change)}`));
-    checkPieces(1, store.all);
+    checkFrames(1, store.all);
   });
 
-  it("C5: is read a transaction of many changes over several turns, and told it as one", async () => {
+  it("spreads a huge transaction over several turns, and marks its frames as one revision (C5)", async () => {
     const writes = Array.from({ length: 10_000 }, (_, i): Write => [`k${i}`, small]);
     write(writes, [["a", small]]);
     native.serve(request(1, prefix(""), { fromRevision: 1 }), sink);
@@ -238,10 +242,10 @@ describe("a watch between catching up and live (F6)", () => {
     }
     expect(most, "events in one turn").to.be.within(1, 4_000);
     expect(seen(1)).to.deep.equal(store.all.map((change) => `${change.revision} put ${nameOf(change)}`));
-    checkPieces(1, store.all);
+    checkFrames(1, store.all);
   });
 
-  it("shows what stood before, in its filter, and ends when it is cancelled or its connection is gone", () => {
+  it("honours wantPrevious and the filters, and ends a watch on a cancel or a disconnect", () => {
     native.serve(request(1, key("a"), { wantPrevious: true, noPut: true }), sink);
     native.serve(request(2, key("a"), { noDelete: true }), sink);
     write([["a", small]], [["a", null]]);
@@ -259,7 +263,7 @@ describe("a watch between catching up and live (F6)", () => {
     expect(store.onChanges, "nothing is made of changes that nobody watches").to.equal(null);
   });
 
-  it("shows what stood before also where that was put long before the revision up to which history is compacted", () => {
+  it("includes a previous value that was put before the compaction floor", () => {
     write([["a", small]], [["b", small]], [["b", small]]);
     store.floor = 3;
     native.serve(request(1, key("a"), { wantPrevious: true }), sink);
@@ -267,13 +271,13 @@ describe("a watch between catching up and live (F6)", () => {
     expect(sink.events(1)[0]?.previous).to.deep.include({ value: small, modRevision: 1, version: 1 });
   });
 
-  describe("beside others", () => {
+  describe("with several watches", () => {
     const cancel = (watchId: number): void =>
       native.serve({ op: Op.watchCancel, requestId: 99, deadlineMs: 0, watchId }, sink);
-    /** One revision that is more than a client may leave unread. */
+    /** Writes one revision that is larger than a client may leave unread. */
     const flood = (): void => write(Array.from({ length: 8 }, (_, i): Write => [`k${i}`, large]));
 
-    it("goes on when others of the same keys end, by a cancel or with their connection", () => {
+    it("keeps a watch when others on the same keys are cancelled or disconnected", () => {
       const gone = new ScriptedOutlet();
       const ranges = [key("a"), key("a"), prefix("a"), prefix("a")];
       for (const on of [gone, sink])
@@ -287,7 +291,7 @@ describe("a watch between catching up and live (F6)", () => {
       expect(gone.frames).to.deep.equal([]);
     });
 
-    it("shows what stood before if it asked for that itself, whatever the others of that change did", () => {
+    it("includes the previous value only for the watches that asked for it", () => {
       write([["a", small]]);
       const wants = [false, true, false, true];
       for (const [at, wantPrevious] of wants.entries())
@@ -296,7 +300,7 @@ describe("a watch between catching up and live (F6)", () => {
       expect(wants.map((_, at) => sink.events(at + 1)[0]?.previous !== null)).to.deep.equal(wants);
     });
 
-    it("goes on when its client reads again, though clients that were blocked before it still do not", async () => {
+    it("resumes a client that reads again, although others are still blocked", async () => {
       const silent = [new ScriptedOutlet(), new ScriptedOutlet()];
       for (const on of [...silent, sink]) {
         on.reads = false;
@@ -311,7 +315,7 @@ describe("a watch between catching up and live (F6)", () => {
       for (const on of silent) expect(on.events(1)).to.have.length.below(8);
     });
 
-    it("that is blocked goes on after another blocked one of its connection was cancelled", async () => {
+    it("resumes a connection's blocked watches after one of them was cancelled", async () => {
       sink.reads = false;
       for (const id of [1, 2, 3]) native.serve(request(id, prefix("k")), sink);
       flood();
@@ -322,7 +326,7 @@ describe("a watch between catching up and live (F6)", () => {
       expect([1, 2, 3].map((id) => seen(id).length)).to.deep.equal([8, 0, 8]);
     });
 
-    it("that is behind ends only if its own place is compacted", async () => {
+    it("ends only those lagging watches whose own position is compacted", async () => {
       for (let i = 0; i < 4; i += 1) write([["a", small]]);
       store.floor = 2;
       const places = [1, 4, 2, 3];
@@ -333,7 +337,7 @@ describe("a watch between catching up and live (F6)", () => {
     });
   });
 
-  it("sees each change once and in order, transactions whole, whatever happens to store and client", async () => {
+  it("delivers each change once, in order and in whole transactions, under a random schedule", async () => {
     const { below, replay } = seededRandom();
     const ranges = [
       key("a"),
@@ -349,6 +353,7 @@ describe("a watch between catching up and live (F6)", () => {
       readonly range: KeyRange;
       readonly from: number;
     }[] = [];
+    // Each step opens a watch, blocks or drains a client, publishes, ticks, compacts or writes.
     for (let step = 1; step <= 400; step += 1) {
       const on = outlets[below(outlets.length)] ?? sink;
       switch (below(8)) {
@@ -398,6 +403,7 @@ describe("a watch between catching up and live (F6)", () => {
       watches.tick(0);
       await nextTurn();
     }
+    // A watch has got all its changes, or a prefix of them if a compaction ended it.
     for (const { on, id, range, from } of begun) {
       const end = range.end === null ? null : Buffer.from(range.end);
       const expected = store.all
@@ -408,12 +414,15 @@ describe("a watch between catching up and live (F6)", () => {
       const all = expected.map((change) => `${change.revision} ${change.kind} ${nameOf(change)}`);
       const what = `${replay} watch ${id} from ${from}`;
       expect(got, what).to.deep.equal(isEnded ? all.slice(0, got.length) : all);
-      checkPieces(id, expected, on, what);
+      checkFrames(id, expected, on, what);
     }
   });
 
-  /** A frame that says nothing of more ends its revision, and a mark is above what came and below what comes. */
-  function checkPieces(id: number, expected: readonly Change[], on = sink, what = ""): void {
+  /**
+   * Checks a watch's frames. `moreOfRevision` must be set exactly if the revision continues in the next frame. A
+   * progress mark, which is a frame without events, must lie above all earlier events and below all later ones.
+   */
+  function checkFrames(id: number, expected: readonly Change[], on = sink, what = ""): void {
     let at = 0;
     let promised = 0;
     for (const frame of on.of(id)) {

@@ -55,7 +55,7 @@ describe("watches (F6)", () => {
   }
 
   itLong(
-    "of a client that stops reading cost bounded memory, hold nobody up, and go on when it reads again",
+    "use bounded memory and delay no other client while their client does not read, and resume afterwards",
     async () => {
       // A client that does not read answers no ping either, and must not be cut for that however long the puts take.
       await start({ watchUnreadBytes: "64KiB", clientSilenceMs: "3600000" });
@@ -80,7 +80,7 @@ describe("watches (F6)", () => {
       }
       await until("who reads sees all", () => quickLog.revisions.length === PUTS);
       expect(await metricOf(nodes.endpoint("n1"), "raftkv_watches_behind")).to.equal(1);
-      // Beside what the node holds, the kernel's buffers take some.
+      // The bound is generous, because the kernel's socket buffers take events too.
       const sent = (await metricOf(nodes.endpoint("n1"), "raftkv_watch_events_total")) - PUTS;
       expect(sent).to.be.below(PUTS / 2);
       slow.raw.socket.resume();
@@ -90,7 +90,7 @@ describe("watches (F6)", () => {
     },
   );
 
-  it("show what was before, in their filter, transactions in one piece, and marks when it is quiet", async () => {
+  it("support previous values, filters, progress marks, a limit per connection, and cancellation", async () => {
     await start({ watchProgressMs: "50", maxConnectionWatches: "4" });
     const client = await watching("n1");
     const range = prefixRange(bytes("k"));
@@ -122,6 +122,7 @@ describe("watches (F6)", () => {
     expect(shown(deletes)).to.deep.equal(["delete k1"]);
     expect([puts.marks, deletes.marks]).to.deep.equal([[], []]);
 
+    // A watch id cannot be used twice, and this connection may have four watches.
     const flags = { wantPrevious: false, noPut: false, noDelete: false, progress: false };
     const again = (id: number, watchId: number): WireRequest =>
       watchRequest(id, 0, { watchId, range, fromRevision: 0, ...flags });

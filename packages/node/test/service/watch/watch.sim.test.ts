@@ -18,7 +18,7 @@ async function putAll(cluster: SimulatedCluster, keys: readonly string[]): Promi
 }
 
 describe("watches on members that come and go (F6)", () => {
-  it(`${KEYS} on keys and 100 on a prefix see each event once and in order, over a leader change and a compaction`, () =>
+  it(`${KEYS} key and 100 prefix watches get each event once, across a failover and a compaction`, () =>
     simulate({}, async (cluster, { name: leader }) => {
       const watching = (name: string) => WatchingClient.open(cluster.endpoint(name));
       const names = Array.from({ length: KEYS }, (_, i) => `key/${String(i).padStart(5, "0")}`);
@@ -26,6 +26,7 @@ describe("watches on members that come and go (F6)", () => {
       const onPrefix = Array.from({ length: 100 }, () => new WatchLog(prefixRange(bytes("key/012")), 1));
       const logs = [...onKeys, ...onPrefix];
       const [follower = "", other = ""] = cluster.others(leader);
+      // Every second watch starts on the leader, and moves to another member after the leader stops.
       const isMoved = (_log: WatchLog, at: number): boolean => at % 2 === 0;
       const stays = await watching(follower);
       const leaves = await watching(leader);
@@ -49,7 +50,7 @@ describe("watches on members that come and go (F6)", () => {
           () => logs.reduce((sum, log) => sum + log.revisions.length, 0) >= events,
         );
       };
-      // A watch that has not looked at a revision yet when that is compacted would end.
+      // A compaction would end a watch that is still behind, so the test waits for all to catch up.
       const whenNoneIsBehind = async (): Promise<void> => {
         for (const name of [follower, other]) {
           const behind = (): Promise<number> => cluster.metric(name, "raftkv_watches_behind");

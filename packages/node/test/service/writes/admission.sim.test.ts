@@ -28,7 +28,7 @@ async function fill(cluster: SimulatedCluster, leader: string) {
 }
 
 describe("admission of writes by bytes (C2)", () => {
-  it("raises a budget that is too small to the largest write, and all who wait come through in turn", () =>
+  it("raises too small a budget to the largest write's size, and admits waiting writes in order", () =>
     simulate(SMALL_BUDGET, async (cluster, { name, revision }) => {
       expect(await gauge(cluster, name, "inflight_bytes_limit")).to.be.within(65_536, 65_800);
       const ids = Array.from({ length: 200 }, (_, at) => at + 1);
@@ -41,7 +41,7 @@ describe("admission of writes by bytes (C2)", () => {
       for (const each of ["inflight_bytes", "waiting"]) expect(await gauge(cluster, name, each)).to.equal(0);
     }));
 
-  it("refuses who waited until its deadline with OVERLOADED and a time to come again; what is in flight stays", () =>
+  it("refuses a write that waits until its deadline with OVERLOADED and retryAfterMs", () =>
     simulate(SMALL_BUDGET, async (cluster, { name, revision }) => {
       const { answer, release } = await fill(cluster, name);
       const reply = await ask(cluster, name, put(2, 200));
@@ -54,7 +54,7 @@ describe("admission of writes by bytes (C2)", () => {
       await untilGauge(cluster, name, "inflight_bytes", 0);
     }));
 
-  it("drops what a client that is gone had waiting, and carries none of it out", () =>
+  it("drops the waiting writes of a client that disconnects", () =>
     simulate(SMALL_BUDGET, async (cluster, { name, revision, term }) => {
       const { answer, release } = await fill(cluster, name);
       const leaves = await RawClient.greeted(cluster.endpoint(name));
@@ -69,7 +69,7 @@ describe("admission of writes by bytes (C2)", () => {
       expect(await ask(cluster, name, put(4, 0))).to.include({ op: 1, revision: revision + 2 });
     }));
 
-  it("keeps the permit of a client that is gone until its write is decided: the bytes are still in flight", () =>
+  it("counts a disconnected client's write against the budget until its outcome is known", () =>
     simulate(SMALL_BUDGET, async (cluster, { name }) => {
       const { release, writer } = await fill(cluster, name);
       writer.close();
@@ -78,7 +78,7 @@ describe("admission of writes by bytes (C2)", () => {
       await untilGauge(cluster, name, "inflight_bytes", 0);
     }));
 
-  it("a leader that steps down lets nobody wait for what is in flight, and has every permit back (C1)", () =>
+  it("refuses the waiting writes when the leader steps down, but not the write in flight (C1)", () =>
     simulate(SMALL_BUDGET, async (cluster, { name }) => {
       const { answer } = await fill(cluster, name);
       const waits = ask(cluster, name, put(2, 0));

@@ -1,3 +1,4 @@
+// An append to a stream needs a timestamp, so it waits until a new leader has settled the cluster's time.
 import { expect } from "chai";
 import { NO_SESSION } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
@@ -16,8 +17,8 @@ const APPEND: Command = {
   timestampMs: null,
 };
 
-describe("writes at a leader that does not know the time yet (F11)", () => {
-  it("wait in their order until their deadline, but for renewals (F5)", () => {
+describe("CalendarGate (F11)", () => {
+  it("queues an append and all later writes, except lease renewals, until the time is settled (F5)", () => {
     const time = { isSettled: false, nowMs: () => 7 };
     const serving = { group: { leads: true, hasData: true, time } } as unknown as ServingGroup;
     const [admitted, refused]: [Command[], string[]] = [[], []];
@@ -37,9 +38,11 @@ describe("writes at a leader that does not know the time yet (F11)", () => {
     };
     const renewal: Command = { kind: "leaseKeepAlive", leases: [1] };
     for (const command of [PUT, APPEND, PUT, renewal]) pass(command);
+    // This append's deadline passes while it waits.
     pass(APPEND, 10);
     gate.tick(50);
     expect([admitted.splice(0), refused]).to.deep.equal([[PUT, renewal], ["OVERLOADED"]]);
+    // The next tick admits the queue in order, and stamps the appends.
     time.isSettled = true;
     pass(APPEND);
     expect(admitted, "no write overtakes those that wait for the next tick").to.deep.equal([]);

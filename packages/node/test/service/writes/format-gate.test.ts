@@ -5,11 +5,12 @@ import { FormatGate } from "../../../dist/service/writes/format-gate.js";
 import type { ServingGroup } from "../../../dist/group/serving.js";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
 
+// NEW needs log format 6, and OLD does not. Each test starts in format 5, with members that all support format 6.
 const NEW: Command = { kind: "increment", key: Buffer.from("n"), by: 1, ttlMs: 0 };
 const OLD: Command = { kind: "delete", range: rangeOfKey(Buffer.from("n")), wantPrevious: false };
 const HOUR_MS = 3_600_000;
 
-describe("the gate of new log formats (F10)", () => {
+describe("FormatGate (F10)", () => {
   let group: { leads: boolean; isCaughtUpLeader: boolean; formatOfAll: number | null };
   let settings: { logFormat: number };
   let gate: FormatGate;
@@ -26,6 +27,7 @@ describe("the gate of new log formats (F10)", () => {
     );
   });
 
+  /** Submits a write. `seen` gets its name when it is admitted, or its name and the code when it is refused. */
   function pass(name: string, command: Command, expiresAtMs = Infinity): LogProposal {
     const refused: LogProposal["refused"] = ({ code }) => seen.push(`${name} ${code}`);
     const proposal = {
@@ -40,7 +42,7 @@ describe("the gate of new log formats (F10)", () => {
     return proposal;
   }
 
-  it("holds new commands for a raise that is about to come, and lets them go in order", () => {
+  it("queues commands of a newer format until the format is raised, and admits them in order", () => {
     pass("first", NEW);
     pass("old", OLD);
     gate.tick(performance.now() + HOUR_MS);
@@ -88,7 +90,7 @@ describe("the gate of new log formats (F10)", () => {
     expect(seen).to.deep.equal(["new"]);
   });
 
-  it("refuses after a wait while a member has not told its format", () => {
+  it("refuses after a wait if a member's format stays unknown", () => {
     group.formatOfAll = null;
     pass("new", NEW);
     expect(seen).to.deep.equal([]);
@@ -106,7 +108,7 @@ describe("the gate of new log formats (F10)", () => {
     expect(seen).to.deep.equal(["second UNAVAILABLE"]);
   });
 
-  it("leaves it to admission to name the leader", () => {
+  it("passes waiting writes on after losing leadership, so that admission can redirect them", () => {
     pass("new", NEW);
     group.leads = false;
     gate.tick(performance.now());
