@@ -18,7 +18,7 @@ const APPLY_WAIT_MS = 5;
 /** The most bytes of appends to process in one event-loop turn. This amount takes a few milliseconds (C5). */
 const TURN_BYTES = 128 * 1024;
 /**
- * The most bytes of appends to hold. Further appends are dropped, and the leader resends them (C7). The limit is larger
+ * The most bytes of appends to queue. Further appends are dropped, and the leader resends them (C7). The limit is larger
  * than any leader's in-flight window.
  */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
@@ -43,8 +43,8 @@ export interface CatchUpOptions {
 export class CatchUp {
   readonly #options: CatchUpOptions;
   readonly #take: (append: Append) => void;
-  #held: Append[] = [];
-  #heldBytes = 0;
+  #queue: Append[] = [];
+  #queuedBytes = 0;
   #timer: Timer | null = null;
   /** When the sender of the held appends was last heard from. */
   #heardMs = 0;
@@ -54,6 +54,7 @@ export class CatchUp {
   #lastLag = 0;
   #largestLag = 0;
 
+  /** @param take passes a queued append to the Raft core. */
   constructor(options: CatchUpOptions, take: (append: Append) => void) {
     this.#options = options;
     this.#take = take;
@@ -61,31 +62,31 @@ export class CatchUp {
 
   /** Returns true if the message was queued or dropped, and false if the caller must process it now. */
   holds(message: PeerMessage): boolean {
-    const last = this.#held.at(-1);
+    const last = this.#queue.at(-1);
     if (last !== undefined && last.from === message.from) this.#heardMs = performance.now();
     if (message.kind !== "appendRequest") return false;
     // There is a new leader. The old leader's appends are obsolete and would be mistaken for heartbeats (R4).
     if (last !== undefined && message.term > last.term) this.drop();
-    if (this.#held.length === 0 && lagOf(message) <= FAR_ENTRIES) {
+    if (this.#queue.length === 0 && lagOf(message) <= FAR_ENTRIES) {
       this.#ended();
       return false;
     }
     if (last !== undefined && (isResend(message, last) || this.#isFullWith(message))) return true;
-    if (this.#held.length === 0) this.#heardMs = performance.now();
-    this.#held.push(message);
-    this.#heldBytes += message.entries.length;
+    if (this.#queue.length === 0) this.#heardMs = performance.now();
+    this.#queue.push(message);
+    this.#queuedBytes += message.entries.length;
     this.#timer ??= setTimeout(this.#next, this.#options.cpuThrottle.pauseMs());
     return true;
   }
 
   /** Drops the appends held from `peer`. If `peer` is still the leader, it resends them (R4). */
   connectionLost(peer: ServerId): void {
-    if (this.#held[0]?.from === peer) this.drop();
+    if (this.#queue[0]?.from === peer) this.drop();
   }
 
   drop(): void {
-    this.#held = [];
-    this.#heldBytes = 0;
+    this.#queue = [];
+    this.#queuedBytes = 0;
     this.#seemsSilent = false;
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -93,7 +94,7 @@ export class CatchUp {
 
   readonly #next = (): void => {
     this.#timer = null;
-    const [first] = this.#held;
+    const [first] = this.#queue;
     if (first === undefined) return;
     // If the leader has gone silent, drop its held appends. They would count as heartbeats and delay an election (R4).
     if (performance.now() - this.#heardMs > this.#options.pace.electionTimeoutMs) {
@@ -115,23 +116,23 @@ export class CatchUp {
     }
     this.#checkProgress(lagOf(first));
     this.#takeBatch();
-    if (this.#held.length === 0) return;
+    if (this.#queue.length === 0) return;
     this.#timer ??= setTimeout(this.#next, isFar ? this.#options.cpuThrottle.pauseMs() : 0);
   };
 
   #isFullWith({ entries }: Append): boolean {
-    return this.#held.length > 0 && this.#heldBytes + entries.length > HELD_BYTES_MAX;
+    return this.#queue.length > 0 && this.#queuedBytes + entries.length > HELD_BYTES_MAX;
   }
 
   #takeBatch(): void {
     let count = 0;
     let bytes = 0;
-    while (count < this.#held.length && bytes < TURN_BYTES) {
-      bytes += this.#held[count]?.entries.length ?? 0;
+    while (count < this.#queue.length && bytes < TURN_BYTES) {
+      bytes += this.#queue[count]?.entries.length ?? 0;
       count += 1;
     }
-    const taken = this.#held.splice(0, count);
-    this.#heldBytes -= bytes;
+    const taken = this.#queue.splice(0, count);
+    this.#queuedBytes -= bytes;
     try {
       for (const append of taken) this.#take(append);
     } catch (error) {

@@ -11,8 +11,9 @@ export interface ClientActivityOptions {
 }
 
 /**
- * Tells whether a snapshot has clients to give way to. Writes through any member show in the applied index. A client
- * that is merely connected or watching costs nothing, and does not count.
+ * Tracks whether clients are active. Snapshots give way to active clients, and a leader without any may sleep longer.
+ * Writes through any member show in the applied index. A client that is merely connected or watching costs nothing, and
+ * does not count.
  */
 export class ClientActivity {
   readonly #options: ClientActivityOptions;
@@ -30,7 +31,7 @@ export class ClientActivity {
     this.#reads += 1;
   }
 
-  /** A client that waits for one long read at a time makes few, but is active. */
+  /** Counts as activity by itself, because a client that runs one long read at a time stays below `PROBES_MAX`. */
   noteLongRead(): void {
     this.#reads += PROBES_MAX + 1;
   }

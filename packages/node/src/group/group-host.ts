@@ -18,9 +18,9 @@ export interface GroupHost extends LeadershipOptions, Pick<MembersOptions, "plac
   readonly log: LogWriter;
   readonly timings: Timings;
   readonly space: SpaceForEntries;
-  /** Returns what the leader and a majority have room for (W14). */
+  /** Returns the kinds of write for which the leader and a majority have disk space (W14). */
   readonly room: () => Room;
-  /** Returns whether only a snapshot can give a member room again (W15). */
+  /** Returns whether a member's disk is too full for the log, so that only a snapshot can free space there (W15). */
   readonly isStranded: (member: ServerId) => boolean;
   readonly send: (peer: ServerId, lane: Lane, frame: PackedFrame) => void;
   /** The newest log format that this node supports. */

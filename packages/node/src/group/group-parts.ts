@@ -95,6 +95,10 @@ export interface GroupParts {
   readonly snapshotTasks: SnapshotTasks;
 }
 
+/**
+ * Creates the parts of a group and wires them together, for `Group` to drive. The parts depend on each other in cycles,
+ * so some callbacks refer to a part that is created further down.
+ */
 export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: GroupLoop): GroupParts {
   const { id: group, log, logger, options } = host;
   const { appliedIndex, pace, raft, replica } = recovered;

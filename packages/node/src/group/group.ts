@@ -109,12 +109,12 @@ export class Group {
     return this.#committed;
   }
 
-  /** The number of those commands whose effect a restore keeps. It drops the sessions and renews the leases. */
+  /** Like `commandsCommitted`, but without session commands and lease renewals, which a restore does not keep. */
   get lastingCommands(): number {
     return this.#lasting;
   }
 
-  /** The size of the entries that will reach the store. A snapshot covers those of a damaged one. */
+  /** The size of the entries that the store has yet to apply. It is 0 if a snapshot will replace a damaged store. */
   get unappliedBytes(): number {
     return this.data?.replica.damage === null ? this.#parts.raft.unappliedBytes : 0;
   }

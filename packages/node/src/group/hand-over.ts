@@ -19,6 +19,7 @@ export class HandOver {
     this.#group = group;
   }
 
+  /** Tries a transfer if one is due. `shouldStay` means that there is no reason for one, and resets the pause. */
   tick(nowMs: number, shouldStay: boolean, to: ServerId | null = null): void {
     if (shouldStay) {
       this.#pauseMs = PAUSE_MS.first;

@@ -60,7 +60,7 @@ export interface LeaderDutiesOptions {
   readonly time: LeaderCalendar;
   /** Returns how long old revisions are kept. With 0 they are kept until a client compacts them. */
   readonly historyKeepMs: () => number;
-  /** Expiry and trimming wait for room, because they would use up the last reserve (W12). */
+  /** Returns what the disks have room for. Expiry and trimming wait rather than use up the last reserve (W12). */
   readonly room: () => Room;
   readonly floor: () => number;
   /** A monotonic clock. */
@@ -80,7 +80,10 @@ export class LeaderDuties {
   /** The no-op that started this term, or null once it is applied. Until then the leader proposes nothing itself. */
   #opening: { readonly index: LogIndex; readonly term: Term } | null = null;
   #elected = false;
-  /** Log time stands still at this value while there is no room for renewals, as it does without a leader (F5). */
+  /**
+   * The value at which log time is paused, or null. It pauses while the disks are too full for lease renewals, as it
+   * does without a leader (F5).
+   */
   #pausedMs: number | null = null;
   /**
    * The replicated settings object that was last found to match this node's settings. The comparison is skipped until
@@ -139,6 +142,7 @@ export class LeaderDuties {
     this.#options.time.began();
   }
 
+  /** Called when this server stops leading. */
   ended(): void {
     this.#clock.deposed();
     this.#options.time.ended();
@@ -208,6 +212,10 @@ export class LeaderDuties {
     return this.#upkeep.next(this.stampMs());
   }
 
+  /**
+   * Returns the first that is due of: settings, a newer log format, the calendar, a clock entry, a compaction, a hash
+   * check.
+   */
   #dueCommand(machine: StateMachine): Command | null {
     const { formatOfAll, hashCheckDue, nowMs, time } = this.#options;
     if (machine.settings !== this.#settled) {
@@ -236,7 +244,7 @@ export class LeaderDuties {
   #compactionDue(machine: StateMachine): number | null {
     const historyKeepMs = this.#options.historyKeepMs();
     const { isHeld, skippedMs } = machine.calendar;
-    // History ages during a pause too, since its compaction may end that.
+    // History keeps ageing while log time is paused for a full disk, because compacting it may free the disk.
     const nowMs = this.#clock.stampMs(this.#options.nowMs());
     const isTooSoon = nowMs < this.#compactedAtMs + historyKeepMs / COMPACTIONS_PER_KEEP;
     if (historyKeepMs === 0 || isHeld || isTooSoon) return null;
@@ -260,10 +268,12 @@ function isSame(a: Settings, b: Partial<Settings>): boolean {
   return (Object.keys(b) as (keyof Settings)[]).every((name) => a[name] === b[name]);
 }
 
+/** Whether this is the result of a command that the leader proposes by itself. */
 export function isOwn({ kind }: CommandResult): boolean {
   return kind === "clock" || kind === "settingsChange" || kind === "hashCheck" || kind === "upkeep";
 }
 
+/** Whether a restore discards the command's effect. A restore drops all sessions and renews all leases. */
 export function isFleeting({ kind }: CommandResult): boolean {
   return (
     kind === "leaseKeepAlive" ||

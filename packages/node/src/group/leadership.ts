@@ -28,6 +28,7 @@ export class Leadership {
     return this.#softState?.currentTerm ?? null;
   }
 
+  /** The numbers of elections in which this server was a candidate, and which it won, since it started. */
   get elections(): { readonly stood: number; readonly won: number } {
     return this.#elections;
   }

@@ -1,3 +1,4 @@
+// Derives the Raft core's options and timings from the node's settings, and decides how long an idle server may sleep.
 import { DEFAULT_RAFT_LIMITS, serverId } from "raft-ts";
 import type { RaftOptions, RaftRestart, RaftStatus, ServerId } from "raft-ts";
 import type { NodeRecord } from "../data-dir/identity.js";
@@ -67,8 +68,9 @@ export interface Quiet {
 }
 
 /**
- * Returns how many ticks an idle leader may sleep, or 0 for its usual nap (R34). The heartbeats of those ticks leave in one
- * frame, so the followers wake less often too. A leader lease needs the usual pace to be renewed in time.
+ * Returns how many ticks an idle leader may sleep, or 0 if only the usual `napTicks` apply (R34). The heartbeats of
+ * those ticks are sent in one frame, so the followers wake less often too. The result is 0 if a member lags or is
+ * silent, and with leader leases, which need the usual heartbeats to be renewed in time.
  */
 function quietTicksOf(
   { configuration, id, lastIndex, progress }: RaftStatus,

@@ -1,7 +1,10 @@
 import { readFrames } from "raft-ts";
 
+/** What a group needs to know about the node's free disk space (W12). */
 export interface SpaceForEntries {
+  /** Whether there is space for client writes. */
   readonly admits: boolean;
+  /** An estimate of how many bytes of entries still fit. */
   readonly entryBytesMax: number;
   readonly takesSnapshot: boolean;
   /** Whether there is enough space to keep optional data, such as spare log segments. */

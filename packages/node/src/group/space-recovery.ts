@@ -6,25 +6,30 @@ import type { Group } from "./group.js";
 import { isStoreGone } from "./upkeep/store-gone.js";
 
 const ROUND_MS = 1_000;
-/** A snapshot that did not fit is tried again once the leader's store has shrunk to this part. */
+/** A snapshot that did not fit is tried again once the leader's store has shrunk to this fraction of its size. */
 const SHRUNK_PART = 3 / 4;
 
-/** Asks the members how far they have applied the log. Only those answer that have an intact store. */
+/** Returns the applied indexes of the members that answer. A member answers only if its store is intact. */
 type AskStores = () => Promise<number[]>;
 
 /**
- * Wins back the space of a full disk (W15). Checkpoints cut the log and start the collection of compacted history. A
- * member that is too full to follow the log never reaches the compaction, so it takes the leader's smaller store instead.
+ * Frees space when a disk is full (W15). It runs once a second on every member, and has two means:
+ * - It takes checkpoints, which compact the log and start the removal of compacted history.
+ * - A member that is too full to accept entries never receives the `compact` command that would shrink its store. Once
+ *   the leader's store is small enough to help, that member is called stranded, and gets it as a snapshot.
  */
 export class SpaceRecovery {
-  /** See `RoomReport.storeBytes`. */
+  /** The size of this node's store. It is measured only while some member may lack space, and is NaN otherwise. */
   storeBytes = NaN;
   readonly #disk: DiskSpace;
   readonly #rooms: ReadonlyMap<string, RoomReport>;
   readonly #askStores: AskStores;
   readonly #onFailed: (error: unknown) => void;
   #nextMs = 0;
-  /** The largest size of the leader's store since this member last tried to fetch it, and its own index then. */
+  /**
+   * Describes the last attempt to fetch a snapshot. `index` is this member's applied index at that attempt, and `bytes`
+   * is the largest size that the leader's store has had since.
+   */
   #tried = { bytes: Infinity, index: -1 };
 
   constructor(
@@ -57,6 +62,7 @@ export class SpaceRecovery {
 
   async #round(group: Group): Promise<void> {
     const { progress } = group.status;
+    // A follower reports its store's size only while it may lack space, so any reported size is a sign of that.
     const mayLackRoom =
       !this.#disk.admits ||
       group.data?.snapshots.lacksRoom === true ||
@@ -69,13 +75,18 @@ export class SpaceRecovery {
     if (!mayLackRoom) return;
     if (group.data?.snapshots.lacksRoom === true) await this.#fitSnapshot(group);
     const stranded = progress.filter(({ id, state }) => state !== "snapshot" && this.isStranded(id));
-    // A snapshot holds compacted history until that is collected, which begins at a checkpoint (S4).
+    // A snapshot includes compacted history until the store has removed it, and the removal begins at a checkpoint
+    // (S4).
     const isCompacted = (store?.compactionFloor ?? 0) > (store?.checkpointed?.floor ?? 0);
     if (!this.#disk.admits || isCompacted || stranded.length > 0) await group.checkpoint();
-    // The member answers no append, so the core would never notice that the entries that it lacks are gone.
+    // A stranded member answers no append, so the core would never notice by itself that the member needs a snapshot.
     for (const { id: peer } of stranded) group.happened({ kind: "unreachable", peer });
   }
 
+  /**
+   * Handles a snapshot that did not fit on this disk. It retries if the snapshot may fit now. Otherwise it considers
+   * deleting this member's store, if the snapshot would fit in its place.
+   */
   async #fitSnapshot(group: Group): Promise<void> {
     const index = group.appliedIndex;
     const bytes = this.#rooms.get(group.status.leader ?? "")?.storeBytes ?? NaN;
@@ -89,8 +100,9 @@ export class SpaceRecovery {
 }
 
 /**
- * A majority once held what this store does, but may have lost it since. Only stores that are ahead count, so that two
- * members never rely on each other.
+ * Deletes this member's store to make room for a snapshot, if enough other members have a newer one: as many as make a
+ * majority, and at least two. A majority once had this store's data, but may have lost it since. Only stores that are
+ * ahead of this member's log count, so that two members never rely on each other's copy.
  */
 function giveUpIfSpare({ data, healing, status }: Group, appliedIndexes: readonly number[]): void {
   const { configuration, incomingSnapshot, lastIndex } = status;

@@ -5,7 +5,12 @@ import { obstacleToReplacing, planOf } from "./plan.js";
 import type { Binding } from "./plan.js";
 import type { KnownMembers, MembersView } from "./view.js";
 
-/** Finds the membership changes that a leader makes without being asked. */
+/**
+ * Finds the membership changes that a leader makes without being asked:
+ * - It binds an added member's name to the id of the server that answers at the member's address.
+ * - It promotes a learner that is meant to vote, once the learner keeps up.
+ * - With --auto, it replaces a silent server if one with an empty data directory answers in its place.
+ */
 export class AutomaticChanges {
   readonly #places: KnownMembers;
   readonly #replaceAfterTicks: number | null;
@@ -27,7 +32,10 @@ export class AutomaticChanges {
     return null;
   }
 
-  /** Returns why an empty server will not replace the member, or null if it only has to wait. */
+  /**
+   * Returns why an empty server will not replace the member, or null if it only has to wait. `isElsewhere` means that
+   * the empty server does not answer at the member's recorded address.
+   */
   whyNotReplaced(
     name: string,
     isElsewhere: boolean,

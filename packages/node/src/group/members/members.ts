@@ -85,6 +85,7 @@ export class Members {
   #active: ActiveRequest | null = null;
   /** The requesters that are waiting for the member list. They get it once the configuration is committed. */
   readonly #listers: MembersRequester[] = [];
+  /** The state that was last reported to `onConfiguration`. */
   #seen: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
   readonly #automatic: AutomaticChanges;
   #nextCheckMs = 0;
@@ -240,6 +241,7 @@ export class Members {
     if (plan.kind === "refused") requester?.refused(plan.refusal);
     else if (plan.kind === "done") this.#done(request);
     else if (plan.kind === "change") this.#beginChange(request, plan.change);
+    // The plan is `handOver`: the request removes this leader, which first tries to transfer its leadership.
     else if (request.removesItself) this.#beginChange(request, removalOf(view.own, view));
     else this.#stepTransfer(request, null);
   }
@@ -274,6 +276,7 @@ export class Members {
     this.#options.step({ kind: "transferLeadership", to });
   }
 
+  /** Answers the active request if its outcome is now known, and starts the next one. */
   #settle(): void {
     const { leader, raft } = this.#options;
     const request = this.#active;

@@ -32,6 +32,7 @@ export type Plan =
 
 const DONE: Plan = { kind: "done" };
 
+/** Checks a membership request against the current members, and returns what to do. It changes nothing itself. */
 export function planOf(change: MembersChange | Binding, view: MembersView): Plan {
   const entry = view.directory.members.find(({ name }) => name === change.name) ?? null;
   switch (change.kind) {

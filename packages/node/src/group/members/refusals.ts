@@ -4,7 +4,7 @@ import type { MembersView } from "./view.js";
 
 const failed = (message: string): RequestRefusal => ({ code: "TRANSFER_FAILED", message });
 
-/** A client gets these errors for the Raft core's refusals, unless a retry or another leader overcomes them. */
+/** The errors that a client gets for the Raft core's refusals. Other refusals lead to a retry or a redirect. */
 export const REFUSALS: Partial<Record<MembershipRefusal | TransferRefusal, RequestRefusal>> = {
   notCaughtUp: { code: "MEMBER_LAGS", message: "the learner is too far behind (R22)" },
   noDataVoter: { code: "QUORUM_AT_RISK", message: "the last voter with data cannot be removed" },

@@ -2,6 +2,7 @@ import type { WirePeerMessage } from "@raftkv/protocol";
 import type { LogIndex, ServerId } from "raft-ts";
 import { performance, setTimeout } from "@raftkv/protocol/timers";
 
+/** The interval of the checks for due appends. A commit that takes longer than this counts as stalled. */
 const CHECK_MS = 5;
 const TIMER_RESOLUTION_MS = 1;
 const HELD_BYTES_MAX = 256 * 1024;

@@ -36,7 +36,12 @@ interface Batch {
   mayWait: boolean;
 }
 
-/** Adds entry bodies to the core's messages and packs them into frames. Heartbeats use a separate lane (C5). */
+/**
+ * Adds entry bodies to the core's messages and packs them into frames. Heartbeats use a separate lane (C5).
+ *
+ * A message can wait in three places: a commit notice in `#notices`, an append whose entries are not cached in
+ * `#fromDisk`, and an append to a "spare" follower, which the quorum does not need, in `#held`.
+ */
 export class Outgoing {
   readonly #options: OutgoingOptions;
   readonly #quick: QuickFollowers;
@@ -114,6 +119,7 @@ export class Outgoing {
       batch.wire.push(peerMessageToWire(ready));
       batch.bytes += bytes;
       if (message.kind === "appendRequest") batch.lastIndex = logIndex(message.entries.to - 1);
+      // Entries may be delayed only for a spare follower. For a message without entries, its kind decides.
       if (bytes > 0 ? !spare.has(peer) : !mayWait(ready)) batch.mayWait = false;
     }
     for (const batch of batches.values()) this.#sendOrHold(batch);
@@ -210,6 +216,7 @@ function isOutdated(error: unknown): boolean {
   );
 }
 
+/** Returns the frames as one slice of their buffer, or null if they are not contiguous in it. */
 function adjacent(frames: readonly Frame[]): Buffer | null {
   const first = frames[0];
   if (first === undefined) return null;

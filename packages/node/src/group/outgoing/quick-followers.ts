@@ -25,6 +25,7 @@ export class QuickFollowers {
   readonly #nowMs: () => number;
   #configuration: Configuration | null = null;
   #candidates: readonly ServerId[] = [];
+  /** The number of quick followers that a majority needs, or Infinity if no follower can be spare. */
   #needed = Infinity;
   #quick: ServerId[] = [];
   #term: Term | null = null;
@@ -37,6 +38,7 @@ export class QuickFollowers {
     this.#nowMs = nowMs;
   }
 
+  /** Records an acknowledgement. The follower takes the place of the slowest quick follower if it is ahead of it. */
   acked(follower: ServerId, matchIndex: LogIndex, term: Term): void {
     this.#syncConfiguration();
     if (term !== this.#term) {

@@ -62,11 +62,17 @@ interface GrantedReads {
   reads: ReadRequest[];
 }
 
-/** Queues linearizable reads. The reads of one event-loop turn share a read id, and so a quorum round (R18). */
+/**
+ * Queues linearizable reads. The reads of one event-loop turn share a read id, and so a quorum round (R18).
+ *
+ * A read is in `#arriving` until the turn ends, in `#asked` until the Raft core grants a read index, and in `#waiting`
+ * until the store has applied that index. If a slow entry stalls the store, a read may be granted earlier (R28, R29).
+ */
 export class PendingReads {
   readonly #leaseHolds: (grant: ReadGrant) => boolean;
   readonly #unapplied: UnappliedEntries | null;
   readonly #survey: AppliedSurvey | null;
+  /** Whether the store has applied nothing between the last two ticks, or since. */
   #isStoreStill = false;
   #arriving: ReadRequest[] = [];
   #arrivingByMajority: ReadRequest[] = [];
@@ -242,6 +248,7 @@ export class PendingReads {
   }
 }
 
+/** Moves the reads whose deadline has passed from `reads` to `late`. */
 function takeLate(reads: ReadRequest[], nowMs: number, late: ReadRequest[]): void {
   let left = 0;
   for (const read of reads) {

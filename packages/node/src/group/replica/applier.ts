@@ -32,6 +32,7 @@ export interface ApplierOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
+/** The interface that `Applier` and `WitnessApplier` share. */
 export interface Applies {
   readonly appliedIndex: LogIndex;
   /**

@@ -9,14 +9,17 @@ import type { KeysPart } from "@raftkv/store";
 export const PART_LIMITS: Omit<KeysPart, "start"> = { keysMax: 100_000, bytesMax: 256 * 1024 * 1024 };
 
 /**
- * A round reads about this many values at most. A value costs a random read, and thirty times as much as a key with its
- * revisions, so a round over all values of a large store would take a day.
+ * A round of checks, which covers all keys, reads at most about this many values. Each value needs a random read, which
+ * costs thirty times as much as reading a key with its revisions. Reading all values of a large store would take a day.
  */
 const VALUES_PER_ROUND = 1_000_000;
 
 /**
- * Returns which values the check at `index` reads in a store of `keys` keys. Every replica chooses the same, and each
- * round chooses anew. The index is mixed, because regular writes could make it repeat one remainder for ever.
+ * Returns which values the check at `index` reads in a store of `keys` keys. The values are divided into `of` samples,
+ * and the check reads sample number `turn`. An empty result means all values.
+ *
+ * The choice depends on the index, so it is the same on every replica and changes from round to round. The index is
+ * scrambled, because with regular writes `index % of` could stay the same for ever.
  */
 export function valuesOf(index: number, keys: number): Pick<KeysPart, "values"> {
   const of = Math.ceil(keys / VALUES_PER_ROUND);

@@ -33,6 +33,7 @@ export class Checkpointer {
   #entries = 0;
   #lastMs = performance.now();
   #running: Promise<LogIndex | null> | null = null;
+  /** The checkpoint that will follow the running one. All calls to `now` in the meantime share it. */
   #asked: Promise<LogIndex | null> | null = null;
   #lastIndex: LogIndex | null = null;
   /** The fraction of the limits at which the next checkpoint starts. */

@@ -194,6 +194,7 @@ export class HashChecks {
     return dataMembers(configuration()).filter((server) => server !== self);
   }
 
+  /** Hashes this replica's part, sends the hash to the others, and compares it with those received so far. */
   async #read(point: HashPoint, own: OwnCheck): Promise<void> {
     const start = point.start ?? FIRST_KEY;
     // The state other than keys is hashed once per round. Capture it now, before later entries change it.
@@ -223,6 +224,7 @@ export class HashChecks {
     this.#compare(own.index);
   }
 
+  /** Returns a function that pauses after each piece of hashing, so that hashing uses only `percent` of a CPU. */
   #pace(): (tookMs: number) => Promise<void> {
     const factor = 100 / this.#options.percent - 1;
     let owedMs = 0;

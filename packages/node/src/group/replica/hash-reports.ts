@@ -20,6 +20,7 @@ export function dataVoters({ outgoing, voters, witnesses }: Configuration): Serv
   return [...new Set([...voters, ...outgoing])].filter((server) => !witnesses.includes(server));
 }
 
+/** Collects the hashes that the members report for each hash check, by the log index of the check. */
 export class Reports {
   readonly #byIndex = new Map<LogIndex, Map<ServerId, string>>();
 

@@ -25,14 +25,14 @@ export interface LogCompactionOptions {
   readonly isWitness: boolean;
   readonly hasSpare: () => boolean;
   readonly isFull: () => boolean;
-  /** Returns whether only a snapshot can give a member room again (W15). */
+  /** Returns whether a member's disk is too full for the log, so that only a snapshot can free space there (W15). */
   readonly isStranded: (member: ServerId) => boolean;
   readonly logger: Logger;
   /** Returns the index of the snapshot that is being sent to a member, or null if there is none. */
   readonly coveredFor: (peer: ServerId) => LogIndex | null;
   /** Returns the index after which any member that receives a snapshot needs the log, or Infinity (R35). */
   readonly heldIndex: () => number;
-  /** Returns how far the backup lets the log be compacted, given the index that would do otherwise. */
+  /** Returns how far the backup lets the log be compacted, given the index that would be chosen without a backup. */
   readonly compactable: (wanted: number) => number;
   /** Called when the log has been compacted up to and including `index`. */
   readonly onCompacted: (index: LogIndex) => void;
@@ -83,6 +83,11 @@ export class LogCompaction {
     if (base !== null && isKnown) await log.compact(group, base);
   }
 
+  /**
+   * Returns the index up to which the log may be compacted. Each reason to keep entries yields an index, and the lowest
+   * wins. `behindActive` and `behindSnapshot` are the lowest indexes that the byte limits allow for an active member
+   * and for one that catches up from a snapshot.
+   */
   #limit(checkpoint: LogIndex): LogIndex {
     const { compactable, hasSpare, heldIndex, isFull, isWitness, policy, raft } = this.#options;
     const tail = Math.max(checkpoint - policy.logKeepEntries, this.#beforeTail(this.#tailBytes()));

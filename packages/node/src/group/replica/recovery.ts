@@ -40,8 +40,9 @@ export async function recover(
     const [index, next] = [logIndex(begin.index), logIndex(begin.index + 1)];
     const hardState = { currentTerm: term(begin.term), votedFor: null };
     const base = { index, term: term(begin.term), configuration: initialConfiguration(record) };
-    // The entry has the snapshot's term, in which no member of this cluster leads. It is the same on every founder,
-    // so the first leader commits it before any grant. A founder of an older version could not apply it (F10).
+    // A restored cluster's log begins with an entry that moves its lease ids (F12). That entry has the snapshot's term,
+    // in which no member of this cluster leads. It is the same on every founder, so the first leader commits it before
+    // it grants a lease. It is left out if a founder's version is too old to apply it (F10).
     const isUnderstood = record.members.every(
       ({ serverId: member }) => (logFormatOf(member ?? "") ?? Infinity) >= LEASE_BASE_FORMAT,
     );
@@ -65,7 +66,7 @@ export async function recover(
     index: frame.index,
     configuration: configurationOf(frame),
   }));
-  demandOwnLog(id, record, configurations.at(-1) ?? recovered.base);
+  requireOwnLog(id, record, configurations.at(-1) ?? recovered.base);
   return {
     hardState: recovered.hardState,
     base: recovered.base,
@@ -75,7 +76,7 @@ export async function recover(
 }
 
 /** Checks that node.json and the log agree on this server's id. Under a wrong id the server could never rejoin. */
-function demandOwnLog(
+function requireOwnLog(
   group: GroupId,
   { membersIndex, name, serverId: own }: NodeRecord,
   { configuration, index }: { readonly configuration: Configuration; readonly index: number },

@@ -126,7 +126,10 @@ export class Replica {
     this.#live?.store.fail(damage);
   }
 
-  /** Deletes the files of a store that is durably marked as damaged. Its checkpoint stays, and keeps its generation. */
+  /**
+   * Deletes the files of a store that is durably marked as damaged, once `unused` has resolved. The checkpoint file
+   * stays, so the store's generation remains known.
+   */
   async discard(unused: Promise<void>): Promise<void> {
     const path = join(this.directory, `store-${this.generation}`);
     const store = this.#live?.store;

@@ -138,6 +138,7 @@ export class ClusterClock {
     this.#decide();
   }
 
+  /** Settles the current round as agreed or not agreed, if the responses so far are enough to tell. */
   #decide(): void {
     if (this.#round.isDecided) return;
     const { configuration, logFormatOf } = this.#options;

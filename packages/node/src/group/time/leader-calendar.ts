@@ -58,6 +58,7 @@ export class LeaderCalendar {
     return this.#clock?.nowMs(notBeforeMs) ?? this.#options.wallMs();
   }
 
+  /** Called when this member becomes the leader. */
   began(): void {
     this.#clock = new ClusterClock(this.#options);
   }
@@ -83,11 +84,16 @@ export class LeaderCalendar {
     else send(from, { kind: "clockResponse", group, sentMs, wallMs: Math.max(0, Math.floor(wallMs())) });
   }
 
+  /** Returns the command that the leader should propose now, or null. */
   due(): Command | null {
     if (this.#resumes && this.isHeld) return { kind: "expiryResume" };
     return this.#clock?.isSettled === true ? this.#calendarUpdate() : null;
   }
 
+  /**
+   * Returns the command that brings the replicated calendar in line with the agreed time, or null if none is needed.
+   * `originMs` is the date at log time 0. An origin of 0 records that no majority agrees on the time.
+   */
   #calendarUpdate(): Command | null {
     const machine = this.#options.machine();
     const logTimeMs = this.#options.logTimeMs();

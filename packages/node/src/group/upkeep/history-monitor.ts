@@ -36,7 +36,10 @@ export interface HistoryMonitorOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Knows the history's limit, measures how much of the store is history, and warns if that grows without a limit. */
+/**
+ * Reports how long old revisions (the history) are kept, and measures their share of the store. It warns if they are
+ * kept for ever and make up most of the store.
+ */
 export class HistoryMonitor {
   readonly #options: HistoryMonitorOptions;
   #sizes = { bytes: 0, storeBytes: 0 };
@@ -83,7 +86,7 @@ export class HistoryMonitor {
     this.#measureAtMs = Math.min(this.#measureAtMs, this.#measuredAtMs + WATCHED_MEASUREMENT_MS);
   }
 
-  /** Brings `status` up to date, unless the node is too busy to do so before a client would give up. */
+  /** Brings `status` up to date, but waits at most `BRIEFLY_MS`, so that a busy node still answers its client. */
   measureBriefly(): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, BRIEFLY_MS);

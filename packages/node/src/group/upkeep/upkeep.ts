@@ -24,7 +24,9 @@ export class Upkeep {
   /** Returns the next command, or null. No earlier command may be in flight. `nowMs` is log time. */
   next(nowMs: number): Command | null {
     const { calendar, logTimeMs } = this.machine;
+    // A restore suspends expiry and trimming until an operator resumes them.
     if (calendar.isHeld) return null;
+    // TTLs also count the time during which log time stood still, such as downtime (F11).
     const { skippedMs } = calendar;
     const early = this.#streamsFirst ? this.#streams.next(nowMs) : null;
     const command =

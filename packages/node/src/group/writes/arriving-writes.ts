@@ -7,7 +7,7 @@ import { STOPPING, overloaded } from "../../base/refusals.js";
  * The longest that writes wait for the leader's busy disk. The wait is short because the followers can commit the
  * writes without that disk (thesis §10.2.1).
  */
-const HOLD_MS_MAX = 3;
+const DISK_WAIT_MS_MAX = 3;
 /**
  * A batch with at least this many writes forwarded by other members is called a "crowd". After a crowd, further
  * forwarded writes wait until the crowd is answered, so that they form one large batch and save CPU time. A smaller
@@ -31,25 +31,26 @@ export class ArrivingWrites {
   readonly #wake: () => void;
   readonly #nowMs: () => number;
   readonly #linger: Linger;
-  readonly #behindMsMax: number;
+  readonly #crowdWaitMsMax: number;
   #timer: Timer | null = null;
   #timerDueMs = 0;
   #waiting: LogProposal[] = [];
   /** The number of log writes with entries that have not been synced yet. */
   #unsynced = 0;
   /** When writes started waiting for the busy disk, or null if none are waiting for it. */
-  #heldSinceMs: number | null = null;
+  #diskWaitSinceMs: number | null = null;
   /** The session id if all writes of the last batch were pipelined by a single session, otherwise 0. */
   #pipelineSession = 0;
+  /** The number of forwarded writes in `#waiting`. */
   #forwarded = 0;
   /** Whether the last batch had at least `CROWD_WRITES` forwarded writes. */
-  #hasCrowdLeft = false;
+  #wasLastBatchCrowd = false;
   /** When writes started waiting for the previous crowd to be answered, or null if none are waiting. */
-  #behindSinceMs: number | null = null;
+  #crowdWaitSinceMs: number | null = null;
 
   constructor(lingerMsMax: number, wake: () => void, nowMs = (): number => performance.now()) {
     this.#linger = new Linger(lingerMsMax);
-    this.#behindMsMax = lingerMsMax;
+    this.#crowdWaitMsMax = lingerMsMax;
     this.#wake = wake;
     this.#nowMs = nowMs;
   }
@@ -78,20 +79,20 @@ export class ArrivingWrites {
     // Do not wait for more writes if one pipelining client is the only writer. It has already batched its writes.
     const isAlone = this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
     // Writes sent directly to the leader do not wait for a crowd of forwarded writes.
-    const isCrowd = this.#hasCrowdLeft && this.#forwarded === this.#waiting.length;
+    const isCrowd = this.#wasLastBatchCrowd && this.#forwarded === this.#waiting.length;
     const waitMs = this.#linger.waitMs(isAlone ? 0 : this.#waiting.length, unanswered, nowMs, isCrowd);
     if (this.#waiting.length === 0) return null;
-    const behindMs = isCrowd && unanswered > 0 ? this.#behindCrowdMs(nowMs) : 0;
-    const leftMs = Math.max(waitMs, behindMs, this.#holdMs(nowMs));
+    const crowdWaitMs = isCrowd && unanswered > 0 ? this.#crowdWaitMs(nowMs) : 0;
+    const leftMs = Math.max(waitMs, crowdWaitMs, this.#diskWaitMs(nowMs));
     if (leftMs > 0) {
       this.#wakeIn(leftMs, nowMs);
       return null;
     }
     const waiting = this.#waiting;
     this.#waiting = [];
-    this.#heldSinceMs = null;
-    this.#behindSinceMs = null;
-    this.#hasCrowdLeft = this.#forwarded >= CROWD_WRITES;
+    this.#diskWaitSinceMs = null;
+    this.#crowdWaitSinceMs = null;
+    this.#wasLastBatchCrowd = this.#forwarded >= CROWD_WRITES;
     this.#forwarded = 0;
     this.#pipelineSession = pipelineSessionOf(waiting);
     this.#stopTimer();
@@ -140,15 +141,15 @@ export class ArrivingWrites {
    * Returns how much longer writes may wait for the previous crowd to be answered. Forwarded writes arrive in many
    * small groups, and without this wait each group would become a batch of its own.
    */
-  #behindCrowdMs(nowMs: number): number {
-    this.#behindSinceMs ??= nowMs;
-    return this.#behindSinceMs + this.#behindMsMax - nowMs;
+  #crowdWaitMs(nowMs: number): number {
+    this.#crowdWaitSinceMs ??= nowMs;
+    return this.#crowdWaitSinceMs + this.#crowdWaitMsMax - nowMs;
   }
 
-  #holdMs(nowMs: number): number {
+  #diskWaitMs(nowMs: number): number {
     if (this.#unsynced === 0) return 0;
-    this.#heldSinceMs ??= nowMs;
-    return this.#heldSinceMs + HOLD_MS_MAX - nowMs;
+    this.#diskWaitSinceMs ??= nowMs;
+    return this.#diskWaitSinceMs + DISK_WAIT_MS_MAX - nowMs;
   }
 }
 

@@ -60,6 +60,7 @@ export class ClientProposal implements LogProposal, Permitted {
     this.#took = options.took;
   }
 
+  /** Called when the write budget has room for this write. */
   proceed(): void {
     this.#admission.propose(this);
   }

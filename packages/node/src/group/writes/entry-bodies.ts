@@ -79,6 +79,7 @@ export class EntryBodies {
 
   /** Returns the frames for `runs`. If an entry was staged twice, the later copy is the one that the core accepted. */
   collect(runs: readonly TermRun[]): Frame[] {
+    // In the usual case, a single staged batch is exactly the requested run.
     const only = this.#staged.length === 1 ? this.#staged[0] : undefined;
     const run = runs[0];
     if (
