@@ -51,7 +51,7 @@ describe("a cluster of three nodes", () => {
     writer.close();
   });
 
-  it("answers many requests of one frame, each by its own number", async () => {
+  it("answers each of 200 puts in one frame, and gives only real changes a revision", async () => {
     const leader = await nodes.leader();
     const client = await RawClient.greeted(nodes.endpoint(leader.name));
     const puts = Array.from({ length: 200 }, (_, i) => putRequest(i + 1, 0, bytes(`k${i}`), bytes(`v${i}`)));
@@ -67,7 +67,7 @@ describe("a cluster of three nodes", () => {
     client.close();
   });
 
-  it("refuses a write on a follower and names the leader, having done nothing", async () => {
+  it("refuses a write on a follower with NOT_LEADER and the leader's address", async () => {
     const leader = await nodes.leader();
     const follower = nodes.options.find((options) => options.name !== leader.name)?.name ?? "";
     const client = await RawClient.greeted(nodes.endpoint(follower));
@@ -82,7 +82,7 @@ describe("a cluster of three nodes", () => {
   });
 });
 
-describe("a node whose times are no whole ticks", () => {
+describe("a node whose timeouts are not multiples of its tick", () => {
   it("rounds them so that an election timeout is still three heartbeats", async () => {
     const nodes = await startCluster({
       nodes: 1,

@@ -8,8 +8,8 @@ const KEY = Buffer.from("k");
 const put = (value: string, deadlineMs = 0) => putRequest(1, deadlineMs, KEY, Buffer.from(value));
 const get = (linearizable: boolean) => getRequest(1, 0, KEY, linearizable);
 
-describe("a cluster of three nodes that stop", () => {
-  it("goes on without one node, and that one catches up to equal bytes when it is back", () =>
+describe("a three-node cluster whose nodes stop and restart", () => {
+  it("keeps serving without one node, which catches up when it returns", () =>
     simulate({}, async (cluster, { name, revision }) => {
       const [follower = ""] = cluster.others(name);
       await cluster.stop(follower);
@@ -31,7 +31,7 @@ describe("a cluster of three nodes that stop", () => {
       });
     }));
 
-  it("without a majority it refuses reads and takes no write, and says so in time (C1)", () =>
+  it("fails writes and linearizable reads without a majority, but serves serializable reads (C1)", () =>
     simulate({}, async (cluster, { name }) => {
       for (const other of cluster.others(name)) await cluster.stop(other);
       const startMs = cluster.world.nowMs;
@@ -45,7 +45,7 @@ describe("a cluster of three nodes that stop", () => {
       expect(await ask(cluster, name, get(false))).to.include({ op: 2, value: null });
     }));
 
-  it("answers a linearizable read at a restarted follower once that has caught up, and a serializable one at once (R18)", () =>
+  it("makes a linearizable read wait on a lagging follower, but not a serializable one (R18)", () =>
     simulate({}, async (cluster, { name }) => {
       const [follower = ""] = cluster.others(name);
       cluster.kill(follower);

@@ -4,7 +4,10 @@ import { compilerFlags } from "../dist/compiler-flags.js";
 
 const MODULE = new URL("../dist/compiler-flags.js", import.meta.url).href;
 
-/** Runs a process that serves this many requests between two checks, and returns what it printed after three checks. */
+/**
+ * Runs `tuneCompiler` in a child process for three checks of the load, with this many requests between two checks. The
+ * child prints each V8 flag that is set, and V8 reports unknown flags on stderr.
+ */
 function flagsAfter(requestsPerCheck: number): { stdout: string; stderr: string } {
   const program = `
     import v8 from "node:v8";
@@ -22,7 +25,7 @@ describe("the flags of V8's compilers", () => {
   const { heavy, light } = compilerFlags(process.versions.node);
   const lines = (flags: readonly string[]): string => flags.map((flag) => `${flag}\n`).join("");
 
-  it("stay cheap under a light load", () => {
+  it("sets only the light flags under a light load", () => {
     expect(flagsAfter(100)).to.include({ stdout: lines(light), stderr: "" });
   });
 

@@ -9,19 +9,21 @@ import type { NodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 import { pemFile } from "@raftkv/kit";
 
+/** The exit code for a cause that may pass, so that another start is worthwhile. Code 2 means wrong usage. */
 const NOT_YET = 69;
 
-describe("a node that is started before what it needs is there", () => {
+describe("a node that starts before its ports or certificates are available", () => {
   let nodes: LocalNodes;
   beforeEach(async () => {
     nodes = await planCluster({ nodes: 1 });
   });
 
+  /** Starts and closes a node. Returns the exit code if the start fails. */
   function endingOf(options: NodeOptions): Promise<number | void> {
     return startNode(options).then((node) => node.close(), exitCodeOf);
   }
 
-  it("ends with 69 for either port, adds nothing to its log however often, and starts once it is free", async () => {
+  it("exits with 69 while either port is in use, adds no log segment, and starts once it is free", async () => {
     const options = nodes.option("n1");
     expect(await endingOf(options)).to.equal(undefined);
     const segments = readdirSync(join(options.dataDir, "wal"));
@@ -36,14 +38,14 @@ describe("a node that is started before what it needs is there", () => {
     expect(await endingOf(options)).to.equal(undefined);
   });
 
-  it("ends with 69 for an address or a name, and with 2 for a port that is not for its user", () => {
+  it("exits with 69 for a missing address or host name, and with 2 for a forbidden port", () => {
     const endings = ["EADDRNOTAVAIL", "EAI_AGAIN", "ENOTFOUND", "EACCES"].map((code) =>
       exitCodeOf(new ListenError("n1:401", Object.assign(new Error(code), { code }))),
     );
     expect(endings).to.deep.equal([NOT_YET, NOT_YET, NOT_YET, 2]);
   });
 
-  it("ends with 69 for a certificate, key or CA that is missing or still empty, and with 2 for a wrong one", () => {
+  it("exits with 69 for a missing or empty certificate, key or CA, and with 2 for an invalid one", () => {
     writeFileSync(join(nodes.dir, "empty"), "");
     writeFileSync(join(nodes.dir, "text"), "hello");
     const raw = {

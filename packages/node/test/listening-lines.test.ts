@@ -36,8 +36,8 @@ function linesOf({ listen: given, bound, advertise = given, other = "10.0.0.2" }
   return lines;
 }
 
-describe("what a node says of its addresses", () => {
-  it("is what the system has bound, not the name that was given", async () => {
+describe("a node's log lines about its addresses", () => {
+  it("use the address that listen() has bound, not the host name that was given", async () => {
     const [port = 0] = await freePorts(1);
     const server = createServer();
     const bound = await listen(server, { host: "localhost", port });
@@ -46,7 +46,7 @@ describe("what a node says of its addresses", () => {
     expect(bound.host).to.be.oneOf(["127.0.0.1", "::1"]);
   });
 
-  it("warns where its own name is a loopback address, as Debian has it, and says what helps", () => {
+  it("warn, with a remedy, if the node's host name resolves to loopback, as on Debian", () => {
     const warning = (kind: string, port: number): string =>
       `other machines cannot reach this node at db1:${port}: on this machine db1 is 127.0.1.1, a loopback address (see /etc/hosts). ` +
       `Give --listen-${kind} an address of the network, or 0.0.0.0:${port} with --advertise-${kind} db1:${port}`;
@@ -63,7 +63,7 @@ describe("what a node says of its addresses", () => {
     [{ listen: "localhost", bound: "127.0.0.1" }, "n2 is at 10.0.0.2:7502"],
     [{ listen: "0.0.0.0", bound: "0.0.0.0", advertise: "127.0.0.1" }, "n2 is at 10.0.0.2:7502"],
   ] as const) {
-    it(`warns of ${JSON.stringify(hosts)}`, () => {
+    it(`warn of ${JSON.stringify(hosts)}`, () => {
       expect(linesOf(hosts).at(-1)).to.contain("other machines cannot reach").and.to.contain(cause);
     });
   }
@@ -74,7 +74,7 @@ describe("what a node says of its addresses", () => {
     { listen: "127.0.0.1", bound: "127.0.0.1", other: "127.0.0.1" },
     { listen: "n1.localhost", bound: "[::1]", other: "localhost" },
   ]) {
-    it(`has no warning for ${JSON.stringify(hosts)}`, () => {
+    it(`have no warning for ${JSON.stringify(hosts)}`, () => {
       expect(linesOf(hosts)).to.have.length(1);
     });
   }

@@ -4,7 +4,7 @@ import { expect } from "chai";
 import type { Node } from "../dist/node.js";
 import { Formation } from "../dist/peer/formation/formation.js";
 
-describe("a node that has begun to end", () => {
+describe("a node that has failed or is stopping", () => {
   const real = Object.getOwnPropertyDescriptors(Formation.prototype);
   const failure = new Error("the log failed");
   let nodes: LocalNodes;
@@ -16,7 +16,7 @@ describe("a node that has begun to end", () => {
     const node = (await nodes.launch("n1")) as Node;
     node.fail(failure);
     await node.failureToOpen();
-    // A node that starts later has time to elect itself, and so would this one have.
+    // Starting another cluster takes as long as the failed node would have needed to elect itself.
     await startCluster({ nodes: 1 });
     expect(await node.status()).to.include({ role: "failed", term: 0, lastIndex: 0 });
   });
@@ -28,7 +28,7 @@ describe("a node that has begun to end", () => {
     expect(await node.failureToOpen()).to.equal(failure);
   });
 
-  it("stops as it was asked to, although it hears of its removal meanwhile (R25)", async () => {
+  it("stops cleanly even if it learns of its removal during the stop (R25)", async () => {
     const formations: Formation[] = [];
     Formation.prototype.start = function (listensFirst) {
       formations.push(this);
@@ -38,6 +38,7 @@ describe("a node that has begun to end", () => {
     const [node, formation] = [nodes.node("n1"), formations[0] as Formation];
     const stopped = nodes.stop("n1");
     const n2 = { name: "n2", serverId: "2".repeat(16), peer: "127.0.0.1:7502", client: null, witness: false };
+    // This handshake carries a newer member list, which lacks n1.
     formation.meet({
       ...formation.identity(),
       name: n2.name,

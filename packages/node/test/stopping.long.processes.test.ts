@@ -18,7 +18,7 @@ import { ask as askHttp } from "./support/http.js";
 import { proposalOf, told } from "./support/proposals.js";
 import { RawClient } from "./support/raw-client.js";
 
-/** A group whose core would be stepped only after it was stopped: every call is a failure. */
+/** Returns a group whose Raft core throws if it is used at all. */
 function stoppable(): Group {
   const stepped = (): never => {
     throw new Error("the core of a group that stopped was stepped");
@@ -26,6 +26,7 @@ function stoppable(): Group {
   return groupOver({ step: stepped, ready: stepped });
 }
 
+/** Submits a write and a read, and returns their immediate outcomes. */
 function ask(group: Group): string[] {
   const { answers, origin } = told();
   group.propose(proposalOf(origin, 1));
@@ -33,14 +34,14 @@ function ask(group: Group): string[] {
   return answers;
 }
 
-describe("a group that stopped (C4)", () => {
-  it("refuses at once what comes in afterwards: nothing of it was done, and nobody waits", async () => {
+describe("Group (C4)", () => {
+  it("refuses writes and reads at once after stop()", async () => {
     const group = stoppable();
     await group.stop();
     expect(ask(group)).to.deep.equal(["1 UNAVAILABLE", "read refused"]);
   });
 
-  it("and one that is halted takes no step any more (W1, S9)", () => {
+  it("no longer steps its Raft core after halt() (W1, S9)", () => {
     const group = stoppable();
     group.halt();
     group.tick(1, 1);
@@ -49,8 +50,8 @@ describe("a group that stopped (C4)", () => {
   });
 });
 
-describe("a leader that stops, and that nobody can take over from (C4)", () => {
-  it("lets no more writes in, so that those in its log come to their end", async () => {
+describe("leave, on a leader without a successor (C4)", () => {
+  it("refuses new writes, so that the pending ones can finish", async () => {
     let isOpen = true;
     const group = {
       leads: true,
@@ -116,7 +117,7 @@ describe("a node that stops while its cluster forms (R25)", () => {
     return () => socket.send(hello);
   }
 
-  it("does not open its data any more, and takes part from its next start on", async () => {
+  it("does not open its group during the stop, and joins at its next start", async () => {
     const greet = await dial(await nodes.launch("n1"));
     // A client that never reads the goodbye delays the shutdown, which gives the other member time to connect.
     const client = await RawClient.open(nodes.endpoint("n1"));
@@ -132,7 +133,7 @@ describe("a node that stops while its cluster forms (R25)", () => {
   });
 });
 
-/** `runNode` in a process of its own, stopped by SIGTERM once it leads; `script` runs before it. */
+/** Runs `script` and then `runNode` in a child process, sends SIGTERM once it leads, and returns how it exited. */
 async function exitOf(nodes: LocalNodes, script = ""): Promise<{ code: number | null; err: string }> {
   const source = `import { runNode } from "@raftkv/node"; ${script}; await runNode(${JSON.stringify(nodes.option("n1"))});`;
   const child = spawn(process.execPath, ["--input-type=module", "-e", source], {
@@ -156,7 +157,7 @@ async function exitOf(nodes: LocalNodes, script = ""): Promise<{ code: number | 
   return { code: await closed, err };
 }
 
-describe("the end of a node process (C6)", () => {
+describe("the exit code of runNode (C6)", () => {
   let nodes: LocalNodes;
   beforeEach(async () => {
     nodes = await planCluster({ nodes: 1 });
@@ -166,7 +167,7 @@ describe("the end of a node process (C6)", () => {
     expect(await exitOf(nodes)).to.deep.equal({ code: 0, err: "" });
   });
 
-  it("is 70 when something is thrown that nobody catches, also while it stops, and says where", async () => {
+  it("is 70, with a stack trace, after an uncaught exception during the stop", async () => {
     const late = `process.on("SIGTERM", () => queueMicrotask(() => { throw new Error("too late"); }))`;
     const { code, err } = await exitOf(nodes, late);
     expect(code).to.equal(70);

@@ -28,7 +28,7 @@ describe("a member with authentication on, before a login", () => {
     await cluster.nodes.start();
   }
 
-  /** Gives whether the welcome took the ticket, and what a read gets then. */
+  /** Sends a hello with this ticket. Returns whether the node accepted the ticket, and the outcome of a read. */
   async function greetWith(ticket: string): Promise<[boolean, string]> {
     const client = await RawClient.open(endpoint());
     try {
@@ -42,12 +42,13 @@ describe("a member with authentication on, before a login", () => {
     }
   }
 
+  /** Returns every status and error text that a client can get from n1 without logging in. */
   async function reportsToStrangers(): Promise<string[]> {
     const pages = ["/health", "/ready", "/v1/status"];
     const answers = await Promise.all(pages.map((path) => ask(endpoint(), path)));
     const client = await RawClient.greeted(endpoint());
     const refusal = await client.one(STALE_GET).finally(() => client.close());
-    // etcd's API gives this out, and cannot ask for a login while the store is not open.
+    // etcd's API serves this status, and cannot require a login while the store is not open.
     const lent = await cluster.node("n1").status(false);
     return [...answers.map(({ text }) => text), JSON.stringify(refusal), JSON.stringify(lent)];
   }
@@ -58,7 +59,7 @@ describe("a member with authentication on, before a login", () => {
   });
   after(() => cluster.close());
 
-  it("A5: takes a ticket in the hello, but no forged one and none of an earlier password", async () => {
+  it("accepts a ticket in the hello, unless it is forged or the password has changed (A5)", async () => {
     const client = await RawClient.greeted(endpoint());
     const reply = await logIn(client, { kind: "password", name: "app", password: passwordOf("app") });
     client.close();
@@ -71,22 +72,22 @@ describe("a member with authentication on, before a login", () => {
     expect(await greetWith(ticket)).to.deep.equal([false, "UNAUTHENTICATED"]);
   });
 
-  it("A8: has no password for root left in its directory while it runs", async () => {
+  it("refuses prepareRootReset on its data directory while it runs (A8)", async () => {
     const { dataDir } = cluster.nodes.option("n1");
     const failure = await prepareRootReset(dataDir, Buffer.from("pw"), 4).catch((error: unknown) => error);
     expect(failure).to.include({ name: "WalLockedError" });
     expect(existsSync(join(dataDir, "root-reset.json"))).to.equal(false);
   });
 
-  it("A3: names no key of its damaged store", async () => {
-    // Without the other member the damage lasts.
+  it("reveals no key when it reports a damaged store (A3)", async () => {
+    // With the other member down, the store cannot be healed and stays damaged.
     await cluster.nodes.stop("n2");
     cluster.node("n1").fail(new StoreCorruptError("store", 'a record of the key "hidden"', "none"));
     for (const report of await reportsToStrangers())
       expect(report).to.include("a record of the key").and.not.include("hidden");
   });
 
-  it("A3: names no key in which it differs from the others, also after a restart", async () => {
+  it("reveals no key when it starts quarantined because its replica differs (A3)", async () => {
     await cluster.nodes.stop("n1");
     const where = whereOf(Buffer.from("hidden 1"), Buffer.from("hidden 2"));
     const differs = new ReplicaDiffersError({ index: 9, expected: "a", found: "b", agreed: ["n2"], where });
@@ -97,7 +98,7 @@ describe("a member with authentication on, before a login", () => {
   });
 });
 
-describe("a report without keys (A3)", () => {
+describe("withoutKeys (A3)", () => {
   it("hides keys with quotes and keys in hex", () => {
     const keys = [Buffer.from('a" to "b'), Buffer.of(0xff, 1)] as const;
     for (const [start, next] of [keys, [keys[1], keys[0]] as const])

@@ -11,7 +11,7 @@ const USERS = {
   all: () => [ANN],
 } as unknown as UsersView;
 
-describe("a guesser at a good client's own address (A7)", () => {
+describe("a login from the same address as a password guesser (A7)", () => {
   let hashed: string[];
   let passwords: Passwords;
   const check = (connection: object, name: string, password: string) =>
@@ -21,7 +21,7 @@ describe("a guesser at a good client's own address (A7)", () => {
       () => Promise.resolve(USERS),
     );
 
-  /** Gives the number of guesses that are hashed while a good client waits. */
+  /** Logs in with the right password, and returns the number of guesses that were hashed first. */
   async function guessesBeforeLogin(): Promise<number> {
     hashed = [];
     expect(await check({}, "ann", "right")).to.equal(ANN);
@@ -41,13 +41,13 @@ describe("a guesser at a good client's own address (A7)", () => {
   for (const names of ["the same name", "many names"]) {
     const nameAt = (at: number): string => (names === "many names" ? `name ${at}` : "ann");
 
-    it(`delays it by two checks with a full queue of ${names} from one connection`, async () => {
+    it(`waits for at most two guesses if one connection fills the queue with ${names}`, async () => {
       const connection = {};
       for (let at = 0; at < 30; at++) void check(connection, nameAt(at), "guess");
       expect(await guessesBeforeLogin()).to.be.at.most(2);
     });
 
-    it(`delays it by two checks with ${names} from connections that have failed before`, async () => {
+    it(`waits for at most two guesses at ${names} from connections that have failed before`, async () => {
       const connections = Array.from({ length: 10 }, () => ({}));
       const guess = () => connections.map((connection, at) => check(connection, nameAt(at), "guess"));
       await Promise.all(guess());

@@ -29,7 +29,7 @@ describe("users on three members", () => {
     const result = await write(connection, put(key)).catch((error: Error) => ({
       code: error.message.split(":")[0] ?? "",
     }));
-    // A change of leader hides whether a copy without a login was refused.
+    // After a leader change, a forwarded write's refusal may be hidden by OUTCOME_UNKNOWN, so try again.
     if ("code" in result && result.code === "OUTCOME_UNKNOWN") return codeOf(connection, key);
     return "code" in result ? result.code : result.kind;
   };
@@ -47,7 +47,7 @@ describe("users on three members", () => {
   });
   after(() => cluster.close());
 
-  it("A2: every member takes a ticket, and passes writes and requests to the leader with their user", async () => {
+  it("every member accepts a ticket, and forwards requests to the leader as its user (A2)", async () => {
     for (const member of cluster.nodes.names) {
       const app = await as(member, ticket);
       expect([
@@ -60,14 +60,14 @@ describe("users on three members", () => {
         return ["UNAVAILABLE", "OUTCOME_UNKNOWN"].includes(outcome(reply)) ? null : outcome(reply);
       });
       expect(code).to.equal("PERMISSION_DENIED");
-      // This read does not say what it needs.
+      // This read declares no key range in `needs`, so it requires root.
       expect(await versionOf(app, "d/a", true).catch((error: Error) => error.message)).to.include(
         "needs the role root",
       );
     }
   });
 
-  it("A8: a password that is left at a stopped follower becomes root's on all members, once", async () => {
+  it("a root reset that is prepared on a stopped follower takes effect on all members (A8)", async () => {
     const { nodes } = cluster;
     const { name: leader, revision } = await nodes.start();
     const member = nodes.names.find((name) => name !== leader) ?? "";

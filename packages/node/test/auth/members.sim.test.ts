@@ -43,10 +43,11 @@ async function enableWithTicket(cluster: SimulatedCluster): Promise<string> {
 const untilOpen = (cluster: SimulatedCluster, name: string) =>
   until(`${name} has its store`, () => cluster.inNode(name, (_node, service) => service.data() !== null));
 
-describe("users on three members that are out of step", () => {
-  it("A2: behind a revocation no write takes effect and no watch gets an event, at any member", () =>
+describe("authentication on three members, some of which lag", () => {
+  it("after a revocation, no write succeeds and no watch gets an event, at any member (A2)", () =>
     simulate({}, async (cluster) => {
       const ticket = await enableWithTicket(cluster);
+      // Each member gets a native watch, a watch through its `Service`, and a writer that runs until it is denied.
       const watched: { revisions: number[]; end: { code: string } | null }[] = [];
       const writing: Promise<void>[] = [];
       for (const name of cluster.names) {
@@ -94,7 +95,7 @@ describe("users on three members that are out of step", () => {
       }
     }));
 
-  it("A6: a member that has missed `auth enable` gives its snapshot, which signs tickets, to root alone", () =>
+  it("a member that has missed `auth enable` gives its snapshot only to root (A6)", () =>
     simulate({}, async (cluster) => {
       await enableWithTicket(cluster);
       await change(
@@ -108,6 +109,7 @@ describe("users on three members that are out of step", () => {
       for (const name of ["n1", "n2"]) cluster.kill(name);
       cluster.launch("n3");
       await untilOpen(cluster, "n3");
+      // A snapshot contains the secrets that sign tickets.
       const statusWith = async (headers: Record<string, string>): Promise<number> =>
         (await cluster.page("n3", "/v1/snapshot?consistency=serializable", headers)).status;
       expect(await statusWith({})).to.equal(503);
@@ -120,7 +122,7 @@ describe("users on three members that are out of step", () => {
       });
     }));
 
-  it("A5: a member without a leader does not call a ticket wrong whose user it may only have missed", () =>
+  it("a member without a leader answers UNAVAILABLE to a ticket of a user it may have missed (A5)", () =>
     simulate({}, async (cluster) => {
       const ticket = Buffer.from(await enableWithTicket(cluster), "base64url");
       // The first byte makes this the ticket of a later user.

@@ -12,9 +12,10 @@ import { RawClient } from "../support/raw-client.js";
 import { KEY, REQUESTS } from "./requests.js";
 import { adding, change, logIn, loggedIn, outcome, passwordOf } from "./support.js";
 
+/** The common name in the test client's certificate. */
 const CERTIFIED = "raftkv test client";
 
-describe("users in the life of a cluster", () => {
+describe("a single node with authentication on", () => {
   let nodes: LocalNodes;
   let root: RawClient;
   const start = async (options = nodes.option("n1")): Promise<void> => {
@@ -22,6 +23,7 @@ describe("users in the life of a cluster", () => {
     await nodes.settled();
     root = await loggedIn(nodes.endpoint("n1"), "root");
   };
+  // Returns the outcomes of a read without a login, and of a read as root.
   const outcomes = async (): Promise<string[]> => {
     const stranger = await RawClient.greeted(nodes.endpoint("n1"));
     return [outcome(await stranger.one(REQUESTS.range)), outcome(await root.one(REQUESTS.range))];
@@ -41,16 +43,18 @@ describe("users in the life of a cluster", () => {
   });
   after(() => nodes.close());
 
-  it("the leader still compacts history of its own accord", async () => {
+  it("still compacts its history automatically", async () => {
     await root.one(putRequest(1, 0, KEY, KEY));
     await nodes.stop("n1");
     await start({ ...nodes.option("n1"), historyKeepMs: 10 });
     await until("history is compacted", async () => {
+      // This is a get at revision 1.
       const reply = await root.one([1, Op.get, 0, KEY, 0, 1]);
       return outcome(reply) === "COMPACTED" || null;
     });
   });
 
+  /** Runs `test` while the node requires client certificates. */
   const withCertificates = async (test: () => Promise<void>): Promise<void> => {
     const plain = nodes.option("n1");
     await nodes.stop("n1");
@@ -62,7 +66,7 @@ describe("users in the life of a cluster", () => {
     await start(plain);
   };
 
-  it("a certificate is the user of its common name, who has no password", async () => {
+  it("logs a certificate in as the user of its common name, who needs no password", async () => {
     expect(outcome(await logIn(root, { kind: "password", name: CERTIFIED, password: Buffer.of() }))).to.equal(
       "LOGIN_FAILED",
     );
@@ -73,11 +77,12 @@ describe("users in the life of a cluster", () => {
     });
   });
 
-  it("A5: a connection whose login as one user failed does not act as its certificate's user", async () => {
+  it("does not fall back on the certificate's user after a failed login as another user (A5)", async () => {
     const reply = await logIn(root, { kind: "connection" });
     const ticket = (reply.op === Op.login && reply.ticket) || "";
     const altered = `${ticket.slice(0, -8)}AAAAAAAA`;
     await withCertificates(async () => {
+      // Returns the outcomes of the last login and of a read after it, on a connection with the certificate.
       const readAfter = async (...proofs: LoginProof[]): Promise<string[]> => {
         const client = await RawClient.greeted(nodes.endpoint("n1"), clientTls("client"));
         let last = "";
@@ -113,7 +118,7 @@ describe("users in the life of a cluster", () => {
     });
   });
 
-  it("a restored cluster has the users, but takes no ticket of the original", async () => {
+  it("keeps its users through a snapshot restore, but rejects the original cluster's tickets", async () => {
     const reply = await logIn(root, { kind: "connection" });
     const ticket = (reply.op === Op.login && reply.ticket) || "";
     const url = `http://${nodes.endpoint("n1")}/v1/snapshot?consistency=serializable`;
@@ -139,7 +144,7 @@ describe("users in the life of a cluster", () => {
     await start(original);
   });
 
-  it("a cluster that is forced anew has the users", async () => {
+  it("keeps its users through force-new-cluster", async () => {
     await nodes.stop("n1");
     await forceNewCluster(nodes.option("n1").dataDir, () => true);
     await start();

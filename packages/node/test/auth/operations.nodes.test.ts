@@ -1,3 +1,5 @@
+// Checks every operation against `NEEDS`, the table of required permissions. The user "app" may read and write `DATA`.
+// "half" may use only its first half, "lost" has had its role revoked, and "none" never had a permission.
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
@@ -29,12 +31,12 @@ function ask(client: RawClient, name: keyof typeof Op): Promise<Reply> {
   return client.one(REQUESTS[name], isOfSession ? { session: 2 ** 40, answeredBelow: 1 } : null);
 }
 
-describe("every operation while authentication is on (A1, A3)", () => {
+describe("permissions while authentication is on (A1, A3)", () => {
   let nodes: LocalNodes;
   let root: RawClient;
   const clients = new Map<string, RawClient>();
   /** Each client's reply from before any data existed. */
-  const toldBefore = new Map<string, Reply>();
+  const repliesBefore = new Map<string, Reply>();
   const client = (name: string): RawClient => clients.get(name) as RawClient;
   const fetchAs = async (path: string, authorization: string | null): Promise<number> => {
     const method = path.includes("admin") && !path.endsWith("history") ? "POST" : "GET";
@@ -60,13 +62,13 @@ describe("every operation while authentication is on (A1, A3)", () => {
       ...adding("lost", DATA),
       ...adding("app", DATA),
     );
-    // These log in while authentication is off, and go on.
+    // These clients log in while authentication is still off, and stay connected.
     root = await loggedIn(endpoint, "root");
     for (const name of ["none", "half", "lost", "app"]) clients.set(name, await loggedIn(endpoint, name));
     await change(setUp, { kind: "enable", force: false });
     clients.set("no login", setUp).set("wrong password", await loggedIn(endpoint, "app", passwordOf("root")));
     for (const who of ["no login", "none"])
-      for (const name of NAMES) toldBefore.set(who + name, await ask(client(who), name));
+      for (const name of NAMES) repliesBefore.set(who + name, await ask(client(who), name));
     await root.one(leaseGrantRequest(1, 0, 600_000, BigInt(LEASE)));
     for (const name of ["put", "append"] as const)
       expect(outcome(await ask(client("lost"), name))).to.equal("ok");
@@ -75,7 +77,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
   });
   after(() => nodes.close());
 
-  it("stands in the table", () => {
+  it("NEEDS lists every operation and HTTP route", () => {
     expect(Object.keys(NEEDS.own)).to.have.members(Object.keys(Op));
     const routes = readFileSync(new URL("../../src/http/http-routes.ts", import.meta.url), "utf8");
     const paths = Array.from(routes.matchAll(/case "(\/[^"]*)"/g), ([, path]) => path);
@@ -84,7 +86,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
   });
 
   for (const who of ["no login", "wrong password"]) {
-    it(`is refused with ${who}, unless it is for anybody`, async () => {
+    it(`a client with ${who} gets UNAUTHENTICATED, except for operations that are open to anybody`, async () => {
       for (const name of NAMES)
         expect(outcome(await ask(client(who), name)), name).to.equal(
           NEEDS.own[name] === "anybody" ? "ok" : "UNAUTHENTICATED",
@@ -93,7 +95,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
   }
 
   for (const who of ["none", "half", "lost"]) {
-    it(`is refused to the user "${who}", unless a login is enough`, async () => {
+    it(`the user "${who}" gets PERMISSION_DENIED, except for operations that need only a login`, async () => {
       for (const name of NAMES) {
         const code = outcome(await ask(client(who), name));
         if (FOR_ANY_USER.has(NEEDS.own[name])) expect(DENIALS, name).not.to.include(code);
@@ -102,17 +104,17 @@ describe("every operation while authentication is on (A1, A3)", () => {
     });
   }
 
-  it("is refused in the same words whether the data is there or not", async () => {
+  it("a denial is the same whether or not the data exists", async () => {
     for (const who of ["no login", "none"]) {
       // A lease is no secret, but its keys are.
       for (const name of NAMES.filter((one) => !FOR_ANY_USER.has(NEEDS.own[one]) && !one.startsWith("lease")))
-        expect(await ask(client(who), name), name).to.deep.equal(toldBefore.get(who + name));
+        expect(await ask(client(who), name), name).to.deep.equal(repliesBefore.get(who + name));
       for (const name of ["leaseRevoke", "leaseTimeToLive"] as const)
         expect(JSON.stringify(await ask(client(who), name))).not.to.include("d/");
     }
   });
 
-  it("lists only the streams and expiring keys that the user may read, and names no other as the next page", async () => {
+  it("listings show only the streams and expiring keys that the user may read, even as cursors", async () => {
     expect(await ask(client("half"), "streamList")).to.deep.include({ streams: [], more: false });
     expect(await ask(client("app"), "streamList"))
       .to.have.property("streams")
@@ -126,7 +128,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
     expect(page.op === Op.expiryList && page.keys.map(({ key }) => key.toString())).to.deep.equal(["d/x"]);
   });
 
-  it("is not denied to a user with the permission, unless it is for root, and never to root", async () => {
+  it("a user with the permission is denied only root's operations, and root is denied none", async () => {
     for (const name of NAMES) {
       const isForRoot = NEEDS.own[name] === "root" || NEEDS.own[name] === "self";
       expect(DENIALS.includes(outcome(await ask(client("app"), name))), name).to.equal(isForRoot);
@@ -134,7 +136,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
     }
   });
 
-  it("shows a user itself and its roles, and root everything but hashes", async () => {
+  it("a user may query only itself and its roles, and root sees all users but no hashes", async () => {
     const users = [{ name: "app", roles: ["app"], hasPassword: true }];
     expect(await client("app").one(authQueryRequest(1, 0, { kind: "user", name: "app" }))).to.deep.include({
       users,
@@ -156,7 +158,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
     expect(JSON.stringify(all)).not.to.include("scrypt");
   });
 
-  it("over HTTP needs what the table says, by password or ticket", async () => {
+  it("each HTTP route requires what NEEDS says, by password or by ticket", async () => {
     const reply = await logIn(root, { kind: "connection" });
     const bearer = `Bearer ${(reply.op === Op.login && reply.ticket) || ""}`;
     for (const [path, need] of Object.entries(NEEDS.http)) {
@@ -173,7 +175,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
     }
   });
 
-  it("tells an unknown user what it tells a wrong password, and voids logins and tickets with the password", async () => {
+  it("an unknown user fails like a wrong password, and a new password voids logins and tickets", async () => {
     const stranger = client("no login");
     const wrong = await logIn(stranger, { kind: "password", name: "app", password: KEY });
     expect(outcome(wrong)).to.equal("LOGIN_FAILED");
@@ -193,7 +195,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
     });
   });
 
-  it("is counted under its own code when it is denied", async () => {
+  it("/metrics counts denials by their code", async () => {
     const response = await fetch(`http://${nodes.endpoint("n1")}/metrics`, {
       headers: { authorization: basic("none") },
     });
@@ -202,7 +204,7 @@ describe("every operation while authentication is on (A1, A3)", () => {
       .and.match(/code="PERMISSION_DENIED".*} [1-9]/);
   });
 
-  it("keeps the writes of strangers out of the log", async () => {
+  it("a flood of unauthenticated writes does not all reach the log", async () => {
     const lastIndex = async (): Promise<number> => (await nodes.statuses())[0]?.lastIndex ?? 0;
     const before = await lastIndex();
     await client("wrong password").ask(

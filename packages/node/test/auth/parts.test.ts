@@ -1,3 +1,4 @@
+// Unit tests of the parts of authentication, over a fake user table that contains only Ann.
 import { expect } from "chai";
 import { pino } from "pino";
 import type { User, UsersView } from "@raftkv/fsm";
@@ -36,7 +37,8 @@ const USERS = {
   all: () => [ANN],
 } as unknown as UsersView;
 
-describe("passwords (A7)", () => {
+describe("password checks (A7)", () => {
+  // `hashed` records each hash that is computed, as its scrypt parameters followed by the password.
   const checking = (waitingMax: number) => {
     const hashed: string[] = [];
     const hash = (setting: string, password: Uint8Array): Promise<string> => {
@@ -53,7 +55,7 @@ describe("passwords (A7)", () => {
     return { hashed, check };
   };
 
-  it("are hashed as in the second example of RFC 7914", () => {
+  it("hash as in the second test vector of RFC 7914", () => {
     const hash = hashWith(
       `$scrypt$ln=10,r=8,p=16$${Buffer.from("NaCl").toString("base64")}$`,
       Buffer.from("password"),
@@ -63,13 +65,13 @@ describe("passwords (A7)", () => {
     );
   });
 
-  it("of an unknown user cost what those of a real one do", async () => {
+  it("cost the same for an unknown user as for a real one", async () => {
     const { check, hashed } = checking(10);
     expect([await check("a", "ann", "wrong"), await check("a", "eve", "right")]).to.deep.equal([null, null]);
     expect(hashed).to.deep.equal(["ln=3,r=8,p=3 wrong", "ln=3,r=8,p=3 right"]);
   });
 
-  it("of a crowd of one user cost one hash, and wait for few of a guesser's", async () => {
+  it("share one hash among 50 logins of a user, which wait for few of a guesser's attempts", async () => {
     const { check, hashed } = checking(100);
     const guesses = Array.from({ length: 20 }, (_, at) => check("guesser", `name ${at}`, "guess"));
     const crowd = await Promise.all(Array.from({ length: 50 }, () => check("good", "ann", "right")));
@@ -79,7 +81,7 @@ describe("passwords (A7)", () => {
     await Promise.all(guesses);
   });
 
-  it("that are known to be right get no answer out of turn", async () => {
+  it("do not let a password that is known to be right skip a full queue", async () => {
     const { check } = checking(1);
     await check("a", "ann", "right");
     const answers = await Promise.all(
@@ -88,7 +90,7 @@ describe("passwords (A7)", () => {
     expect(answers.at(-1)).to.include({ code: "OVERLOADED" });
   });
 
-  it("make room for a newcomer at the cost of the longest line, and a /64 is one address", () => {
+  it("evict from the longest queue when full, and treat an IPv6 /64 as one address", () => {
     const queue = new FairQueue<{ address: string; name: string }>(3);
     for (const host of ["1", "2", "3"]) queue.add({ address: `2001:db8::${host}`, name: "x" });
     expect(queue.add({ address: "2001:db8:0:1::1", name: "x" })?.address).to.equal("2001:db8::3");
@@ -103,7 +105,7 @@ describe("passwords (A7)", () => {
 });
 
 describe("a ticket (A5)", () => {
-  it("is valid until its time, in its cluster, and with no bit changed", () => {
+  it("is valid only before its expiry, in its own cluster, and with every bit intact", () => {
     const ticket = issueTicket(ANN, "c", 1_000);
     expect(userOfTicket(ticket, USERS, "c", 999)).to.equal(ANN);
     expect([
@@ -118,7 +120,7 @@ describe("a ticket (A5)", () => {
     }
   });
 
-  it("of an unknown user is wrong over HTTP, unless this member may only be behind", async () => {
+  it("for an unknown user is rejected over HTTP only once a leader has confirmed the user table", async () => {
     const answerAt = (isConfirmed: boolean) => {
       const authority = {
         enabled: true,
@@ -135,8 +137,8 @@ describe("a ticket (A5)", () => {
   });
 });
 
-describe("audit lines (A6)", () => {
-  it("are bounded for refusals, and show no password", () => {
+describe("Audit (A6)", () => {
+  it("logs ten refusals and a count of the rest, and a user change without its password", () => {
     const lines: string[] = [];
     const audit = new Audit(pino({}, { write: (line) => void lines.push(line) }), 60_000, () => USERS);
     for (let at = 0; at < 1_000; at++) audit.refused(ANONYMOUS, { code: "UNAUTHENTICATED", message: "no" });
@@ -147,7 +149,7 @@ describe("audit lines (A6)", () => {
     expect(lines[11]).to.include("990 more");
   });
 
-  it("name the keys that a role is given", () => {
+  it("logs the key range that a role is granted", () => {
     const lines: string[] = [];
     const audit = new Audit(pino({}, { write: (line) => void lines.push(line) }), 60_000, () => USERS);
     const permission = {
@@ -172,7 +174,7 @@ describe("turning authentication on", () => {
     } as unknown as ChangeContext)?.code;
   };
 
-  it("needs TLS between members, loopback alone, force, or the node's setting", () => {
+  it("requires peer TLS, peers on loopback only, authWithoutPeerTls, or force", () => {
     expect([codeWith("0.0.0.0", "[::1]:2", {}), codeWith("127.0.0.1", "far:2", {})]).to.deep.equal([
       "PEERS_NOT_SECURED",
       "PEERS_NOT_SECURED",
@@ -188,7 +190,8 @@ describe("turning authentication on", () => {
 });
 
 describe("a listing of expiring keys (A2)", () => {
-  it("names no key from behind the change that took the permission", async () => {
+  it("omits keys that it reads after the user has lost the permission", async () => {
+    // The first read finds only unreadable keys. The second finds "d", for which the permission is gone by then.
     const hidden = Array.from({ length: 1_002 }, () => ({ key: Buffer.from("e"), dueMs: 1 }));
     let rounds = 0;
     const between = () =>
@@ -212,7 +215,7 @@ describe("a listing of expiring keys (A2)", () => {
 });
 
 describe("a wrong password at a member without a leader (A5)", () => {
-  it("is not final if the member finds its leader only while it hashes the password", async () => {
+  it("gets UNAVAILABLE, not LOGIN_FAILED, if the leader appears only during the check", async () => {
     const group = {
       hasData: true,
       leader: null as object | null,
@@ -250,7 +253,7 @@ describe("a watch that loses its permission (A2)", () => {
     }) as unknown as UsersView;
 
   for (const how of ["the same batch", "a snapshot"]) {
-    it(`gets nothing of what ${how} brought, whether it was live or catching up`, async () => {
+    it(`gets no event from ${how} that revoked it, whether it is live or catching up`, async () => {
       let users = usersWho(true);
       const store = {
         revision: 5,
@@ -285,8 +288,8 @@ describe("a watch that loses its permission (A2)", () => {
   }
 });
 
-describe("a change of a user", () => {
-  it("may set no password, but not an empty or a huge one", () => {
+describe("validateChange", () => {
+  it("accepts a user without a password, but not an empty, all-zero or huge password", () => {
     const passwords = [null, RIGHT, Buffer.alloc(0), Buffer.alloc(3), Buffer.alloc(100_000, "x")];
     const isRefused = passwords.map(
       (password) => validateChange({ kind: "userAdd", name: "ann", password }) !== null,
@@ -294,7 +297,7 @@ describe("a change of a user", () => {
     expect(isRefused).to.deep.equal([false, false, true, true, true]);
   });
 
-  it("adds no user or role without a name", () => {
+  it("refuses a user or role with an empty name", () => {
     const refusals = [
       validateChange({ kind: "userAdd", name: "", password: RIGHT }),
       validateChange({ kind: "roleAdd", name: "" }),

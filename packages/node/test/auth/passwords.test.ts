@@ -20,7 +20,7 @@ function oldHash(password: Buffer, setting = `$scrypt$ln=2,r=8,p=1$${unpadded(ra
   return head + unpadded(scryptSync(password, Buffer.from(salt, "base64"), 32, cost));
 }
 
-/** Makes users with these hashes, and a login that tells whether it passed and how much it hashed. */
+/** Creates users with these hashes. Returns a login function, which reports its success and its hashing work. */
 function usersWith(hashes: Readonly<Record<string, string>>) {
   const all = Object.entries(hashes).map(([name, hash]) => ({ name, secret: newSecret(hash) }));
   const named = (name: string) => all.find((user) => user.name === name) ?? null;
@@ -41,6 +41,8 @@ function usersWith(hashes: Readonly<Record<string, string>>) {
 
 describe("a password", () => {
   const LONG = bytes("long".repeat(20));
+  // A careless hash would confuse some of these. HMAC pads a short key with zeros and hashes a long one, and text
+  // handling replaces invalid bytes or normalizes accents.
   const ALIKE = [
     ...[
       "pw",
@@ -58,7 +60,7 @@ describe("a password", () => {
     createHash("sha256").update(LONG).digest(),
   ];
 
-  it("is its bytes, also where HMAC makes one key of two", () => {
+  it("matches only its exact bytes, even where HMAC would treat two passwords as one key", () => {
     for (const set of ALIKE) {
       const hash = newHash(set);
       expect(ALIKE.filter((tried) => hashWith(hash, tried) === hash)).to.deep.equal([set]);
@@ -72,13 +74,13 @@ describe("a password", () => {
     }
   });
 
-  it("opens nothing if it is empty, although 0.2.0 has stored it", async () => {
+  it("never matches if it is empty, even if 0.2.0 has stored an empty one", async () => {
     const logIn = usersWith({ ann: oldHash(bytes("")) });
     for (const tried of ["", "\0", "\0".repeat(64)])
       expect(await logIn("ann", bytes(tried))).to.include({ passed: false });
   });
 
-  it("counts in the form that 0.2.0 gave it only against a hash of 0.2.0", async () => {
+  it("matches in 0.2.0's form, with invalid UTF-8 replaced, only against a hash from 0.2.0", async () => {
     const replaced = Buffer.from("caf\uFFFD");
     const logIn = usersWith({ old: oldHash(replaced), current: newHash(replaced) });
     expect(await logIn("old", bytes("caf\xe9"), replaced)).to.include({ passed: true });
@@ -92,7 +94,7 @@ describe("a password", () => {
       expect(await logIn(name, bytes("wrong")), name).to.deep.equal({ passed: false, work: 4 * 8 * 3 });
   });
 
-  it("is hashed with one of OWASP's settings by default and above, in 32 MiB by default", () => {
+  it("is hashed with one of OWASP's scrypt settings, at the default cost and the next two", () => {
     const costs = [0, 1, 2].map((more) => newSetting(AUTH_KNOBS.passwordCost.default + more).split("$")[2]);
     expect(costs).to.deep.equal(["ln=15,r=8,p=3", "ln=16,r=8,p=2", "ln=17,r=8,p=1"]);
   });
@@ -124,18 +126,19 @@ describe("guessing (A7)", () => {
   });
 });
 
-describe("tokens in use (A5)", () => {
+describe("TokensInUse (A5)", () => {
   const token = (number: number): string => String(number).padEnd(59, "x");
 
-  it("last while no pause is as long as their time", () => {
+  it("keeps a token until it has been unused for its whole lifetime", () => {
     const tokens = new TokensInUse(100);
+    // `use` returns the number that was stored with the token, here 7, or 0 once the token is gone.
     tokens.add(token(1), 7, 0);
     expect([99, 198, 297, 397, 398].map((nowMs) => tokens.use(token(1), nowMs))).to.deep.equal([
       7, 7, 7, 0, 0,
     ]);
   });
 
-  it("make room at the cost of those that were not used", () => {
+  it("evicts unused tokens when it is full, and keeps one that is in use", () => {
     const tokens = new TokensInUse(100, 4);
     for (let number = 1; number <= 20; number++) {
       tokens.add(token(number), number, 0);

@@ -12,7 +12,7 @@ export function outcome(reply: Reply): string {
   return reply.op === REPLY_ERROR ? reply.code : "ok";
 }
 
-/** Asks again while the node has no leader's word. */
+/** Logs in, and retries while the node answers UNAVAILABLE. */
 export function logIn(client: RawClient, proof: LoginProof): Promise<Reply> {
   return until("the login is answered", async () => {
     const reply = await client.one(loginRequest(1, 0, proof));

@@ -8,10 +8,14 @@ import { SHORT_PERIODS, backedUp, expectSound, linesLike, writeFor } from "../su
 const WAITING = { ...SHORT_PERIODS, ...AUTO };
 const RESTORING = { ...WAITING, autoRestore: true };
 const WITH_FILE = { ...RESTORING, clusterFile: CLUSTER_FILE };
-const BEGINS = /it is restoring cluster .*: 0% replayed/;
+const RESTORE_BEGINS = /it is restoring cluster .*: 0% replayed/;
+/** A restore skips far ahead in the revisions, so that it repeats none that a client has seen. */
 const BUMP_MIN = 10 ** 10;
 
-/** Writes a key that the backup gets, and then one that it does not. Returns the last revision that a client has seen. */
+/**
+ * Writes the key "kept", which reaches the backup, and the key "lost", which does not. Then wipes all disks. Returns
+ * the last revision that a client has seen.
+ */
 async function writeAndLoseAll(cluster: SimulatedCluster, value: string): Promise<number> {
   const client = await cluster.connect();
   await writeFor(cluster, client, 1_000, 100);
@@ -50,7 +54,7 @@ async function expectRestored(cluster: SimulatedCluster, value: string, seen: nu
 async function expectNoCluster(cluster: SimulatedCluster, ...names: string[]): Promise<void> {
   await pause(AMPLE_MS);
   for (const name of names) expect((await cluster.status(name)).clusterId, name).to.equal(null);
-  expect(linesLike(cluster, BEGINS), "restores").to.equal(0);
+  expect(linesLike(cluster, RESTORE_BEGINS), "restores").to.equal(0);
 }
 
 /** Cuts a founder's power a few disk operations after a random step of its restore, and starts it again. */
@@ -83,7 +87,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     "cluster files": { settings: WITH_FILE },
   };
   for (const [kind, options] of Object.entries(kinds)) {
-    it(`comes back twice with ${kind}, and repeats no revision`, () =>
+    it(`is restored twice in a row with ${kind}, and repeats no revision`, () =>
       simulate(options, async (cluster) => {
         for (const value of ["first", "second"]) {
           const seen = await writeAndLoseAll(cluster, value);
@@ -93,7 +97,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
         expect(await cluster.backup.catalog()).to.have.length(3);
       }));
 
-    it(`comes back with ${kind} although the power fails during the restores`, () =>
+    it(`is restored with ${kind} although the power fails during the restores`, () =>
       simulate(options, async (cluster) => {
         const seen = await writeAndLoseAll(cluster, "value");
         sabotage(cluster, byTier(4, 10));
@@ -106,7 +110,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       }));
   }
 
-  it("comes back with cluster files and join: true", () =>
+  it("is restored with cluster files and join: true", () =>
     simulate({ settings: WITH_FILE }, async (cluster) => {
       for (const name of cluster.names) cluster.configure(name, { join: true });
       const seen = await writeAndLoseAll(cluster, "value");
@@ -129,10 +133,11 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     }));
 
   for (const isKept of [true, false])
-    it(`discards a store that was moved in before node.json, and ${isKept ? "restores again" : "begins empty without the backup"}`, () =>
+    it(`discards an unfinished restore, and ${isKept ? "restores again" : "begins empty without the backup"}`, () =>
       simulate({ settings: RESTORING }, async (cluster) => {
         const seen = await writeAndLoseAll(cluster, "value");
-        // No callback ends between the two steps, so the disk is copied in between instead of losing power.
+        // The crash must fall after the store is moved into place and before node.json is written. The simulator cannot
+        // cut the power within one callback, so the test copies the disk at that moment instead.
         const { disk } = cluster.machine("n1");
         const rename = disk.rename.bind(disk);
         let crashed = null as typeof disk | null;
@@ -155,7 +160,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
         expect((await cluster.converged()).map(({ keys }) => keys)).to.deep.equal([0, 0, 0]);
       }));
 
-  it("comes back although the location fails some requests for a while", () =>
+  it("is restored although the location fails some requests for a while", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const seen = await writeAndLoseAll(cluster, "value");
       const random = cluster.world.random.fork();
@@ -178,7 +183,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     }));
 
   for (const [kind, settings] of Object.entries({ without: RESTORING, with: WITH_FILE }))
-    it(`does not go back to the cluster before the last, ${kind} cluster files`, () =>
+    it(`does not fall back on an older cluster's backup, ${kind} cluster files`, () =>
       simulate({ settings }, async (cluster) => {
         const { bucket } = cluster.backup;
         const seen = await writeAndLoseAll(cluster, "first");
@@ -201,16 +206,17 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
       const late = bucket.names("/log/").at(-1) ?? "";
       const bytes = bucket.objects.get(late) ?? Buffer.alloc(0);
       bucket.objects.delete(late);
-      cluster.world.onLine = ({ text }) => void (BEGINS.test(text) && bucket.objects.set(late, bytes));
+      cluster.world.onLine = ({ text }) =>
+        void (RESTORE_BEGINS.test(text) && bucket.objects.set(late, bytes));
       launchAll(cluster);
       await expectRestored(cluster, "value", seen);
-      expect(linesLike(cluster, BEGINS)).to.equal(2);
+      expect(linesLike(cluster, RESTORE_BEGINS)).to.equal(2);
     }));
 });
 
 describe("empty founders with --backup-to (B10)", () => {
   for (const [flag, settings] of Object.entries({ "--auto": WAITING, "--init": SHORT_PERIODS }))
-    it(`found no cluster with ${flag} beside a backup, and say why`, () =>
+    it(`form no cluster with ${flag} if the location has a backup, and report BACKUP_EXISTS`, () =>
       simulate({ settings }, async (cluster) => {
         await writeAndLoseAll(cluster, "value");
         launchAll(cluster);
@@ -218,14 +224,14 @@ describe("empty founders with --backup-to (B10)", () => {
         expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*backup restore.*BACKUP_EXISTS/);
       }));
 
-  it("found no cluster of one member beside a backup", () =>
+  it("form no single-node cluster if the location has a backup", () =>
     simulate({ nodes: 1, settings: WAITING }, async (cluster) => {
       await writeAndLoseAll(cluster, "value");
       launchAll(cluster);
       await expectNoCluster(cluster, "n1");
     }));
 
-  it("confirm no founder that lacks the setting", () =>
+  it("form no cluster even if only one of them has --backup-to", () =>
     simulate({ settings: WAITING }, async (cluster) => {
       await writeAndLoseAll(cluster, "value");
       const without = { backupTo: undefined, backupKeyFile: undefined, backupEveryMs: undefined };
@@ -235,7 +241,7 @@ describe("empty founders with --backup-to (B10)", () => {
     }));
 
   for (const kind of ["fails", "hangs"] as const)
-    it(`wait while the location ${kind}, and found a cluster once it proves empty`, () =>
+    it(`wait while the location ${kind}, and form a cluster once it proves empty`, () =>
       simulate({ settings: RESTORING }, async (cluster) => {
         const { bucket } = cluster.backup;
         await writeAndLoseAll(cluster, "value");
@@ -250,22 +256,22 @@ describe("empty founders with --backup-to (B10)", () => {
       }));
 });
 
-describe("an empty node with --auto-restore restores nothing (B11)", () => {
+describe("an empty node with --auto-restore (B11)", () => {
   async function idle(cluster: SimulatedCluster): Promise<void> {
     await (await cluster.connect()).put("k", "v");
     await backedUp(cluster);
   }
 
-  it("when only its own disk is lost, and is replaced", () =>
+  it("is replaced instead of restored if only its own disk is lost", () =>
     simulate({ settings: RESTORING }, async (cluster, { clusterId }) => {
       await idle(cluster);
       restartEmpty(cluster, "n1");
       await allVote(cluster);
       expect(await cluster.settled()).to.include({ clusterId, keys: 1 });
-      expect(linesLike(cluster, BEGINS)).to.equal(0);
+      expect(linesLike(cluster, RESTORE_BEGINS)).to.equal(0);
     }));
 
-  it("when two disks are lost, whether the third member runs or not", () =>
+  it("restores nothing if two of three disks are lost, whether or not the third member runs", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       await idle(cluster);
       cluster.kill("n3");
@@ -275,17 +281,17 @@ describe("an empty node with --auto-restore restores nothing (B11)", () => {
       await expectNoCluster(cluster, "n1", "n2");
     }));
 
-  it("while an unlisted member of its cluster calls it", () =>
+  it("restores nothing while a member that is not in its list keeps dialling it", () =>
     simulate({ hasGrown: true, settings: RESTORING }, async (cluster) => {
       await idle(cluster);
       cluster.kill("n2");
-      // The calls come within 1.5 s, and the quiet period must cover that, as the default does.
+      // That member redials within 1.5 s. The wait before a restore must be longer, as it is by default.
       cluster.configure("n1", { backupEveryMs: 1_000 });
       restartEmpty(cluster, "n1");
       await expectNoCluster(cluster, "n1");
     }));
 
-  it("while the old cluster still writes from elsewhere, but does afterwards", () =>
+  it("restores only after the old cluster has stopped writing to the location", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
       const [old, client] = [cluster.names, await cluster.connect()];
       await backedUp(cluster);

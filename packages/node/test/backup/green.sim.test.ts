@@ -1,3 +1,6 @@
+// A randomized test that a "green" backup status can be trusted. Green means freshly verified, with no concern and no
+// lag. Each round writes keys and injects a fault. If the status does not turn green again, the operator accepts the
+// backup as it is. Restores must then match a model of the keys.
 import { byTier, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -9,6 +12,7 @@ import { NO_BACKUP, VERIFYING, accept, lead, restart, startCopy } from "../suppo
 import { SHORT_LOG } from "../support/simulated-backup.js";
 
 const SETTINGS = { ...VERIFYING, ...SHORT_LOG, backupVerifyMs: 5_000, backupKeepMs: "30d" };
+/** Settings with which members may be restarted by mistake. */
 const ODD_SETTINGS = [
   NO_BACKUP,
   { backupKeyFile: "/other.key" },
@@ -28,7 +32,7 @@ async function run(cluster: SimulatedCluster, clusterId: string): Promise<void> 
   const { bucket } = backup;
   const random = world.random.fork();
   const client = await cluster.connect({ timeoutMs: 30_000 });
-  /** The model has the keys of every promised revision. Only an operator's acceptance removes any. */
+  /** The expected keys at each revision that must be restorable. Only an acceptance removes revisions. */
   const model = new Map<number, Record<string, string>>();
   let keys: Record<string, string> = {};
   const write = async (count: number): Promise<void> => {
@@ -52,7 +56,7 @@ async function run(cluster: SimulatedCluster, clusterId: string): Promise<void> 
   };
   const expectModel = async (): Promise<void> => {
     expect(await backup.restore(null, contentsOf, clusterId), "the last moment").to.deep.equal(keys);
-    // The revision before a snapshot needs all the log since the one before it.
+    // The revision just before a snapshot is the hardest case: it needs the whole log since the previous snapshot.
     const ends = (await backup.latest(clusterId)).snapshots.map(({ revision }) => revision - 1);
     for (const revision of new Set([Math.min(...model.keys()), ...ends].filter((one) => model.has(one))))
       expect(await backup.restore(revision, contentsOf, clusterId), `revision ${revision}`).to.deep.equal(
@@ -76,7 +80,7 @@ async function run(cluster: SimulatedCluster, clusterId: string): Promise<void> 
   };
   for (const [at, odd] of ODD_SETTINGS.entries())
     faults[`members restart with odd settings ${at}`] = async () => {
-      // All members together may shorten the retention.
+      // At most two members get a shorter retention, because all three together would validly shorten it.
       const names = cluster.names.slice(0, random.between(1, "backupKeepMs" in odd ? 2 : 3));
       await restart(cluster, names, odd);
       if (random.chance(0.8)) await lead(cluster, "n1");
@@ -107,6 +111,6 @@ async function run(cluster: SimulatedCluster, clusterId: string): Promise<void> 
 }
 
 describe("a backup that is green after a verification", () => {
-  it("restores the model with the kept key, whatever has struck objects, settings and location (B12, B13, B14, B15)", () =>
+  it("restores correctly after random faults in objects, settings and location (B12, B13, B14, B15)", () =>
     simulate({ settings: SETTINGS }, (cluster, { clusterId }) => run(cluster, clusterId ?? "")));
 });

@@ -1,3 +1,5 @@
+// A backup must never mix two histories of a cluster, as rolled-back or cloned machines would produce. A backup
+// consists of snapshots and of "log objects", each of which holds a range of log entries.
 import { failure, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -35,12 +37,13 @@ async function write(cluster: SimulatedCluster, value: string, count: number): P
 
 describe("machines that were rolled back (B3)", () => {
   for (const last of ["log", "snapshot"])
-    it(`ship nothing after the backup's last ${last}, neither behind it nor once they have passed it`, () =>
+    it(`report BACKUP_DIVERGED and add nothing to a backup that ends in a later ${last}`, () =>
       simulate({ settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } }, async (cluster) => {
         const { bucket } = cluster.backup;
         await backedUp(cluster);
         const rollBack = await saveMachines(cluster);
-        // The last object begins beyond the copies' end, so only its index gives them away at first.
+        // With two rounds, the last object begins beyond the end of the saved logs. At first, only its index can
+        // therefore reveal the rollback.
         for (const count of [25, 5]) {
           await write(cluster, "first", count);
           await backedUp(cluster);
@@ -55,6 +58,7 @@ describe("machines that were rolled back (B3)", () => {
         expect((await cluster.leader()).backup)
           .to.include({ revision: null })
           .and.not.include({ lagMs: 0 });
+        // Once the new history has passed the backup's end, the entries themselves differ.
         await write(cluster, "second", 60);
         await pause(3_000);
         const { backup } = await cluster.leader();
@@ -65,7 +69,7 @@ describe("machines that were rolled back (B3)", () => {
       }));
 });
 
-describe("a leader whose listing is slow (B3)", () => {
+describe("a deposed leader whose listing of the backup is slow (B3)", () => {
   it("does not take its successor's objects for another history", () =>
     simulate({ settings: { ...SHORT_PERIODS, electionTimeoutMs: 2_000 } }, async (cluster, { name }) => {
       await backedUp(cluster);
@@ -90,8 +94,8 @@ describe("a leader whose listing is slow (B3)", () => {
     }));
 });
 
-describe("a cluster that continues no other one (B3)", () => {
-  it("begins no backup beside a stranger's", () =>
+describe("a cluster that was not restored from another one (B3)", () => {
+  it("reports BACKUP_EXISTS and stores nothing if the location has another cluster's backup", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster, { clusterId }) => {
       const { bucket } = cluster.backup;
       await backedUp(cluster);
@@ -109,7 +113,7 @@ describe("a cluster that continues no other one (B3)", () => {
 });
 
 describe("a location that was emptied (B6)", () => {
-  it("is reported although the backup has begun anew", () =>
+  it("is reported as BACKUP_MISSING, even after a new backup has begun there", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       await backedUp(cluster);
       await until("the leader knows it", async () => (await cluster.leader()).backup?.revision ?? null);
@@ -122,7 +126,7 @@ describe("a location that was emptied (B6)", () => {
 });
 
 describe("log objects (B2)", () => {
-  it("bridge a damaged last one, even if no snapshot can be stored", () =>
+  it("are shipped again to cover a damaged last one, even if no snapshot can be stored", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { bucket } = cluster.backup;
       await backedUp(cluster);
@@ -151,7 +155,7 @@ describe("log objects (B2)", () => {
       );
     }));
 
-  it("of two clones that have both found the backup at their own end are not mixed", () =>
+  it("from two clones of a cluster make a restore fail with BACKUP_DIVERGED", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { objects } = cluster.backup.bucket;
       await write(cluster, "common", 1);
@@ -175,19 +179,19 @@ describe("log objects (B2)", () => {
       expect((await cluster.backup.verify()).problems.map(({ code }) => code)).to.include("BACKUP_DIVERGED");
     }));
 
-  it("are not replayed across missing ones", () =>
+  it("that are missing make a restore fail with BACKUP_GAP", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { bucket } = cluster.backup;
       await writeFor(cluster, await cluster.connect(), 2_000, 300);
       await backedUp(cluster);
       for (const name of cluster.names) cluster.kill(name);
-      // An object with one new entry would be bridged by the next, which repeats that entry.
+      // Two objects are deleted. If a single one had only one new entry, the next object would repeat that entry.
       for (const name of bucket.names("/log/").slice(-4, -2)) bucket.objects.delete(name);
       expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_GAP" });
     }));
 });
 
-describe("a replay (B8)", () => {
+describe("replaying a backup (B8)", () => {
   it("fails if it does not reach the revision that the cluster recorded", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       await write(cluster, "value", 5);

@@ -7,7 +7,10 @@ import { DEFAULT_PERIODS, backedUp } from "../support/simulated-backup.js";
 const MINUTE_MS = 60_000;
 const REQUESTS_MAX = 10;
 
-/** The members first learn that the last write has been shipped, which takes them a minute. */
+/**
+ * Checks the number of requests to the backup's location in each minute. It first waits for the members to learn that
+ * the last write has been shipped, which takes them a minute.
+ */
 async function expectFewRequests(cluster: SimulatedCluster, minutes: number): Promise<void> {
   const { requests } = cluster.backup.bucket;
   await backedUp(cluster);

@@ -28,7 +28,7 @@ const IS_FULL = process.env["RAFTKV_BACKUP_FULL"] === "1";
 const [DAY, MONTH] = IS_FULL ? [17_000, 500_000] : [1_100, 2_500];
 const LONG = { limitMs: 300_000, everyMs: 200 };
 const RAFTKV = fileURLToPath(new URL("../../../cli/bin/raftkv.cjs", import.meta.url));
-/** A node that loads this script notes the processor time of its longer turns, in steps of the kernel's tick. */
+/** A preload script that logs the CPU time of every event-loop turn over 5 ms, to the precision of a kernel tick. */
 const WATCH_TURNS = `const fs = require("node:fs");
 const usedMs = () => Number.parseInt(fs.readFileSync("/proc/thread-self/schedstat", "utf8")) / 1e6;
 let last = usedMs();
@@ -38,7 +38,10 @@ if (require("node:worker_threads").isMainThread) setInterval(() => {
   if (ms > 5) fs.appendFileSync(__filename + ".log", Math.round(ms) + " ");
 }, 1).unref();`;
 
-/** Returns a stopped node whose backup, in a directory, has this many puts. Its next start takes `env` as it is then. */
+/**
+ * Returns a stopped node whose backup, in a directory, has this many puts. Changes to `env` apply at its next start.
+ * `inBucket` reads the backup's files into objects for the mock S3 server.
+ */
 async function backupOf(puts: number) {
   const [top, key] = [temporaryDirectory(), randomBytes(32)];
   closeWithTest({ close: () => rmSync(top, { recursive: true, force: true }) });
@@ -85,6 +88,7 @@ describe("a backup of many objects", function () {
   it(`is restored and verified from ${DAY} objects while one request in twenty fails or is cut (B17)`, async () => {
     const { env, folder, hash, inBucket, key, top } = await backupOf(DAY);
     const objects = inBucket("snapshots", "parts");
+    // Split the log into one object per entry. Like a real object, each begins with the preceding entry.
     for (const log of await folder.list("log")) {
       const frames = readFrames(await folder.read(log.name));
       for (const [at, { index }] of frames.entries()) {
@@ -109,7 +113,7 @@ describe("a backup of many objects", function () {
     ];
     const serve = bucket(objects);
     let count = 0;
-    // The fourth request is for the second page of the log's listing.
+    // Every twentieth request gets the next fault, starting with the fourth, which lists the log's second page.
     const s3 = await startMock((...request) =>
       (faults[(((count += 1) - 4) / 20) % faults.length] ?? serve)(...request),
     );
@@ -127,7 +131,8 @@ describe("a backup of many objects", function () {
   for (const place of ["a directory", "a bucket"])
     it(`is audited and pruned in short turns, with ${MONTH} objects in ${place} (B16)`, async () => {
       const { cluster, env, folder, inBucket, pathOf, top } = await backupOf(MONTH);
-      // The damage causes a second snapshot. Nothing reads the log before that, so files of the right size stand in.
+      // Damage to the last log object causes a second snapshot. Nothing reads the log objects before that snapshot, so
+      // the test can replace them with many dummies of the right size.
       truncateSync(pathOf((await folder.list("log")).at(-1)?.name ?? ""));
       await cluster.start();
       const second = await until(

@@ -27,7 +27,7 @@ async function lagSeconds(cluster: SimulatedCluster): Promise<number> {
   return Math.max(...(await Promise.all(lags)));
 }
 
-describe("a cluster whose backup's location is out", () => {
+describe("a cluster whose backup location is unavailable", () => {
   for (const kind of byTier<("hangs" | "fails")[]>(["hangs"], ["hangs", "fails"]))
     it(`alerts, serves and leaves no gap if it ${kind} for ten minutes, with two elections (B4, B5, B6)`, () =>
       simulate({ settings: { ...DEFAULT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
@@ -85,7 +85,7 @@ describe("a cluster whose backup's location is out", () => {
     }));
 
   for (const limit of ["--log-keep-snapshot-bytes", "the disk's spare room"])
-    it(`gives up its log beyond ${limit}, and goes on after a gap (B4)`, () => {
+    it(`compacts unshipped entries beyond ${limit}, and resumes the backup after a gap (B4)`, () => {
       const isDisk = !limit.startsWith("--");
       const settings = isDisk
         ? { spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 }
@@ -112,7 +112,7 @@ describe("a cluster whose backup's location is out", () => {
       });
     });
 
-  it("replaces a wiped member, whose hanging request counts when it leads (B5, B10)", () =>
+  it("replaces a wiped member while its listing hangs, and resumes the backup under it (B5, B10)", () =>
     simulate({ settings: { ...SHORT_PERIODS, auto: true, replaceAfterMs: 1_000 } }, async (cluster) => {
       const { bucket } = cluster.backup;
       const client = await cluster.connect();
@@ -139,7 +139,7 @@ describe("a cluster whose backup's location is out", () => {
       await expectSound(cluster);
     }));
 
-  it("has its last writes shipped by a leader that stops", () =>
+  it("ships its last writes when the leader stops cleanly", () =>
     simulate({ settings: DEFAULT_PERIODS }, async (cluster, { name }) => {
       const client = await cluster.connect();
       await backedUp(cluster);

@@ -1,3 +1,8 @@
+// The cluster keeps a replicated record of its backup: the location, the encryption key, the retention, and the period
+// that it promises to restore. Members report each deviation as a "finding", until it is repaired or an operator
+// accepts it. `finds` waits until a member has exactly the given findings.
+//
+// The key file /other.key has a new key, and /both.key has that key followed by the usual one.
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -15,10 +20,10 @@ import {
 } from "../support/simulated-backup.js";
 
 const ALONE = { nodes: 1, settings: SHORT_PERIODS };
-const BRIEF = { nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } };
+const SHORT_RETENTION = { nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } };
 
-/** Returns the first revision of a backup that has some log objects. */
-async function begin(cluster: SimulatedCluster, ms = 1_000): Promise<number> {
+/** Writes the key "first" and then other keys for `ms`, and waits for the backup. Returns the revision of "first". */
+async function fillBackup(cluster: SimulatedCluster, ms = 1_000): Promise<number> {
   await finds(cluster, "n1");
   const client = await cluster.connect();
   const { revision } = await client.put("first", "value");
@@ -28,7 +33,7 @@ async function begin(cluster: SimulatedCluster, ms = 1_000): Promise<number> {
   return revision;
 }
 
-function flip({ backup }: SimulatedCluster, name = ""): void {
+function flipBit({ backup }: SimulatedCluster, name = ""): void {
   const object = backup.bucket.objects.get(name) as Buffer;
   object.writeUInt8(object.readUInt8(50) ^ 1, 50);
 }
@@ -40,6 +45,7 @@ async function writeSnapshots(cluster: SimulatedCluster, count: number): Promise
   await client.close();
 }
 
+/** Wipes all members, and restarts them with --auto-restore. */
 async function loseDisks(cluster: SimulatedCluster): Promise<void> {
   const initialCluster = cluster.names.map((name) => `${name}=${cluster.peer(name)}`).join();
   for (const name of cluster.names) cluster.kill(name);
@@ -57,9 +63,9 @@ async function loseDisks(cluster: SimulatedCluster): Promise<void> {
 }
 
 describe("the cluster's record of its backup (B12)", () => {
-  it("reports a restart without the settings, until the backup is ended on purpose", () =>
+  it("reports a restart without the backup settings, until an operator accepts the backup's end", () =>
     simulate(ALONE, async (cluster) => {
-      await begin(cluster);
+      await fillBackup(cluster);
       await restart(cluster, ["n1"], NO_BACKUP);
       await finds(cluster, "n1", "stopped");
       expect(await cluster.metric("n1", "raftkv_backup_findings")).to.equal(1);
@@ -68,9 +74,9 @@ describe("the cluster's record of its backup (B12)", () => {
       expect((await cluster.settled()).backupPromise).to.equal(null);
     }));
 
-  it("reports another location and key until they are accepted, and then an old key that is dropped too early", () =>
+  it("reports a changed location and key until accepted, and an old key that is dropped too early", () =>
     simulate(ALONE, async (cluster) => {
-      await begin(cluster);
+      await fillBackup(cluster);
       await restart(cluster, ["n1"], { backupTo: "/moved", backupKeyFile: "/both.key" });
       await finds(cluster, "n1", "location", "key", "strayKey");
       await accept(cluster);
@@ -79,7 +85,7 @@ describe("the cluster's record of its backup (B12)", () => {
       await finds(cluster, "n1", "key");
     }));
 
-  it("keeps its verification if there is nothing to accept, and otherwise soon gets another", () =>
+  it("keeps its verification after a needless acceptance, and is soon verified after a real one", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupVerifyMs: "1d" } }, async (cluster) => {
       const verified = async () => (await cluster.leader()).backupPromise?.verifiedMs ?? null;
       const first = await until("it is verified", verified, SLOWLY);
@@ -92,9 +98,9 @@ describe("the cluster's record of its backup (B12)", () => {
       expect(await verified()).to.be.above(first);
     }));
 
-  it("remembers a key that one leader has used, and goes on without it", () =>
+  it("reports a key that a leader used only briefly, and becomes restorable without that key", () =>
     simulate(ALONE, async (cluster) => {
-      await begin(cluster);
+      await fillBackup(cluster);
       await restart(cluster, ["n1"], { backupKeyFile: "/both.key" });
       await (await cluster.connect()).put("later", "value");
       await backedUp(cluster);
@@ -106,7 +112,7 @@ describe("the cluster's record of its backup (B12)", () => {
   it("reports a location that is empty after a restart, until the objects are back", () =>
     simulate(ALONE, async (cluster) => {
       const { objects } = cluster.backup.bucket;
-      const first = await begin(cluster);
+      const first = await fillBackup(cluster);
       await cluster.stop("n1");
       const unmounted = new Map(objects);
       objects.clear();
@@ -122,8 +128,8 @@ describe("the cluster's record of its backup (B12)", () => {
     }));
 
   for (const isHeld of [true, false])
-    it(`inherits the moments of an earlier key only with that key, which is ${isHeld ? "held" : "gone"}`, () =>
-      simulate({ ...BRIEF, partsOf: { n1: { logFormat: 8 } } }, async (cluster) => {
+    it(`includes an older backup's period only with its key, which is ${isHeld ? "held" : "gone"}`, () =>
+      simulate({ ...SHORT_RETENTION, partsOf: { n1: { logFormat: 8 } } }, async (cluster) => {
         await writeSnapshots(cluster, 1);
         expect((await cluster.post("n1", "/v1/admin/accept-backup")).status).not.to.equal(200);
         await restart(cluster, ["n1"], { backupKeyFile: "/both.key" });
@@ -155,15 +161,15 @@ describe("the cluster's record of its backup (B12)", () => {
     }));
 });
 
-describe("the checks of a backup (B13)", () => {
+describe("audits and verifications of a backup (B13)", () => {
   for (const [kind, at] of [
     ["parts", 0],
     ["log", 4],
   ] as const)
-    it(`notice a cut object in ${kind}/ by its size, and cause a new snapshot`, () =>
+    it(`notice a truncated object in ${kind}/ by its size, and cause a new snapshot`, () =>
       simulate({ nodes: 1, settings: { ...SHORT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
         const { bucket } = cluster.backup;
-        await begin(cluster, 5_000);
+        await fillBackup(cluster, 5_000);
         bucket.objects.set(bucket.names(`/${kind}/`)[at] ?? "", Buffer.alloc(3));
         await finds(cluster, "n1", "loss");
         await until("the last moment restores", () => restoredValue(cluster, null, "first"), SLOWLY);
@@ -176,8 +182,8 @@ describe("the checks of a backup (B13)", () => {
     it(`have a follower find a flipped bit in ${kind}/, and verify the new snapshot`, () =>
       simulate({ settings: VERIFYING }, async (cluster, { name }) => {
         const { bucket } = cluster.backup;
-        await begin(cluster);
-        flip(cluster, bucket.names(`/${kind}/`)[at]);
+        await fillBackup(cluster);
+        flipBit(cluster, bucket.names(`/${kind}/`)[at]);
         const { timeMs } = await until(
           "there is a new snapshot",
           async () => (await cluster.backup.latest()).snapshots[1] ?? null,
@@ -196,11 +202,11 @@ describe("the checks of a backup (B13)", () => {
         expect(reads.map(({ machine }) => machine.name)).not.to.include(name);
       }));
 
-  it("read the log before the newest snapshot, and remember its damage while the location looks empty", () =>
-    simulate(BRIEF, async (cluster) => {
+  it("find damage before the newest snapshot, and remember it while the location looks empty", () =>
+    simulate(SHORT_RETENTION, async (cluster) => {
       const { bucket } = cluster.backup;
       await writeSnapshots(cluster, 2);
-      for (const name of bucket.names("/log/").slice(4, 7)) flip(cluster, name);
+      for (const name of bucket.names("/log/").slice(4, 7)) flipBit(cluster, name);
       await restart(cluster, ["n1"], { ...VERIFYING, backupKeepMs: "1d" });
       await finds(cluster, "n1", "loss");
       const end = bucket.impair({ kind: "fails", hits: ({ kind }) => kind === "put" });
@@ -213,23 +219,23 @@ describe("the checks of a backup (B13)", () => {
       await finds(cluster, "n1", "loss");
     }));
 
-  it("remember more damage than the record can name, until it is mended", () =>
+  it("keep reporting more damaged objects than the record can list, until they are repaired", () =>
     simulate(ALONE, async (cluster) => {
-      await begin(cluster, 10_000);
+      await fillBackup(cluster, 10_000);
       const names = cluster.backup.bucket.names("/log/").slice(4, 44);
       expect(names).to.have.length(40);
-      for (const name of names) flip(cluster, name);
+      for (const name of names) flipBit(cluster, name);
       await restart(cluster, ["n1"], VERIFYING);
       await pause(20_000);
       await finds(cluster, "n1", "loss");
-      for (const name of names) flip(cluster, name);
+      for (const name of names) flipBit(cluster, name);
       await finds(cluster, "n1");
     }));
 
-  it("cause ever fewer snapshots in a location that cuts each", () =>
+  it("back off from new snapshots if the location truncates every one", () =>
     simulate(ALONE, async (cluster) => {
       const { backup } = cluster;
-      await begin(cluster);
+      await fillBackup(cluster);
       backup.onStored = () => {
         for (const name of backup.bucket.names("/parts/")) backup.bucket.objects.set(name, Buffer.alloc(3));
       };
@@ -237,8 +243,8 @@ describe("the checks of a backup (B13)", () => {
       expect(backup.bucket.names("/snapshots/").length).to.be.within(3, 8);
     }));
 
-  it("let pruning pass a damaged snapshot whose loss was accepted", () =>
-    simulate(BRIEF, async (cluster) => {
+  it("let pruning delete a damaged snapshot whose loss was accepted", () =>
+    simulate(SHORT_RETENTION, async (cluster) => {
       const { bucket } = cluster.backup;
       await writeSnapshots(cluster, 2);
       const parts = bucket.names("/parts/");
@@ -252,7 +258,7 @@ describe("the checks of a backup (B13)", () => {
 
   it("keep reporting a verification that fails, and then that it is overdue", () =>
     simulate({ nodes: 1, settings: VERIFYING }, async (cluster) => {
-      await begin(cluster);
+      await fillBackup(cluster);
       const end = cluster.backup.bucket.impair({
         kind: "fails",
         code: "BACKUP_DENIED",
@@ -273,7 +279,7 @@ describe("the checks of a backup (B13)", () => {
 describe("the retention (B14)", () => {
   it("is the longest of any member, and falls once all ask for less", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
-      const first = await begin(cluster);
+      const first = await fillBackup(cluster);
       await restart(cluster, ["n1", "n2"], { backupKeepMs: 1_000 });
       await lead(cluster, "n1");
       // The retention of a member that is down counts too.
@@ -288,9 +294,9 @@ describe("the retention (B14)", () => {
       expect((await cluster.backup.latest()).snapshots[0]?.revision).to.be.above(first);
     }));
 
-  it("falls to the default if that is given, and not if the setting is forgotten at a restart or restore", () =>
+  it("falls to the default only if that is set explicitly, not if the setting is omitted", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: "30d" } }, async (cluster) => {
-      await begin(cluster);
+      await fillBackup(cluster);
       await restart(cluster, ["n1"], { backupKeepMs: undefined });
       await pause(2_000);
       await finds(cluster, "n1", "retention");
@@ -303,7 +309,7 @@ describe("the retention (B14)", () => {
   it("costs no listing of old objects while there is nothing to prune (B16)", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 1_000 } }, async (cluster) => {
       const { bucket } = cluster.backup;
-      await begin(cluster, 4_000);
+      await fillBackup(cluster, 4_000);
       // Without further snapshots, nothing more becomes old.
       bucket.impair({
         kind: "fails",
@@ -318,20 +324,20 @@ describe("the retention (B14)", () => {
     }));
 });
 
-describe("a restore (B15)", () => {
-  it("beside its living source makes both clusters say so", () =>
+describe("a restored cluster (B15)", () => {
+  it("and its source both report a shared location if the source is still running", () =>
     simulate(ALONE, async (cluster) => {
-      await begin(cluster);
+      await fillBackup(cluster);
       await startCopy(cluster, "copy");
       await finds(cluster, "n1", "shared");
       await (await cluster.connect({ endpoints: [cluster.endpoint("n1")] })).put("still", "here");
       await finds(cluster, "copy", "shared");
     }));
 
-  it("seldom lists the cluster before it, once that has stayed quiet (B16)", () =>
+  it("rarely lists its predecessor's folder once that has stopped changing (B16)", () =>
     simulate(ALONE, async (cluster, { clusterId }) => {
       const { requests } = cluster.backup.bucket;
-      await begin(cluster);
+      await fillBackup(cluster);
       await loseDisks(cluster);
       await pause(90_000);
       requests.length = 0;
@@ -340,10 +346,10 @@ describe("a restore (B15)", () => {
     }));
 
   for (const isAlone of [false, true])
-    it(`does not take a copy for the node's own cluster, although it ${isAlone ? "alone is left" : "wrote last"}`, () =>
+    it(`is never made from a copy of the cluster, even if that ${isAlone ? "alone is left" : "wrote last"}`, () =>
       simulate(ALONE, async (cluster, { clusterId }) => {
         const { bucket } = cluster.backup;
-        await begin(cluster);
+        await fillBackup(cluster);
         cluster.kill("n1");
         const endCopy = await startCopy(cluster, "copy");
         await pause(3_000);
@@ -354,14 +360,14 @@ describe("a restore (B15)", () => {
         expect((await cluster.status("n1")).clusterId).to.equal(null);
       }));
 
-  it("leaves a standby without a vote, and outlasts failing reads (B17)", () =>
+  it("keeps a standby as a learner, and is restored although every fifth read fails (B17)", () =>
     simulate(ALONE, async (cluster) => {
       cluster.plan("n2", { join: true, initialCluster: `n1=${cluster.peer("n1")}` });
       const client = await cluster.connect({ endpoints: [cluster.endpoint("n1")] });
       await client.members.add("n2", { peer: cluster.peer("n2"), learner: true });
       await client.close();
       await cluster.start();
-      await begin(cluster, 3_000);
+      await fillBackup(cluster, 3_000);
       let reads = 0;
       cluster.backup.bucket.impair({
         kind: "fails",

@@ -27,7 +27,7 @@ async function untilSecondSnapshot(
   }
 }
 
-describe("pruning (B7)", () => {
+describe("pruning a backup (B7)", () => {
   it("keeps the retention period restorable, and leaves another cluster's folder alone", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
@@ -55,7 +55,7 @@ describe("pruning (B7)", () => {
         machine.wallErrorMs = (at + 1) * 30 * DAY_MS;
       await client.members.transferLeadership({ to: next });
       await writeFor(cluster, client, KEEP_MS / 3);
-      // The leader has taken the last snapshot for an old one, so the rule of two snapshots no longer protects the first.
+      // Pruning always keeps two snapshots. The wrong clock has caused a third, so only its age now protects the first.
       expect(bucket.names("/snapshots/")).to.have.length.above(2).and.include(first);
       for (const name of cluster.others(next)) cluster.machine(name).wallErrorMs = 0;
       await writeFor(cluster, client, KEEP_MS / 3);

@@ -19,7 +19,7 @@ describe("the checksum of node.json (R25)", () => {
   });
   after(() => nodes.close());
 
-  it("lets no flipped bit change what is read, or make the file look as if it had no checksum", () => {
+  it("detects every flipped bit that would change the parsed result", () => {
     const sound = parseCheckedJson(text);
     const bytes = Buffer.from(text);
     let refused = 0;
@@ -37,7 +37,7 @@ describe("the checksum of node.json (R25)", () => {
     expect(refused).to.be.above(bytes.length * 7);
   });
 
-  it("is not broken by other line ends", () => {
+  it("still matches with CRLF line endings", () => {
     expect(parseCheckedJson(text.replaceAll("\n", "\r\n")).isChecked).to.equal(true);
   });
 
@@ -50,7 +50,7 @@ describe("the checksum of node.json (R25)", () => {
 
   for (const [what, checksum] of [
     ["that an older version made", undefined],
-    ["that an older version wrote anew, with the field that it does not know", "sha256:0123456789abcdef"],
+    ["that an older version rewrote, keeping the stale checksum", "sha256:0123456789abcdef"],
   ]) {
     it(`is added to a file ${what}`, async () => {
       writeFileSync(path, `${JSON.stringify({ ...(JSON.parse(text) as object), checksum }, null, 2)}\n`);

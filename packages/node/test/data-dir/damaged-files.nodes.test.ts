@@ -10,7 +10,7 @@ import { expect } from "chai";
 import { ask } from "../support/http.js";
 import { RawClient } from "../support/raw-client.js";
 
-const DAMAGED = 76;
+const EXIT_DAMAGED = 76;
 const VALUE = Buffer.alloc(1000, "v");
 
 async function put(endpoint: string, count: number): Promise<void> {
@@ -32,14 +32,14 @@ async function servesOrIsGone(endpoint: string): Promise<void> {
   );
 }
 
-/** Most of what is damaged is met only when it is read. */
+/** Reads a key, because most damage is noticed only by a read. */
 async function read(node: RunningNode): Promise<void> {
   await servesOrIsGone(node.endpoint);
   const client = await RawClient.greeted(node.endpoint);
   await client.ask([getRequest(1, 0, Buffer.from("k1"), false)]);
 }
 
-describe("a data directory that is not what its node left", () => {
+describe("a node with a damaged data directory", () => {
   let nodes: LocalNodes;
 
   /** Starts a node on an unusable data directory, and returns the error that it fails with. */
@@ -59,11 +59,11 @@ describe("a data directory that is not what its node left", () => {
       error = reason;
     }
     expect(error, "it is refused").to.be.an("error");
-    expect(exitCodeOf(error), String(error)).to.equal(DAMAGED);
+    expect(exitCodeOf(error), String(error)).to.equal(EXIT_DAMAGED);
     return error as Error;
   }
 
-  it("is refused when an older copy took its place, which lacks what it acknowledged (R1, R25)", async () => {
+  it("exits if the directory is an older copy that lacks acknowledged entries (R1, R25)", async () => {
     nodes = await startCluster();
     const leader = await nodes.leader();
     const away = leader.name === "n1" ? "n2" : "n1";
@@ -85,10 +85,11 @@ describe("a data directory that is not what its node left", () => {
     expect((await refusal(away)).message).to.match(/older copy.*, and n\d remembers/);
   });
 
-  it("is refused when the last segment of its log is cut short, however long ago that was synced (W4)", async () => {
+  it("exits if the last log segment was truncated within its synced entries (W4)", async () => {
     nodes = await startCluster({ nodes: 1 });
     await put(nodes.endpoint("n1"), 5);
     const { dataDir } = nodes.option("n1");
+    // A copy of a running node's directory is what a kill would leave.
     const killed = join(nodes.dir, "killed");
     cpSync(dataDir, killed, { recursive: true });
     await nodes.stop("n1");
@@ -103,7 +104,7 @@ describe("a data directory that is not what its node left", () => {
       .and.to.contain("the file was truncated");
   });
 
-  it("is refused as damaged, with its place, whatever is wrong with LevelDB's files", async () => {
+  it("exits and names the directory if a LevelDB table or manifest is damaged", async () => {
     nodes = await startCluster({ nodes: 1 });
     await put(nodes.endpoint("n1"), 20);
     await nodes.stop("n1");
@@ -129,7 +130,7 @@ describe("a data directory that is not what its node left", () => {
     }
   });
 
-  it("is refused as damaged also where a write is the first to meet it", async () => {
+  it("exits if a write is the first to meet a damaged table", async () => {
     nodes = await startCluster({ nodes: 1 });
     await put(nodes.endpoint("n1"), 20);
     await nodes.stop("n1");
@@ -146,7 +147,7 @@ describe("a data directory that is not what its node left", () => {
     expect((await refusal("n1", write)).message).to.contain(tables);
   });
 
-  it("keeps its store when only the checkpoint is missing, and the log does not reach back", async () => {
+  it("exits but keeps its store if the checkpoint is missing and the log is compacted", async () => {
     nodes = await startCluster({ nodes: 1, settings: { logKeepEntries: "1", logKeepBytes: "1KiB" } });
     await put(nodes.endpoint("n1"), 20);
     await checkpoint(nodes.endpoint("n1"));
@@ -161,12 +162,12 @@ describe("a data directory that is not what its node left", () => {
     await nodes.start("n1");
   });
 
-  it("is refused when node.json has another server id than its log, or a member without a name", async () => {
+  it("exits if node.json has another server id than the log, or a member without a name", async () => {
     nodes = await startCluster({ nodes: 1 });
     const { serverId } = await nodes.leader();
     await nodes.stop("n1");
     const path = join(nodes.option("n1").dataDir, "node.json");
-    // As an older version wrote it: a checksum would notice both before anything else does.
+    // Remove the checksum, as in an older version's file. It would otherwise catch both changes first.
     const text = readFileSync(path, "utf8").replace(/"checksum": "[^"]*",/u, "");
     writeFileSync(path, text.replaceAll(serverId, `${serverId.slice(1)}0`));
     expect((await refusal("n1")).message).to.contain("node.json");

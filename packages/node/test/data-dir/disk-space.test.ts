@@ -10,12 +10,16 @@ import { SmallDisk } from "../support/small-disk.js";
 
 const MIB = 1024 * 1024;
 
-describe("the room on the disk (W12)", () => {
+describe("DiskSpace (W12)", () => {
   let space: DiskSpace | null = null;
   let fulls = 0;
   let hasNextSegment = false;
   let inflightBytes = 0;
 
+  /**
+   * Starts monitoring a fake disk. With these settings, client writes (`admits`) need 65 MiB free, entries from the
+   * leader (`takesEntries`) 25 MiB, and optional data (`hasSpare`) 129 MiB.
+   */
   async function watch(
     disk: SmallDisk,
     checkIntervalMs = 10,
@@ -41,14 +45,14 @@ describe("the room on the disk (W12)", () => {
     return space;
   }
 
-  const looked = (disk: SmallDisk): Promise<true> => {
+  const nextCheck = (disk: SmallDisk): Promise<true> => {
     const { looks } = disk;
     return until("it was looked at again", () => disk.looks > looks + 1);
   };
 
   afterEach(() => space?.close());
 
-  it("keeps the reserve and a segment; on a small disk half of it; and a follower goes on longer than a leader", () => {
+  it("derives its thresholds from a segment plus the reserve, which is at most half of the disk", () => {
     const options = { reserveBytes: 64 * MIB, segmentBytes: 16 * MIB };
     expect(watermarks(10_000 * MIB, options)).to.deep.equal({
       spare: 144 * MIB,
@@ -66,7 +70,7 @@ describe("the room on the disk (W12)", () => {
     });
   });
 
-  it("is checked at the usual pace again as soon as an idle node writes", async () => {
+  it("returns to the usual check interval as soon as an idle node writes", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     const idle = await watch(disk, 10, 1e9);
     await until("the node has become idle", () => disk.looks === 2);
@@ -75,19 +79,19 @@ describe("the room on the disk (W12)", () => {
     await until("writes are refused", () => !idle.admits);
   });
 
-  it("is known before anything is admitted", async () => {
+  it("knows a full disk from its first check", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     disk.freeBytes = 60 * MIB;
     const full = await watch(disk);
     expect([full.admits, full.takesEntries, fulls]).to.deep.equal([false, true, 1]);
   });
 
-  it("ends writes at the first mark and a leader's entries at the second; both come back a sixteenth above", async () => {
+  it("stops client writes first and entries later, and resumes each 1/16 above its threshold", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     const watched = await watch(disk);
     const at = async (freeMib: number): Promise<[boolean, boolean]> => {
       disk.freeBytes = freeMib * MIB;
-      await looked(disk);
+      await nextCheck(disk);
       return [watched.admits, watched.takesEntries];
     };
     expect(await at(65)).to.deep.equal([true, true]);
@@ -109,17 +113,17 @@ describe("the room on the disk (W12)", () => {
       [1e6, 4_097, null],
     ] as const) {
       [disk.totalBytes, disk.freeBytes] = [total * MIB, free * MIB];
-      await looked(disk);
+      await nextCheck(disk);
       expect([watched.low, watched.hasSpare]).to.deep.equal([low, true]);
     }
   });
 
-  it("counts inodes like bytes, and names them", async () => {
+  it("applies the same levels to free inodes, and reports their shortage", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     const watched = await watch(disk);
     const at = async (ffree: number, files = 100_000): Promise<unknown[]> => {
       disk.inodes = { files, ffree };
-      await looked(disk);
+      await nextCheck(disk);
       return [watched.hasSpare, watched.room, watched.low];
     };
     expect(await at(600)).to.deep.equal([true, ROOM.writes, null]);
@@ -136,19 +140,19 @@ describe("the room on the disk (W12)", () => {
     const watched = await watch(disk);
     hasNextSegment = true;
     disk.freeBytes = 24.5 * MIB;
-    await looked(disk);
+    await nextCheck(disk);
     expect(watched.room).to.equal(ROOM.upkeep);
     hasNextSegment = false;
-    await looked(disk);
+    await nextCheck(disk);
     expect(watched.room).to.equal(ROOM.none);
   });
 
-  it("what may go goes above the first mark, by the reserve or an eighth of the disk", async () => {
+  it("gives up optional data well before it stops writes", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     const watched = await watch(disk);
     const at = async (freeMib: number): Promise<[boolean, boolean]> => {
       disk.freeBytes = freeMib * MIB;
-      await looked(disk);
+      await nextCheck(disk);
       return [watched.hasSpare, watched.admits];
     };
     expect(await at(129)).to.deep.equal([true, true]);
@@ -157,19 +161,19 @@ describe("the room on the disk (W12)", () => {
     expect(await at(138)).to.deep.equal([true, true]);
   });
 
-  it("counts what was taken and is not on the disk yet, three times: log, LevelDB's log, table", async () => {
+  it("counts bytes in flight three times: for the log, LevelDB's log and a table", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     disk.freeBytes = 100 * MIB;
     const watched = await watch(disk);
     inflightBytes = 11 * MIB;
-    await looked(disk);
+    await nextCheck(disk);
     expect(watched.admits).to.equal(true);
     inflightBytes = 12 * MIB;
-    await looked(disk);
+    await nextCheck(disk);
     expect(watched.admits).to.equal(false);
   });
 
-  it("is looked at at once when what was taken since may have used it up", async () => {
+  it("checks at once when the accepted bytes may have reached the threshold for writes", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     disk.freeBytes = 100 * MIB;
     const watched = await watch(disk, 60_000);
@@ -181,7 +185,7 @@ describe("the room on the disk (W12)", () => {
     expect(disk.looks).to.equal(2);
   });
 
-  it("is looked at at once for the second mark too, when a follower has passed the first", async () => {
+  it("checks at once for the lower thresholds too, after writes have stopped", async () => {
     const disk = new SmallDisk(1_000 * MIB);
     disk.freeBytes = 60 * MIB;
     const watched = await watch(disk, 60_000);
@@ -195,7 +199,7 @@ describe("the room on the disk (W12)", () => {
     expect(disk.looks).to.equal(2);
   });
 
-  it("an append is let pass by when it holds a command or nothing, not when it holds a leader's own entries", () => {
+  it("needsRoom is false only for no-ops and configurations, and entriesWithin cuts a burst short", () => {
     const entry = (kind: "noop" | "command" | "configuration", index: number): Buffer =>
       encodeFrame({ group: groupId(1), term: term(1), index: logIndex(index), kind }, Buffer.from("{}"))
         .bytes;
@@ -208,7 +212,7 @@ describe("the room on the disk (W12)", () => {
     expect(needsRoom(Buffer.alloc(0))).to.equal(true);
   });
 
-  it("a leader without room hands over at once, then after pauses that grow, until there is room", () => {
+  it("HandOver tries a transfer at once on a full disk, and then after doubling pauses", () => {
     const tries: number[] = [];
     let nowMs = 0;
     const group = { leads: true, handOver: () => void tries.push(nowMs) };

@@ -1,3 +1,5 @@
+// The exit codes are 2 for wrong usage, 69 for a resource that is not available yet, 75 for a directory in use, and 76
+// for a damaged directory.
 import { cpSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -8,10 +10,10 @@ import { exitCodeOf, freePorts, startNode } from "@raftkv/node";
 import { getRequest, putRequest } from "@raftkv/protocol";
 import { RawClient } from "../support/raw-client.js";
 
-describe("who a node is (R25)", () => {
+describe("a node's identity and data directory (R25)", () => {
   let nodes: LocalNodes;
 
-  it("creates a directory only when told to", async () => {
+  it("a node creates no directory without --init or --join", async () => {
     nodes = await planCluster({ nodes: 1 });
     const options = { ...nodes.option("n1"), start: "resume" as const };
     const error = await failure(startNode(options));
@@ -21,7 +23,7 @@ describe("who a node is (R25)", () => {
     expect(existsSync(options.dataDir), "nothing was written").to.equal(false);
   });
 
-  it("resumes what is there, whatever flag is given, and refuses another name", async () => {
+  it("a node resumes its existing identity despite --init, and refuses another name", async () => {
     nodes = await startCluster({ nodes: 1 });
     const { serverId, clusterId } = await nodes.leader();
     await nodes.stop("n1");
@@ -32,7 +34,7 @@ describe("who a node is (R25)", () => {
     expect(await nodes.leader()).to.deep.include({ serverId, clusterId });
   });
 
-  it("an address that was mistyped can be put right until the cluster has formed", async () => {
+  it("a mistyped address can be corrected until the cluster has formed", async () => {
     nodes = await planCluster({ nodes: 2 });
     const options = nodes.option("n1");
     const [port = 0] = await freePorts(1);
@@ -44,7 +46,7 @@ describe("who a node is (R25)", () => {
     await nodes.start();
   });
 
-  it("nodes that were told different members form no cluster, and one once the lists are the same", async () => {
+  it("nodes with different member lists form a cluster only once the lists agree", async () => {
     nodes = await planCluster();
     const options = nodes.option("n1");
     const initialCluster = options.initialCluster.filter(({ name }) => name !== "n3");
@@ -73,12 +75,12 @@ describe("who a node is (R25)", () => {
     ).to.equal(76);
   });
 
-  it("a directory whose log is gone is damaged: its promises went with it", async () => {
+  it("a directory without its log is damaged, since the node has lost its votes and entries", async () => {
     nodes = await startCluster({ nodes: 1 });
     await nodes.stop("n1");
     const { dataDir } = nodes.option("n1");
     rmSync(join(dataDir, "wal"), { recursive: true });
-    // The store alone does not tell either: it may never have made a checkpoint.
+    // Remove the store too. It may never have had a checkpoint, so the check must not depend on it.
     rmSync(join(dataDir, "groups"), { recursive: true });
     for (const attempt of ["first", "second"]) {
       const node = await nodes.launch("n1");
@@ -116,7 +118,7 @@ describe("who a node is (R25)", () => {
     expect((await nodes.leader()).leaderClient).to.equal(`127.0.0.1:${port}`);
   });
 
-  it("a node that has nothing to show yet refuses a serializable get: that is not 'no such key'", async () => {
+  it("a node without a cluster answers a serializable get with UNAVAILABLE, not with a missing key", async () => {
     nodes = await planCluster();
     await nodes.launch("n1");
     const client = await RawClient.greeted(nodes.endpoint("n1"));
@@ -125,7 +127,7 @@ describe("who a node is (R25)", () => {
     client.close();
   });
 
-  it("a damaged node.json, or one of a newer format, is named", async () => {
+  it("the error names node.json if it is malformed, and its format if that is newer", async () => {
     nodes = await planCluster({ nodes: 1 });
     const { dataDir } = nodes.option("n1");
     mkdirSync(dataDir, { recursive: true });
@@ -135,14 +137,14 @@ describe("who a node is (R25)", () => {
     expect((await failure(startNode(nodes.option("n1")))).message).to.contain("format 2");
   });
 
-  it("a second process on the directory is refused, naming the holder", async () => {
+  it("a second node on the same directory fails with the first one's process id", async () => {
     nodes = await startCluster({ nodes: 1 });
     const error = await failure(startNode(nodes.option("n1")));
     expect(exitCodeOf(error)).to.equal(75);
     expect(error.message).to.contain(String(process.pid));
   });
 
-  it("a port in use is named", async () => {
+  it("a node whose port is in use fails with that address", async () => {
     nodes = await planCluster({ nodes: 2 });
     await nodes.launch("n1");
     const taken = { ...nodes.option("n2"), listenClient: nodes.option("n1").listenClient };
@@ -168,7 +170,7 @@ describe("who a node is (R25)", () => {
     expect(ids[0]).to.match(/^[0-9a-f]{32}$/);
   });
 
-  it("a member whose directory was wiped is refused by all: it cannot come back under its old name", async () => {
+  it("a wiped member gets a new server id, which the others do not accept under its old name", async () => {
     nodes = await startCluster();
     const before = await nodes.leader();
     const victim = before.name === "n1" ? "n2" : "n1";

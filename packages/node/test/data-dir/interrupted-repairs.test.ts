@@ -14,22 +14,25 @@ import type { OpenReplicaOptions } from "../../dist/group/healing/open-replica.j
 import { RunMark } from "../../dist/group/healing/run-mark.js";
 import type { Logger } from "../../dist/log-lines/logger.js";
 
-describe("a crash between two steps of a repair", () => {
+describe("a start after a crash in the middle of a repair", () => {
   let dir: string;
   beforeEach(() => (dir = temporaryDirectory()));
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
+  /** Creates the parent folders of a path in the data directory, and returns its full path. */
   const place = (path: string): string => {
     mkdirSync(dirname(join(dir, path)), { recursive: true });
     return join(dir, path);
   };
 
+  // A node with a damaged log moves its files (OLD) into a folder, by one rename for each of MOVES, and then takes a
+  // new server id. It must not touch STAYING.
   const OLD = ["wal/1.wal", "wal/2.wal", "groups/1/checkpoint"];
   const STAYING = ["wal/lost+found", "wal/damaged-earlier", "wal/before-restore-1"];
   const MOVES = ["wal/1.wal", "wal/2.wal", "groups/1"];
 
   for (const steps of [0, 1, 2, 3, 4]) {
-    it(`leaves one new server and all old files, after ${steps} steps of moving a damaged log aside (R32)`, async () => {
+    it(`finishes moving a damaged log aside after ${steps} steps, and loses no file (R32)`, async () => {
       const options = parseNodeOptions(
         {
           name: "n1",
@@ -67,7 +70,7 @@ describe("a crash between two steps of a repair", () => {
     });
   }
 
-  describe("of a store (S12)", () => {
+  describe("of a damaged store (S12)", () => {
     const DAMAGE = new StoreCorruptError("7.ldb", "a checksum", "another");
     const logger = { info() {}, warn() {} } as unknown as Logger;
     const open = (more: Partial<OpenReplicaOptions> = {}) =>
@@ -87,6 +90,8 @@ describe("a crash between two steps of a repair", () => {
       return (await peekCheckpoint(dir))?.generation ?? NaN;
     };
 
+    // The note, damaged.json, names the generation of the store that is damaged. Each case has a title, a function that
+    // sets up the files as the crash left them, and the expected state after the next start.
     const CASES: [string, (generation: number) => unknown, { isServing: boolean; isNoted: boolean }][] = [
       [
         "the damage was noted",
@@ -119,7 +124,7 @@ describe("a crash between two steps of a repair", () => {
       });
     }
 
-    it("ignores the note where nobody can heal the store, and fails where there is no log", async () => {
+    it("ignores the note if no member could heal the store, and fails if there is no log", async () => {
       saveDamageNote(dir, await create(), DAMAGE);
       expect(await failure(open({ logBase: null }))).to.be.instanceOf(StoreCorruptError);
       const { store } = await open({ mayHeal: false });

@@ -1,3 +1,6 @@
+// If a node's disk is not mounted, its data directory looks empty, and the node could start anew. `markMounts`
+// therefore leaves a marker file beside each mount point, and a later start refuses a marked path that is not mounted
+// (R25).
 import { spawnSync } from "node:child_process";
 import {
   chmodSync,
@@ -36,7 +39,7 @@ function escaped(path: string): string {
   return path.replaceAll(" ", "\\040");
 }
 
-/** The root file system has the id 1, the others follow. */
+/** Fakes /proc/self/mountinfo and /etc/fstab. The root file system has mount id 1, and `mounts` get 2, 3 and so on. */
 function tables(mounts: readonly Mount[], fstab = ""): MountTables {
   const lines = [{ point: "/", device: "8:1", parent: 0 }, ...mounts].map(
     ({ device = "8:17", parent = 1, point, root = "/", type = "ext4" }: Mount, at) =>
@@ -45,7 +48,7 @@ function tables(mounts: readonly Mount[], fstab = ""): MountTables {
   return { mountinfo: lines.join(""), fstab };
 }
 
-const NOTHING = tables([]);
+const NO_MOUNTS = tables([]);
 
 describe("a data directory whose disk is not mounted (R25)", () => {
   let folder = "";
@@ -64,39 +67,39 @@ describe("a data directory whose disk is not mounted (R25)", () => {
   }
 
   for (const below of ["", "n1", "raftkv/a/n1"]) {
-    it(`is refused at DISK/${below}, and taken, empty, while the disk is there`, () => {
+    it(`is refused at DISK/${below} once marked, until the disk is mounted or the marker is removed`, () => {
       const mounted = tables([{ point: disk }]);
-      demandMounted(join(disk, below), NOTHING);
+      demandMounted(join(disk, below), NO_MOUNTS);
       expect(markMounts(join(disk, below), mounted)).to.deep.equal([]);
       demandMounted(join(disk, below), mounted);
-      expectRefused(join(disk, below), NOTHING);
+      expectRefused(join(disk, below), NO_MOUNTS);
       rmSync(markerOf(disk));
-      demandMounted(join(disk, below), NOTHING);
+      demandMounted(join(disk, below), NO_MOUNTS);
     });
   }
 
-  it("is refused behind a symbolic link that leads nowhere for now", () => {
+  it("is refused behind a dangling symbolic link", () => {
     symlinkSync(join("a disk", "n1"), join(folder, "link"));
     markMounts(join(folder, "link"), tables([{ point: disk }]));
-    expectRefused(join(folder, "link"), NOTHING);
+    expectRefused(join(folder, "link"), NO_MOUNTS);
   });
 
-  it("is refused where a disk on a disk is missing, and where both are", () => {
+  it("is refused if the inner one of two nested mounts is missing, or both are", () => {
     const inner = join(disk, "inner");
     markMounts(inner, tables([{ point: disk }, { point: inner, device: "8:33", parent: 2 }]));
     expectRefused(inner, tables([{ point: disk }]), `remove ${markerOf(inner)}`);
     rmSync(markerOf(inner));
-    expectRefused(inner, NOTHING);
+    expectRefused(inner, NO_MOUNTS);
   });
 
   it("is refused where only the disk of its log is missing", () => {
     const log = join(disk, "wal");
     writeFileSync(join(disk, "node.json"), "{}");
     markMounts(disk, tables([{ point: log }]));
-    expectRefused(disk, NOTHING, `remove ${markerOf(log)}`);
+    expectRefused(disk, NO_MOUNTS, `remove ${markerOf(log)}`);
   });
 
-  it("is refused in a sandbox that binds it onto itself, and taken where that covers the disk", () => {
+  it("is refused even if a sandbox bind-mounts the empty mount point onto itself", () => {
     const onItself = { point: disk, device: "8:1", root: disk };
     markMounts(disk, tables([onItself]));
     expect(existsSync(markerOf(disk))).to.equal(false);
@@ -115,15 +118,15 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     demandMounted(`${disk}2`, tables([], fstab));
   });
 
-  it("opens when it holds data all the same, with a warning", () => {
+  it("is accepted with a warning if it contains a node's data", () => {
     markMounts(disk, tables([{ point: disk }]));
     writeFileSync(join(disk, "node.json"), "{}");
-    demandMounted(disk, NOTHING);
-    expect(warningsAboutMounts(disk, NOTHING).join()).to.contain("may be an old copy");
+    demandMounted(disk, NO_MOUNTS);
+    expect(warningsAboutMounts(disk, NO_MOUNTS).join()).to.contain("may be an old copy");
     expect(warningsAboutMounts(disk, tables([{ point: disk }]))).to.deep.equal([]);
   });
 
-  it("is told of where no marker can be made, unless fstab will tell", () => {
+  it("causes a warning if the marker cannot be created, unless fstab lists the disk", () => {
     chmodSync(folder, 0o555);
     try {
       const [remark] = asNobody(() => markMounts(disk, tables([{ point: disk }])));
@@ -135,12 +138,12 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     }
   });
 
-  it("leaves no marker beside a file system in memory that it only lies on", () => {
+  it("gets no marker if it merely lies below a tmpfs mount", () => {
     markMounts(join(disk, "n1"), tables([{ point: disk, type: "tmpfs" }]));
     expect(readdirSync(folder)).to.deep.equal(["a disk"]);
   });
 
-  it("leaves no marker outside the .raftkv of a cluster on one machine", () => {
+  it("gets no marker if it belongs to a local cluster in a .raftkv folder", () => {
     const mounted = tables([{ point: disk }]);
     for (const checkout of ["", "raftkv", "me/src/raftkv"]) {
       const cluster = join(disk, checkout, ".raftkv");
@@ -153,14 +156,14 @@ describe("a data directory whose disk is not mounted (R25)", () => {
     expect(existsSync(markerOf(disk))).to.equal(true);
   });
 
-  it("keeps a node with --init from starting, from its first start on a bind mount on", async function () {
+  it("stops a node with --init that has once run on a real bind mount", async function () {
     const run = (command: string, ...args: string[]) => spawnSync(command, args, { timeout: 20_000 }).status;
     const source = join(folder, "source");
     mkdirSync(source);
     const nodes = await planCluster({ nodes: 1 });
     const options = { ...nodes.option("n1"), dataDir: join(disk, "n1") };
     try {
-      // Its directory is older than any marker.
+      // Create the node's directory first, without any mount or marker.
       await (await startNode({ ...options, dataDir: join(source, "n1") })).close();
       if (run("mount", "--bind", source, disk) !== 0) {
         console.warn("      skipped: this user may not mount");

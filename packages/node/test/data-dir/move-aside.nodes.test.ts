@@ -14,7 +14,7 @@ describe("a damaged log with --auto, on real files and with TLS between the memb
   });
   after(() => nodes.close());
 
-  it("is kept byte for byte, other files stay, and the member gets its vote back", async () => {
+  it("is moved aside unchanged, without the operator's files, and the member rejoins as a voter", async () => {
     const client = await connect({ endpoints: nodes.endpoints });
     await client.put("k", "v");
     await client.close();

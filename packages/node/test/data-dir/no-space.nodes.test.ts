@@ -20,10 +20,10 @@ import { SmallDisk } from "../support/small-disk.js";
 const MIB = 1024 * 1024;
 const put = (id: number, key: string) => putRequest(id, 0, Buffer.from(key), Buffer.from("v"));
 
-describe("a node alone whose disk is full (W12)", () => {
+describe("a single node whose disk is full (W12)", () => {
   let nodes: LocalNodes;
 
-  it("refuses writes with NO_SPACE, answers reads, says so, and takes writes again by itself", async () => {
+  it("refuses writes with NO_SPACE, serves reads, and accepts writes again once space is free", async () => {
     nodes = await planCluster({ nodes: 1, settings: { walSegmentBytes: "64KiB", spaceCheckMs: "10" } });
     const disk = new SmallDisk(100 * MIB);
     nodes.parts.set("n1", { statfs: disk.statfs });
@@ -55,7 +55,7 @@ describe("a node alone whose disk is full (W12)", () => {
     client.close();
   });
 
-  it("takes what makes room, and what keeps a lease alive, until the room for its own writes is touched (F5)", async () => {
+  it("accepts deletes, compactions and lease renewals until its last reserve is used up (F5)", async () => {
     nodes = await planCluster({ nodes: 1, settings: { walSegmentBytes: "64KiB", spaceCheckMs: "10" } });
     const disk = new SmallDisk(100 * MIB);
     nodes.parts.set("n1", { statfs: disk.statfs });

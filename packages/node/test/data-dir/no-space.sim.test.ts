@@ -8,9 +8,12 @@ import { ask, expectEqual } from "../support/simulated.js";
 import { SmallDisk } from "../support/small-disk.js";
 
 const MIB = 1024 * 1024;
-/** On disks of 100 MiB, a leader needs 50 MiB free and a follower 19 MiB. */
+/**
+ * Levels of free space on a disk of 100 MiB. A leader needs 50 MiB to accept all writes, and a follower 19 MiB to
+ * accept entries. `lastReserve` is enough only for sessions, renewals and compactions.
+ */
 const FREE_MIB = { ample: 90, forFollower: 40, lastReserve: 25, none: 10 };
-/** A report has reached the leader after this time. */
+/** A member's report on its free space has reached the leader after this time. */
 const REPORT_MS = 2_000;
 const REFUSALS = ["NO_SPACE", "NOT_LEADER", "UNAVAILABLE"];
 
@@ -41,7 +44,7 @@ function onSmallDisks(
 }
 
 describe("a cluster whose disks are full (W12)", () => {
-  it("a leader without room refuses writes and hands over; the new one takes the write", () =>
+  it("moves leadership away from a full leader, and the new leader accepts the write", () =>
     onSmallDisks(async (cluster, { name, revision }, setFree) => {
       expect(await ask(cluster, name, put("a"))).to.include({ op: 1 });
       await setFree([name], "forFollower");
@@ -54,7 +57,7 @@ describe("a cluster whose disks are full (W12)", () => {
       expect(await cluster.status(name)).to.include({ role: "follower" });
     }));
 
-  it("a leader that runs out of room while an operator hands it over leaves it at that, and tells the truth about it (R20)", () =>
+  it("completes an operator's transfer to its target if the leader's disk fills meanwhile (R20)", () =>
     onSmallDisks(async (cluster, { name }, setFree) => {
       const [to = ""] = cluster.others(name);
       // The target lacks an entry, so the transfer waits. The other follower has it, and would be the leader's choice.
@@ -70,7 +73,7 @@ describe("a cluster whose disks are full (W12)", () => {
       expect((await cluster.leader()).name).to.equal(to);
     }));
 
-  it("C1: a client gets NO_SPACE and no unknown outcome, wherever its deadline falls between two retries", () =>
+  it("gives a client NO_SPACE, never OUTCOME_UNKNOWN, wherever its deadline falls among retries (C1)", () =>
     onSmallDisks(async (cluster, _leader, setFree) => {
       const client = await cluster.connect();
       await client.put("a", "1");
@@ -82,7 +85,7 @@ describe("a cluster whose disks are full (W12)", () => {
       expect([...new Set(await Promise.all(codes))]).to.deep.equal(["NO_SPACE"]);
     }));
 
-  it("W14: a leader with room refuses what its followers could not store, and reads go on", () =>
+  it("refuses writes if only the leader has space, and keeps serving reads (W14)", () =>
     onSmallDisks(async (cluster, { name, revision, term }, setFree) => {
       const followers = cluster.others(name);
       await setFree(followers, "none");
@@ -100,7 +103,7 @@ describe("a cluster whose disks are full (W12)", () => {
       expect(await cluster.leader(), "nobody had to be elected").to.include({ name, term });
     }));
 
-  it("W14: the room of a member that is down does not count", () =>
+  it("does not count the free space of a member that is down (W14)", () =>
     onSmallDisks(async (cluster, { name }, setFree) => {
       const [full = "", roomy = ""] = cluster.others(name);
       await setFree([full], "forFollower");
@@ -112,7 +115,7 @@ describe("a cluster whose disks are full (W12)", () => {
       await cluster.start(roomy);
     }));
 
-  it("keeps its last reserve from deletions and expiry, for sessions, renewals and a compaction, under one leader", () =>
+  it("uses its last reserve for sessions, renewals and compaction, but not for deletes or expiry", () =>
     onSmallDisks(async (cluster, { name, term }, setFree) => {
       const client = await cluster.connect();
       const lease = await client.lease({ ttlSeconds: 3 });
@@ -171,7 +174,7 @@ describe("a cluster whose disks are full (W12)", () => {
     });
   });
 
-  it("with every disk full nothing is written, linearizable reads go on, and writes come back with the room", () =>
+  it("serves linearizable reads with every disk full, and accepts writes again once space is free", () =>
     onSmallDisks(async (cluster, { name: leader, revision }, setFree) => {
       expect(await ask(cluster, leader, put("a"))).to.include({ op: 1 });
       // A node whose disk fills before it has this write could not receive the write until space is freed.
@@ -199,7 +202,10 @@ describe("a member whose disk is too small for the history (W15)", () => {
   const settings = { spaceReserveBytes: MIB, walSegmentBytes: "64KiB", historyKeepMs: 0 };
   const SLOWLY = { limitMs: 120_000, everyMs: 500 };
 
-  /** Fills the smallest disk with the history of some keys, and returns its member, which lags by then. */
+  /**
+   * Gives one follower a disk of 3 MiB, and overwrites `keys` keys until their history has filled it. Returns that
+   * follower as `small`. It lags by then.
+   */
   async function outgrow(cluster: SimulatedCluster, leader: string, keys: number) {
     const [small = ""] = cluster.others(leader);
     cluster.machine(small).disk.capacityBytes = 3 * MIB;
@@ -222,7 +228,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
     [1, "beside"],
     [50, "only in place of"],
   ] as const)
-    it(`comes back after a compaction, if the data fits ${how} its store`, () =>
+    it(`recovers after a compaction, if the snapshot fits ${how} its store`, () =>
       simulate({ settings }, async (cluster, { name }) => {
         const { client, revision, small } = await outgrow(cluster, name, keys);
         await client.compact(revision);
@@ -230,6 +236,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
         await expectEqual(cluster, revision);
       }));
 
+  /** Whether the member has given up its store to make room for a snapshot. It marks the store as damaged to do so. */
   const hasGivenUp = (cluster: SimulatedCluster, name: string): boolean =>
     cluster
       .machine(name)
@@ -237,7 +244,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
       .some((path) => path.endsWith("damaged.json"));
 
   for (const step of [1, 20])
-    it(`comes back if it loses power at step ${step} of giving up its store`, () =>
+    it(`recovers from a power loss at disk operation ${step} of giving up its store`, () =>
       simulate({ settings }, async (cluster, { name }) => {
         const { client, revision, small } = await outgrow(cluster, name, 50);
         const machine = cluster.machine(small);
@@ -255,7 +262,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
         await expectEqual(cluster, revision);
       }));
 
-  it("keeps the only spare store while another member is lost", () =>
+  it("keeps its store while another member is down, since it is the only spare copy", () =>
     simulate({ settings }, async (cluster, { name }) => {
       const { client, revision, small } = await outgrow(cluster, name, 50);
       const [, other = ""] = cluster.others(name);

@@ -8,6 +8,7 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { Protocol } from "@raftkv/node";
 import { expect } from "chai";
 
+/** A protocol of an embedding program, whose pages happen to lie under /kv. */
 const ownPages = (): Protocol => ({
   handler: {
     ownPage: ({ url }, response) => url === "/kv/own-page" && Boolean(response.end("own")),
@@ -28,7 +29,7 @@ describe("/kv", () => {
   });
 
   const address = () => nodes.option("n1").listenClient;
-  /** `fetch` would normalize the path. */
+  /** Sends a request such as "GET /kv/a" with its path unchanged, which `fetch` would normalize. */
   async function ask(line: string, body: string | Buffer = "", headers: Record<string, string> = {}) {
     const [method, path] = line.split(" ");
     const [response] = await once(request({ ...address(), method, path, headers }).end(body), "response");
@@ -53,7 +54,8 @@ describe("/kv", () => {
     expect(await ask(`GET ${path}`)).to.include({ status: 404 });
   });
 
-  // The columns are If-Match, If-None-Match, the status of a GET, and those of a PUT of a present and an absent key.
+  // The columns are If-Match, If-None-Match, the status of a GET, and those of a PUT of a present and an absent key. R
+  // stands for the present key's revision.
   for (const [match, noneMatch, get, present, absent] of [
     ['"R"', null, 200, 200, 412],
     ["R", null, 200, 200, 412],
@@ -142,7 +144,7 @@ describe("/kv", () => {
     expect(await client.get("cut")).to.equal(null);
   });
 
-  it("gives no status that a client could take for its write's, when rubbish follows the write (C1)", async () => {
+  it("closes the connection without a status or a write if garbage follows the body (C1)", async () => {
     const socket = connect(address());
     socket.write("PUT /kv/short HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\nüü");
     expect([await socket.toArray().catch(() => []), await client.get("short")]).to.deep.equal([[], null]);
@@ -156,7 +158,7 @@ describe("/kv", () => {
     expect((await socket.toArray()).join("")).to.match(/\r\nnew$/);
   });
 
-  it("leaves a program's own pages at its paths", async () => {
+  it("does not shadow an embedding program's pages under /kv", async () => {
     expect([(await ask("GET /kv/own-page")).text, (await ask("GET /kv/page")).text]).to.deep.equal([
       "own",
       "page",

@@ -3,7 +3,7 @@ import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 
 describe("/kv under faults", () => {
-  it("keeps each acknowledged If-Match update once, and no refused one (C1, C10)", () =>
+  it("applies each acknowledged If-Match update exactly once, and no refused one (C1, C10)", () =>
     simulate({ settings: { requestTimeoutMs: 1_000 } }, async (cluster) => {
       const random = cluster.world.random.fork();
       const client = await cluster.connect({ timeoutMs: 30_000 });
@@ -14,6 +14,7 @@ describe("/kv under faults", () => {
           .catch(() => ({ status: 504, text: "" }));
       const [acknowledged, unknown] = [["start"], [] as string[]];
       let [count, isOver] = [0, false];
+      // Three writers append unique numbers to one value by compare-and-set, while `faults` kills four leaders.
       const update = async (): Promise<void> => {
         const before = acknowledged.at(-1);
         const read = await ask("GET /kv/list?prefix");
@@ -55,7 +56,7 @@ describe("/kv under faults", () => {
       expect(items?.filter((item) => !unknown.includes(item))).to.have.members(acknowledged);
     }));
 
-  it("tells an unknown outcome from a write that had no effect, and lets a read wait for the election", () =>
+  it("answers 504 for an unknown outcome and 503 for no effect, and lets a read await an election", () =>
     simulate({}, async (cluster, { name }) => {
       await cluster.request(name, "PUT /kv/key", {}, "old");
       for (const other of cluster.names) if (other !== name) cluster.kill(other);

@@ -9,10 +9,10 @@ function jsonLine(fields: object): string {
   return `${JSON.stringify({ ...HEAD, ...fields })}\n`;
 }
 
-describe("the style of log lines", () => {
+describe("lineFormat", () => {
   const line = jsonLine({ role: "leader", msg: "elected" });
 
-  it("is JSON where that is asked for, and by default where no terminal reads", () => {
+  it("is JSON on request, and by default if the output is not a terminal", () => {
     for (const [style, isTerminal] of [
       ["json", true],
       ["json", false],
@@ -51,11 +51,11 @@ describe("the style of log lines", () => {
     }
   });
 
-  describe("text, in a file,", () => {
+  describe("as text without a terminal", () => {
     const text = (fields: object): string =>
       lineFormat("text", { isTerminal: false, env: {} })(jsonLine(fields));
 
-    it("has date, level, place and message, and the other fields behind a tab", () => {
+    it("has the time, level, node, group, term and message, and the other fields after a tab", () => {
       expect(text({ msg: "stopped" })).to.equal(
         "2026-01-31T12:00:00.000Z INFO  n1 group 1 term 3: stopped\n",
       );

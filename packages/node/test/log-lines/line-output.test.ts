@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { LineOutput } from "../../dist/log-lines/line-output.js";
 
-/** Takes so many bytes as it has room for, and then fails with `code`. */
+/** A fake destination for log lines. It accepts `room` bytes, and then fails with `code`. */
 class Reader {
   text = "";
   room = Infinity;
@@ -17,14 +17,14 @@ class Reader {
   };
 }
 
-describe("lines on their way to a reader", () => {
+describe("LineOutput", () => {
   let reader: Reader;
   let output: LineOutput;
   const write = (...lines: string[]): void => lines.forEach((line) => output.write(`${line}\n`));
 
   beforeEach(() => {
     reader = new Reader();
-    // Two of the lines below.
+    // The queue's limit of 10 bytes holds two lines such as "aaaa\n".
     output = new LineOutput(reader.take, 10);
   });
   afterEach(() => {
@@ -32,12 +32,12 @@ describe("lines on their way to a reader", () => {
     output.flush();
   });
 
-  it("are written at once where there is room, also one that is larger than all that may wait", () => {
+  it("writes at once if the reader has room, even a line that exceeds the queue's limit", () => {
     write("aaaa", "b".repeat(30));
     expect([reader.text, output.dropped]).to.deep.equal([`aaaa\n${"b".repeat(30)}\n`, 0]);
   });
 
-  it("wait for a reader that is behind, and come without another line being written", async () => {
+  it("queues lines for a slow reader, and retries without waiting for another line", async () => {
     reader.room = 0;
     write("aaaa", "bbbb");
     reader.room = Infinity;
@@ -50,7 +50,7 @@ describe("lines on their way to a reader", () => {
     ["ENOSPC", "failed"],
     ["EPIPE", "failed"],
   ] as const) {
-    it(`lose the oldest over ${code}, never half of one, and a line says how many`, () => {
+    it(`drops the oldest whole lines on ${code}, and then reports how many`, () => {
       Object.assign(reader, { code, room: 2 });
       write("aaaa", "bbbb", "cccc", "dddd", "eeee");
       expect([output.flush(), output.dropped]).to.deep.equal([flushed, 2]);
@@ -60,7 +60,7 @@ describe("lines on their way to a reader", () => {
     });
   }
 
-  it("are all counted when the reader stops again in the middle of that line", () => {
+  it("counts all dropped lines if the reader stalls again in the middle of that report", () => {
     reader.room = 0;
     write("aaaa", "bbbb", "cccc");
     reader.room = 4;

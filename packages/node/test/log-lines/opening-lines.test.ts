@@ -2,8 +2,8 @@ import { expect } from "chai";
 import type { Logger } from "../../dist/log-lines/logger.js";
 import { OpeningLines } from "../../dist/log-lines/opening-lines.js";
 
-describe("a node that opens a long log or a large store", () => {
-  it("says every two seconds how far it is, and nothing when it is through by then", () => {
+describe("OpeningLines", () => {
+  it("logs the progress of opening the log and the store every two seconds, and none before", () => {
     const written: (readonly [unknown, string])[] = [];
     const logger = { info: (facts: unknown, line: string) => written.push([facts, line]) };
     let nowMs = 0;

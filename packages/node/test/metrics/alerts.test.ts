@@ -18,7 +18,7 @@ describe("contrib/prometheus/alerts.yaml", () => {
     });
   }
 
-  it("names the failures of etcd's clients as the metric does", () => {
+  it("uses only status names that raftkv_etcd_calls_total has as labels", () => {
     const known = read("packages/etcd/src/wire/status.ts").match(/(?<=^ {2})\w+(?=: \d+,)/gm) ?? [];
     const named = expressions.flatMap(
       (expression) => /raftkv_etcd_calls_total\{code=~?"([^"]+)"/.exec(expression)?.[1]?.split("|") ?? [],

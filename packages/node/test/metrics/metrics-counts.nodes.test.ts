@@ -41,6 +41,7 @@ describe("/metrics after a run with known counts", () => {
   const refused = (code: string) => count(`raftkv_client_refusals_total{code="${code}"}`);
   const sum = (sample: string) => nodes.reduce((total, samples) => total + (samples.get(sample) ?? 0), 0);
 
+  /** Runs a fixed workload, and records in `saw` what the metrics should count. */
   async function run(): Promise<void> {
     const watched: number[] = [];
     const watch = client.watch({ prefix: "w/" });
@@ -115,7 +116,7 @@ describe("/metrics after a run with known counts", () => {
   it("counts every error by its code", () => {
     const names = [...leader.keys()].filter((sample) => sample.startsWith("raftkv_client_refusals_total"));
     for (const name of names) {
-      // The client asks around until it has found the leader, and its user sees nothing of that.
+      // The client retries after NOT_LEADER by itself, so the test cannot count those refusals.
       if (!name.includes("NOT_LEADER")) expect(sum(name), name).to.equal(saw.get(name) ?? 0);
     }
   });
@@ -124,7 +125,7 @@ describe("/metrics after a run with known counts", () => {
     expect(sum("raftkv_watch_events_total")).to.equal(saw.get("raftkv_watch_events_total"));
   });
 
-  it("tells the compaction, and how far what it made useless is gone", () => {
+  it("reports the compaction floor and the progress of collection", () => {
     expect(nodes.map((samples) => samples.get("raftkv_store_compaction_floor"))).to.deep.equal([50, 50, 50]);
     expect(nodes.every((samples) => (samples.get("raftkv_store_collected_revision") ?? -1) >= 0)).to.equal(
       true,
@@ -135,7 +136,7 @@ describe("/metrics after a run with known counts", () => {
     const writes = ["put", "delete", "txn", "leaseGrant", "leaseRevoke", "compact", "sessionOpen"]
       .map((operation) => saw.get(`raftkv_client_answers_total{operation="${operation}"}`) ?? 0)
       .reduce((total, times) => total + times, 0);
-    // The put with a lease that there is not went through the log too.
+    // The put with an unknown lease went through the log too.
     const proposed = writes + 1;
     expect(sum("raftkv_proposals_total")).to.equal(proposed);
     expect(nodes.map((samples) => samples.get("raftkv_proposals_committed_total"))).to.deep.equal([
@@ -147,11 +148,11 @@ describe("/metrics after a run with known counts", () => {
   });
 
   it("times as many linearizable reads as there were", () => {
-    // 25 gets, a range, and four that named a revision: these are confirmed first as well.
+    // There were 25 gets, a range, and four refused gets at a revision, which a majority confirms as well.
     expect(sum("raftkv_read_seconds_count")).to.equal(30);
   });
 
-  it("tells what is there now: one leader, no write that waits, the client's session, followers without lag", () => {
+  it("has gauges for the current leader, pending writes, sessions, keys and followers' lag", () => {
     expect(sum("raftkv_raft_is_leader")).to.equal(1);
     expect(sum("raftkv_elections_won_total")).to.be.greaterThan(0);
     expect(sum("raftkv_elections_stood_total")).to.be.at.least(sum("raftkv_elections_won_total"));

@@ -35,7 +35,7 @@ describe("the table of metrics in docs/reference/metrics.md", () => {
   });
   const { registry } = createMetrics(idleSource());
 
-  it("has every metric of ours", () => {
+  it("lists exactly the raftkv_ metrics of the registry", () => {
     const ours = registry.getMetricsAsArray().map(({ name }) => name);
     const documented = rows.map(({ name }) => name).filter((name) => name.startsWith("raftkv_"));
     expect(documented).to.have.members(ours.filter((name) => name.startsWith("raftkv_")));
@@ -43,7 +43,7 @@ describe("the table of metrics in docs/reference/metrics.md", () => {
   });
 
   for (const { kind, labels, name } of rows) {
-    it(`tells kind and labels of ${name} as they are`, async () => {
+    it(`gives the right type and labels for ${name}`, async () => {
       const text = await registry.metrics();
       expect(kindOf(registry, name, text)).to.equal(kind);
       expect(labelsOf(registry.getSingleMetric(name) ?? {})).to.equal(labels);

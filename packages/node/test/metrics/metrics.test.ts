@@ -5,7 +5,7 @@ import { DurationHistogram } from "../../dist/base/duration-histogram.js";
 import { idleSource } from "../support/idle-metrics.js";
 
 describe("raftkv_raft_leader_changes_total", () => {
-  it("counts changes to another leader: not the first one, no time without one, no return of the same", async () => {
+  it("counts changes to another leader, but not the first leader or the return of the same one", async () => {
     const { registry, leaderSeen } = createMetrics(idleSource());
     const counts: (number | undefined)[] = [];
     for (const leader of [null, "n1", null, "n1", "n2", null, "n3", "n3"]) {
@@ -26,8 +26,8 @@ describe("process_cpu_seconds_total", () => {
   });
 });
 
-describe("a histogram of durations", () => {
-  it("is what Prometheus expects: cumulative buckets up to +Inf, sum in seconds, count, the node's label", async () => {
+describe("DurationHistogram", () => {
+  it("exports cumulative buckets up to +Inf, a sum in seconds and a count, with the node's label", async () => {
     const registry = new Registry();
     registry.setDefaultLabels({ node: "n1" });
     const histogram = new DurationHistogram();

@@ -23,7 +23,8 @@ const PROGRAMS: Readonly<Record<string, Record<string, string>>> = {
   "Deno's fetch": { "user-agent": "Deno/2.1.4", "accept-encoding": "gzip,br", "accept-language": "*" },
 };
 
-// The console's tests send the requests of a real browser. These tests cover the clients that must not be refused.
+// To stop DNS rebinding, a node refuses a browser's request whose Host header it does not know. The console's tests
+// send the requests of a real browser. These tests mainly cover the clients that must not be mistaken for one.
 describe("the node's routes (C16)", () => {
   let nodes: LocalNodes;
   before(async () => {
@@ -40,13 +41,13 @@ describe("the node's routes (C16)", () => {
     });
 
   for (const [program, headers] of Object.entries(PROGRAMS)) {
-    it(`serve ${program} under any name`, async () => {
+    it(`serve ${program} under any Host`, async () => {
       for (const path of PATHS)
         expect(await statusOf(path, { ...headers, host: "any.test:7401" }), path).to.equal(200);
     });
   }
 
-  it("serve a program that sends a browser's headers under a known name", async () => {
+  it("serve a program that sends a browser's headers under a known Host", async () => {
     const headers = {
       "user-agent": "app CFNetwork",
       "accept-encoding": "gzip, deflate",
@@ -56,7 +57,7 @@ describe("the node's routes (C16)", () => {
       for (const path of PATHS) expect(await statusOf(path, { ...headers, host }), path).to.equal(200);
   });
 
-  it("refuse a page that has given itself Deno's name, as Firefox allows", async () => {
+  it("refuse a web page that fakes Deno's User-Agent, as Firefox allows", async () => {
     const headers = { ...PROGRAMS["Deno's fetch"], "accept-encoding": "gzip, deflate" };
     for (const host of ["rebound.test", "localhost.rebound.test", "127.0.0.1.rebound.test"])
       for (const path of PATHS) expect(await statusOf(path, { ...headers, host }), path).to.equal(403);

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { JsonReader } from "../../dist/net/json-reader.js";
 
-describe("the reader of JSON bodies", () => {
-  it("finds the same objects in a body that comes byte by byte", () => {
+describe("JsonReader", () => {
+  it("parses objects that arrive byte by byte, and keeps huge integers as strings", () => {
     const reader = new JsonReader({ depth: 9, parts: 9 });
     const objects: unknown[] = [];
     for (const byte of Buffer.from(

@@ -16,7 +16,7 @@ function server(): Server {
 }
 
 describe("a node's listener", () => {
-  it("C7: leaves the body of a waiting request in the socket, even if it begins in the first chunk", async () => {
+  it("does not buffer the large body of a request that nobody reads yet (C7)", async () => {
     const http = server();
     divertHttp2(http, { withinMs: 60_000, onHttp2: () => undefined, onLate: () => undefined });
     const arrived = new Promise<IncomingMessage>((resolve) => http.once("request", resolve));
@@ -33,7 +33,7 @@ describe("a node's listener", () => {
     client.destroy();
   });
 
-  it("takes [::] for all IPv4 addresses if the kernel has no IPv6", async () => {
+  it("falls back from [::] to IPv4 if the kernel has no IPv6, but not from [::1]", async () => {
     const http = server();
     const real = http.listen.bind(http);
     const unsupported = Object.assign(new Error("not supported"), { code: "EAFNOSUPPORT" });

@@ -2,8 +2,8 @@ import { Readable } from "node:stream";
 import { expect } from "chai";
 import { RequestBodies } from "../../dist/net/request-bodies.js";
 
-describe("the body of a page's request (C7)", () => {
-  it("may have exactly the limit's bytes, and not one more", async () => {
+describe("RequestBodies.read (C7)", () => {
+  it("accepts a body of exactly the limit, and refuses one more byte with TOO_LARGE", async () => {
     const ignored = (): void => undefined;
     const host = { monitored: new Set(), received: ignored, throttle: { received: ignored } };
     const read = (bytes: number) => {

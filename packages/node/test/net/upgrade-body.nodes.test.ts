@@ -14,7 +14,7 @@ const HANDSHAKE = [
   `sec-websocket-key: ${Buffer.alloc(16).toString("base64")}`,
 ];
 
-/** The header that tells of a body, and what is sent of it. */
+/** Each case has the header that announces a body, and the part of the body that is sent. */
 const BODIES = {
   "that comes with it": ["content-length: 4", "body"],
   "of which half has come": ["content-length: 4", "bo"],
@@ -22,7 +22,7 @@ const BODIES = {
   "in chunks": ["transfer-encoding: chunked", "2\r\nbo\r\n"],
 } as const;
 
-describe("an upgrade request (C7)", () => {
+describe("a WebSocket upgrade request (C7)", () => {
   let nodes: LocalNodes;
 
   before(async () => {
@@ -34,7 +34,7 @@ describe("an upgrade request (C7)", () => {
     ["listenClient", CLIENT_PATH, "raftkv_connections_refused_total"],
     ["listenPeer", PEER_PATH, "raftkv_peer_connections_refused_total"],
   ] as const) {
-    /** The first line of the answer. A connection that is refused must end as well. */
+    /** Returns the response's status line. After a refusal, it also waits for the node to close the connection. */
     const answerTo = async (header: string, body: string): Promise<string> => {
       const socket = connect(nodes.option("n1")[address]);
       const signal = AbortSignal.timeout(PATIENCE_MS);
@@ -57,7 +57,7 @@ describe("an upgrade request (C7)", () => {
       });
     }
 
-    it(`to ${path} that says its body is empty, as some proxies do, is taken`, async () => {
+    it(`to ${path} with content-length: 0, which some proxies add, is accepted`, async () => {
       expect(await answerTo("content-length: 0", "")).to.equal("HTTP/1.1 101 Switching Protocols");
     });
   }

@@ -5,8 +5,8 @@ import { exitCodeOf, forceNewCluster } from "@raftkv/node";
 import { expect } from "chai";
 import { asNobody } from "../support/as-nobody.js";
 
-describe("a new cluster of a survivor", () => {
-  it("is not said to be impossible for want of data by a user who may not look at it", async () => {
+describe("forceNewCluster", () => {
+  it("reports an unreadable directory as a permission problem, not as missing data", async () => {
     const dataDir = temporaryDirectory();
     try {
       mkdirSync(join(dataDir, "wal"));

@@ -3,8 +3,8 @@ import { forceNewCluster } from "@raftkv/node";
 import { expect } from "chai";
 import { saveQuarantine } from "../../dist/data-dir/quarantine.js";
 
-describe("a survivor whose data differed from the others'", () => {
-  it("cannot begin a new cluster", async () => {
+describe("forceNewCluster", () => {
+  it("refuses with DAMAGED a node that was quarantined because its replica differed", async () => {
     const nodes = await startCluster({ nodes: 1 });
     const { dataDir } = nodes.option("n1");
     await nodes.stop("n1");

@@ -1,3 +1,5 @@
+// `ByteBudget` limits the bytes of the writes in flight. `take` grants a write a permit or queues it, and `give`
+// returns the permit.
 import { expect } from "chai";
 import { logIndex, term } from "raft-ts";
 import { byTier, seeds } from "@raftkv/kit";
@@ -31,8 +33,8 @@ function budgetOf(limitBytes: number, waitingBytesMax = Infinity) {
 
 const names = (holders: readonly Holder[]): number[] => holders.map(({ name }) => name);
 
-describe("the byte budget (C2)", () => {
-  it("lets in what fits, and the others in the order in which they came, also those that would fit before", () => {
+describe("ByteBudget (C2)", () => {
+  it("grants permits in order of arrival, even if a later and smaller write would fit", () => {
     const { budget, granted } = budgetOf(100);
     const [first, large, small] = [holder(1, 60), holder(2, 50), holder(3, 10)];
     expect([first, large, small].map((one) => budget.take(one))).to.deep.equal([
@@ -47,7 +49,7 @@ describe("the byte budget (C2)", () => {
     expect(budget.waiting).to.equal(0);
   });
 
-  it("lets in one that is larger than the limit when nothing else is in flight: it would wait for ever", () => {
+  it("grants a write above the limit when nothing else is in flight", () => {
     const { budget, granted } = budgetOf(10);
     const [large, next] = [holder(1, 50), holder(2, 1)];
     expect(budget.take(large)).to.equal("granted");
@@ -56,7 +58,7 @@ describe("the byte budget (C2)", () => {
     expect(names(granted)).to.deep.equal([2]);
   });
 
-  it("a permit that is given back twice counts once", () => {
+  it("ignores a permit that is returned a second time", () => {
     const { budget } = budgetOf(100);
     const [first, second] = [holder(1, 60), holder(2, 30)];
     budget.take(first);
@@ -66,7 +68,7 @@ describe("the byte budget (C2)", () => {
     expect(budget.inflightBytes).to.equal(30);
   });
 
-  it("turns away who finds the queue full, and has taken nothing then (C7)", () => {
+  it("answers 'full' and queues nothing beyond waitingBytesMax (C7)", () => {
     const { budget } = budgetOf(10, 1_000);
     budget.take(holder(1, 10));
     expect(budget.take(holder(2, 700))).to.equal("waiting");
@@ -74,7 +76,7 @@ describe("the byte budget (C2)", () => {
     expect(budget.waiting).to.equal(1);
   });
 
-  it("takes out those whose time is over; the one behind a large one goes on then", () => {
+  it("removes expired writes from the queue, and grants those that they blocked", () => {
     const { budget, granted } = budgetOf(100);
     budget.take(holder(1, 60));
     budget.take(holder(2, 90, 20));
@@ -85,7 +87,7 @@ describe("the byte budget (C2)", () => {
     expect(names(budget.expire(1_000))).to.deep.equal([]);
   });
 
-  it("does not look at all that wait at every turn; who is in front is told at once all the same (C5)", () => {
+  it("scans a long queue for deadlines only now and then, but expires its head at once (C5)", () => {
     const { budget } = budgetOf(10);
     let looks = 0;
     const waiting = (name: number, bytes: number, expiresAtMs: number): Holder => ({
@@ -98,7 +100,7 @@ describe("the byte budget (C2)", () => {
     const first = holder(0, 10);
     budget.take(first);
     const count = 50 * 1024;
-    // Every second one waits for long; of the others one expires with each millisecond.
+    // The even writes have a distant deadline. The odd ones expire one by one, 2 ms apart.
     for (let name = 1; name <= count; name += 1)
       budget.take(waiting(name, 10, name % 2 === 0 ? 1e9 : 1_000 + name));
     looks = 0;
@@ -107,7 +109,7 @@ describe("the byte budget (C2)", () => {
     expect(looks, "a hundred milliseconds, three looks at all").to.be.below(7 * count);
     expect(names(budget.expire(1_151)), "none is forgotten").to.have.length(25);
     expect(expired).to.have.length(51);
-    // In front of all stands one whose time is over before the next look.
+    // Here the head of the queue expires before the next full scan is due.
     const { budget: other, granted } = budgetOf(10);
     other.take(first);
     for (let name = 1; name <= count; name += 1) other.take(holder(name, 10, name === 9 ? 5 : 20));
@@ -117,7 +119,7 @@ describe("the byte budget (C2)", () => {
     expect(other.waiting).to.equal(0);
   });
 
-  it("who is granted may give back at once, however many wait: nothing overflows", () => {
+  it("does not overflow the stack if 100,000 waiting writes return their permits synchronously", () => {
     const ended: number[] = [];
     const budget: ByteBudget<Holder> = new ByteBudget({
       limitBytes: 1,
@@ -147,8 +149,11 @@ function random(seed: number): (below: number) => number {
   };
 }
 
-/** Writes through admission, log, expiry, disconnects and lost leaderships, in any order. */
-function life(seed: number): void {
+/**
+ * Runs 300 random steps, each of which submits a write, applies one, lets time pass, disconnects a client or changes
+ * the leader. The budget must always equal the permits held, and each write must get exactly one reply.
+ */
+function runSchedule(seed: number): void {
   const pick = random(seed);
   const { answers, origin } = told();
   const gone = told();
@@ -228,7 +233,7 @@ function life(seed: number): void {
         refuse(budget.remove((waiting) => waiting.origin === gone.origin));
         break;
       default:
-        // Another leader's entries stand there: all that was in the log is lost, or unknown where it is written over.
+        // The leader changes. The unapplied writes are either lost to the new leader's entries, or overwritten later.
         inTerm += 1;
         refuse(budget.remove(() => true));
         if (pick(2) === 0) for (let left = lastIndex - applied; left > 0; left -= 1) applyOne(inTerm);
@@ -244,10 +249,10 @@ function life(seed: number): void {
 }
 
 describe("permits come back on every path (C2)", () => {
-  it("answered, expired, disconnected, led by another, written over, abandoned: many lives", () => {
+  it("no random schedule of replies, deadlines, disconnects and leader changes leaks a permit", () => {
     for (const seed of seeds(byTier(40, 200), 1)) {
       try {
-        life(seed);
+        runSchedule(seed);
       } catch (error) {
         throw new Error(`seed ${seed}: RAFTKV_SEED=${seed} npx mocha -g "permits come back"`, {
           cause: error,

@@ -6,8 +6,8 @@ import { expect } from "chai";
 import { CpuThrottle } from "../../dist/pace/cpu-throttle.js";
 import { processorWaitMs } from "../../dist/pace/processor-wait.js";
 
-/** A process that works in pieces of 10 ms, and pauses after each as it is told. */
-class Worked {
+/** A simulated process that works in slices of 10 ms, and pauses after each for as long as the throttle says. */
+class FakeProcess {
   #nowMs = 0;
   #ranMs = 0;
   #waitedMs = 0;
@@ -17,7 +17,10 @@ class Worked {
     waitedMs: () => this.#waitedMs,
   });
 
-  /** For so long; returns the part of a processor that it took. `waits`: of each piece, how long others kept it from one. */
+  /**
+   * Works for `ms`, and returns the share of a CPU that it used. `waits` is how many milliseconds each slice waits for
+   * a CPU that other processes occupy.
+   */
   work(ms: number, waits = 0): number {
     const [beganMs, ranMs] = [this.#nowMs, this.#ranMs];
     while (this.#nowMs < beganMs + ms) {
@@ -30,38 +33,38 @@ class Worked {
   }
 }
 
-describe("The CPU throttle", () => {
+describe("CpuThrottle", () => {
   const directory = mkdtempSync(join(tmpdir(), "raftkv-throttle-"));
   after(() => rmSync(directory, { recursive: true }));
 
-  it("does not pause while nobody waits for a processor", () => {
-    expect(new Worked().work(10_000)).to.equal(1);
+  it("does not pause while there is no contention for the CPU", () => {
+    expect(new FakeProcess().work(10_000)).to.equal(1);
   });
 
-  it("takes a fifth of a processor while others want them, and all of it some seconds after they do not", () => {
-    const worked = new Worked();
-    worked.work(2_000, 2);
-    expect(worked.work(5_000, 2)).to.be.within(0.18, 0.25);
-    worked.work(10_000);
-    expect(worked.work(1_000)).to.equal(1);
+  it("allows a fifth of a CPU under contention, and all of it some seconds after that ends", () => {
+    const worker = new FakeProcess();
+    worker.work(2_000, 2);
+    expect(worker.work(5_000, 2)).to.be.within(0.18, 0.25);
+    worker.work(10_000);
+    expect(worker.work(1_000)).to.equal(1);
   });
 
-  it("takes more each time that it is told to hurry, until it is told to ease off or is done", () => {
-    const worked = new Worked();
-    worked.work(2_000, 2);
-    for (let i = 0; i < 3; i++) worked.throttle.hurry();
-    expect(worked.work(5_000, 2)).to.be.within(0.28, 0.34);
-    for (let i = 0; i < 12; i++) worked.throttle.hurry();
-    expect(worked.work(5_000, 2)).to.be.above(0.8);
-    for (let i = 0; i < 12; i++) worked.throttle.ease();
-    worked.work(2_000, 2);
-    expect(worked.work(5_000, 2)).to.be.within(0.28, 0.34);
-    worked.throttle.done();
-    worked.work(2_000, 2);
-    expect(worked.work(5_000, 2)).to.be.within(0.18, 0.25);
+  it("allows more after each hurry(), less after each ease(), and a fifth again after done()", () => {
+    const worker = new FakeProcess();
+    worker.work(2_000, 2);
+    for (let i = 0; i < 3; i++) worker.throttle.hurry();
+    expect(worker.work(5_000, 2)).to.be.within(0.28, 0.34);
+    for (let i = 0; i < 12; i++) worker.throttle.hurry();
+    expect(worker.work(5_000, 2)).to.be.above(0.8);
+    for (let i = 0; i < 12; i++) worker.throttle.ease();
+    worker.work(2_000, 2);
+    expect(worker.work(5_000, 2)).to.be.within(0.28, 0.34);
+    worker.throttle.done();
+    worker.work(2_000, 2);
+    expect(worker.work(5_000, 2)).to.be.within(0.18, 0.25);
   });
 
-  it("reads what the kernel tells of the event loop, and nothing where it does not", async () => {
+  it("reads the CPU wait time from schedstat, and assumes 0 if that file is missing", async () => {
     const path = join(directory, "schedstat");
     await writeFile(path, "8000000 2500000 17\n");
     expect(processorWaitMs(path)).to.equal(2.5);

@@ -1,3 +1,5 @@
+// An idle cluster saves CPU by sending fewer heartbeats than the usual 200 in ten seconds. That must not slow its
+// reaction to failures. A lane is one of the connections between two members, and "control" carries the heartbeats.
 import { until } from "@raftkv/kit";
 import { PEER_PORT, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -42,7 +44,7 @@ describe("an idle cluster (R34)", () => {
       expect(await cluster.settled()).to.include({ name, term });
     }));
 
-  it("keeps the pace that any one member was given, even the default", () =>
+  it("keeps the usual heartbeats if any member sets heartbeatMs, even to the default", () =>
     simulate({}, async (cluster) => {
       const [follower = ""] = cluster.others((await cluster.settled()).name);
       await cluster.stop(follower);
@@ -60,7 +62,7 @@ describe("an idle cluster (R34)", () => {
       expect(await writesOf(cluster, (await idleLeader(cluster)).name, "control")).to.be.at.least(190);
     }));
 
-  it("replaces a silent leader no later than a busy one, and drops all lanes to it in time", () =>
+  it("replaces a silent leader as fast as a busy cluster, and closes all lanes to it in time", () =>
     simulate({}, async (cluster) => {
       const { world } = cluster;
       for (let round = 0; round < 5; round += 1) {
@@ -91,7 +93,7 @@ describe("an idle cluster (R34)", () => {
       }
     }));
 
-  it("notices the loss of a resting lane within four seconds of its use", () =>
+  it("notices a broken idle lane within four seconds of using it", () =>
     simulate({}, async (cluster) => {
       const client = await cluster.connect();
       const { name } = await idleLeader(cluster);
@@ -105,7 +107,7 @@ describe("an idle cluster (R34)", () => {
       expect(lane?.destroyed).to.equal(true);
     }));
 
-  it("asks the other follower as soon as a busy one, if the follower that confirms its reads is silent", () =>
+  it("soon confirms a read with the other follower if the usual one is silent", () =>
     simulate({}, async (cluster) => {
       const { world } = cluster;
       const client = await cluster.connect();
@@ -121,7 +123,7 @@ describe("an idle cluster (R34)", () => {
       }
     }));
 
-  it("ends a lease as punctually as a busy one", () =>
+  it("expires a lease as punctually as a busy cluster", () =>
     simulate({}, async (cluster) => {
       const { world } = cluster;
       const client = await cluster.connect();

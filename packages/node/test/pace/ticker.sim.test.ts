@@ -48,7 +48,7 @@ describe("the ticker of an idle node", () => {
     });
   });
 
-  it("sleeps, and still has a silent leader replaced within one to two election timeouts", () => {
+  it("skips ticks, but a silent leader is still replaced within one to two election timeouts", () => {
     const ticks = new Ticks();
     return simulate(onAll({ protocols: [ticks.protocol] }), async (cluster) => {
       const { world } = cluster;

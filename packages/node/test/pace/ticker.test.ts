@@ -4,32 +4,34 @@ import { idleTicksOf } from "../../dist/group/raft-options.js";
 import { Periodic, nextMultiple } from "../../dist/pace/periodic.js";
 import { TickClock, Ticker } from "../../dist/pace/ticker.js";
 
+/** Returns the number of ticks that the clock yields at each of these times. */
 function taken(clock: TickClock, times: readonly number[]): number[] {
   return times.map((nowMs) => clock.take(nowMs));
 }
 
-describe("the clock's ticks", () => {
-  it("are as many as the time that has passed, however late each turn comes", () => {
+// The arguments of `TickClock` are the tick's length, the election timeout and the start time, in milliseconds.
+describe("TickClock", () => {
+  it("yields one tick per tickMs in total, even if every call is a little late", () => {
     const clock = new TickClock(10, 500, 1_000);
     const everyThirteen = Array.from({ length: 100 }, (_, at) => 1_000 + 13 * (at + 1));
     const sum = taken(clock, everyThirteen).reduce((all, ticks) => all + ticks, 0);
     expect(sum).to.equal(130);
   });
 
-  it("are none before one is due", () => {
+  it("yields no tick before it is due", () => {
     expect(taken(new TickClock(10, 500, 0), [9.9, 10, 10.1, 19.9, 20])).to.deep.equal([0, 1, 0, 0, 1]);
   });
 
-  it("are not made up behind a stall: the leader's heartbeats may lie unread", () => {
+  it("drops most ticks of a long stall, since the leader's heartbeats may still be unread", () => {
     expect(taken(new TickClock(10, 500, 0), [10, 2_010, 2_015, 2_020, 2_041])).to.deep.equal([1, 3, 0, 1, 2]);
   });
 
-  it("never come as a whole election timeout in one turn: a leader's own stall would end its term (R7)", () => {
+  it("yields at most a third of an election timeout at once, so a stall cannot depose a leader (R7)", () => {
     expect(taken(new TickClock(100, 300, 0), [100, 400, 500])).to.deep.equal([1, 1, 1]);
     expect(taken(new TickClock(10, 60, 0), [10, 60, 70])).to.deep.equal([1, 2, 1]);
   });
 
-  it("are all made up behind a busy turn where they are short", () => {
+  it("makes up all ticks of a short delay", () => {
     expect(taken(new TickClock(1, 500, 0), [6, 12, 32])).to.deep.equal([6, 6, 20]);
   });
 });
@@ -61,7 +63,7 @@ describe("a node that sleeps through ticks", () => {
     expect(idleTicks({ ...follower, leader: null })).to.equal(1);
   });
 
-  describe("with an hour to sleep", () => {
+  describe("with a Ticker that may sleep for an hour", () => {
     const HOUR_TICKS = 3_600_000;
     let calls: number[];
     let ticker: Ticker;
@@ -74,12 +76,12 @@ describe("a node that sleeps through ticks", () => {
     });
     afterEach(() => ticker.stop());
 
-    it("runs the ticks that are due before a peer's message", async () => {
+    it("runs the ticks that are due when a peer's message arrives", async () => {
       await until("a message finds enough ticks due", () => (ticker.heard(), calls.length === 2));
       expect(calls[1]).to.be.at.least(30);
     });
 
-    it("wakes when an event sets a deadline, and stays stopped afterwards", async () => {
+    it("ticks after wake(), but not once it has been stopped", async () => {
       ticker.wake();
       await until("the next tick", () => calls.length === 2);
       ticker.stop();
@@ -94,8 +96,8 @@ describe("a node that sleeps through ticks", () => {
   });
 });
 
-describe("periodic tasks", () => {
-  it("fall due together, whenever they began", () => {
+describe("nextMultiple", () => {
+  it("aligns periodic tasks to the same moments, whenever they started", () => {
     expect([0, 1, 249.9, 250].map((nowMs) => nextMultiple(nowMs, 250))).to.deep.equal([250, 250, 250, 500]);
   });
 });

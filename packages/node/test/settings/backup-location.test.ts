@@ -3,7 +3,7 @@ import { locationOf } from "../../dist/settings/backup-location.js";
 
 const read = (text: string): string => locationOf({ setting: "--backup-to", text }, { cwd: "/srv" });
 
-describe("a backup's location as people type it", () => {
+describe("locationOf, which parses --backup-to", () => {
   const FULL = "s3://shop/a/b?region=eu-west-1&endpoint=https://s3.test&credentials=role";
   for (const [text, meant] of [
     ["s3://shop/", "s3://shop"],
@@ -18,6 +18,7 @@ describe("a backup's location as people type it", () => {
       expect([read(text), read(meant)]).to.deep.equal([meant, meant]);
     });
 
+  // Each row has a text and a part of its error message. "hush" stands for a secret.
   for (const [text, hint] of [
     ["s3://id:hush/hush@shop/a", "AWS_SECRET_ACCESS_KEY"],
     ["s3://shop?endpoint=https://id:hush@s3.test", "AWS_SECRET_ACCESS_KEY"],

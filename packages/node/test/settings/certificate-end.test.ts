@@ -11,6 +11,7 @@ interface Issued {
   readonly pem: string;
 }
 
+/** Issues a certificate that expires in `year`. It is self-signed unless `by` is given. */
 async function issue(name: string, year: number, by?: Issued, oldKeys?: Issued["keys"]): Promise<Issued> {
   const algorithm = { name: "ECDSA", namedCurve: "P-256" };
   const keys = oldKeys ?? (await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]));
@@ -27,6 +28,7 @@ async function issue(name: string, year: number, by?: Issued, oldKeys?: Issued["
   return { subject, keys, pem: new X509Certificate(Buffer.from(rawData)).toString() };
 }
 
+/** Returns which certificate expires first and in which year, as in "own 2030" or "CN=root 2030". */
 function endOf(chain: readonly Issued[], trusted: readonly Issued[] | null): string {
   const file = (list: readonly Issued[]): Buffer => Buffer.from(list.map(({ pem }) => pem).join(""));
   const { atMs, issuer } = certificateEndOf(file(chain), trusted && file(trusted));
@@ -34,7 +36,7 @@ function endOf(chain: readonly Issued[], trusted: readonly Issued[] | null): str
 }
 
 describe("certificateEndOf", () => {
-  it("finds the earliest end among a certificate, its intermediate and its CA", async () => {
+  it("finds the earliest expiry among a certificate, its intermediate and its CA", async () => {
     for (const [own, middle, top, expected] of [
       [2030, 2031, 2032, "own 2030"],
       [2032, 2030, 2031, "CN=middle 2030"],

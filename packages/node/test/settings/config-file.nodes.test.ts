@@ -9,6 +9,7 @@ import type { KnobName, RawNodeOptions } from "@raftkv/node";
 import { asNobody } from "../support/as-nobody.js";
 import { wordForDefault } from "../support/knobs.js";
 
+/** The required settings. They take six lines, so a line that a test appends is line 7. */
 const HEAD = `name: n1
 data-dir: data
 init: true
@@ -31,7 +32,7 @@ describe("the configuration file", () => {
     return parseNodeOptions({ config: path, ...raw }, env);
   }
 
-  it("may hold every setting, and each knob reaches its option", () => {
+  it("accepts every knob under its own key", () => {
     const names = Object.keys(KNOBS) as KnobName[];
     const lines = names.map(
       (name) => `${keyOf(name)}: ${wordForDefault(KNOBS[name]) ?? KNOBS[name].default}\n`,
@@ -42,7 +43,7 @@ describe("the configuration file", () => {
       ...Object.fromEntries(names.map((name) => [name, KNOBS[name].default])),
     });
     for (const name of names) {
-      // One beyond its range is refused by its own name: so the key is this knob's, and no other's.
+      // The error for a value beyond the knob's range proves that the key is read as this knob.
       const line = `${keyOf(name)}: ${KNOBS[name].max + 1}\n`;
       expect(() => parse(HEAD + line), name).to.throw(
         `${path}:7: ${keyOf(name)} is "${KNOBS[name].max + 1}"`,
@@ -50,7 +51,7 @@ describe("the configuration file", () => {
     }
   });
 
-  it("comes after the flag and the variable, and before the default", () => {
+  it("overrides the default, and is overridden by a variable and by a flag", () => {
     const text = `${HEAD}tick-ms: 20\n`;
     expect(parse(HEAD).tickMs).to.equal(10);
     expect(parse(text).tickMs).to.equal(20);
@@ -61,7 +62,7 @@ describe("the configuration file", () => {
     expect(parse(`${HEAD}insecure: true\n`, {}, { RAFTKV_INSECURE: "false" }).insecure).to.equal(false);
   });
 
-  it("is named by RAFTKV_CONFIG too, and the flag goes before it", () => {
+  it("can be named by RAFTKV_CONFIG, which --config overrides", () => {
     writeFileSync(path, HEAD);
     expect(parseNodeOptions({}, { RAFTKV_CONFIG: path }).name).to.equal("n1");
     expect(parseNodeOptions({ config: path }, { RAFTKV_CONFIG: join(folder, "nope") }).name).to.equal("n1");
@@ -70,7 +71,7 @@ describe("the configuration file", () => {
     );
   });
 
-  it("takes the members as a list too, sizes with a unit, and may be empty", () => {
+  it("accepts the members as a YAML list and sizes with a unit, and may be empty", () => {
     const members = HEAD.replace(
       /initial-cluster.*/,
       "initial-cluster:\n  - n1=127.0.0.1:7501\n  - n2=127.0.0.1:7502",
@@ -80,7 +81,7 @@ describe("the configuration file", () => {
     expect(() => parse("# nothing yet\n")).to.throw("--name is missing");
   });
 
-  it("of docs/reference/settings.md is one", () => {
+  it("in the example of docs/reference/settings.md is valid", () => {
     const docs = readFileSync(new URL("../../../../docs/reference/settings.md", import.meta.url), "utf8");
     const example = docs.split("```yaml\n")[1]?.split("```")[0] ?? "";
     expect(parse(example)).to.include({ name: "n1", auto: true, maxValueBytes: 2 * 1024 * 1024 });
@@ -148,14 +149,14 @@ describe("node start --check", () => {
     throw new Error("it was found good");
   }
 
-  it("says that a replica which differs from the others will not serve", async () => {
+  it("fails for a quarantined replica", async () => {
     const given = await raw();
     mkdirSync(String(given.dataDir), { recursive: true });
     writeFileSync(join(String(given.dataDir), "quarantine.json"), "{}");
     expect(await failure(given)).to.contain("it must be replaced");
   });
 
-  it("tells what is given and where, and makes nothing", async () => {
+  it("reports each given setting with its source, warns of unknown ones, and creates no file", async () => {
     const report = await checkStart(await raw(), {
       RAFTKV_TICK_MS: "20",
       RAFTKV_TICKMS: "1",
@@ -178,7 +179,7 @@ describe("node start --check", () => {
     expect(await failure(await raw({ dataDir: "/proc/raftkv" }))).to.match(/--data-dir .*\/proc fails with /);
   });
 
-  it("says of a directory that cannot be used what a start says, which ends with 2: another one would change nothing", async () => {
+  it("gives the same error for an unusable directory as a real start, which exits with 2", async () => {
     writeFileSync(join(folder, "file"), "");
     const closed = join(folder, "closed");
     mkdirSync(closed, { mode: 0o500 });
@@ -205,7 +206,7 @@ describe("node start --check", () => {
     }
   });
 
-  it("takes a log that is on a disk of its own, with root's lost+found beside it", async () => {
+  it("accepts an unreadable lost+found in the log's folder, as on a disk of its own", async () => {
     const dataDir = join(folder, "n1");
     const wal = join(dataDir, "wal");
     mkdirSync(wal, { recursive: true });
@@ -215,14 +216,14 @@ describe("node start --check", () => {
     expect((await asNobody(() => checkStart(given, {}))).resumes).to.equal(false);
   });
 
-  it("refuses what the directory holds when it is no such node's", async () => {
+  it("refuses data without node.json, and an empty directory without --init", async () => {
     const dataDir = join(folder, "n1");
     mkdirSync(join(dataDir, "groups"), { recursive: true });
     expect(await failure(await raw({ dataDir }))).to.contain("its node.json is missing");
     expect(await failure(await raw({ init: false, initialCluster: undefined }))).to.contain("holds no node");
   });
 
-  it("refuses an address that is not this machine's, and notes one that is in use", async () => {
+  it("refuses an address that is not this machine's, and warns of one that is in use", async () => {
     const far = { listenClient: "192.0.2.1:7401", insecure: true };
     expect(await failure(await raw(far))).to.contain("cannot listen on 192.0.2.1:7401");
     const server = createServer();
@@ -238,7 +239,7 @@ describe("node start --check", () => {
     }
   });
 
-  it("notes a disk on which the node would take no writes (W12)", async () => {
+  it("warns of a disk that is too full for writes (W12)", async () => {
     const small = { bavail: 1, blocks: 2 ** 30, bsize: 4096 };
     const { remarks } = await checkStart(await raw(), {}, async () => small);
     expect(remarks).to.have.length(1);

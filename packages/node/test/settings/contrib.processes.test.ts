@@ -40,7 +40,7 @@ describe("contrib/docker", () => {
     ]),
   );
 
-  it("sets variables that a node has, and what they say together is a cluster of three", () => {
+  it("sets only known variables, which configure a cluster of three", () => {
     const known = new Set(Object.keys({ ...SETTINGS, ...KNOBS }).map(environmentNameOf));
     const nodes = Object.entries(services).map(([name, { environment, ports }]) => {
       const variables = { ...image, ...environment };
@@ -63,7 +63,7 @@ describe("contrib/docker", () => {
     expect(Object.values(compose.services).filter(({ build }) => build !== undefined)).to.have.length(1);
   });
 
-  it("has its nodes come back when the machine was rebooted, for which they were stopped cleanly", () => {
+  it("restarts its nodes after a reboot, although they exited cleanly", () => {
     for (const [name, { restart }] of Object.entries(services))
       expect(restart, name).to.equal("unless-stopped");
   });
@@ -78,7 +78,7 @@ describe("contrib/prometheus", () => {
   const rules = (parse(contrib("prometheus/alerts.yaml")) as Rules).groups.flatMap((group) => group.rules);
 
   for (const { alert, expr } of rules) {
-    it(`${alert} is about a metric that there is, and its labels`, () => {
+    it(`${alert} uses only metrics and error codes that exist`, () => {
       const { registry } = createMetrics(idleSource());
       for (const [, found = ""] of expr.matchAll(/\b((?:raftkv|nodejs)_\w+)/g)) {
         const name = found.replace(/_(?:bucket|sum|count)$/, "");
@@ -94,31 +94,31 @@ describe("contrib/prometheus", () => {
 describe("contrib/systemd", () => {
   const unit = contrib("systemd/raftkv@.service");
 
-  it("starts a node again, but not after what a start cannot mend", () => {
+  it("does not restart a node after an exit code that a restart cannot fix", () => {
     const codes = /^RestartPreventExitStatus=(.*)$/m.exec(unit)?.[1]?.split(" ").map(Number);
     expect(codes).to.have.members([EXIT.usage, EXIT.invariant, EXIT.inUse, EXIT.damaged, EXIT.removed]);
   });
 
-  it("starts it again without a limit, and not in a hurry", () => {
+  it("restarts a failed node without a limit, at least five seconds apart", () => {
     expect(unit).to.match(/^Restart=on-failure$/m);
     expect(unit).to.match(/^StartLimitIntervalSec=0$/m);
     expect(Number(/^RestartSec=(\d+)$/m.exec(unit)?.[1])).to.be.at.least(5);
   });
 
-  it("runs no other command than the node, whose exit status alone can prevent a restart", () => {
+  it("has only ExecStart, since no other command's exit status can prevent a restart", () => {
     expect(unit.match(/^Exec\w+/gm)).to.deep.equal(["ExecStart"]);
   });
 
-  it("waits for the disks of the directory that the manual names", () => {
+  it("waits for the mounts of the data directory that its README names", () => {
     const [, path = "none"] = /^RequiresMountsFor=(.*)$/m.exec(unit) ?? [];
     expect(contrib("README.md")).to.contain(`\`data-dir: ${path.replace("%i", "n1")}\``);
   });
 
-  it("is a unit that systemd takes", function () {
+  it("passes systemd-analyze verify", function () {
     const folder = mkdtempSync(join(tmpdir(), "raftkv-unit-"));
     try {
       const path = join(folder, "raftkv@.service");
-      // It looks whether the programs are there.
+      // systemd-analyze checks that the program exists.
       writeFileSync(path, unit.replaceAll("/usr/local/bin/raftkv", process.execPath));
       const { error, status, stderr, stdout } = spawnSync("systemd-analyze", ["verify", "--man=no", path], {
         encoding: "utf8",

@@ -3,8 +3,8 @@ import { KNOBS, startNode } from "@raftkv/node";
 import type { Borrower, Service, NodeOptions, ResolvedNodeOptions } from "@raftkv/node";
 import { expect } from "chai";
 
-describe("options that a program wrote out for an earlier version", () => {
-  it("start a node, in which the later knobs have their defaults", async () => {
+describe("startNode", () => {
+  it("fills in defaults for the knobs that an options object for an earlier version lacks", async () => {
     const nodes = await planCluster({ nodes: 1, settings: { maxAppendRecords: "7" } });
     const {
       etcdRequestBytes: _request,

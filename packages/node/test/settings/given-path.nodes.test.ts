@@ -1,3 +1,5 @@
+// Env files, systemd units and YAML do not process text as a shell does. A path can therefore arrive with quotes, a
+// tilde, an unexpanded variable or a carriage return, and would silently name the wrong directory.
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
@@ -9,7 +11,7 @@ import { directoryPath } from "../../dist/settings/given-path.js";
 
 const NODE = { name: "n1", listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
 
-describe("a path as env files, units and YAML hand it over", () => {
+describe("a path in a setting", () => {
   let folder = "";
   beforeEach(() => {
     folder = realpathSync(mkdtempSync(join(tmpdir(), "raftkv-paths-")));
@@ -27,6 +29,7 @@ describe("a path as env files, units and YAML hand it over", () => {
     return path;
   }
 
+  /** Each row has a suspicious path, and the words with which the error names its flaw. */
   const odd: readonly (readonly [string, string])[] = [
     ['"/srv/data"', 'a quote (") at its start'],
     ["'/srv/data'", "a quote (') at its start"],
@@ -46,7 +49,7 @@ describe("a path as env files, units and YAML hand it over", () => {
     ["data # the fast disk", "a comment (#)"],
   ];
   for (const [text, named] of odd) {
-    it(`is refused for ${named}, unless data lies under that very name`, () => {
+    it(`is refused for ${named}, unless a node's data exists under that literal name`, () => {
       expect(() => read(text))
         .to.throw(ConfigurationError, named)
         .with.property("message")
@@ -56,19 +59,19 @@ describe("a path as env files, units and YAML hand it over", () => {
     });
   }
 
-  it("is taken with the characters that names do have", () => {
+  it("is accepted with unusual but plausible characters", () => {
     for (const text of ["my data", "o'brien/data", "a~b", "./~", "n#1", "job%2Fmain", "US$", "données/数据"])
       expect(read(text)).to.equal(resolve(folder, text));
   });
 
-  it("is taken with a dollar inside a word, unless that looks like a variable", () => {
+  it("is accepted with a dollar sign inside a word, unless that looks like a variable", () => {
     for (const text of ["my$data", "ca$h/n1", "Prüf$tand"])
       expect(read(text)).to.equal(resolve(folder, text));
     for (const text of ["n$ID", "n${id}", "raftkv-$name", "data/$name"])
       expect(() => read(text), text).to.throw(ConfigurationError, "a variable");
   });
 
-  it("says how to get a name that is meant as it stands, and that works", () => {
+  it("is accepted literally once its directory exists, as the error advises", () => {
     for (const text of ["Team #blue", "data/$RECYCLE", "%d/n1"]) {
       expect(() => read(text), text).to.throw(ConfigurationError, "make the directory first");
       mkdirSync(join(folder, text), { recursive: true });
@@ -76,12 +79,12 @@ describe("a path as env files, units and YAML hand it over", () => {
     }
   });
 
-  it("is taken below a folder that is there, whatever that is called", () => {
+  it("is accepted below an existing folder, whatever that folder is called", () => {
     mkdirSync(join(folder, '"$work" #a'));
     expect(read(join(folder, '"$work" #a', "n1"))).to.equal(join(folder, '"$work" #a', "n1"));
   });
 
-  it("means the same with white space at its end, unless a directory has that very name", () => {
+  it("loses trailing white space, unless a directory has that literal name", () => {
     for (const end of ["\r", " ", "\t", " \r\n"]) {
       expect(read(`data${end}`)).to.equal(join(folder, "data"));
       mkdirSync(join(folder, `data${end}`));
@@ -93,7 +96,7 @@ describe("a path as env files, units and YAML hand it over", () => {
     }
   });
 
-  it("is refused once it is put right, while the data lies where the odd one led (R25)", () => {
+  it("is refused after a correction while the data is still under the misspelled path (R25)", () => {
     const spellings = ["*\r", "* ", '"*"', "'*'", "file://*"].map(
       (form) => (path: string) => form.replace("*", path),
     );
@@ -110,7 +113,7 @@ describe("a path as env files, units and YAML hand it over", () => {
     }
   });
 
-  it("is read in this way from a flag, a variable and the file, for every setting that names one", () => {
+  it("is checked in variables and in the configuration file, for every setting that is a path", () => {
     const config = join(folder, "n1.yaml");
     writeFileSync(config, "data-dir: ~/data\n");
     expect(() => parseNodeOptions({ ...NODE, config }, {})).to.throw(/n1.yaml:1: data-dir .* a tilde/);
@@ -137,7 +140,7 @@ describe("a path as env files, units and YAML hand it over", () => {
       );
   });
 
-  it("is the same in a file of settings with any line ends, and in UTF-16", () => {
+  it("is read from a configuration file with any line endings, and in UTF-16", () => {
     const config = join(folder, "n1.yaml");
     const dataDir = join(folder, "données");
     const text = `# n1\ndata-dir: ${dataDir}\ntick-ms: 20\n`;
@@ -152,7 +155,7 @@ describe("a path as env files, units and YAML hand it over", () => {
     expect(() => parseNodeOptions({ ...NODE, config }, {})).to.throw("line 2 has a no-break space");
   });
 
-  it("opens the node that was made under an odd name, and tells of the name", async () => {
+  it("still opens a node that was created under a suspicious name, with a warning", async () => {
     const nodes = await planCluster({ nodes: 1 });
     const options = { ...nodes.option("n1"), dataDir: join(folder, "data\r") };
     const node = await startNode(options);

@@ -19,12 +19,12 @@ const parsed = (given: RawNodeOptions = {}): NodeOptions =>
     {},
   );
 
-describe("Under a memory limit", () => {
+describe("the sizes of the caches under a memory limit", () => {
   const real = Object.getOwnPropertyDescriptor(process, "constrainedMemory") as PropertyDescriptor;
   const limitTo = (bytes: number): void => void (process.constrainedMemory = () => bytes);
   afterEach(() => Object.defineProperty(process, "constrainedMemory", real));
 
-  it("S15: the caches take a share of the limit by default", () => {
+  it("are a share of the limit by default (S15)", () => {
     limitTo(256 * MIB);
     const sizes = { storeHeaderBytes: 16 * MIB, storeCacheBytes: 16 * MIB, walMemtableBytes: 4 * MIB };
     expect(parsed()).to.include(sizes);
@@ -38,7 +38,7 @@ describe("Under a memory limit", () => {
     expect(isMemoryTight(0)).to.equal(true);
   });
 
-  it("S15: --memory-bytes takes the place of the limit, and the lower of the two counts", () => {
+  it("follow the lower of --memory-bytes and the container's limit (S15)", () => {
     const sizes = { storeHeaderBytes: 64 * MIB, storeCacheBytes: 32 * MIB };
     limitTo(0);
     expect(parsed({ memoryBytes: "512MiB" })).to.include(sizes);
@@ -51,12 +51,12 @@ describe("Under a memory limit", () => {
     expect(parsed({ memoryBytes: "2GiB" })).to.include(sizes);
   });
 
-  it("of a container with 2 GiB the caches keep their usual sizes", () => {
+  it("keep their usual defaults in a container with 2 GiB", () => {
     limitTo(2_048 * MIB);
     expect(parsed()).to.include(USUAL);
   });
 
-  it("a size that is given counts as it is", () => {
+  it("are not reduced if they are set explicitly", () => {
     limitTo(256 * MIB);
     expect(withDefaults(parsed({ storeCacheBytes: "40MiB", storeHeaderBytes: "1GiB" }))).to.include({
       ...USUAL,
@@ -66,7 +66,7 @@ describe("Under a memory limit", () => {
 
   // The first three are what Node.js reports without a cgroup, and in a cgroup (v1, v2) that has no limit.
   for (const bytes of [0, 2 ** 63 - 4_096, 2 ** 64, 4_096 * MIB]) {
-    it(`of ${bytes} bytes the usual defaults stay`, () => {
+    it(`keep their usual defaults if the limit is ${bytes} bytes`, () => {
       limitTo(bytes);
       expect(parsed()).to.include(USUAL);
       expect(storeBufferSizes()).to.deep.equal({});

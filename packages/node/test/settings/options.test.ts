@@ -22,7 +22,7 @@ const RAW: RawNodeOptions = {
   initialCluster: "n1=127.0.0.1:7501,n2=127.0.0.1:7502,n3=127.0.0.1:7503",
 };
 
-/** n1 … */
+/** Returns an --initial-cluster with `count` members, from n1 on. */
 const members = (count: number): string =>
   Array.from({ length: count }, (_, at) => `n${at + 1}=127.0.0.1:${7501 + at}`).join(",");
 
@@ -40,8 +40,8 @@ function failureOf(change: RawNodeOptions, env: Record<string, string> = {}): Co
   throw new Error("it was accepted");
 }
 
-describe("node options", () => {
-  it("fill in every default when only what must be said is said", () => {
+describe("parseNodeOptions", () => {
+  it("fills in the defaults if only the required options are given", () => {
     const options = parse();
     expect(options).to.include({
       name: "n1",
@@ -69,29 +69,29 @@ describe("node options", () => {
     ]);
   });
 
-  it("keep the released limit of a value where frames were sized for it", () => {
+  it("keeps the earlier default of 1 MiB for values if --max-frame-bytes fits only that", () => {
     expect(parse({ maxFrameBytes: "1200KiB" }).maxValueBytes).to.equal(1_048_576);
     expect(failureOf({ maxFrameBytes: "1200KiB", maxValueBytes: "1536KiB" }).setting).to.equal(
       "--max-frame-bytes",
     );
   });
 
-  it("switch etcd's API off in any spelling, and refuse what is none", () => {
+  it("accepts several spellings of off for etcdApi, and refuses a typo", () => {
     expect(parse().etcdApi).to.equal("on");
     for (const etcdApi of ["off", " OFF", false, "0"]) expect(parse({ etcdApi }).etcdApi).to.equal("off");
     expect(failureOf({ etcdApi: "of" }).allowed).to.equal("on or off");
   });
 
-  it("make the data directory absolute, since the process may change its own", () => {
+  it("makes the data directory absolute, since the working directory may change", () => {
     expect(parse({ dataDir: "data/n1" }).dataDir).to.equal(`${process.cwd()}/data/n1`);
   });
 
-  it("take as many members as there may be (C7)", () => {
+  it("accepts MEMBERS_MAX members (C7)", () => {
     expect(parse({ initialCluster: members(MEMBERS_MAX) }).initialCluster.length).to.equal(MEMBERS_MAX);
   });
 
   for (const required of ["name", "dataDir", "listenClient", "listenPeer", "initialCluster"] as const) {
-    it(`name ${required} when it is missing`, () => {
+    it(`names ${required} when it is missing`, () => {
       const failure = failureOf({ [required]: undefined });
       expect(failure.code).to.equal("BAD_CONFIGURATION");
       expect(failure.setting).to.equal(
@@ -102,6 +102,7 @@ describe("node options", () => {
     });
   }
 
+  /** Each row has the wrong options, the flag that the error blames, and a pattern for its message. */
   const wrong: readonly (readonly [RawNodeOptions, string, RegExp])[] = [
     [{ name: "" }, "--name", /1 to 64/],
     [{ name: "a b" }, "--name", /letters/],
@@ -147,7 +148,7 @@ describe("node options", () => {
     [{ maxFrameBytes: "1MiB" }, "--max-frame-bytes", /--max-key-bytes plus --max-value-bytes/],
   ];
   for (const [change, setting, allowed] of wrong) {
-    it(`refuse ${JSON.stringify(change)}, naming the flag, the value and what is allowed`, () => {
+    it(`refuses ${JSON.stringify(change)}, naming the flag, the value and what is allowed`, () => {
       const failure = failureOf(change);
       expect(failure.setting).to.equal(setting);
       expect(failure.message).to.match(allowed);
@@ -155,7 +156,7 @@ describe("node options", () => {
     });
   }
 
-  it("take a flag before its variable, and name the variable when that one is wrong", () => {
+  it("prefers a flag to its variable, and blames whichever gave a wrong value", () => {
     expect(parse({ tickMs: "20" }, { RAFTKV_TICK_MS: "30" }).tickMs).to.equal(20);
     expect(parse({}, { RAFTKV_TICK_MS: "30" }).tickMs).to.equal(30);
     expect(parse({}, { RAFTKV_TICK_MS: " " }).tickMs).to.equal(10);
@@ -167,7 +168,7 @@ describe("node options", () => {
   });
 
   for (const name of Object.keys(KNOBS) as KnobName[]) {
-    it(`take ${environmentNameOf(name)} for ${name}, within its range and not beyond it`, () => {
+    it(`reads ${environmentNameOf(name)} as ${name}, and refuses values outside its range`, () => {
       const knob = KNOBS[name];
       const below = { [environmentNameOf(name)]: String(knob.min - 1) };
       const above = { [environmentNameOf(name)]: String(knob.max + 1) };
@@ -178,7 +179,7 @@ describe("node options", () => {
     });
   }
 
-  it("take a witness when the flag and the list of members say the same (R24)", () => {
+  it("accepts --witness if the member list agrees (R24)", () => {
     const initialCluster = "n1=127.0.0.1:7501/witness,n2=127.0.0.1:7502,n3=127.0.0.1:7503";
     const options = parse({ witness: true, initialCluster });
     expect(options.witness).to.equal(true);
@@ -186,12 +187,12 @@ describe("node options", () => {
     expect(parse().witness).to.equal(false);
   });
 
-  it("read sizes with a unit", () => {
+  it("reads sizes with a unit", () => {
     expect(parse({ walSegmentBytes: "16KiB" }).walSegmentBytes).to.equal(16 * 1024);
     expect(parse({ appendInflightBytes: "2gib" }).appendInflightBytes).to.equal(2 * 1024 ** 3);
   });
 
-  it("need no list of members to resume (R25)", () => {
+  it("needs no member list to resume (R25)", () => {
     const options = parse({ init: undefined, initialCluster: undefined });
     expect(options.start).to.equal("resume");
     expect(options.initialCluster).to.deep.equal([]);
@@ -206,7 +207,7 @@ describe("FSM_SYNC_MODE", () => {
     expect(parse({ fsmSyncMode: "sync" }, { FSM_SYNC_MODE: "nosync" }).fsmSyncMode).to.equal("sync");
   });
 
-  it("stops the start when it is neither, naming the two, before anything else is looked at", () => {
+  it("is refused with any other value, before the other options are checked", () => {
     expect(() => parseNodeOptions({}, { FSM_SYNC_MODE: "banana" }))
       .to.throw(/banana.*\bsync\b.*\bnosync\b|\bsync\b.*\bnosync\b.*banana/)
       .with.property("code", "BAD_FSM_SYNC_MODE");
@@ -227,7 +228,7 @@ describe("listening (C9)", () => {
     "example.org:7401",
     "127.0.0.1.example.org:7401",
   ]) {
-    it(`on ${address} needs --insecure, in so many words`, () => {
+    it(`on ${address} needs --insecure, and the error says so`, () => {
       expect(failureOf({ listenClient: address }).message).to.contain("--insecure");
       expect(failureOf({ listenPeer: address }).message).to.contain("--insecure");
       const options = parse({ listenClient: address, advertiseClient: "10.0.0.1:7401", insecure: true });
@@ -235,14 +236,14 @@ describe("listening (C9)", () => {
     });
   }
 
-  it("on every address needs an address that others can be told", () => {
+  it("on 0.0.0.0 needs --advertise-client", () => {
     const failure = failureOf({ listenClient: "0.0.0.0:7401", insecure: true });
     expect(failure.setting).to.equal("--advertise-client");
     expect(failure.message).to.contain("others can connect to");
   });
 });
 
-describe("HOST:PORT", () => {
+describe("parseHostPort and its helpers", () => {
   for (const text of ["127.0.0.1:7401", "[::1]:7401", "localhost:1", "a-b.example.org:65535"]) {
     it(`reads ${text} and writes it again`, () => {
       const address = parseHostPort(text);
@@ -274,7 +275,7 @@ describe("HOST:PORT", () => {
     });
   }
 
-  it("tells loopback and wildcard addresses", () => {
+  it("recognizes loopback and wildcard addresses", () => {
     expect(["127.0.0.1", "::1", "LOCALHOST"].map(isLoopback)).to.deep.equal([true, true, true]);
     expect(["128.0.0.1", "::2", "localhost.example.org"].map(isLoopback)).to.deep.equal([
       false,

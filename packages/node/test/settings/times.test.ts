@@ -5,8 +5,8 @@ import { withDefaults } from "../../dist/settings/given-options.js";
 
 const BASE = { name: "n1", dataDir: "data", listenClient: "127.0.0.1:7401", listenPeer: "127.0.0.1:7501" };
 
-describe("a setting of time", () => {
-  it("takes a unit as a flag, a variable and an option of startNode, whichever setting it is", () => {
+describe("every setting that is a duration", () => {
+  it("accepts a unit in a flag, in a variable and in an option of startNode", () => {
     const plain = parseNodeOptions(BASE, {});
     for (const name of Object.keys(KNOBS) as KnobName[]) {
       if (!/(?<!Per)(Ms|Seconds?)$/.test(name)) continue;
@@ -22,7 +22,7 @@ describe("a setting of time", () => {
     }
   });
 
-  it("is converted to the setting's own unit, in which a bare number is given", () => {
+  it("is converted to the setting's own unit, which also applies to a bare number", () => {
     const given = { historyKeepMs: "7d", ticketTtlMs: "1h30m", etcdMinTtlSeconds: "1m", tickMs: "5" };
     const wanted = { historyKeepMs: 604_800_000, ticketTtlMs: 5_400_000, etcdMinTtlSeconds: 60, tickMs: 5 };
     expect(parseNodeOptions({ ...BASE, ...given }, {})).to.include(wanted);
@@ -35,15 +35,15 @@ describe("a setting of time", () => {
   });
 });
 
-describe("the limit of history", () => {
+describe("historyKeepMs", () => {
   const auto = { ...BASE, auto: true, initialCluster: "n1=127.0.0.1:7501" };
 
-  it("is an hour by default with --auto, and none without it", () => {
+  it("defaults to an hour with --auto, and to no limit without it", () => {
     expect(parseNodeOptions(auto, {}).historyKeepMs).to.equal(3_600_000);
     expect(parseNodeOptions(BASE, {}).historyKeepMs).to.equal(0);
   });
 
-  it("is lifted by 0 and by forever, also with --auto", () => {
+  it("means no limit if it is 0 or forever, even with --auto", () => {
     for (const historyKeepMs of [0, "0", "forever"])
       expect(withDefaults(parseNodeOptions({ ...auto, historyKeepMs }, {})).historyKeepMs).to.equal(0);
   });

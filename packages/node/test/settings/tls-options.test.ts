@@ -28,7 +28,7 @@ function failureOf(change: RawNodeOptions, env: Record<string, string> = {}): Co
   throw new Error("it was accepted");
 }
 
-describe("settings of TLS", () => {
+describe("the TLS settings", () => {
   let folder = "";
   before(() => {
     folder = mkdtempSync(join(tmpdir(), "raftkv-tls-"));
@@ -38,7 +38,7 @@ describe("settings of TLS", () => {
   });
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it("are none by default, and each address has its own", () => {
+  it("are off by default, and separate for the client and peer addresses", () => {
     expect(parse()).to.include({ clientCertificates: null, peerCertificates: null });
     const { clientCertificates, peerCertificates } = parse(CLIENT_TLS);
     expect(clientCertificates).to.deep.include({ who: "clients", ca: null });
@@ -48,7 +48,7 @@ describe("settings of TLS", () => {
     expect(parse(PEER_TLS).peerCertificates?.ca?.path).to.equal(pemFile("ca"));
   });
 
-  it("want a certificate of clients when the switch is on", () => {
+  it("require client certificates only with --client-cert-auth", () => {
     expect(parse(CLIENT_MUTUAL_TLS).clientCertificates?.ca?.path).to.equal(pemFile("ca"));
     expect(parse({ ...CLIENT_MUTUAL_TLS, clientCertAuth: false }).clientCertificates?.ca).to.equal(null);
   });
@@ -56,6 +56,7 @@ describe("settings of TLS", () => {
   const { certFile, keyFile } = CLIENT_TLS;
   const { peerCertFile, peerKeyFile, peerTrustedCaFile } = PEER_TLS;
   const client = (name: string) => ({ certFile: pemFile(name), keyFile: pemFile(`${name}-key`) });
+  // Each row has a title, the wrong options, the flag that the error blames, and a pattern for its message.
   const wrong: readonly (readonly [string, RawNodeOptions, string, RegExp])[] = [
     ["a certificate alone", { certFile }, "--key-file", /is missing: the private key of the certificate in/],
     ["a key alone", { keyFile }, "--cert-file", /is missing: a certificate/],
@@ -65,10 +66,10 @@ describe("settings of TLS", () => {
     ["a certificate as the key", { certFile, keyFile: certFile }, "--key-file", /a private key in PEM/],
     ["a key as the certificate", { certFile: keyFile, keyFile }, "--cert-file", /a certificate in PEM/],
     ["a client's certificate", client("client"), "--cert-file", /with serverAuth in its extended key usage/],
-    ["the switch without a CA", { ...CLIENT_TLS, clientCertAuth: true }, "--trusted-ca-file", /is missing/],
-    ["the switch without TLS", { clientCertAuth: true }, "--cert-file", /nothing that --client-cert-auth/],
+    ["cert auth without a CA", { ...CLIENT_TLS, clientCertAuth: true }, "--trusted-ca-file", /is missing/],
+    ["cert auth without TLS", { clientCertAuth: true }, "--cert-file", /nothing that --client-cert-auth/],
     [
-      "a CA without the switch: nobody must be let in who is thought to be kept out",
+      "a CA without --client-cert-auth, which would seem to keep clients out but would not",
       { ...CLIENT_TLS, trustedCaFile: pemFile("ca") },
       "--client-cert-auth",
       /is missing: true or false/,
@@ -90,7 +91,7 @@ describe("settings of TLS", () => {
     });
   }
 
-  it("refuse what is in a file instead of its name, and do not repeat it: it may be a private key", () => {
+  it("refuse PEM text in place of a file name, without echoing what may be a private key", () => {
     const env = { RAFTKV_KEY_FILE: readFileSync(pemFile("server-key"), "utf8") };
     const { message } = failureOf({ certFile }, env);
     expect(message).to.equal(
@@ -98,14 +99,14 @@ describe("settings of TLS", () => {
     );
   });
 
-  it("refuse files that hold nothing, naming the setting as it was given", () => {
+  it("refuse an empty or malformed file, and name the flag or variable that gave it", () => {
     const empty = { ...CLIENT_MUTUAL_TLS, trustedCaFile: join(folder, "empty.pem") };
     expect(failureOf(empty).message).to.match(/^--trusted-ca-file is ".*empty\.pem", but must be .* PEM/);
     const env = { RAFTKV_CERT_FILE: join(folder, "broken.pem") };
     expect(failureOf({ keyFile }, env).message).to.match(/^RAFTKV_CERT_FILE is ".*broken\.pem"/);
   });
 
-  it("allow more than loopback without --insecure, for the address that has them (C9)", () => {
+  it("make --insecure unnecessary beyond loopback, but only for the address with TLS (C9)", () => {
     const far = { listenClient: "10.0.0.1:7401" };
     const farPeer = { listenPeer: "10.0.0.1:7501" };
     expect(parse({ ...far, ...CLIENT_TLS }).listenClient.host).to.equal("10.0.0.1");
@@ -114,7 +115,7 @@ describe("settings of TLS", () => {
     expect(failureOf({ ...farPeer, ...CLIENT_TLS }).message).to.match(/--peer-cert-file .*--insecure/);
   });
 
-  it("are noted by --check where others would refuse them", async () => {
+  it("get a warning from --check for an expired certificate, or one for another host", async () => {
     const [clientPort, peerPort] = await freePorts(2);
     const raw: RawNodeOptions = {
       ...client("expired"),

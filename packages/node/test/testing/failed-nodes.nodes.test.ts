@@ -14,12 +14,12 @@ const NEVER_MS = 3_600_000;
 
 const failureOf = (call: Promise<unknown>): Promise<unknown> => call.catch((error: unknown) => error);
 
-describe("a test cluster whose node fails says so at once", () => {
+describe("a test cluster with a failing node", () => {
   let nodes: TestNodes;
 
   afterEach(() => nodes.close());
 
-  /** Has the syncs of those nodes fail from when the result is called. */
+  /** Returns a function that makes all further syncs of these nodes fail. */
   function breakable(...names: string[]): () => void {
     const disk = new FailingDisk();
     for (const name of names) nodes.parts.set(name, { fileSystem: disk.fileSystem });
@@ -27,10 +27,10 @@ describe("a test cluster whose node fails says so at once", () => {
   }
 
   for (const count of [1, 2]) {
-    it(`when one of ${count} fails during the start`, async () => {
+    it(`rejects its start at once with NODE_FAILED if one of ${count} nodes fails`, async () => {
       nodes = await TestNodes.create(count);
       const breakDisk = breakable("n1");
-      // A node looks at its disk once its log is open, so `startNode` itself does not fail.
+      // A node first calls `statfs` after its log is open, so `startNode` itself does not fail.
       const statfs = (path: string) => {
         breakDisk();
         return fileSystemSpace(path);
@@ -43,7 +43,7 @@ describe("a test cluster whose node fails says so at once", () => {
     });
   }
 
-  it("when it comes back with a damaged directory", async () => {
+  it("rejects leader() at once if a node restarts with a damaged directory", async () => {
     nodes = await TestNodes.create(1);
     const cluster = await startCluster(nodes, NEVER_MS);
     await cluster.stop("n1");
@@ -53,7 +53,7 @@ describe("a test cluster whose node fails says so at once", () => {
     expect((error as Error).cause).to.include({ code: "DAMAGED" });
   });
 
-  it("with a warning while the others serve, and from leader() once they are too few; a restart mends it", async () => {
+  it("only warns while a majority serves, rejects leader() without one, and recovers on restart", async () => {
     nodes = await TestNodes.create(3);
     const breakDisk = breakable("n3");
     const cluster = await startCluster(nodes, NEVER_MS);

@@ -3,7 +3,7 @@ import { parseNodeOptions, restoreSnapshot, startTestCluster } from "@raftkv/nod
 import { expect } from "chai";
 import { withDefaults } from "../../dist/settings/given-options.js";
 
-describe("a program's own fields among the options of a node", () => {
+describe("unknown fields in an options object", () => {
   let warnings: string[];
   let listeners: NodeJS.WarningListener[];
 
@@ -17,7 +17,7 @@ describe("a program's own fields among the options of a node", () => {
     for (const listener of listeners) process.on("warning", listener);
   });
 
-  it("pass in startTestCluster and in its settings, with a warning", async () => {
+  it("are ignored with a warning by startTestCluster, also within its settings", async () => {
     const options = { nodes: 1, fixture: "shop", tickMs: 5, settings: { owner: "qa", dataDir: "/nowhere" } };
     const cluster = await startTestCluster(options);
     await cluster.close();
@@ -26,7 +26,7 @@ describe("a program's own fields among the options of a node", () => {
       expect(warnings.join()).to.include(words);
   });
 
-  it("are warned of by parseNodeOptions and startNode, which know all of their own", async () => {
+  it("get a warning from parseNodeOptions and startNode, while known fields get none", async () => {
     const raw = {
       name: "n1",
       dataDir: "/nowhere",
@@ -43,7 +43,7 @@ describe("a program's own fields among the options of a node", () => {
     expect(warnings[1]).to.include('startNode() ignores "certFile"');
   });
 
-  it("are warned of by restoreSnapshot", async () => {
+  it("get a warning from restoreSnapshot, which suggests the closest name", async () => {
     const options = { file: "none", members: [], targets: [], markCompact: true };
     await restoreSnapshot(options as never).catch(() => {});
     await setImmediate();

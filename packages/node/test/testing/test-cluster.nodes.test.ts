@@ -9,7 +9,7 @@ import { ConfigurationError, startNode, startTestCluster } from "@raftkv/node";
 import type { TestCluster, TestClusterOptions } from "@raftkv/node";
 import { ask } from "../support/http.js";
 
-/** Gives the tests of a suite a temporary directory of their own, and returns what lists it. */
+/** Gives a suite its own TMPDIR, and returns a function that lists its contents. */
 function ownTemporaryDirectory(): () => string[] {
   const shared = tmpdir();
   let own = "";
@@ -34,7 +34,7 @@ describe("startTestCluster()", () => {
     await cluster.close();
   });
 
-  it("starts three nodes that serve; the leader killed and restarted loses nothing", async () => {
+  it("starts three nodes, and loses nothing when the leader is killed and restarted", async () => {
     expect(cluster.names).to.deep.equal(["n1", "n2", "n3"]);
     await client.put("a", "1");
     const leader = await cluster.leader();
@@ -65,7 +65,7 @@ describe("startTestCluster()", () => {
   });
 
   // This one comes last, since it ends the cluster.
-  it("frees everything when it is closed: addresses, and the directory; and can be closed twice", async () => {
+  it("frees its ports and its directory on close(), which may be called twice", async () => {
     expect(made()).to.have.length(1);
     const node = cluster.node("n1");
     await client.close();
@@ -80,7 +80,7 @@ describe("startTestCluster()", () => {
   });
 });
 
-describe("startTestCluster() refuses what it cannot do, and leaves nothing behind", () => {
+describe("startTestCluster() rejects these options, and leaves no files behind", () => {
   const made = ownTemporaryDirectory();
   const refusals: readonly (readonly [unknown, new (...values: never[]) => Error, string])[] = [
     [{ nodes: 0 }, RangeError, "nodes is 0"],
@@ -107,7 +107,7 @@ describe("startTestCluster() refuses what it cannot do, and leaves nothing behin
 });
 
 describe("startNode()", () => {
-  it("without options is a cluster of its own that serves, and is gone when it is closed", async () => {
+  it("starts a single-node cluster if it gets no options, and ends on close()", async () => {
     const node = await startNode();
     const client = await connect({ endpoints: [node.endpoint] });
     await client.put("a", "1");

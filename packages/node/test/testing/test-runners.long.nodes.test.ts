@@ -20,7 +20,7 @@ const realSetTimeout = setTimeout;
 const delay = (ms: number): Promise<void> => new Promise((resolve) => realSetTimeout(resolve, ms).unref());
 const undo: (() => unknown)[] = [];
 
-/** Returns what puts the global back. */
+/** Replaces a global, and returns a function that restores it. */
 function replaceGlobal(name: string, value: unknown): () => void {
   const before = Object.getOwnPropertyDescriptor(globalThis, name) as PropertyDescriptor;
   Object.defineProperty(globalThis, name, { value, configurable: true, writable: true });
@@ -37,7 +37,7 @@ async function started(nodes: number): Promise<TestCluster> {
   return cluster;
 }
 
-/** Asks whoever leads, with no timer that can be faked. */
+/** Sends a request to the leader until it succeeds, using only real timers. */
 async function ask(cluster: TestCluster, request: WireRequest): Promise<Reply> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const client = await RawClient.greeted(cluster.endpoint(await cluster.leader()));
@@ -48,7 +48,7 @@ async function ask(cluster: TestCluster, request: WireRequest): Promise<Reply> {
   throw new Error("no leader answered");
 }
 
-/** Takes an election, a write, and the recovery of a killed node and of a stopped one. */
+/** Checks that a write survives a kill of the leader, and then a clean restart of the next leader. */
 async function outlivesItsLeader(cluster: TestCluster, value: string): Promise<void> {
   await ask(cluster, putRequest(1, 0, Buffer.from("k"), Buffer.from(value)));
   const killed = await cluster.leader();
@@ -72,7 +72,7 @@ describe("a test cluster whose globals are those of another context, as under Je
     await outlivesItsLeader(await started(3), "v");
   });
 
-  it("rejects a read of its log that fails, and does not take the error for entries", async () => {
+  it("rejects a failed log read, although its error is not an instance of the global Error", async () => {
     const dir = mkdtempSync(join(tmpdir(), "raftkv-foreign-"));
     undo.push(() => rmSync(dir, { recursive: true }));
     let fails = false;
@@ -102,7 +102,7 @@ describe("a test cluster whose globals are those of another context, as under Je
     ["a table", /\.table$/],
     ["LevelDB's manifest", /MANIFEST/],
   ] as const) {
-    it(`takes the loss of ${what} for damage`, async () => {
+    it(`exits with 76, for damage, after the loss of ${what}`, async () => {
       const nodes = await TestNodes.create(1);
       undo.unshift(() => nodes.close());
       await nodes.startAll();
@@ -137,13 +137,13 @@ describe("a test cluster in a test that fakes the timers", () => {
   }
   afterEach(undoAll);
 
-  it("works when it was started under them, and goes on when the real ones are back", async () => {
+  it("starts under fake timers, and keeps working when the real ones are back", async () => {
     const cluster = await withFakeTimers(() => started(3));
     await withFakeTimers(() => outlivesItsLeader(cluster, "faked"));
     await outlivesItsLeader(cluster, "real");
   });
 
-  it("works, and can be closed, when they are faked after its start", async () => {
+  it("works and closes if the timers are faked after its start", async () => {
     const cluster = await started(1);
     await withFakeTimers(async () => {
       await outlivesItsLeader(cluster, "faked");

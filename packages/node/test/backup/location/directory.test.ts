@@ -10,6 +10,7 @@ import { codesOfEveryCall, everyCall, itIsALocation } from "./contract.js";
 
 const BYTES = Buffer.from("x");
 
+/** Replaces a function of the file system module until the test ends. */
 function replace<Name extends "open" | "mkdir" | "rename">(name: Name, standIn: (typeof fs)[Name]): void {
   const real = fs[name];
   const use = (one: (typeof fs)[Name]): void => {
@@ -20,7 +21,7 @@ function replace<Name extends "open" | "mkdir" | "rename">(name: Name, standIn: 
   closeWithTest({ close: () => use(real) });
 }
 
-describe("a backup's directory", () => {
+describe("DirectoryLocation", () => {
   const { mkdir, open } = fs;
   let root = "";
   let location: DirectoryLocation;
@@ -32,7 +33,7 @@ describe("a backup's directory", () => {
 
   itIsALocation(() => location);
 
-  it("is neither created nor taken for empty if it is missing, or is a file (B10)", async () => {
+  it("reports BACKUP_MISSING, and creates nothing, if its directory is missing or is a file (B10)", async () => {
     rmSync(root, { recursive: true });
     expect(await codesOfEveryCall(location)).to.deep.equal(everyCall("BACKUP_MISSING"));
     expect(existsSync(root)).to.equal(false);
@@ -40,7 +41,7 @@ describe("a backup's directory", () => {
     expect(await codesOfEveryCall(location)).to.deep.equal(everyCall("BACKUP_MISSING"));
   });
 
-  it("is not created if it vanishes in the middle of a put", async () => {
+  it("does not recreate its directory if that vanishes during a put", async () => {
     replace("mkdir", async (...args: Parameters<typeof mkdir>) => {
       await mkdir(...args);
       rmSync(root, { recursive: true });
@@ -50,7 +51,8 @@ describe("a backup's directory", () => {
     expect(existsSync(root)).to.equal(false);
   });
 
-  it("syncs new folders, then the file before it has its name, and then the name (B1)", async () => {
+  it("syncs new folders, then the temporary file, and then its folder after the rename (B1)", async () => {
+    // Each item has the synced path, and whether the object existed under its final name at that moment.
     const syncs: string[] = [];
     replace("open", async (path, flags) => {
       const file = await open(path, flags);

@@ -37,7 +37,10 @@ export function refusal(status: number, code: string, more = ""): Handler {
   return (_, response) => response.writeHead(status).end(`<Error><Code>${code}</Code>${more}</Error>`);
 }
 
-/** Answers the requests of a location from memory. It checks no signature. Only it may change `objects` afterwards. */
+/**
+ * Returns a handler that serves S3 requests from `objects`, without checking signatures. The caller must not change
+ * `objects` afterwards.
+ */
 export function bucket(objects = new Map<string, string>()): Handler {
   /** A deleted key stays here, so that a large bucket is never sorted again. */
   const keys = [...objects.keys()].sort();
@@ -69,7 +72,7 @@ function firstAfter(keys: readonly string[], key: string): number {
   return low;
 }
 
-/** The token has characters that need escaping, both in XML and in a URL. */
+/** Returns one page of a listing. Its continuation token needs escaping, both in XML and in a URL. */
 function listing(keys: readonly string[], objects: Map<string, string>, query: URLSearchParams): string {
   const prefix = query.get("prefix") ?? "";
   let last = query.get("continuation-token")?.replace("&+=", "") ?? query.get("start-after") ?? prefix;

@@ -16,8 +16,9 @@ const KEY = {
 };
 const BYTES = Buffer.from("x");
 
-describe("a backup's bucket", () => {
+describe("S3Location", () => {
   let s3: Mock;
+  // This mock plays the services that hand out a role's credentials.
   let roles: Mock;
   beforeEach(async () => {
     [s3, roles] = [await startMock(), await startMock(refusal(404, "NoRole"))];
@@ -94,13 +95,13 @@ describe("a backup's bucket", () => {
     expect(await open(KEY, "", 1000).get("a")).to.have.length(30);
   });
 
-  it("takes no cut answer for a whole one", async () => {
+  it("reports a truncated response as BACKUP_UNAVAILABLE", async () => {
     s3.handle = (request, response) =>
       response.writeHead(200, { "content-length": 99 }).write("<DeleteResult>", () => request.socket.end());
     expect(await codesOfEveryCall(open())).to.deep.equal(everyCall("BACKUP_UNAVAILABLE"));
   });
 
-  it("takes neither a web page nor an endless listing for an empty bucket (B10)", async () => {
+  it("does not mistake a web page or an incomplete listing for an empty bucket (B10)", async () => {
     for (const page of [
       "<html>hi</html>",
       "<ListBucketResult><Name>backups</Name>",
@@ -160,7 +161,7 @@ describe("a backup's bucket", () => {
     await until("no connection is left", () => s3.sockets.size === 0);
   });
 
-  describe("with a role", () => {
+  describe("with credentials=role", () => {
     const ROLE = "&credentials=role";
     const json = (Expiration = "2999-01-01T00:00:00Z"): string =>
       JSON.stringify(
@@ -176,6 +177,7 @@ describe("a backup's bucket", () => {
       return join(folder, "token");
     }
 
+    /** Checks that all calls use the role's credentials, which took `asked` requests to fetch. */
     async function expectRole(variables: Record<string, string>, asked: number): Promise<void> {
       expect(await codesOfEveryCall(open({ ...KEY, ...variables }, ROLE))).to.deep.equal(
         everyCall("no error"),
@@ -185,12 +187,12 @@ describe("a backup's bucket", () => {
       expect(s3.requests[0]?.headers["x-amz-security-token"]).to.equal("a/b+=");
     }
 
-    it("asks for none unless the URL says so", async () => {
+    it("fetches no role's credentials if the URL lacks that parameter", async () => {
       expect(await codesOfEveryCall(open({}))).to.deep.equal(everyCall("BACKUP_DENIED"));
       expect([...roles.requests, ...s3.requests]).to.deep.equal([]);
     });
 
-    it("takes an instance's", async () => {
+    it("gets credentials from the EC2 instance metadata", async () => {
       const answers: Record<string, string> = {
         "PUT /latest/api/token -": "session",
         "GET /latest/meta-data/iam/security-credentials/ session": "shop\n",
@@ -201,7 +203,7 @@ describe("a backup's bucket", () => {
       await expectRole({}, 3);
     });
 
-    it("takes a container's", async () => {
+    it("gets credentials from a container's endpoint", async () => {
       roles.handle = ({ headers }, response) =>
         response.end(headers.authorization === "pod-token" ? json() : "");
       const AWS_CONTAINER_CREDENTIALS_FULL_URI = `${roles.endpoint}/v1/credentials`;
@@ -211,7 +213,7 @@ describe("a backup's bucket", () => {
       );
     });
 
-    it("takes a service account's", async () => {
+    it("gets credentials for a service account's web identity token", async () => {
       const answer = `<Credentials><SessionToken>a/b+=</SessionToken><SecretAccessKey>s</SecretAccessKey>
         <Expiration>2999-01-01T00:00:00Z</Expiration><AccessKeyId>role-id</AccessKeyId></Credentials>`;
       roles.handle = (_, response, body) =>
@@ -219,7 +221,7 @@ describe("a backup's bucket", () => {
       await expectRole({ AWS_WEB_IDENTITY_TOKEN_FILE: tokenFile(), AWS_ROLE_ARN: "arn:shop" }, 1);
     });
 
-    it("asks again when the key expires or is refused", async () => {
+    it("fetches new credentials when the old ones expire or are refused", async () => {
       const location = open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE);
       roles.handle = (_, response) => response.end(json("2001-01-01T00:00:00Z"));
       await namesIn(location, "");
@@ -235,7 +237,7 @@ describe("a backup's bucket", () => {
       ["fails", refusal(500, "")],
       ["is silent", () => undefined],
     ] as const)
-      it(`goes on with a key that is still valid while its service ${how}`, async () => {
+      it(`keeps using valid credentials while the service that renews them ${how}`, async () => {
         const location = open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE, 1_500);
         roles.handle = (_, response) => response.end(json(new Date(Date.now() + 180_000).toISOString()));
         await location.get("a");
@@ -244,7 +246,7 @@ describe("a backup's bucket", () => {
         expect(roles.requests).to.have.length(2);
       });
 
-    it("says that there is none, and quotes no answer", async () => {
+    it("reports missing credentials without quoting the service's response", async () => {
       expect(await codeOf(namesIn(open({}, ROLE), ""))).to.equal("BACKUP_DENIED");
       roles.handle = (_, response) => response.end('{"SecretAccessKey": "role-secret"');
       const { message } = await failure(

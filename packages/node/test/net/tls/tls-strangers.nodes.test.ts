@@ -20,8 +20,8 @@ const upgrade = (path: string): string =>
     "sec-websocket-key: dGhlIHNhbXBsZSBub25jZQ==",
   );
 const STATUS = head("GET /v1/status HTTP/1.1", "host: n1");
-/** Every way in that there is behind the handshake of TLS. */
-const DOORS: Readonly<Record<string, string>> = {
+/** The kinds of request that a client can send after the TLS handshake. */
+const REQUESTS: Readonly<Record<string, string>> = {
   "a request": STATUS,
   "a request of HTTP/1.0": head("GET /metrics HTTP/1.0"),
   "requests one behind the other": STATUS.repeat(3),
@@ -41,14 +41,14 @@ const STRANGERS = {
 } as const;
 
 interface Answer {
-  /** All that came until the node ended the connection. */
+  /** Everything that the node sent before the connection closed. */
   readonly text: string;
   readonly isResumed: boolean;
-  /** With which the connection might be resumed. */
+  /** The TLS sessions with which a later connection could try to resume. */
   readonly sessions: readonly Buffer[];
 }
 
-describe("whom a node lets in that wants certificates", () => {
+describe("a node that requires client certificates", () => {
   let nodes: LocalNodes;
   before(async () => {
     nodes = await startCluster({ nodes: 1, settings: { ...CLIENT_MUTUAL_TLS, ...PEER_TLS } });
@@ -82,7 +82,7 @@ describe("whom a node lets in that wants certificates", () => {
       socket.on("session", (session: Buffer) => sessions.push(session));
       socket.on("data", (data: Buffer) => {
         text += data.toString("latin1");
-        // Behind an upgrade the node waits for a hello.
+        // After an upgrade the node waits for a hello, so the test must close the connection.
         if (text.startsWith("HTTP/1.1 101 ")) socket.destroy();
       });
       socket.on("error", () => undefined);
@@ -91,13 +91,13 @@ describe("whom a node lets in that wants certificates", () => {
   }
 
   for (const [who, name] of Object.entries(STRANGERS)) {
-    it(`nobody ${who}, by no door`, async () => {
-      for (const [door, bytes] of Object.entries(DOORS)) {
+    it(`refuses every kind of request from a client ${who}`, async () => {
+      for (const [kind, bytes] of Object.entries(REQUESTS)) {
         const { text } = await answerTo(bytes, clientTls(name));
-        expect(text, door).to.match(
+        expect(text, kind).to.match(
           /^(?:HTTP\/1\.1 100 Continue\r\n\r\n)?HTTP\/1\.1 403 Certificate Refused: /,
         );
-        expect(text, door).not.to.match(/HTTP\/1\.1 (?:101|2\d\d) /);
+        expect(text, kind).not.to.match(/HTTP\/1\.1 (?:101|2\d\d) /);
       }
       expect((await answerTo(head("CONNECT n1:1 HTTP/1.1", "host: n1"), clientTls(name))).text).to.equal("");
       const { text } = await answerTo(upgrade(PEER_PATH), clientTls(name), "listenPeer");
@@ -105,18 +105,18 @@ describe("whom a node lets in that wants certificates", () => {
     });
   }
 
-  it("no client as a member, though its certificate is of the same CA", async () => {
+  it("refuses a client's certificate at the peer address, although the CA is the same", async () => {
     const client = await answerTo(upgrade(PEER_PATH), clientTls("client"), "listenPeer");
     expect(client.text).to.match(
       /^HTTP\/1\.1 403 Certificate Refused: it is for clients alone, and this is the peer address\r\n/,
     );
-    // One of a member gets as far as its hello, which does not come here.
+    // A member's certificate gets the upgrade.
     const member = await answerTo(upgrade(PEER_PATH), clientTls("server"), "listenPeer");
     expect(member.text).to.match(/^HTTP\/1\.1 101 /);
   });
 
   for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
-    it(`nobody by a session that was made without a certificate (${maxVersion})`, async () => {
+    it(`does not resume a TLS session that was made without a certificate (${maxVersion})`, async () => {
       const tls = { ...clientTls(null), maxVersion };
       const { sessions } = await answerTo(STATUS, tls);
       for (const session of sessions) {
@@ -127,22 +127,22 @@ describe("whom a node lets in that wants certificates", () => {
     });
   }
 
-  it("nobody by another certificate than the one that was looked at: TLS 1.2 could begin anew", async () => {
+  it("refuses TLS 1.2 renegotiation, which could swap the certificate after its check", async () => {
     const { host, port } = nodes.option("n1").listenClient;
     const socket = connectSecurely({ host, port, ...clientTls(), maxVersion: "TLSv1.2" });
-    const hasBegunAnew = await new Promise<boolean>((resolve) => {
+    const hasRenegotiated = await new Promise<boolean>((resolve) => {
       socket.on("error", () => undefined);
       socket.once("close", () => resolve(false));
       socket.once("secureConnect", () => socket.renegotiate({}, (error) => resolve(error === null)));
     });
     socket.destroy();
-    expect(hasBegunAnew).to.equal(false);
+    expect(hasRenegotiated).to.equal(false);
   });
 
-  it("not for ever, who does not begin a handshake, or does not end it (C7)", async () => {
+  it("closes a connection that does not start or finish its handshake in time (C7)", async () => {
     await shortenHandshakes();
     const { host, port } = nodes.option("n1").listenClient;
-    // Nothing, and the beginning of a ClientHello of 512 bytes.
+    // One connection sends nothing, and the other only the start of a 512-byte ClientHello.
     for (const bytes of [[], [0x16, 3, 1, 2, 0, 1]]) {
       const socket = connectInClear(port, host);
       socket.on("error", () => undefined);
@@ -151,7 +151,7 @@ describe("whom a node lets in that wants certificates", () => {
     }
   });
 
-  it("a client, which does not count among those who wait any more", async () => {
+  it("serves a client with a valid certificate, and no longer counts it as waiting", async () => {
     const endpoint = nodes.endpoint("n1");
     const client = await connect({ endpoints: [endpoint], tls: clientTls() });
     try {

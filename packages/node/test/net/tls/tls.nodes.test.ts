@@ -13,7 +13,7 @@ import { LaneConnection } from "../../../dist/peer/lane.js";
 import { LiveCertificates } from "../../../dist/net/tls/live-certificates.js";
 import { CLIENT_MUTUAL_TLS, PEER_TLS, clientTls, getSecurely } from "../../support/certificates.js";
 
-/** With what `connect` ends. */
+/** Returns the error with which `connect` fails. */
 async function refusalOf(options: ConnectOptions): Promise<RaftKvError> {
   try {
     const client = await connect(options);
@@ -32,7 +32,7 @@ describe("a cluster with mutual TLS everywhere", () => {
   });
   after(() => nodes.close());
 
-  it("serves a client that shows its certificate, also over a change of the leader", async () => {
+  it("serves a client with a certificate, across a leader change", async () => {
     const client = await connect({ endpoints: nodes.endpoints, tls: clientTls() });
     try {
       await client.put("a", "1");
@@ -47,7 +47,7 @@ describe("a cluster with mutual TLS everywhere", () => {
     }
   });
 
-  it("refuses one without a certificate, or with one of another CA, and says so", async () => {
+  it("refuses a missing, foreign or expired certificate with TLS_FAILED and the reason", async () => {
     const { endpoints } = nodes;
     const bare = await refusalOf({ endpoints, tls: clientTls(null) });
     expect(bare).to.include({ code: "TLS_FAILED", retryable: false });
@@ -59,7 +59,7 @@ describe("a cluster with mutual TLS everywhere", () => {
     expect(late.message).to.contain("CERT_HAS_EXPIRED");
   });
 
-  it("answers HTTP to those alone, too", async () => {
+  it("answers HTTP only for clients with a trusted certificate", async () => {
     const endpoint = nodes.endpoint("n1");
     for (const path of ["/health", "/v1/status", "/metrics"]) {
       expect((await getSecurely(endpoint, path, clientTls())).status, path).to.equal(200);
@@ -71,7 +71,7 @@ describe("a cluster with mutual TLS everywhere", () => {
     }
   });
 
-  it("tells when its certificates expire", async () => {
+  it("reports its certificates' expiry in /metrics", async () => {
     const { body } = await getSecurely(nodes.endpoint("n1"), "/metrics", clientTls());
     for (const address of ["client", "peer"]) {
       const name = "raftkv_certificate_expiry_timestamp_seconds";
@@ -124,7 +124,7 @@ describe("a cluster with mutual TLS everywhere", () => {
     );
   });
 
-  it("tells a member without TLS that it needs some", async () => {
+  it("hangs up on a member without TLS, which then suggests --peer-cert-file", async () => {
     expect(await complaintOf({})).to.equal(
       "no connection to n1: socket hang up: it may speak TLS only, and all members need --peer-cert-file, or none",
     );
@@ -135,6 +135,7 @@ describe("a node with TLS for clients", () => {
   let nodes: LocalNodes;
   let folder = "";
 
+  /** Replaces the node's certificate or key file atomically with a test fixture. */
   function put(name: "cert" | "key", from: string): void {
     copyFileSync(pemFile(from), join(folder, "new"));
     renameSync(join(folder, "new"), join(folder, name));
@@ -152,7 +153,7 @@ describe("a node with TLS for clients", () => {
     rmSync(folder, { recursive: true, force: true });
   });
 
-  it("takes a renewed certificate without a restart, and serves who is connected", async () => {
+  it("loads a renewed certificate without a restart, and keeps serving connected clients", async () => {
     const endpoint = nodes.endpoint("n1");
     const client = await connect({ endpoints: [`https://${endpoint}`], tls: clientTls(null) });
     try {
@@ -171,7 +172,7 @@ describe("a node with TLS for clients", () => {
     }
   });
 
-  it("hangs up on plain clients, which are told what may help", async () => {
+  it("hangs up on a client without TLS, whose error suggests TLS", async () => {
     const error = await until("the node has answered before the deadline", async () => {
       const refusal = await refusalOf({ endpoints: [nodes.endpoint("n1")], timeoutMs: 500 });
       return refusal.message.includes("socket hang up") && refusal;
@@ -182,7 +183,7 @@ describe("a node with TLS for clients", () => {
 });
 
 describe("a node without TLS", () => {
-  it("tells those that come with it, and counts them", async () => {
+  it("makes a TLS client fail with TLS_FAILED, and counts the refusal", async () => {
     const nodes = await startCluster({ nodes: 1 });
     const endpoint = nodes.endpoint("n1");
     const error = await refusalOf({ endpoints: [`https://${endpoint}`], tls: clientTls(null) });
