@@ -61,7 +61,8 @@ export class Handler implements Responder {
     const { authorize, basePath, idleMs, origins } = this.#settings;
     const { method } = request;
     if (method === "OPTIONS") return preflight(request, METHODS);
-    // The protocol's producer drops its messages after a 503, and an append needs nothing that `close` has ended.
+    // A producer's appends are served even after `close`. The protocol's client drops its messages after a 503, and an
+    // append needs neither the live reads nor the sweeper, which are all that `close` ends.
     const isProducer = method === "POST" && request.header("producer-id") !== null;
     if (this.isClosed && !isProducer) throw unavailable("CLOSED");
     if (!METHODS.includes(method)) {

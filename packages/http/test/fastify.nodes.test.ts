@@ -17,7 +17,7 @@ declare module "fastify" {
 }
 
 const secret = "a secret of at least 32 characters";
-/** No test crosses the end of a window of this length. */
+/** The rate limit's window. It is so long that no test crosses its end. */
 const timeWindow = 200 * 365 * 86_400_000;
 /** The library's cookies are for HTTPS by default. */
 const HTTPS = { "x-forwarded-proto": "https" };
@@ -31,7 +31,7 @@ describe("a Fastify service", () => {
     return app;
   }
 
-  /** Starts one copy. Its route /slow saves the session only after `meanwhile` has run. */
+  /** Starts one copy of a service whose sessions are in raftkv. /slow saves its session after `meanwhile` has run. */
   async function withSessions(meanwhile = async (): Promise<unknown> => null): Promise<FastifyInstance> {
     const app = newApp();
     const store = sessionStore(node.client, { prefix: "sessions/", session });
@@ -65,6 +65,7 @@ describe("a Fastify service", () => {
     return app;
   }
 
+  /** Requests the URLs from the copies in rotation, and returns the statuses. */
   async function statuses(copies: FastifyInstance[], urls: string[]): Promise<number[]> {
     const seen: number[] = [];
     for (const [at, url] of urls.entries())
@@ -72,7 +73,7 @@ describe("a Fastify service", () => {
     return seen;
   }
 
-  it("shares a session's changes between copies, under parallel requests, and gives it the cookie's lifetime", async () => {
+  it("shares a session between copies, even under parallel requests, with the cookie's lifetime", async () => {
     const [one, other] = [await withSessions(), await withSessions()];
     const ann = (await visit(one, "/login")).cookie;
     const added = await Promise.all([one, other, one, other].map((app) => visit(app, "/add", ann)));
@@ -98,7 +99,7 @@ describe("a Fastify service", () => {
     });
   }
 
-  it("changes a session that raftkv 0.3.0 has stored, with the cookie first", async () => {
+  it("updates a session in the form that 0.3.0 stored, whose first field is the cookie", async () => {
     const app = await withSessions();
     const ann = (await visit(app, "/login")).cookie;
     const [kv] = (await node.client.getRange({ prefix: "sessions/" })).entries;
@@ -110,7 +111,7 @@ describe("a Fastify service", () => {
     expect((await visit(app, "/show", ann)).body).to.equal("ann teapot");
   });
 
-  it("shares a rate limit between copies, counts routes with their own limit apart, and writes nothing for a flood", async () => {
+  it("shares rate limits between copies, counts per route if asked, and writes nothing for a flood", async () => {
     const copies = [await withLimit(), await withLimit()];
     expect(await statuses(copies, Array(5).fill("/any"))).to.deep.equal([200, 200, 200, 429, 429]);
     expect(await statuses(copies, ["/one", "/one", "/other"])).to.deep.equal([200, 429, 200]);
@@ -121,7 +122,7 @@ describe("a Fastify service", () => {
     expect(await counts()).to.deep.equal(before);
   });
 
-  it("bans by the refusals of all copies, reads and refunds hits, and refuses windows that move", async () => {
+  it("counts refusals on all copies towards a ban, supports refunds, and rejects continueExceeding", async () => {
     const copies = [await withLimit({ max: 1, ban: 3 }), await withLimit({ max: 1, ban: 3 })];
     expect(await statuses(copies, Array(5).fill("/any"))).to.deep.equal([200, 429, 429, 429, 403]);
     const app = await withLimit({ global: false });
@@ -144,7 +145,7 @@ describe("a Fastify service", () => {
     expect(await again().catch(String)).to.contain("registered twice");
   });
 
-  it("refuses streams whose prefix, with those of the plugins around them, is not their basePath", async () => {
+  it("refuses to register streams under a full prefix that differs from their basePath", async () => {
     const start = async (basePath: string, prefix: string): Promise<string> => {
       const streams = closeWithTest(durableStreams(node.client, { basePath, authorize: () => true }));
       const app = newApp();
@@ -156,7 +157,7 @@ describe("a Fastify service", () => {
       expect(await start(basePath, "/streams")).to.contain("prefix /api/streams/, but their basePath");
   });
 
-  it("serves streams behind its session and rate limit, keeps its other parsers, and ends live reads when it closes", async () => {
+  it("serves streams behind its other plugins, keeps its body parsers, and ends live reads on close", async () => {
     const app = await withSessions();
     const store = fastifyRateLimitStore(node.client, { prefix: "limits/" });
     await app.register(rateLimit, { store, max: 100, timeWindow });

@@ -14,7 +14,7 @@ async function raw(port: number, method: string, path: string, body = ""): Promi
   return `${response.statusCode} ${await text(response)}`.trim();
 }
 
-describe("the guards of streams over HTTP", () => {
+describe("durableStreams: validation and access control", () => {
   const node = oneNode();
 
   it("rejects options without authorize, and malformed ones", () => {
@@ -35,7 +35,7 @@ describe("the guards of streams over HTTP", () => {
     }
   });
 
-  it("creates no stream at a path that an import holds", async () => {
+  it("creates no stream at a path that `raftkv import` has reserved", async () => {
     const site = new Site(node.client);
     const held = {
       id: "0".repeat(32),
@@ -119,9 +119,10 @@ describe("the guards of streams over HTTP", () => {
     }
   });
 
-  it("serves the pages of its own and of named origins, and no others", async () => {
+  it("accepts browser requests only from its own origin and the listed ones", async () => {
     const site = new Site(node.client, { origins: ["https://app.test", "capacitor://localhost"] });
     await site.send("PUT", "log", TEXT);
+    // Each case has the request's headers, the status of a POST, and the origin that CORS allows.
     const cases: [Record<string, string>, number, string | null][] = [
       [{ origin: "http://localhost" }, 204, null],
       [{ origin: "https://proxied.test", "sec-fetch-site": "same-origin" }, 204, null],
@@ -151,7 +152,7 @@ describe("the guards of streams over HTTP", () => {
     expect(await response.text()).to.match(/FOREIGN_ORIGIN.*app\.test:8080.*Host header 127\.0\.0\.1:3000/);
   });
 
-  it("works below a mount path and after a raw body parser, and names any other parser as the fault", async () => {
+  it("works below a mount path and after a raw body parser, and reports BODY_CONSUMED after others", async () => {
     const { streams } = new Site(node.client, { basePath: "/s" });
     const port = await listen((request, response) => {
       // Express strips the mount path from `url`, and its parsers leave their result in `body`.

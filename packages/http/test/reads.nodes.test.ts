@@ -6,7 +6,7 @@ import type { StreamReadOptions } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { CLOSE, Site, TEXT, altered, failureOf, listen, offsetOf, oneNode } from "./support.js";
 
-describe("reads of streams over HTTP", () => {
+describe("durableStreams: reads", () => {
   const node = oneNode();
 
   it("answers 410 for an offset of an earlier stream at the path, or beyond the tail", async () => {
@@ -14,6 +14,7 @@ describe("reads of streams over HTTP", () => {
     const old = offsetOf(await site.send("PUT", "log", TEXT));
     await site.send("DELETE", "log");
     const tail = offsetOf(await site.send("PUT", "log", TEXT, "new"));
+    // An offset ends in a sequence number. The first message has 1, so the tail is 2 here.
     for (const offset of [old, tail.replace(/2$/, "3")]) {
       for (const live of ["", "&live=sse", "&live=long-poll"])
         expect(await failureOf(site.send("GET", `log?offset=${offset}${live}`))).to.equal("410 OFFSET_GONE");
@@ -47,7 +48,7 @@ describe("reads of streams over HTTP", () => {
     expect(await site.status("GET", "log", cached)).to.equal(200);
   });
 
-  it("wakes the readers of another handler on close, through one follower, and hides the end mark", async () => {
+  it("serves all live readers from one stream read, and ends them when another handler closes it", async () => {
     let followers = 0;
     const counting = altered(node.client, (real) => ({
       stream(name: string) {
@@ -88,7 +89,7 @@ describe("reads of streams over HTTP", () => {
     expect(reader.payloads("control")).to.not.include("{}");
   });
 
-  it("holds half a character across a renewal of the TTL, and drops it when the connection ends", async () => {
+  it("delays half a character across TTL checks, and drops it when the connection ends", async () => {
     const site = new Site(node.client, { idleMs: 3_600_000 });
     await site.send("PUT", "log", TEXT);
     // With this value, a reader checks the path every 10 ms, but the key never expires.
@@ -131,7 +132,7 @@ describe("reads of streams over HTTP", () => {
     await until("the reader ends", () => reader.hasEnded);
   });
 
-  it("serves a reader that has fallen behind the shared window, without a gap", async () => {
+  it("serves a slow reader without a gap after its records have left the shared cache", async () => {
     const site = new Site(node.client);
     await site.send("PUT", "log", TEXT);
     const slow = await site.send("GET", "log?live=sse&offset=-1");
@@ -144,7 +145,7 @@ describe("reads of streams over HTTP", () => {
     expect(letters === fast.text).to.equal(true);
   });
 
-  it("cuts a reader that accepts no data", async () => {
+  it("disconnects a reader that accepts no data, over fetch and over node:http", async () => {
     const site = new Site(node.client, { idleMs: 10 });
     await site.send("PUT", "log", TEXT, "x".repeat(200_000));
     const { body } = await site.send("GET", "log?live=sse&offset=-1");

@@ -23,8 +23,8 @@ function outcomeOf(split: () => unknown[]): unknown {
 const messagesOf = (text: string): string[] =>
   splitMessages(Buffer.from(text), "application/json", 100).map((bytes) => Buffer.from(bytes).toString());
 
-describe("the messages of a JSON body", () => {
-  it("are those that JSON.parse finds, in valid texts and in texts with one wrong character", () => {
+describe("splitMessages, for a JSON body", () => {
+  it("agrees with JSON.parse on random texts with up to one wrong character", () => {
     const random = new Random(seed());
     for (let round = 0; round < 20_000; round += 1) {
       const valid = randomJson(random, 3);
@@ -36,7 +36,7 @@ describe("the messages of a JSON body", () => {
     }
   });
 
-  it("are found at any depth without JSON.parse, which would hold the server", () => {
+  it("handles deep nesting without JSON.parse, which would block the server", () => {
     const deep = "[".repeat(500_000) + "]".repeat(500_000);
     const { parse } = JSON;
     JSON.parse = () => expect.fail("the body was parsed");

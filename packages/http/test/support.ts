@@ -64,6 +64,7 @@ export class Site {
   }
 }
 
+/** Collects the server-sent events of a response in the background. */
 export class Events {
   raw = "";
   hasEnded = false;
@@ -99,6 +100,7 @@ export async function failureOf(pending: Promise<Response>): Promise<string> {
   return `${response.status} ${((await response.json()) as { error: { code: string } }).error.code}`;
 }
 
+/** Returns the headers of request number `seq` from a producer, a writer whose requests are applied exactly once. */
 export function producer(epoch: number, seq: number): Fields {
   return { ...TEXT, "producer-id": "p", "producer-epoch": String(epoch), "producer-seq": String(seq) };
 }

@@ -18,6 +18,7 @@ describe("a service whose user has readwrite on only the documented prefixes", (
     const client = await cluster.connect({ user: "web", password: "secret" });
     expect(await client.get("chat/other").catch(({ code }) => code)).to.equal("PERMISSION_DENIED");
 
+    // The stream without a path gives the sweeper work, and the shortened TTL forces a renewal.
     await root.stream("chat/http-streams/records/unnamed").create();
     const site = new Site(client.namespace("chat/"));
     expect(await site.status("PUT", "log", { ...TEXT, "stream-ttl": "3600" }, "a")).to.equal(201);

@@ -1,3 +1,5 @@
+// A `Site` is one handler, and all handlers of a test share a cluster. `producer(epoch, seq)` gives the headers of a
+// writer that numbers its requests from 0 in each epoch. Such a request gets 200 when applied, and 204 as a duplicate.
 import { expect } from "chai";
 import { RaftKvError, Txn } from "@raftkv/client";
 import type { Client, ErrorCode } from "@raftkv/client";
@@ -16,6 +18,7 @@ import {
   producer,
 } from "./support.js";
 
+/** Returns the path and state keys, without the sweeper's election and the streams' records. */
 async function keysOf(client: Client): Promise<string[]> {
   const { entries } = await client.getRange({ prefix: "http-streams/" });
   return entries.map(({ key }) => key).filter((key) => !/\/sweeper\/|\0/.test(key));
@@ -27,7 +30,7 @@ async function streamCount(client: Client): Promise<number> {
   return count;
 }
 
-describe("writes to streams over HTTP", () => {
+describe("durableStreams: writes", () => {
   const node = oneNode();
 
   it("creates, appends, describes and deletes, with each request at another handler", async () => {
@@ -83,7 +86,7 @@ describe("writes to streams over HTTP", () => {
     expect(await streamCount(node.client)).to.equal(1);
   });
 
-  it("counts a producer's request once, although three handlers get it at the same time", async () => {
+  it("applies a producer's request once, although three handlers get it at the same time", async () => {
     const sites = [new Site(node.client), new Site(node.client), new Site(node.client)] as const;
     await sites[0].send("PUT", "log", TEXT);
     for (const seq of [0, 1, 2]) {
@@ -95,7 +98,7 @@ describe("writes to streams over HTTP", () => {
     expect(await sites[1].text("log")).to.equal("012");
   });
 
-  it("takes a producer's pipelined requests in turn, and rejects gaps and old epochs", async () => {
+  it("applies a producer's pipelined requests in order, and rejects gaps and old epochs", async () => {
     const site = new Site(node.client);
     await site.send("PUT", "log", TEXT);
     await Promise.all([0, 1, 2, 3].map((seq) => site.send("POST", "log", producer(1, seq), `${seq}`)));
@@ -111,7 +114,7 @@ describe("writes to streams over HTTP", () => {
     expect([await Promise.all(statuses), await site.text("log")]).to.deep.equal([[200, 200], "01"]);
   });
 
-  it("lets a producer repeat a request that has overtaken the first one of its epoch", async () => {
+  it("answers 409, which a producer retries, if a request overtakes the first one of its epoch", async () => {
     const [one, other] = [new Site(node.client), new Site(node.client)];
     await one.send("PUT", "log", TEXT);
     await one.send("POST", "log", producer(0, 0), "old ");
@@ -124,7 +127,7 @@ describe("writes to streams over HTTP", () => {
     expect(await one.text("log")).to.equal("old 01");
   });
 
-  it("lets a limited number of requests from a longer pipeline wait for their epoch, and refuses them if it never starts", async () => {
+  it("lets a limited number of far-ahead requests wait for their epoch to start, then answers 400", async () => {
     const site = new Site(node.client);
     await site.send("PUT", "log", TEXT);
     await site.send("POST", "log", producer(0, 0), "old ");
@@ -206,7 +209,7 @@ describe("writes to streams over HTTP", () => {
     expect(await site.status("HEAD", "second")).to.equal(404);
   });
 
-  it("answers 504 for an unknown outcome, and 503 with retry-after for other passing errors", async () => {
+  it("answers 504 for an unknown outcome, and 503 with retry-after for other transient errors", async () => {
     let code: ErrorCode = "OUTCOME_UNKNOWN";
     const txn = () => new Txn(() => Promise.reject(new RaftKvError(code, "n1 at 127.0.0.1:7401")));
     await new Site(node.client).send("PUT", "log", TEXT);
@@ -226,6 +229,7 @@ describe("writes to streams over HTTP", () => {
   it("renews a sliding TTL once, and only after a tenth of it has passed", async () => {
     const site = new Site(node.client);
     const key = "http-streams/paths/log";
+    // Returns the key's version, which each renewal raises, and its remaining TTL.
     const state = async () => [
       (await node.client.get(key))?.version,
       (await node.client.timeToLive(key))?.remainingMs,
@@ -256,7 +260,7 @@ describe("writes to streams over HTTP", () => {
     await until("the expired streams are swept", async () => (await streamCount(node.client)) === 1);
   });
 
-  it("sweeps away deleted, expired and unnamed streams, also after the sweeper has changed", async () => {
+  it("sweeps away deleted, expired and orphaned streams, even after the sweeper has changed", async () => {
     await node.client.stream(`http-streams/records/${"0".repeat(32)}`).create();
     const first = new Site(node.client);
     await until("the unnamed stream is swept", async () => (await streamCount(node.client)) === 0);
@@ -271,7 +275,7 @@ describe("writes to streams over HTTP", () => {
     expect(await second.text("kept")).to.equal("kept");
   });
 
-  it("sweeps a stream with more producers than one deletion may remove, after a stream that it cannot remove", async () => {
+  it("keeps sweeping after a failure, even a stream with too many keys for one range deletion", async () => {
     const own = node.client.namespace("http-streams/");
     // A range that contains a stream's records cannot be deleted.
     for (const name of ["records/stuck", "state/stuck/stream"])

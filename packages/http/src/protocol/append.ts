@@ -1,4 +1,8 @@
 // This file serves POST, which appends to a stream, closes it, or does both.
+//
+// A "producer" is a writer that numbers its requests, so that each is applied exactly once and in order. It sends an
+// id, an epoch, and a sequence number that starts at 0 in each epoch. A higher epoch fences off the lower ones. A
+// producer pipelines its requests, so one may arrive before its predecessor, which is called a gap.
 import { setTimeout as sleep } from "node:timers/promises";
 import { HttpError, badRequest, unavailable } from "../errors.js";
 import type { Incoming, Reply, ReplyHeaders } from "../exchange.js";
@@ -19,14 +23,14 @@ import { readBody, splitMessages } from "./messages.js";
 
 /** The protocol's clients keep this many requests in flight by default. */
 const PIPELINE_REQUESTS = 5;
-/** A request that is further ahead looks for the start of its epoch again after each of these pauses. */
+/** An `EarlyRequest` is tried again after each of these pauses, in case its epoch has started meanwhile. */
 const EPOCH_PAUSES_MS = [10, 20, 40, 80, 160, 320, 640, 1_280];
-/** A request that has overtaken another looks for it after each of these pauses, which is cheaper than a 409 and a retry. */
+/** A request that meets a gap is tried again after each of these pauses. That is cheaper than a 409 and a resend. */
 const GAP_PAUSES_MS = Array.from({ length: 24 }, () => 4);
-/** Each waiting request holds its body, so their number is limited. */
+/** Each waiting request keeps its body in memory, so their number is limited. */
 const WAITING_MAX = 64;
 
-/** This error says that a request of a new epoch has come long before the epoch's first one, or without it. */
+/** The request's epoch has not started, and its sequence number is too high for a default pipeline to explain that. */
 class EarlyRequest extends HttpError {
   constructor() {
     super(400, "INVALID_ARGUMENT", "a new epoch must start at producer-seq 0");
@@ -45,7 +49,7 @@ interface Append {
 
 export class Appends {
   readonly #paths: Paths;
-  /** The last request in line for each path and producer. */
+  /** The last request in the queue of each path and producer. */
   readonly #turns = new Map<string, Promise<unknown>>();
   readonly #producing = new Set<Promise<Reply>>();
   #waiting = 0;
@@ -73,7 +77,10 @@ export class Appends {
     await Promise.allSettled(this.#producing);
   }
 
-  /** An early request waits outside the line, because the request that it waits for may have to pass through it. */
+  /**
+   * Runs a producer's request, and retries it for a while if it came too early. It pauses outside the producer's queue,
+   * because its predecessor may have to pass through that queue.
+   */
   async #produce(append: Append, producer: Producer, signal: AbortSignal): Promise<Reply> {
     const [epochPausesMs, gapPausesMs] = [EPOCH_PAUSES_MS.values(), GAP_PAUSES_MS.values()];
     for (;;) {
@@ -97,7 +104,7 @@ export class Appends {
     }
   }
 
-  /** A producer pipelines its requests. If they ran concurrently, the later ones would look like gaps. */
+  /** Runs one producer's requests one at a time. If they ran concurrently, the later ones would look like gaps. */
   #inTurn(line: string, work: () => Promise<Reply>): Promise<Reply> {
     const turn = (this.#turns.get(line) ?? Promise.resolve()).then(work, work).finally(() => {
       if (this.#turns.get(line) === turn) this.#turns.delete(line);
@@ -106,7 +113,7 @@ export class Appends {
     return turn;
   }
 
-  /** Returns null if another request changed what this one has read. */
+  /** Validates and commits the append. Returns null if another request changed what this one has read. */
   async #attempt(append: Append): Promise<Reply | null> {
     const { closes, producer, streamSeq } = append;
     const entry = await this.#paths.use(append.path);
@@ -171,8 +178,9 @@ function stateWrites(id: string, { producer, streamSeq }: Append): Map<string, s
 }
 
 /**
- * The protocol answers 400 if a new epoch does not start at 0, and its clients then drop the messages. Behind a balancer,
- * though, pipelined requests overtake each other. Such a request is a gap like any other, which the clients repeat.
+ * Throws unless this is the producer's next request. The protocol prescribes 400 if a new epoch does not start at 0,
+ * and its clients then drop the messages. Behind a load balancer, though, pipelined requests overtake each other. The
+ * first few requests of an epoch therefore get the 409 of a gap, after which the clients resend them.
  */
 function checkNextInLine({ epoch, seq }: Producer, last: ProducerValue | null): void {
   const expected = last?.epoch === epoch ? last.seq + 1 : 0;

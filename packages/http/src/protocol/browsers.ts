@@ -28,7 +28,7 @@ export function browserHeaders(request: Incoming, origins: readonly string[]): R
   };
 }
 
-/** This reply grants nothing unless `browserHeaders` adds the origin. */
+/** Answers a CORS preflight. The reply grants nothing unless `browserHeaders` adds the origin. */
 export function preflight(request: Incoming, methods: readonly string[]): Reply {
   const headers = {
     "access-control-allow-methods": methods.join(", "),

@@ -1,4 +1,5 @@
-// This file produces server-sent events. Each page becomes a `data` event and a `control` event with the next offset.
+// This file produces server-sent events. Each `Page`, a batch of a stream's messages, becomes a `data` event and a
+// `control` event with the next offset.
 import { warnIfUnexpected } from "../errors.js";
 import type { Incoming, Reply } from "../exchange.js";
 import type { Page, Pages } from "../store/pages.js";
@@ -10,9 +11,10 @@ import { isJson, joinMessages } from "./messages.js";
 const CONNECTION_MS = 60_000;
 /** Large events are written in slices, so that a slow link shows progress and is not mistaken for a stalled one. */
 const SLICE_BYTES = 64 * 1024;
+/** The most text that is delayed because it ends within a UTF-8 character. */
 const HELD_BYTES_MAX = 4 * 1024 * 1024;
 const KEEP_ALIVE = Buffer.from(": keep-alive\n\n");
-/** A browser would wait for seconds before it reconnects, and the page's text would stand still. */
+/** By default a browser waits for seconds before it reconnects, during which its user would see no new text. */
 const RECONNECT_SOON = Buffer.from("retry: 250\n\n");
 const RECONNECT_LATER = Buffer.from("retry: 3000\n\n");
 
@@ -46,7 +48,10 @@ export function eventReply(sources: Sources, read: LiveRead): Reply {
   return { status: 200, headers, body: events(sources, read) };
 }
 
-/** An EventSource gives up for good after a 503, but it tries again after an empty list of events. */
+/**
+ * Replaces a 503 for a reconnecting EventSource with an empty event stream. An EventSource gives up for good after a
+ * 503, but tries again after an empty stream.
+ */
 export function reconnectInstead(request: Incoming, failure: Reply): Reply {
   const isReconnecting = request.method === "GET" && request.header("last-event-id") !== null;
   if (failure.status !== 503 || !isReconnecting || request.header("accept") !== "text/event-stream")
@@ -59,30 +64,30 @@ export function reconnectInstead(request: Incoming, failure: Reply): Reply {
 }
 
 async function* events(sources: Sources, read: LiveRead): AsyncGenerator<Uint8Array, void, undefined> {
-  /** This page ends within a character, so it waits for the next one. */
-  let held: Page | null = null;
+  /** A page that ends within a UTF-8 character. It is delayed, and sent together with the next page. */
+  let delayed: Page | null = null;
   let releaseAtMs = 0;
-  // A page that is still held when the connection ends is dropped, and the reader gets it after reconnecting. The hold
-  // must therefore be shorter than a connection.
-  const holdMs = Math.min(sources.idleMs, CONNECTION_MS / 2);
+  // A page that is still delayed when the connection ends is dropped, and the reader gets it after reconnecting. The
+  // delay must therefore be shorter than a connection.
+  const delayMs = Math.min(sources.idleMs, CONNECTION_MS / 2);
   let isFirst = true;
   try {
     for await (const fresh of livePages(sources, read)) {
       const page: Page =
-        held === null ? fresh : { ...fresh, messages: [...held.messages, ...fresh.messages] };
-      if (fresh.messages.length > 0) releaseAtMs = performance.now() + holdMs;
+        delayed === null ? fresh : { ...fresh, messages: [...delayed.messages, ...fresh.messages] };
+      if (fresh.messages.length > 0) releaseAtMs = performance.now() + delayMs;
       // Text that is not UTF-8 may never complete its character, so a timeout or the size of the page ends the wait.
       const mayWait: boolean =
         performance.now() < releaseAtMs && !page.isFinal && sizeOf(page) < HELD_BYTES_MAX;
-      held = mayWait && !isBinary(read.entry) && endsWithinCharacter(page.messages) ? page : null;
-      if (held !== null) {
+      delayed = mayWait && !isBinary(read.entry) && endsWithinCharacter(page.messages) ? page : null;
+      if (delayed !== null) {
         if (fresh.messages.length === 0) yield KEEP_ALIVE;
         continue;
       }
       const isNews = isFirst || page.messages.length > 0 || page.isFinal;
       let bytes = isNews ? encodePage(page, read) : KEEP_ALIVE;
       if (isFirst) {
-        // A page that forgets to close its EventSource comes back for the end of the stream again and again.
+        // An EventSource that is left open keeps reconnecting at the end of a closed stream, so slow it down.
         const isOver = page.isFinal && page.messages.length === 0;
         bytes = Buffer.concat([isOver ? RECONNECT_LATER : RECONNECT_SOON, bytes]);
       }
@@ -126,7 +131,10 @@ function isBinary({ contentType }: Entry): boolean {
   return !isJson(contentType) && !mediaType(contentType).startsWith("text/");
 }
 
-/** A writer that relays bytes may split a UTF-8 character between appends. A reader would see two broken halves. */
+/**
+ * Whether the messages end with a UTF-8 lead byte that lacks some of its continuation bytes. A writer that relays bytes
+ * may split a character between appends, and a reader would then see two broken halves.
+ */
 function endsWithinCharacter(messages: readonly Uint8Array[]): boolean {
   const tail = Buffer.concat(messages.slice(-3).map((message) => message.subarray(-3))).toString("latin1");
   return /(?:[\xc2-\xf4]|[\xe0-\xf4][\x80-\xbf]|[\xf0-\xf4][\x80-\xbf]{2})$/.test(tail);

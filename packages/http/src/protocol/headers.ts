@@ -12,7 +12,10 @@ const STORED_LENGTH_MAX = 256;
 const MEDIA_TYPE = /^[\w!#$%&'*+.^`|~-]+\/[\w!#$%&'*+.^`|~-]+[ \t]*(?:;[\t -~]*)?$/;
 const TIMESTAMP = /^(\d{4}-\d\d-(\d\d))T(?:[01]\d|2[0-3]):\d\d:\d\d(?:\.\d+)?(?:Z|[+-]\d\d:\d\d)$/i;
 const OFFSET = /^([0-9a-f]{32})_(\d{16})$/;
-/** The protocol counts cursors in intervals from this date, and advances a current cursor by up to an hour. */
+/**
+ * A cursor is a number that a live reader echoes in its next URL, to get past caches. It counts the intervals since
+ * `epochMs`. If the echoed cursor is not behind, it is advanced by up to `jitterMax` intervals, which is an hour.
+ */
 const CURSOR = { epochMs: Date.UTC(2024, 9, 9), intervalMs: 20_000, jitterMax: 180 };
 
 export interface Producer extends ProducerValue {
@@ -24,6 +27,7 @@ export function mediaType(contentType: string): string {
   return contentType.replace(/;.*/s, "").trim().toLowerCase();
 }
 
+/** Returns a header whose value will be stored in the cluster, after checking its length. */
 export function storedHeader(request: Incoming, name: string): string | null {
   const value = request.header(name);
   if (value === null || (value.length > 0 && value.length <= STORED_LENGTH_MAX)) return value;

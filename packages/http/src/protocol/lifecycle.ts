@@ -13,7 +13,8 @@ export async function create(paths: Paths, path: string, request: Incoming): Pro
   const messages = splitMessages(await readBody(request, bytes), wanted.contentType, records);
   return retryConflicts(async () => {
     const entry = await paths.find(path);
-    // `raftkv import` holds a path in this way. A new stream there would have the sweeper delete both streams.
+    // `raftkv import` reserves a path with an empty content type. Creating a stream there would make the sweeper delete
+    // both the new stream and the imported one.
     if (entry?.contentType === "")
       throw new HttpError(
         503,

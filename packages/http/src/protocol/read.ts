@@ -50,6 +50,7 @@ function parameter(query: URLSearchParams, name: string): string | null {
   return query.get(name);
 }
 
+/** Reads from `offset`, where "-1" is the start and "now" the end. Returns null if the path changed meanwhile. */
 async function firstPage(
   { pages, paths }: Sources,
   path: string,

@@ -1,4 +1,4 @@
-// `JSON.parse` would hold the user's server for half a second on a megabyte of brackets, only to build a value that
+// `JSON.parse` would block the user's server for half a second on a megabyte of brackets, only to build a value that
 // nobody needs. This scanner accepts the same texts (RFC 8259) in one pass, and builds nothing.
 
 const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] =
@@ -44,6 +44,7 @@ export function scanJson(json: Buffer, onMessage: (start: number, end: number) =
   }
 }
 
+// Each `after…` function returns the position after the token that starts at `from`, or INVALID if it is malformed.
 function afterSpace(json: Buffer, from: number): number {
   for (let at = from; ; at += 1) {
     const byte = json[at];

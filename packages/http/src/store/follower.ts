@@ -14,8 +14,9 @@ function sizeOf(record: StreamRecord): number {
 }
 
 /**
- * Follows one stream for all its live readers in a handler. Readers take records from a shared window at their own pace.
- * Nothing is queued for a reader, so a slow one costs no memory and delays no other.
+ * Tails one stream for all its live readers in a handler. It has nothing to do with a Raft follower. Readers take
+ * records from a shared window of recent records, at their own pace. Nothing is queued for a reader, so a slow one
+ * costs no memory and delays no other.
  */
 export class Follower {
   readonly #reading: StreamReading;

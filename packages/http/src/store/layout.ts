@@ -1,4 +1,7 @@
 // These keys and values are a stored format. docs/reference/http-streams.md describes it.
+//
+// An HTTP stream has three parts: a key that maps its URL path to an id, a raftkv stream with its messages, and state
+// keys with its writers' last sequence numbers. The last two are named by the id.
 import type { KeyValue, NewRecord, StreamRecord } from "@raftkv/client";
 
 /** All other keys in this file are relative to this prefix. */

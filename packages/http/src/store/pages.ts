@@ -17,7 +17,10 @@ export interface Page {
   readonly isFinal: boolean;
 }
 
-/** Reads messages from the cluster, or from a follower's window if it has them. */
+/**
+ * Reads a stream's messages in pages. The live readers of a stream share one `Follower`, which tails the stream and
+ * caches its recent records. All other records are read from the cluster.
+ */
 export class Pages {
   readonly #client: Client;
   readonly #followers = new Map<string, Follower>();
@@ -36,6 +39,7 @@ export class Pages {
     const stream = this.#client.stream(streamName(entry.id));
     const info = await stream.info();
     if (info === null) throw notFound();
+    // The last record of a closed stream is an end mark, which is not a message.
     const tail = entry.closed ? info.next - 1 : info.next;
     const from = seq ?? Math.min(tail, Math.max(FIRST_SEQ, info.first));
     // A reader can be ahead after a backup was restored. If it waited there, it would miss the next appends.

@@ -1,3 +1,6 @@
+// Each HTTP stream has a key, named after its URL path, with its id and configuration (see layout.ts). A stream expires
+// either at a fixed time, or by a sliding TTL that reads and appends renew. Its "tail" is the sequence number after its
+// last message.
 import { randomBytes } from "node:crypto";
 import { RaftKvError, append, compare, del, get, put, touch } from "@raftkv/client";
 import type { Client, KeyValue, Operation, Stream, Txn, TxnResult } from "@raftkv/client";

@@ -13,10 +13,12 @@ const PAGE_KEYS = 1_000;
 const RETRY_MS = { transient: 1_000, lasting: 60_000 };
 
 /**
- * Deletes the records and state of expired and deleted paths, because a transaction cannot delete a stream.
+ * Deletes the records and state of expired and deleted paths, because a transaction cannot delete a stream. The
+ * handlers elect one sweeper among themselves.
  *
- * A stream is created together with its path's key, and a key never returns to an earlier id. A stream that no path
- * names is therefore garbage for good, and even two sweepers at once are harmless. The election only saves work.
+ * A stream is created together with its path's key, which holds the stream's id and never returns to an earlier id. A
+ * stream to which no key refers is therefore garbage for good, and even two sweepers at once are harmless. The election
+ * only saves work.
  */
 export class Sweeper {
   readonly #client: Client;
@@ -100,7 +102,7 @@ export class Sweeper {
     }
   }
 
-  /** The stream goes last, so that the next sweeper finds it again if this one stops halfway. */
+  /** Deletes the state keys and then the stream, so that the next sweeper finds it again if this one stops halfway. */
   async #remove(id: string, signal: AbortSignal): Promise<void> {
     const state = { prefix: statePrefix(id) };
     try {

@@ -1,5 +1,6 @@
 import type { Responder } from "../exchange.js";
 
+/** Serves one request of a server that uses the Fetch API's Request and Response. */
 export async function serveFetch(responder: Responder, request: Request): Promise<Response> {
   const { host, pathname, protocol, search } = new URL(request.url);
   const gone = new AbortController();

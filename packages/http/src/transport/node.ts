@@ -27,7 +27,8 @@ export async function serveNode(
     // The rest of a rejected body is discarded. If the socket were closed instead, the client could miss the reply.
     request.resume();
     response.statusCode = status;
-    // A server that shuts down waits for its connections, and must not have to cut one that carries the next request.
+    // Once the handler is closed, each connection ends after its reply. A server that shuts down waits for its
+    // connections, and would otherwise have to cut one that already carries the next request.
     const isLast = (): boolean => responder.isClosed && request.httpVersionMajor === 1;
     if (isLast()) response.setHeader("connection", "close");
     for (const [name, value] of Object.entries(headers)) {
