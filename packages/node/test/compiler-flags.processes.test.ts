@@ -21,7 +21,7 @@ function flagsAfter(requestsPerCheck: number): { stdout: string; stderr: string 
   return spawnSync(process.execPath, ["--input-type=module", "-e", program], { encoding: "utf8" });
 }
 
-describe("the flags of V8's compilers", () => {
+describe("tuneCompiler", () => {
   const { heavy, light } = compilerFlags(process.versions.node);
   const lines = (flags: readonly string[]): string => flags.map((flag) => `${flag}\n`).join("");
 
@@ -29,7 +29,7 @@ describe("the flags of V8's compilers", () => {
     expect(flagsAfter(100)).to.include({ stdout: lines(light), stderr: "" });
   });
 
-  it("change once under a heavy load, and are all known to this version", () => {
+  it("sets the heavy flags once under a heavy load, and this Node.js knows all of them", () => {
     expect(flagsAfter(2_000)).to.include({ stdout: lines([...light, ...heavy]), stderr: "" });
   });
 });

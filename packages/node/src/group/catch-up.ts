@@ -33,7 +33,7 @@ export interface CatchUpOptions {
 }
 
 /**
- * Throttles appends on a member that is far behind. Appends are held in a queue, and reach the Raft core as
+ * Throttles appends on a member that is far behind. Appends wait in a queue, and reach the Raft core as
  * `CpuThrottle` allows and no faster than entries are applied. This leaves CPU for clients on a shared machine and
  * spares the leader needless disk reads.
  *
@@ -46,7 +46,7 @@ export class CatchUp {
   #queue: Append[] = [];
   #queuedBytes = 0;
   #timer: Timer | null = null;
-  /** When the sender of the held appends was last heard from. */
+  /** When the sender of the queued appends was last heard from. */
   #heardMs = 0;
   #seemsSilent = false;
   #checkedMs = 0;
@@ -79,7 +79,7 @@ export class CatchUp {
     return true;
   }
 
-  /** Drops the appends held from `peer`. If `peer` is still the leader, it resends them (R4). */
+  /** Drops the appends queued from `peer`. If `peer` is still the leader, it resends them (R4). */
   connectionLost(peer: ServerId): void {
     if (this.#queue[0]?.from === peer) this.drop();
   }
@@ -96,7 +96,7 @@ export class CatchUp {
     this.#timer = null;
     const [first] = this.#queue;
     if (first === undefined) return;
-    // If the leader has gone silent, drop its held appends. They would count as heartbeats and delay an election (R4).
+    // If the leader has gone silent, drop its queued appends. They would count as heartbeats and delay an election (R4).
     if (performance.now() - this.#heardMs > this.#options.pace.electionTimeoutMs) {
       if (this.#seemsSilent) {
         this.drop();
@@ -136,7 +136,7 @@ export class CatchUp {
     try {
       for (const append of taken) this.#take(append);
     } catch (error) {
-      // An append is malformed. Drop all held appends, which the leader will resend. This timer callback cannot close
+      // An append is malformed. Drop all queued appends, which the leader will resend. This timer callback cannot close
       // the connection, but the transport does so if the malformed append arrives again and is processed directly (C6).
       this.#options.logger.warn({ error }, `dropped a message from the leader: ${(error as Error).message}`);
       this.drop();
