@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { deleteRequest, getRequest, putRequest } from "@raftkv/protocol";
+import { Op, REPLY_ERROR, deleteRequest, getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply } from "@raftkv/protocol";
 import { RawClient } from "./support/raw-client.js";
 
@@ -32,12 +32,12 @@ describe("a cluster of three nodes", () => {
     const writer = await RawClient.greeted(nodes.endpoint(leader.name));
     const put = only(await writer.ask([putRequest(1, 0, key, bytes("v"))]));
     expect(base, "the catalog is the first revision").to.equal(1);
-    expect(put).to.deep.include({ op: 1, revision: base + 1 });
+    expect(put).to.deep.include({ op: Op.put, revision: base + 1 });
     for (const endpoint of nodes.endpoints) {
       const reader = await RawClient.greeted(endpoint);
       const read = await until("the node serves a linearizable read", async () => {
         const reply = only(await reader.ask([getRequest(1, 0, key, true)]));
-        return reply.op === 2 ? reply : null;
+        return reply.op === Op.get ? reply : null;
       });
       expect(read).to.deep.include({
         revision: base + 1,
@@ -56,14 +56,14 @@ describe("a cluster of three nodes", () => {
     const client = await RawClient.greeted(nodes.endpoint(leader.name));
     const puts = Array.from({ length: 200 }, (_, i) => putRequest(i + 1, 0, bytes(`k${i}`), bytes(`v${i}`)));
     const replies = await client.ask(puts);
-    const revisions = [...replies.values()].map((reply) => (reply.op === 1 ? reply.revision : 0));
+    const revisions = [...replies.values()].map((reply) => (reply.op === Op.put ? reply.revision : 0));
     expect([...revisions].sort((a, b) => a - b)).to.deep.equal(
       Array.from({ length: 200 }, (_, i) => base + i + 1),
     );
     const removed = only(await client.ask([deleteRequest(300, 0, bytes("k7"))]));
-    expect(removed).to.deep.include({ op: 3, deleted: 1, revision: base + 201 });
+    expect(removed).to.deep.include({ op: Op.delete, deleted: 1, revision: base + 201 });
     const again = only(await client.ask([deleteRequest(301, 0, bytes("k7"))]));
-    expect(again).to.deep.include({ op: 3, deleted: 0, revision: base + 201 });
+    expect(again).to.deep.include({ op: Op.delete, deleted: 0, revision: base + 201 });
     client.close();
   });
 
@@ -73,7 +73,7 @@ describe("a cluster of three nodes", () => {
     const client = await RawClient.greeted(nodes.endpoint(follower));
     const refused = await until("the follower knows the leader", async () => {
       const reply = only(await client.ask([putRequest(1, 0, key, bytes("v"))]));
-      return reply.op === 0 && reply.leader !== null ? reply : null;
+      return reply.op === REPLY_ERROR && reply.leader !== null ? reply : null;
     });
     expect(refused).to.deep.include({ code: "NOT_LEADER", retryable: true });
     expect(refused.leader).to.deep.include({ name: leader.name, address: nodes.endpoint(leader.name) });

@@ -1,6 +1,6 @@
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
-import { getRequest, putRequest } from "@raftkv/protocol";
+import { Op, REPLY_ERROR, getRequest, putRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { ask, askSettled, expectEqual, putMany } from "./support/simulated.js";
 
@@ -35,14 +35,17 @@ describe("a three-node cluster whose nodes stop and restart", () => {
     simulate({}, async (cluster, { name }) => {
       for (const other of cluster.others(name)) await cluster.stop(other);
       const startMs = cluster.world.nowMs;
-      expect(await ask(cluster, name, put("v", 300))).to.include({ op: 0, code: "OUTCOME_UNKNOWN" });
+      expect(await ask(cluster, name, put("v", 300))).to.include({
+        op: REPLY_ERROR,
+        code: "OUTCOME_UNKNOWN",
+      });
       expect(cluster.world.nowMs - startMs).to.be.below(400);
-      expect(await ask(cluster, name, get(true))).to.include({ op: 0, code: "UNAVAILABLE" });
+      expect(await ask(cluster, name, get(true))).to.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
       expect(await ask(cluster, name, put("w")), "it has stepped down").to.include({
-        op: 0,
+        op: REPLY_ERROR,
         code: "UNAVAILABLE",
       });
-      expect(await ask(cluster, name, get(false))).to.include({ op: 2, value: null });
+      expect(await ask(cluster, name, get(false))).to.include({ op: Op.get, value: null });
     }));
 
   it("makes a linearizable read wait on a lagging follower, but not a serializable one (R18)", () =>
@@ -56,7 +59,7 @@ describe("a three-node cluster whose nodes stop and restart", () => {
       await until("it follows", async () => (await cluster.status(follower)).leader === name);
       let isAnswered = false;
       const latest = ask(cluster, follower, get(true)).finally(() => (isAnswered = true));
-      expect(await ask(cluster, follower, get(false))).to.include({ op: 2, value: null });
+      expect(await ask(cluster, follower, get(false))).to.include({ op: Op.get, value: null });
       await pause(1_000);
       expect(isAnswered).to.equal(false);
       mend();

@@ -7,7 +7,7 @@ import { failure, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf, freePorts, startNode } from "@raftkv/node";
-import { getRequest, putRequest } from "@raftkv/protocol";
+import { REPLY_ERROR, getRequest, putRequest } from "@raftkv/protocol";
 import { RawClient } from "../support/raw-client.js";
 
 describe("a node's identity and data directory (R25)", () => {
@@ -123,7 +123,7 @@ describe("a node's identity and data directory (R25)", () => {
     await nodes.launch("n1");
     const client = await RawClient.greeted(nodes.endpoint("n1"));
     const replies = await client.ask([getRequest(1, 0, Buffer.from("k"), false)]);
-    expect(replies.get(1)).to.deep.include({ op: 0, code: "UNAVAILABLE" });
+    expect(replies.get(1)).to.deep.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
     client.close();
   });
 

@@ -2,7 +2,7 @@ import { codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { NodeStatus } from "@raftkv/node";
-import { Op, getRequest, leaderTransferRequest, putRequest } from "@raftkv/protocol";
+import { Op, REPLY_ERROR, getRequest, leaderTransferRequest, putRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { ask, expectEqual } from "../support/simulated.js";
 import { SmallDisk } from "../support/small-disk.js";
@@ -46,13 +46,13 @@ function onSmallDisks(
 describe("a cluster whose disks are full (W12)", () => {
   it("moves leadership away from a full leader, and the new leader accepts the write", () =>
     onSmallDisks(async (cluster, { name, revision }, setFree) => {
-      expect(await ask(cluster, name, put("a"))).to.include({ op: 1 });
+      expect(await ask(cluster, name, put("a"))).to.include({ op: Op.put });
       await setFree([name], "forFollower");
       expect(await ask(cluster, name, put("b")))
         .to.have.property("code")
         .oneOf(REFUSALS);
       await until("another leads", async () => (await cluster.leader()).name !== name);
-      expect(await ask(cluster, (await cluster.leader()).name, put("b"))).to.include({ op: 1 });
+      expect(await ask(cluster, (await cluster.leader()).name, put("b"))).to.include({ op: Op.put });
       await expectEqual(cluster, revision + 2);
       expect(await cluster.status(name)).to.include({ role: "follower" });
     }));
@@ -62,9 +62,12 @@ describe("a cluster whose disks are full (W12)", () => {
       const [to = ""] = cluster.others(name);
       // The target lacks an entry, so the transfer waits. The other follower has it, and would be the leader's choice.
       const release = cluster.holdLog(to);
-      expect(await ask(cluster, name, put("a"))).to.include({ op: 1 });
+      expect(await ask(cluster, name, put("a"))).to.include({ op: Op.put });
       const handedOver = ask(cluster, name, leaderTransferRequest(1, 0, to));
-      await until("the transfer is under way", async () => (await ask(cluster, name, put("b"))).op === 0);
+      await until(
+        "the transfer is under way",
+        async () => (await ask(cluster, name, put("b"))).op === REPLY_ERROR,
+      );
       await setFree([name], "forFollower");
       // The leader would hand over at its next tick.
       await pause(100);
@@ -91,13 +94,13 @@ describe("a cluster whose disks are full (W12)", () => {
       await setFree(followers, "none");
       await pause(REPORT_MS);
       const refused = await ask(cluster, name, put("a", 300));
-      expect(refused).to.include({ op: 0, code: "NO_SPACE" });
+      expect(refused).to.include({ op: REPLY_ERROR, code: "NO_SPACE" });
       expect(refused).to.have.property("message").that.includes(followers.join(" and "));
-      expect(await ask(cluster, name, get("a"))).to.include({ op: 2, value: null, revision });
+      expect(await ask(cluster, name, get("a"))).to.include({ op: Op.get, value: null, revision });
       await setFree(followers.slice(0, 1), "ample");
       await pause(REPORT_MS);
-      expect(await ask(cluster, name, put("a"))).to.include({ op: 1 });
-      expect(await ask(cluster, name, put("b"))).to.include({ op: 1 });
+      expect(await ask(cluster, name, put("a"))).to.include({ op: Op.put });
+      expect(await ask(cluster, name, put("b"))).to.include({ op: Op.put });
       await setFree(followers, "ample");
       await expectEqual(cluster, revision + 2);
       expect(await cluster.leader(), "nobody had to be elected").to.include({ name, term });
@@ -108,7 +111,7 @@ describe("a cluster whose disks are full (W12)", () => {
       const [full = "", roomy = ""] = cluster.others(name);
       await setFree([full], "forFollower");
       await pause(REPORT_MS);
-      expect(await ask(cluster, name, put("a"))).to.include({ op: 1 });
+      expect(await ask(cluster, name, put("a"))).to.include({ op: Op.put });
       cluster.kill(roomy);
       await pause(REPORT_MS);
       expect(await ask(cluster, name, put("b"))).to.include({ code: "NO_SPACE" });
@@ -176,7 +179,7 @@ describe("a cluster whose disks are full (W12)", () => {
 
   it("serves linearizable reads with every disk full, and accepts writes again once space is free", () =>
     onSmallDisks(async (cluster, { name: leader, revision }, setFree) => {
-      expect(await ask(cluster, leader, put("a"))).to.include({ op: 1 });
+      expect(await ask(cluster, leader, put("a"))).to.include({ op: Op.put });
       // A node whose disk fills before it has this write could not receive the write until space is freed.
       await cluster.settled();
       await setFree(cluster.names, "none");
@@ -193,7 +196,7 @@ describe("a cluster whose disks are full (W12)", () => {
       await setFree(cluster.names, "ample");
       await until(
         "a write is taken",
-        async () => (await ask(cluster, (await cluster.leader()).name, put("b"))).op === 1,
+        async () => (await ask(cluster, (await cluster.leader()).name, put("b"))).op === Op.put,
       );
     }));
 });

@@ -1,6 +1,6 @@
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
-import { getRequest, putRequest } from "@raftkv/protocol";
+import { Op, getRequest, putRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { ask } from "../support/simulated.js";
 
@@ -36,10 +36,10 @@ async function expectCommitToWait(cluster: SimulatedCluster, held: string, relea
   const [third = ""] = cluster.others(held).filter((name) => name !== released);
   expect((await cluster.status(third)).lastIndex).to.equal((await cluster.status(leader)).commitIndex + 1);
   expect(await cluster.metric(third, "raftkv_wal_queued_appends"), "the third member has synced").to.equal(0);
-  expect(await ask(cluster, leader, GET)).to.deep.include({ op: 2, value: null, revision });
+  expect(await ask(cluster, leader, GET)).to.deep.include({ op: Op.get, value: null, revision });
   expect([isAnswered, heldWrites(cluster, released)]).to.deep.equal([false, 1]);
   release();
-  expect(await answer).to.include({ op: 1, revision: revision + 1 });
+  expect(await answer).to.include({ op: Op.put, revision: revision + 1 });
   expect(heldWrites(cluster, held)).to.equal(1);
 }
 
@@ -48,8 +48,8 @@ describe("committing a write on three nodes (§10.2.1, C8)", () => {
     simulate(UNSEALED, async (cluster, { name, revision }) => {
       await pause(SETTLE_MS);
       blockSyncs(cluster, name);
-      expect(await ask(cluster, name, PUT)).to.include({ op: 1, revision: revision + 1 });
-      expect(await ask(cluster, name, GET)).to.deep.include({ op: 2, value: Buffer.from("v") });
+      expect(await ask(cluster, name, PUT)).to.include({ op: Op.put, revision: revision + 1 });
+      expect(await ask(cluster, name, GET)).to.deep.include({ op: Op.get, value: Buffer.from("v") });
       expect(heldWrites(cluster, name)).to.equal(1);
     }));
 

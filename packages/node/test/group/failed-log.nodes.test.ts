@@ -3,7 +3,7 @@ import { metricOf, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf } from "@raftkv/node";
-import { getRequest, putRequest } from "@raftkv/protocol";
+import { Op, REPLY_ERROR, getRequest, putRequest } from "@raftkv/protocol";
 import { FailingDisk } from "../support/failing-disk.js";
 import { ask } from "../support/http.js";
 import { RawClient } from "../support/raw-client.js";
@@ -53,7 +53,7 @@ describe("a node whose log fails to sync (W1)", () => {
     breakDisk(leader);
     const doomed = (await client.ask([putRequest(2, 0, Buffer.from("doomed"), Buffer.from("v"))])).get(2);
     // The followers may have committed it before this node's own sync returned (§10.2.1).
-    expect(doomed?.op === 0 ? doomed.code : "applied").to.be.oneOf(["OUTCOME_UNKNOWN", "applied"]);
+    expect(doomed?.op === REPLY_ERROR ? doomed.code : "applied").to.be.oneOf(["OUTCOME_UNKNOWN", "applied"]);
     const error = await endOf(leader);
     expect(exitCodeOf(error)).to.equal(74);
     expect((error as Error).message).to.equal(
@@ -64,14 +64,15 @@ describe("a node whose log fails to sync (W1)", () => {
       getRequest(4, 0, KEY, true),
       putRequest(5, 0, KEY, Buffer.from("no")),
     ]);
-    for (const reply of refused.values()) expect(reply).to.deep.include({ op: 0, code: "UNAVAILABLE" });
+    for (const reply of refused.values())
+      expect(reply).to.deep.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
     expect((await ask(nodes.endpoint(leader), "/health")).status).to.equal(503);
     const others = nodes.names.filter((name) => name !== leader);
     const read = await until("another leader serves", async () => {
       const reader = await RawClient.greeted(nodes.endpoint(others[0] ?? ""));
       const reply = (await reader.ask([getRequest(1, 500, KEY, true)])).get(1);
       reader.close();
-      return reply?.op === 2 ? reply : null;
+      return reply?.op === Op.get ? reply : null;
     });
     expect(read.value?.toString()).to.equal("kept");
     client.close();
@@ -91,7 +92,7 @@ describe("a node whose log fails to sync (W1)", () => {
     await client.ask([putRequest(1, 0, KEY, value)]);
     expect(exitCodeOf(await endOf(leader))).to.equal(74);
     const read = (await client.ask([getRequest(2, 0, KEY, false)])).get(2);
-    expect(read).to.deep.include({ op: 0, code: "UNAVAILABLE" });
+    expect(read).to.deep.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
     client.close();
   });
 });

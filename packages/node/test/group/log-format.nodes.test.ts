@@ -4,7 +4,7 @@ import { LOG_FORMAT, NO_SESSION, encodeInto, encodedSize } from "@raftkv/fsm";
 import { until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { putRequest } from "@raftkv/protocol";
+import { Op, putRequest } from "@raftkv/protocol";
 import { LogWriter, encodeFrame, groupId, logIndex, serverId, term } from "raft-ts";
 import { exitCodeOf } from "../../dist/base/errors.js";
 import { formatOfAll } from "../../dist/group/log-format.js";
@@ -44,7 +44,7 @@ describe("log formats in a rolling upgrade", () => {
         const reply = await client.one(
           putRequest(at, 0, Buffer.from(`key ${at}`), Buffer.from("v"), 0, false),
         );
-        expect(reply).to.include({ op: 1 });
+        expect(reply).to.include({ op: Op.put });
       }
       client.close();
     }

@@ -1,7 +1,7 @@
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
-import { getRequest, putRequest } from "@raftkv/protocol";
+import { Op, getRequest, putRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { exitCodeOf } from "../../dist/base/errors.js";
 import { clusterIdOf } from "../../dist/data-dir/identity.js";
@@ -24,7 +24,7 @@ const other = (name: string): string => (name === "n1" ? "n2" : "n1");
 async function expectToServe(cluster: SimulatedCluster, name: string, text: string): Promise<void> {
   const value = Buffer.from(text);
   await until(`${name} leads`, async () => (await cluster.leader()).name === name);
-  expect(await ask(cluster, name, putRequest(1, 0, KEY, value))).to.include({ op: 1 });
+  expect(await ask(cluster, name, putRequest(1, 0, KEY, value))).to.include({ op: Op.put });
   expect(await ask(cluster, name, getRequest(1, 0, KEY, true))).to.deep.include({ value });
 }
 

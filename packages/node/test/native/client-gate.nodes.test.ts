@@ -10,6 +10,8 @@ import {
   CLIENT_PATH,
   CLOSE_PROTOCOL_ERROR,
   CLOSE_REFUSED,
+  Op,
+  REPLY_ERROR,
   encodeHello,
   getRequest,
   putRequest,
@@ -78,9 +80,19 @@ describe("the client address (C6, C7)", () => {
       putRequest(2, 0, Buffer.from("k"), Buffer.alloc(1025)),
       putRequest(3, 0, Buffer.from("k"), Buffer.alloc(1024)),
     ]);
-    expect(replies.get(1)).to.deep.include({ op: 0, code: "TOO_LARGE", limit: 16, retryable: false });
-    expect(replies.get(2)).to.deep.include({ op: 0, code: "TOO_LARGE", limit: 1024, retryable: false });
-    expect(replies.get(3)).to.deep.include({ op: 1 });
+    expect(replies.get(1)).to.deep.include({
+      op: REPLY_ERROR,
+      code: "TOO_LARGE",
+      limit: 16,
+      retryable: false,
+    });
+    expect(replies.get(2)).to.deep.include({
+      op: REPLY_ERROR,
+      code: "TOO_LARGE",
+      limit: 1024,
+      retryable: false,
+    });
+    expect(replies.get(3)).to.deep.include({ op: Op.put });
     client.close();
     await client.closed;
   });
@@ -131,7 +143,7 @@ describe("the client address (C6, C7)", () => {
     for (let i = 0; i < 20; i += 1) await askAndReset(CLIENT_PATH);
     // An unhandled socket error would have ended this process before this reply arrives.
     const replies = await open[0]?.ask([getRequest(1, 0, Buffer.from("k"), false)]);
-    expect(replies?.get(1)?.op).to.equal(2);
+    expect(replies?.get(1)?.op).to.equal(Op.get);
     for (const client of open) client.close();
     await Promise.all(open.map((client) => client.closed));
   });
@@ -141,12 +153,12 @@ describe("the client address (C6, C7)", () => {
     await client.ask([putRequest(1, 0, Buffer.from("k"), Buffer.alloc(1024))]);
     const gets = Array.from({ length: 2_000 }, (_, i) => getRequest(i + 2, 0, Buffer.from("k"), i % 2 === 0));
     const replies = [...(await client.ask(gets)).values()];
-    const served = replies.filter((reply) => reply.op === 2);
-    const refused = replies.filter((reply) => reply.op === 0);
+    const served = replies.filter((reply) => reply.op === Op.get);
+    const refused = replies.filter((reply) => reply.op === REPLY_ERROR);
     expect(served.length).to.be.within(32, 1_000);
     expect(new Set(refused.map((reply) => reply.code))).to.deep.equal(new Set(["OVERLOADED"]));
     const later = await client.ask([getRequest(9_000, 0, Buffer.from("k"), true)]);
-    expect(later.get(9_000)?.op, "once they are read there is room again").to.equal(2);
+    expect(later.get(9_000)?.op, "once they are read there is room again").to.equal(Op.get);
     client.close();
     await client.closed;
   });

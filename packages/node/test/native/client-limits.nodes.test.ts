@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { PATIENT, closeWithTest, itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { CLOSE_PROTOCOL_ERROR, CLOSE_TRY_LATER, getRequest, putRequest } from "@raftkv/protocol";
+import { CLOSE_PROTOCOL_ERROR, CLOSE_TRY_LATER, Op, getRequest, putRequest } from "@raftkv/protocol";
 import type { WebSocket } from "ws";
 import { KeepAlive } from "../../dist/native/keep-alive.js";
 import { ask as askHttp } from "../support/http.js";
@@ -129,7 +129,7 @@ describe("the limits on connections to the client address (C7)", () => {
     tcpSocketOf(halfOpen).pause();
     await until("it is cut", async () => (await cutCount()) === before + 1);
     const reply = await stays.one(getRequest(1, 0, Buffer.from("k"), true));
-    expect(reply.op).to.equal(2);
+    expect(reply.op).to.equal(Op.get);
   });
 
   it("a new connection beyond --max-waiting-connections evicts the oldest with 503", async () => {
@@ -211,14 +211,14 @@ describe("a client behind a slow link", () => {
     const sizes = { maxValueBytes: "24MiB", maxFrameBytes: "28MiB" };
     nodes = await startCluster({ nodes: 1, settings: { ...sizes, clientSilenceMs: "2000" } });
     const client = await RawClient.greeted(nodes.endpoint("n1"));
-    expect((await client.one(putRequest(1, 0, Buffer.from("k"), value))).op).to.equal(1);
+    expect((await client.one(putRequest(1, 0, Buffer.from("k"), value))).op).to.equal(Op.put);
     const socket = tcpSocketOf(client);
     socket.on("data", () => {
       socket.pause();
       setTimeout(() => socket.resume(), 10);
     });
     const reply = await client.one(getRequest(2, 0, Buffer.from("k"), true));
-    expect(reply.op === 2 && reply.value?.length).to.equal(value.length);
+    expect(reply.op === Op.get && reply.value?.length).to.equal(value.length);
     client.close();
   });
 });

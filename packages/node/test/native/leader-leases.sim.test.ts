@@ -3,6 +3,7 @@ import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import {
   Op,
+  REPLY_ERROR,
   getRequest,
   leaderLeasesSetRequest,
   leaderLeasesShowRequest,
@@ -95,7 +96,7 @@ describe("leader leases (R19)", () => {
   it("are refused while a member is too old to honour them, or if the margin is too large", () =>
     simulate({ partsOf: { n2: { logFormat: 2 } } }, async (cluster) => {
       const refused = await setLeases(cluster, 20);
-      expect(refused).to.include({ op: 0, code: "LEASES_REFUSED" });
+      expect(refused).to.include({ op: REPLY_ERROR, code: "LEASES_REFUSED" });
       expect(refused).to.have.property("message").that.includes("one understands formats up to 2");
       expect(await setLeases(cluster, null), "they may be switched off").to.include({
         op: Op.leaderLeasesSet,
@@ -110,7 +111,7 @@ describe("leader leases (R19)", () => {
         message:
           "with a margin of 90 % a lease ends 50 ms after a heartbeat, and the next one comes after 50 ms: take a smaller margin, or a longer election timeout",
       });
-      expect(await setLeases(cluster, 91)).to.include({ op: 0, code: "INVALID_ARGUMENT" });
+      expect(await setLeases(cluster, 91)).to.include({ op: REPLY_ERROR, code: "INVALID_ARGUMENT" });
       expect((await leases(cluster)).settings).to.deep.equal(SETTINGS);
     }));
 

@@ -4,6 +4,8 @@ import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   EVERYTHING,
+  Op,
+  REPLY_ERROR,
   catalogChangeRequest,
   catalogRequest,
   compactRequest,
@@ -63,27 +65,27 @@ describe("the operations of the native protocol", () => {
       ...query,
     };
     const reply = await client.one(rangeRequest(id(), 0, whole));
-    if (reply.op !== 4) throw new Error(`refused: ${JSON.stringify(reply)}`);
+    if (reply.op !== Op.range) throw new Error(`refused: ${JSON.stringify(reply)}`);
     return reply;
   }
 
   it("put returns the previous value only on request", async () => {
     await put("previous", "one");
     const reply = await put("previous", "two", 0, true);
-    expect(reply.op === 1 && reply.previous !== null && text(reply.previous.value)).to.equal("one");
+    expect(reply.op === Op.put && reply.previous !== null && text(reply.previous.value)).to.equal("one");
     expect(await put("previous", "three")).to.deep.include({ previous: null });
   });
 
   it("get reads a past revision, and refuses a future one with FUTURE_REVISION (S8)", async () => {
     const first = await put("past", "one");
-    const revision = first.op === 1 ? first.revision : 0;
+    const revision = first.op === Op.put ? first.revision : 0;
     await put("past", "two");
     const reply = await client.one(getRequest(id(), 0, bytes("past"), true, revision));
-    expect(reply).to.deep.include({ op: 2, revision });
-    expect(reply.op === 2 && reply.value?.toString()).to.equal("one");
+    expect(reply).to.deep.include({ op: Op.get, revision });
+    expect(reply.op === Op.get && reply.value?.toString()).to.equal("one");
     const future = await client.one(getRequest(id(), 0, bytes("past"), true, revision + 1_000));
     expect(future).to.deep.include({
-      op: 0,
+      op: REPLY_ERROR,
       code: "FUTURE_REVISION",
       revision: revision + 1,
       retryable: false,
@@ -112,7 +114,7 @@ describe("the operations of the native protocol", () => {
     const revisions: number[] = [];
     for (const key of ["a", "b", "c"]) {
       const reply = await put(`select/${key}`, key);
-      revisions.push(reply.op === 1 ? reply.revision : 0);
+      revisions.push(reply.op === Op.put ? reply.revision : 0);
     }
     const counted = await range("select/", { countOnly: true });
     expect(counted).to.deep.include({ count: 3, more: false });
@@ -134,7 +136,7 @@ describe("the operations of the native protocol", () => {
       rangeRequest(id(), 0, { ...query, linearizable: i % 2 === 0 }),
     );
     const replies = [...(await client.ask(asked)).values()];
-    expect(replies.map((reply) => reply.op === 4 && reply.entries.length)).to.deep.equal(
+    expect(replies.map((reply) => reply.op === Op.range && reply.entries.length)).to.deep.equal(
       Array.from({ length: 100 }, () => 1),
     );
   });
@@ -142,8 +144,11 @@ describe("the operations of the native protocol", () => {
   it("delete removes a range and returns the previous values", async () => {
     for (const key of ["x", "y"]) await put(`gone/${key}`, key);
     const reply = await client.one(deleteRangeRequest(id(), 0, prefixRange(bytes("gone/")), true));
-    expect(reply).to.deep.include({ op: 3, deleted: 2 });
-    expect(reply.op === 3 && reply.previous.map(({ value }) => text(value))).to.deep.equal(["x", "y"]);
+    expect(reply).to.deep.include({ op: Op.delete, deleted: 2 });
+    expect(reply.op === Op.delete && reply.previous.map(({ value }) => text(value))).to.deep.equal([
+      "x",
+      "y",
+    ]);
     expect([...(await range("gone/")).entries]).to.deep.equal([]);
   });
 
@@ -157,11 +162,11 @@ describe("the operations of the native protocol", () => {
       else: [{ kind: "delete", range: singleKey(bytes("t")), wantPrevious: false }],
     });
     const then = await client.one(txnRequest(id(), 0, txn(0)));
-    expect(then).to.deep.include({ op: 5, succeeded: true });
-    expect(then.op === 5 && then.results.map(({ kind }) => kind)).to.deep.equal(["put", "get"]);
+    expect(then).to.deep.include({ op: Op.txn, succeeded: true });
+    expect(then.op === Op.txn && then.results.map(({ kind }) => kind)).to.deep.equal(["put", "get"]);
     const otherwise = await client.one(txnRequest(id(), 0, txn(7)));
-    expect(otherwise).to.deep.include({ op: 5, succeeded: false });
-    expect(otherwise.op === 5 && otherwise.results).to.deep.equal([
+    expect(otherwise).to.deep.include({ op: Op.txn, succeeded: false });
+    expect(otherwise.op === Op.txn && otherwise.results).to.deep.equal([
       { kind: "delete", deleted: 1, previous: [] },
     ]);
   });
@@ -172,26 +177,26 @@ describe("the operations of the native protocol", () => {
     const gone = { kind: "delete", range: singleKey(bytes("none")), wantPrevious: false } as const;
     for (const then of [[gone, get], [get]]) {
       const reply = await client.one(txnRequest(id(), 0, { compares: [], then, else: [] }));
-      expect(reply).to.deep.include({ op: 0, code: "TOO_LARGE", limit: 4096, retryable: false });
+      expect(reply).to.deep.include({ op: REPLY_ERROR, code: "TOO_LARGE", limit: 4096, retryable: false });
     }
   });
 
   it("leases are granted, listed and renewed, and revoking one deletes its keys", async () => {
     const granted = await client.one(leaseGrantRequest(id(), 0, 60_000));
-    const lease = granted.op === 6 ? granted.lease : 0;
-    expect(granted).to.deep.include({ op: 6, ttlMs: 60_000 });
+    const lease = granted.op === Op.leaseGrant ? granted.lease : 0;
+    expect(granted).to.deep.include({ op: Op.leaseGrant, ttlMs: 60_000 });
     await put("leased/a", "v", lease);
     await put("leased/b", "v", lease);
     await put("leased/b", "v");
     const left = await client.one(leaseTimeToLiveRequest(id(), 0, lease, true));
-    expect(left.op === 9 && left.keys.map(text)).to.deep.equal(["leased/a"]);
-    expect(left.op === 9 && left.remainingMs).to.be.within(1, 60_000);
+    expect(left.op === Op.leaseTimeToLive && left.keys.map(text)).to.deep.equal(["leased/a"]);
+    expect(left.op === Op.leaseTimeToLive && left.remainingMs).to.be.within(1, 60_000);
     const list = await client.one(leaseListRequest(id(), 0));
-    expect(list.op === 10 && list.leases.map((one) => one.lease)).to.include(lease);
+    expect(list.op === Op.leaseList && list.leases.map((one) => one.lease)).to.include(lease);
     const kept = await client.one(leaseKeepAliveRequest(id(), 0, [lease, 999_999]));
-    expect(kept).to.deep.include({ op: 8, ttlsMs: [60_000, 0] });
+    expect(kept).to.deep.include({ op: Op.leaseKeepAlive, ttlsMs: [60_000, 0] });
     const revoked = await client.one(leaseRevokeRequest(id(), 0, lease));
-    expect(revoked).to.deep.include({ op: 7, deleted: 1 });
+    expect(revoked).to.deep.include({ op: Op.leaseRevoke, deleted: 1 });
     expect([...(await range("leased/")).entries].map(({ key }) => text(key))).to.deep.equal(["leased/b"]);
     for (const request of [
       leaseRevokeRequest(id(), 0, lease),
@@ -199,13 +204,13 @@ describe("the operations of the native protocol", () => {
       putRequest(id(), 0, bytes("leased/c"), bytes("v"), lease),
     ]) {
       const refused = await client.one(request);
-      expect(refused).to.deep.include({ op: 0, code: "LEASE_NOT_FOUND", lease, retryable: false });
+      expect(refused).to.deep.include({ op: REPLY_ERROR, code: "LEASE_NOT_FOUND", lease, retryable: false });
     }
   });
 
   it("a lease that is not renewed expires, even if nothing else is written (F5)", async () => {
     const granted = await client.one(leaseGrantRequest(id(), 0, 50));
-    await put("short", "v", granted.op === 6 ? granted.lease : 0);
+    await put("short", "v", granted.op === Op.leaseGrant ? granted.lease : 0);
     await until("the key is gone", async () => (await range("short")).entries.length === 0);
     expect(await client.one(leaseGrantRequest(id(), 0, 1))).to.deep.include({ code: "INVALID_ARGUMENT" });
   });
@@ -213,11 +218,11 @@ describe("the operations of the native protocol", () => {
   it("compact makes reads below the floor fail with COMPACTED, but not reads at the floor (S8)", async () => {
     await put("old", "one");
     const second = await put("old", "two");
-    const floor = second.op === 1 ? second.revision : 0;
-    expect(await client.one(compactRequest(id(), 0, floor))).to.deep.include({ op: 14, floor });
+    const floor = second.op === Op.put ? second.revision : 0;
+    expect(await client.one(compactRequest(id(), 0, floor))).to.deep.include({ op: Op.compact, floor });
     const at = await client.one(getRequest(id(), 0, bytes("old"), true, floor));
-    expect(at.op === 2 && at.value?.toString()).to.equal("two");
-    const compacted = { op: 0, code: "COMPACTED", floor, retryable: false };
+    expect(at.op === Op.get && at.value?.toString()).to.equal("two");
+    const compacted = { op: REPLY_ERROR, code: "COMPACTED", floor, retryable: false };
     const below = { ...EVERYTHING, range: singleKey(bytes("old")), linearizable: true, revision: floor - 1 };
     for (const request of [
       getRequest(id(), 0, bytes("old"), false, floor - 1),
@@ -232,7 +237,7 @@ describe("the operations of the native protocol", () => {
 
   it("catalogChange refuses an outdated version, and routes that leave a gap", async () => {
     const before = await client.one(catalogRequest(id(), 0));
-    if (before.op !== 15) throw new Error("the catalog is read");
+    if (before.op !== Op.catalog) throw new Error("the catalog is read");
     const [route] = before.routes;
     const { routeId = 0, groupId = 0 } = route ?? {};
     const split = [
@@ -240,18 +245,18 @@ describe("the operations of the native protocol", () => {
       { routeId: 0, start: bytes("m"), end: null, groupId },
     ];
     const changed = await client.one(catalogChangeRequest(id(), 0, before.version, split));
-    expect(changed).to.deep.include({ op: 16, version: before.version + 1 });
+    expect(changed).to.deep.include({ op: Op.catalogChange, version: before.version + 1 });
     const again = await client.one(catalogChangeRequest(id(), 0, before.version, split));
-    const { version } = changed.op === 16 ? changed : { version: 0 };
-    expect(again).to.deep.include({ op: 0, code: "CATALOG_VERSION_CONFLICT", version });
+    const { version } = changed.op === Op.catalogChange ? changed : { version: 0 };
+    expect(again).to.deep.include({ op: REPLY_ERROR, code: "CATALOG_VERSION_CONFLICT", version });
     const gap = await client.one(catalogChangeRequest(id(), 0, version, split.slice(1)));
-    expect(gap).to.deep.include({ op: 0, code: "INVALID_ARGUMENT" });
+    expect(gap).to.deep.include({ op: REPLY_ERROR, code: "INVALID_ARGUMENT" });
   });
 
   for (const groups of [[1, 2], [2, 1], [7], [1, 2 ** 31, 1]]) {
     it(`catalogChange refuses routes to the groups ${groups.join(", ")} with UNKNOWN_GROUP`, async () => {
       const before = await client.one(catalogRequest(id(), 0));
-      if (before.op !== 15) throw new Error("the catalog is read");
+      if (before.op !== Op.catalog) throw new Error("the catalog is read");
       const starts = ["", "h", "q"].slice(0, groups.length);
       const routes = groups.map((groupId, i) => {
         const end = starts[i + 1];
@@ -263,14 +268,14 @@ describe("the operations of the native protocol", () => {
         };
       });
       expect(await client.one(catalogChangeRequest(id(), 0, before.version, routes))).to.deep.include({
-        op: 0,
+        op: REPLY_ERROR,
         code: "UNKNOWN_GROUP",
         retryable: false,
         message: `a route names group ${Math.max(...groups)}, and the cluster has only group 1`,
       });
       const after = await client.one(catalogRequest(id(), 0));
       expect(after).to.deep.include({ version: before.version, routes: before.routes });
-      for (const key of ["a", "k", "z"]) expect(await put(key, "v"), key).to.include({ op: 1 });
+      for (const key of ["a", "k", "z"]) expect(await put(key, "v"), key).to.include({ op: Op.put });
     });
   }
 });

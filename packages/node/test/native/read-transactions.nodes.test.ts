@@ -3,6 +3,7 @@ import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   EVERYTHING,
+  Op,
   prefixRange,
   putRequest,
   sessionOpenRequest,
@@ -50,7 +51,7 @@ describe("read-only transactions", () => {
     for (const { name } of nodes.options) clients.set(name, await RawClient.greeted(nodes.endpoint(name)));
     leader = clients.get(leading) as RawClient;
     for (const name of ["k/1", "k/2"])
-      expect(await leader.one(putRequest(id(), 0, bytes(name), bytes("v")))).to.include({ op: 1 });
+      expect(await leader.one(putRequest(id(), 0, bytes(name), bytes("v")))).to.include({ op: Op.put });
     await nodes.settled();
   });
   after(async () => {
@@ -61,11 +62,11 @@ describe("read-only transactions", () => {
   for (const [what, txn] of Object.entries(READS)) {
     it(`get the same reply from every node as through the log, for ${what} (R18)`, async () => {
       const opened = await leader.one(sessionOpenRequest(id(), 0, 60_000));
-      const session = opened.op === 11 ? opened.session : 0;
+      const session = opened.op === Op.sessionOpen ? opened.session : 0;
       const number = id();
       // Within a session, even a read-only transaction goes through the log. That gives the expected reply.
       const entry = await leader.one(txnRequest(number, 0, txn), { session, answeredBelow: number });
-      expect(entry).to.include({ op: 5, revision: 3 });
+      expect(entry).to.include({ op: Op.txn, revision: 3 });
       for (const [name, client] of clients) {
         const requestId = id();
         const read = await client.one(txnRequest(requestId, 0, txn));

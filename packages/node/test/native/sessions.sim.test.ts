@@ -7,6 +7,8 @@ import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import {
   EVERYTHING,
+  Op,
+  REPLY_ERROR,
   getRequest,
   leaseGrantRequest,
   putRequest,
@@ -34,7 +36,7 @@ function withClient(
 
 async function openSession(client: RawClient, ttlMs = TTL_MS): Promise<number> {
   const opened = await client.one(sessionOpenRequest(1, 0, ttlMs));
-  return opened.op === 11 ? opened.session : expect.fail(JSON.stringify(opened));
+  return opened.op === Op.sessionOpen ? opened.session : expect.fail(JSON.stringify(opened));
 }
 
 describe("sessions (F3)", () => {
@@ -43,12 +45,12 @@ describe("sessions (F3)", () => {
       const session = await openSession(client);
       const write = putRequest(2, 0, key, bytes("v"), 0, true);
       const first = await client.one(write, { session, answeredBelow: 2 });
-      expect(first).to.deep.include({ op: 1, previous: null });
+      expect(first).to.deep.include({ op: Op.put, previous: null });
       await cluster.stop(leader);
       const retry = await askSettled(cluster, write, { session, answeredBelow: 2 });
       expect(retry).to.deep.equal(first);
       const read = await askSettled(cluster, getRequest(9, 0, key, true), { session, answeredBelow: 2 });
-      expect(read.op === 2 && read.version, "put once").to.equal(1);
+      expect(read.op === Op.get && read.version, "put once").to.equal(1);
     }));
 
   it("forget confirmed results, and answer a retry of one with OUTCOME_UNKNOWN (C1)", () =>
@@ -58,7 +60,7 @@ describe("sessions (F3)", () => {
       await client.one(write, { session, answeredBelow: 2 });
       await client.one(putRequest(3, 0, key, bytes("w")), { session, answeredBelow: 3 });
       const reply = await client.one(write, { session, answeredBelow: 3 });
-      expect(reply).to.deep.include({ op: 0, code: "OUTCOME_UNKNOWN", retryable: false });
+      expect(reply).to.deep.include({ op: REPLY_ERROR, code: "OUTCOME_UNKNOWN", retryable: false });
     }));
 
   it("refuse a transaction with OUT_OF_ORDER until its predecessor has been applied (F3)", () =>
@@ -66,11 +68,11 @@ describe("sessions (F3)", () => {
       const place = { session: await openSession(client), answeredBelow: 2 };
       const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
       const second = txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2);
-      expect(await client.one(second, place)).to.deep.include({ op: 0, code: "OUT_OF_ORDER" });
+      expect(await client.one(second, place)).to.deep.include({ op: REPLY_ERROR, code: "OUT_OF_ORDER" });
       await client.one(putRequest(2, 0, key, bytes("1")), place);
-      expect(await client.one(second, place)).to.deep.include({ op: 5, succeeded: true });
+      expect(await client.one(second, place)).to.deep.include({ op: Op.txn, succeeded: true });
       expect(await client.one(txnRequest(4, 0, { compares: [], then: [put], else: [] }, 3))).to.deep.include({
-        op: 0,
+        op: REPLY_ERROR,
         code: "INVALID_ARGUMENT",
       });
     }));
@@ -84,7 +86,7 @@ describe("sessions (F3)", () => {
         txnRequest(2, 0, { compares: [], then: [get], else: [] }),
         txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2),
       ])
-        expect(await client.one(request, place)).to.deep.include({ op: 5, succeeded: true });
+        expect(await client.one(request, place)).to.deep.include({ op: Op.txn, succeeded: true });
     }));
 
   it("answer PREDECESSOR_FAILED after a refused predecessor, even once that result is confirmed (F3)", () =>
@@ -93,7 +95,7 @@ describe("sessions (F3)", () => {
       const put = { kind: "put", key, value: bytes("2"), lease: 0, wantPrevious: false } as const;
       const first = txnRequest(2, 0, { compares: [], then: [{ ...put, lease: 999_999 }], else: [] });
       const second = txnRequest(3, 0, { compares: [], then: [put], else: [] }, 2);
-      const failed = { op: 0, code: "PREDECESSOR_FAILED", retryable: false };
+      const failed = { op: REPLY_ERROR, code: "PREDECESSOR_FAILED", retryable: false };
       expect(await client.one(first, { session, answeredBelow: 2 })).to.include({ code: "LEASE_NOT_FOUND" });
       expect(await client.one(second, { session, answeredBelow: 2 })).to.deep.include(failed);
       expect(await client.one(second, { session, answeredBelow: 3 })).to.deep.include(failed);
@@ -104,12 +106,12 @@ describe("sessions (F3)", () => {
       const closed = await openSession(client);
       const place = { session: closed, answeredBelow: 2 };
       expect(await client.one(sessionKeepAliveRequest(2, 0), place)).to.deep.include({
-        op: 13,
+        op: Op.sessionKeepAlive,
         ttlMs: TTL_MS,
       });
       expect(await cluster.metric(leader, "raftkv_sessions")).to.equal(1);
-      expect(await client.one(sessionCloseRequest(3, 0), place)).to.deep.include({ op: 12 });
-      const expired = { op: 0, code: "SESSION_EXPIRED", retryable: true };
+      expect(await client.one(sessionCloseRequest(3, 0), place)).to.deep.include({ op: Op.sessionClose });
+      const expired = { op: REPLY_ERROR, code: "SESSION_EXPIRED", retryable: true };
       expect(await client.one(putRequest(4, 0, key, bytes("v")), place)).to.deep.include(expired);
       const short = await openSession(client, 100);
       await until("it expires", async () => (await cluster.metric(leader, "raftkv_sessions")) === 0);
@@ -130,6 +132,6 @@ describe("sessions (F3)", () => {
       await pause(2 * ttlMs);
       await cluster.start(follower);
       const reply = await askSettled(cluster, sessionKeepAliveRequest(2, 0), { session, answeredBelow: 2 });
-      expect(reply).to.deep.include({ op: 13, ttlMs });
+      expect(reply).to.deep.include({ op: Op.sessionKeepAlive, ttlMs });
     }));
 });

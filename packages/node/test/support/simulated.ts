@@ -2,7 +2,7 @@
 import { until } from "@raftkv/kit";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { Service, ServiceConnection } from "@raftkv/node";
-import { putRequest } from "@raftkv/protocol";
+import { Op, putRequest } from "@raftkv/protocol";
 import type { Reply, SessionPlace, WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { RawClient } from "./raw-client.js";
@@ -36,7 +36,7 @@ export async function putMany(cluster: SimulatedCluster, count: number, valueByt
   const puts = Array.from({ length: count }, (_, at) =>
     putRequest(at + 1, 0, Buffer.from(`k${revision + at}`), value),
   );
-  for (const reply of (await client.ask(puts)).values()) expect(reply).to.include({ op: 1 });
+  for (const reply of (await client.ask(puts)).values()) expect(reply).to.include({ op: Op.put });
   client.close();
   return revision + count;
 }

@@ -9,7 +9,7 @@ import { expect } from "chai";
 import { PATIENCE_MS } from "@raftkv/kit";
 import { TestNodes, exitCodeOf, startTestCluster } from "@raftkv/node";
 import type { TestCluster } from "@raftkv/node";
-import { getRequest, putRequest } from "@raftkv/protocol";
+import { Op, REPLY_ERROR, getRequest, putRequest } from "@raftkv/protocol";
 import type { Reply, WireRequest } from "@raftkv/protocol";
 import { LogWriter, encodeFrame, groupId, logIndex, nodeFileSystem, term } from "raft-ts";
 import type { FileSystem } from "raft-ts";
@@ -42,7 +42,7 @@ async function ask(cluster: TestCluster, request: WireRequest): Promise<Reply> {
   for (let tries = 0; tries < TRIES_MAX; tries += 1) {
     const client = await RawClient.greeted(cluster.endpoint(await cluster.leader()));
     const reply = await client.one(request).finally(() => client.close());
-    if (reply.op !== 0) return reply;
+    if (reply.op !== REPLY_ERROR) return reply;
     await delay(10);
   }
   throw new Error("no leader answered");
@@ -57,7 +57,7 @@ async function outlivesItsLeader(cluster: TestCluster, value: string): Promise<v
   await cluster.restart(killed);
   await cluster.restart(await cluster.leader());
   const read = await ask(cluster, getRequest(2, 0, Buffer.from("k"), true));
-  expect(read.op === 2 && read.value?.toString()).to.equal(value);
+  expect(read.op === Op.get && read.value?.toString()).to.equal(value);
 }
 
 describe("a test cluster whose globals are those of another context, as under Jest", () => {

@@ -4,7 +4,7 @@ import { expect } from "chai";
 import { metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
-import { getRequest } from "@raftkv/protocol";
+import { REPLY_ERROR, getRequest } from "@raftkv/protocol";
 import type { NodeStatus } from "@raftkv/node";
 import { ask } from "../../support/http.js";
 import { RawClient } from "../../support/raw-client.js";
@@ -112,7 +112,11 @@ describe("background hash checks", () => {
       expect(await metricOf(nodes.endpoint(bad), "raftkv_hash_differs")).to.equal(1);
       const client = await RawClient.greeted(nodes.endpoint(bad));
       const reply = await client.one(getRequest(1, 0, Buffer.from("key 77"), false, 0));
-      expect(reply, "serializable reads too").to.include({ op: 0, code: "UNAVAILABLE", retryable: true });
+      expect(reply, "serializable reads too").to.include({
+        op: REPLY_ERROR,
+        code: "UNAVAILABLE",
+        retryable: true,
+      });
       client.close();
     };
     await expectStopped();

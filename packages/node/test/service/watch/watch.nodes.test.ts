@@ -3,6 +3,8 @@ import { itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
+  Op,
+  REPLY_ERROR,
   deleteRequest,
   prefixRange,
   putRequest,
@@ -47,7 +49,7 @@ describe("watches (F6)", () => {
       const replies = await client.ask(part.map((key, i) => putRequest(i + 1, 0, bytes(key), value)));
       for (let i = 1; i <= part.length; i += 1) {
         const reply = replies.get(i);
-        if (reply?.op !== 1) throw new Error(`refused: ${JSON.stringify(reply)}`);
+        if (reply?.op !== Op.put) throw new Error(`refused: ${JSON.stringify(reply)}`);
         revisions.push(reply.revision);
       }
     }
@@ -108,7 +110,7 @@ describe("watches (F6)", () => {
     const put = { kind: "put", key: bytes("k2"), value: bytes("2"), lease: 0, wantPrevious: false } as const;
     const gone = { kind: "delete", range: singleKey(bytes("k1")), wantPrevious: false } as const;
     const txn = await leader.one(txnRequest(3, 0, { compares: [], then: [put, gone], else: [] }));
-    const last = txn.op === 5 ? txn.revision : 0;
+    const last = txn.op === Op.txn ? txn.revision : 0;
     await leader.one(putRequest(4, 0, bytes("another"), bytes("v")));
     await until("a mark comes", () => all.marks.at(-1) === last + 1);
     const shown = (log: WatchLog): string[] =>
@@ -127,11 +129,11 @@ describe("watches (F6)", () => {
     const again = (id: number, watchId: number): WireRequest =>
       watchRequest(id, 0, { watchId, range, fromRevision: 0, ...flags });
     const [reused, fourth, fifth] = await client.ask([again(91, 1), again(92, 94), again(93, 95)]);
-    expect(reused).to.deep.include({ op: 0, code: "INVALID_ARGUMENT" });
-    expect(fourth).to.deep.include({ op: 17, revision: last + 1 });
-    expect(fifth).to.deep.include({ op: 0, code: "TOO_LARGE", limit: 4 });
+    expect(reused).to.deep.include({ op: REPLY_ERROR, code: "INVALID_ARGUMENT" });
+    expect(fourth).to.deep.include({ op: Op.watch, revision: last + 1 });
+    expect(fifth).to.deep.include({ op: REPLY_ERROR, code: "TOO_LARGE", limit: 4 });
     const [cancelled] = await client.ask([watchCancelRequest(96, 0, 1)]);
-    expect(cancelled).to.deep.include({ op: 18 });
+    expect(cancelled).to.deep.include({ op: Op.watchCancel });
     await leader.one(deleteRequest(5, 0, bytes("k2")));
     await until("another sees it", () => deletes.events.length === 2);
     expect(all.events, "cancelled").to.have.length(4);

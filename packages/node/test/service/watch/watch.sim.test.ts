@@ -1,7 +1,7 @@
 import { byTier, until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
-import { compactRequest, prefixRange, singleKey } from "@raftkv/protocol";
+import { Op, compactRequest, prefixRange, singleKey } from "@raftkv/protocol";
 import { expect } from "chai";
 import { askSettled } from "../../support/simulated.js";
 import { WatchLog, WatchingClient } from "../../support/watching-client.js";
@@ -69,7 +69,7 @@ describe("watches on members that come and go (F6)", () => {
       await whenAllSaw();
       await whenNoneIsBehind();
       const compacted = await askSettled(cluster, compactRequest(1, 0, revisions.flat().length));
-      expect(compacted).to.deep.include({ op: 14 });
+      expect(compacted).to.deep.include({ op: Op.compact });
       await round();
       await whenAllSaw();
       await whenNoneIsBehind();

@@ -1,7 +1,7 @@
 import { until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
-import { putRequest } from "@raftkv/protocol";
+import { Op, REPLY_ERROR, putRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { RawClient } from "../../support/raw-client.js";
 import { ask } from "../../support/simulated.js";
@@ -37,7 +37,10 @@ describe("admission of writes by bytes (C2)", () => {
         ids.map((id) => putRequest(id, 0, Buffer.from("k"), VALUE.subarray(0, 300))),
       );
       for (const id of ids)
-        expect(replies.get(id), "first come first served").to.include({ op: 1, revision: revision + id });
+        expect(replies.get(id), "first come first served").to.include({
+          op: Op.put,
+          revision: revision + id,
+        });
       for (const each of ["inflight_bytes", "waiting"]) expect(await gauge(cluster, name, each)).to.equal(0);
     }));
 
@@ -45,12 +48,12 @@ describe("admission of writes by bytes (C2)", () => {
     simulate(SMALL_BUDGET, async (cluster, { name, revision }) => {
       const { answer, release } = await fill(cluster, name);
       const reply = await ask(cluster, name, put(2, 200));
-      expect(reply).to.include({ op: 0, code: "OVERLOADED", retryable: true });
+      expect(reply).to.include({ op: REPLY_ERROR, code: "OVERLOADED", retryable: true });
       expect(reply).to.have.property("retryAfterMs").above(0);
       expect(await gauge(cluster, name, "waiting")).to.equal(0);
       expect(await gauge(cluster, name, "inflight_bytes")).to.be.above(VALUE.length);
       release();
-      expect(await answer).to.include({ op: 1, revision: revision + 1 });
+      expect(await answer).to.include({ op: Op.put, revision: revision + 1 });
       await untilGauge(cluster, name, "inflight_bytes", 0);
     }));
 
@@ -65,15 +68,15 @@ describe("admission of writes by bytes (C2)", () => {
       expect(await abandoned).to.equal("cut");
       expect(await cluster.leader(), "for no other reason").to.include({ name, term });
       release();
-      expect(await answer).to.include({ op: 1, revision: revision + 1 });
-      expect(await ask(cluster, name, put(4, 0))).to.include({ op: 1, revision: revision + 2 });
+      expect(await answer).to.include({ op: Op.put, revision: revision + 1 });
+      expect(await ask(cluster, name, put(4, 0))).to.include({ op: Op.put, revision: revision + 2 });
     }));
 
   it("counts a disconnected client's write against the budget until its outcome is known", () =>
     simulate(SMALL_BUDGET, async (cluster, { name }) => {
       const { release, writer } = await fill(cluster, name);
       writer.close();
-      expect(await ask(cluster, name, put(2, 200))).to.include({ op: 0, code: "OVERLOADED" });
+      expect(await ask(cluster, name, put(2, 200))).to.include({ op: REPLY_ERROR, code: "OVERLOADED" });
       release();
       await untilGauge(cluster, name, "inflight_bytes", 0);
     }));
@@ -84,11 +87,11 @@ describe("admission of writes by bytes (C2)", () => {
       const waits = ask(cluster, name, put(2, 0));
       await untilGauge(cluster, name, "waiting", 1);
       for (const follower of cluster.others(name)) cluster.kill(follower);
-      expect(await waits).to.include({ op: 0, code: "UNAVAILABLE" });
+      expect(await waits).to.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
       expect(await gauge(cluster, name, "inflight_bytes"), "the first write may still commit").to.be.above(
         VALUE.length,
       );
       await cluster.stop(name);
-      expect(await answer).to.include({ op: 0, code: "OUTCOME_UNKNOWN" });
+      expect(await answer).to.include({ op: REPLY_ERROR, code: "OUTCOME_UNKNOWN" });
     }));
 });
