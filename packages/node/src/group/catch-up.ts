@@ -18,7 +18,7 @@ const APPLY_WAIT_MS = 5;
 /** The most bytes of appends to process in one event-loop turn. This amount takes a few milliseconds (C5). */
 const TURN_BYTES = 128 * 1024;
 /**
- * The most bytes of appends to queue. Further appends are dropped, and the leader resends them (C7). The limit is larger
+ * The most bytes to queue. Further appends are dropped, and the leader resends them (C7). The limit is larger
  * than any leader's in-flight window.
  */
 const HELD_BYTES_MAX = 16 * 1024 * 1024;
@@ -96,7 +96,7 @@ export class CatchUp {
     this.#timer = null;
     const [first] = this.#queue;
     if (first === undefined) return;
-    // If the leader has gone silent, drop its queued appends. They would count as heartbeats and delay an election (R4).
+    // If the leader is silent, drop its queued appends. They would count as heartbeats and delay an election (R4).
     if (performance.now() - this.#heardMs > this.#options.pace.electionTimeoutMs) {
       if (this.#seemsSilent) {
         this.drop();
