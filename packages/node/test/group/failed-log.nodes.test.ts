@@ -3,17 +3,18 @@ import { metricOf, until } from "@raftkv/kit";
 import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { exitCodeOf } from "@raftkv/node";
-import { getRequest, putRequest } from "@raftkv/protocol";
+import { Op, REPLY_ERROR, getRequest, putRequest } from "@raftkv/protocol";
 import { FailingDisk } from "../support/failing-disk.js";
 import { ask } from "../support/http.js";
 import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
 
-describe("a log whose sync failed (W1)", () => {
+describe("a node whose log fails to sync (W1)", () => {
   let nodes: LocalNodes;
   const disks = new Map<string, FailingDisk>();
 
+  /** Starts a cluster on disks that the test can break, and returns the leader's name. */
   async function start(count: number, settings: Record<string, string> = {}): Promise<string> {
     nodes = await planCluster({ disk: true, nodes: count, settings });
     for (const { name } of nodes.options) {
@@ -33,17 +34,18 @@ describe("a log whose sync failed (W1)", () => {
     });
   }
 
+  /** Resolves with the error that ends the node. */
   const endOf = (name: string): Promise<unknown> =>
     Promise.resolve(nodes.running.get(name)?.ended).then(
       () => null,
       (error: unknown) => error,
     );
 
-  it("ends the leader with status 74, reads refused, and another leads on with all that was acknowledged", async () => {
+  it("exits with 74 and refuses requests, and the next leader has the acknowledged writes", async () => {
     const leader = await start(3, { walSealAfterMs: "60000" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
     await client.ask([putRequest(1, 0, KEY, Buffer.from("kept"))]);
-    // That was answered by the followers' syncs, perhaps before this node's own (§10.2.1).
+    // The followers' syncs may have committed that put before the leader's own sync finished (§10.2.1).
     await until(
       "its log is at rest",
       async () => (await metricOf(nodes.endpoint(leader), "raftkv_wal_queued_appends")) === 0,
@@ -51,7 +53,7 @@ describe("a log whose sync failed (W1)", () => {
     breakDisk(leader);
     const doomed = (await client.ask([putRequest(2, 0, Buffer.from("doomed"), Buffer.from("v"))])).get(2);
     // The followers may have committed it before this node's own sync returned (§10.2.1).
-    expect(doomed?.op === 0 ? doomed.code : "applied").to.be.oneOf(["OUTCOME_UNKNOWN", "applied"]);
+    expect(doomed?.op === REPLY_ERROR ? doomed.code : "applied").to.be.oneOf(["OUTCOME_UNKNOWN", "applied"]);
     const error = await endOf(leader);
     expect(exitCodeOf(error)).to.equal(74);
     expect((error as Error).message).to.equal(
@@ -62,25 +64,26 @@ describe("a log whose sync failed (W1)", () => {
       getRequest(4, 0, KEY, true),
       putRequest(5, 0, KEY, Buffer.from("no")),
     ]);
-    for (const reply of refused.values()) expect(reply).to.deep.include({ op: 0, code: "UNAVAILABLE" });
+    for (const reply of refused.values())
+      expect(reply).to.deep.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
     expect((await ask(nodes.endpoint(leader), "/health")).status).to.equal(503);
     const others = nodes.names.filter((name) => name !== leader);
     const read = await until("another leader serves", async () => {
       const reader = await RawClient.greeted(nodes.endpoint(others[0] ?? ""));
       const reply = (await reader.ask([getRequest(1, 500, KEY, true)])).get(1);
       reader.close();
-      return reply?.op === 2 ? reply : null;
+      return reply?.op === Op.get ? reply : null;
     });
     expect(read.value?.toString()).to.equal("kept");
     client.close();
   });
 
-  it("ends the node also when nobody waits for the batch that failed, as with the one that seals (W3)", async () => {
+  it("exits even if no request waits for the failed write, as with the seal of an idle log (W3)", async () => {
     const leader = await start(1, { walSealAfterMs: "300" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
     const disk = disks.get(leader) as FailingDisk;
     const value = Buffer.from("the last that is synced");
-    // The disk breaks at the first write behind the put's sync. By the time of the answer, the log may be sealed already.
+    // Break the disk at the first write after the put's sync. Waiting for the put's reply could miss the seal.
     let syncedBefore = Infinity;
     disk.onWrite = (buffers) => {
       if (disk.synced > syncedBefore) breakDisk(leader);
@@ -89,7 +92,7 @@ describe("a log whose sync failed (W1)", () => {
     await client.ask([putRequest(1, 0, KEY, value)]);
     expect(exitCodeOf(await endOf(leader))).to.equal(74);
     const read = (await client.ask([getRequest(2, 0, KEY, false)])).get(2);
-    expect(read).to.deep.include({ op: 0, code: "UNAVAILABLE" });
+    expect(read).to.deep.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
     client.close();
   });
 });

@@ -4,6 +4,8 @@ import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import {
   EVERYTHING,
+  Op,
+  REPLY_ERROR,
   catalogChangeRequest,
   catalogRequest,
   compactRequest,
@@ -28,7 +30,7 @@ const text = (value: Uint8Array): string => Buffer.from(value).toString();
 
 type Query = Partial<Omit<RangeRequest, "requestId" | "op" | "deadlineMs">>;
 
-describe("the operations of a node", () => {
+describe("the operations of the native protocol", () => {
   let nodes: LocalNodes;
   let client: RawClient;
   let lastId = 0;
@@ -63,34 +65,34 @@ describe("the operations of a node", () => {
       ...query,
     };
     const reply = await client.one(rangeRequest(id(), 0, whole));
-    if (reply.op !== 4) throw new Error(`refused: ${JSON.stringify(reply)}`);
+    if (reply.op !== Op.range) throw new Error(`refused: ${JSON.stringify(reply)}`);
     return reply;
   }
 
-  it("puts tell what was there before, when they are asked", async () => {
+  it("put returns the previous value only on request", async () => {
     await put("previous", "one");
     const reply = await put("previous", "two", 0, true);
-    expect(reply.op === 1 && reply.previous !== null && text(reply.previous.value)).to.equal("one");
+    expect(reply.op === Op.put && reply.previous !== null && text(reply.previous.value)).to.equal("one");
     expect(await put("previous", "three")).to.deep.include({ previous: null });
   });
 
-  it("a get at a revision shows what was there then; one above the latest is refused with the latest (S8)", async () => {
+  it("get reads a past revision, and refuses a future one with FUTURE_REVISION (S8)", async () => {
     const first = await put("past", "one");
-    const revision = first.op === 1 ? first.revision : 0;
+    const revision = first.op === Op.put ? first.revision : 0;
     await put("past", "two");
     const reply = await client.one(getRequest(id(), 0, bytes("past"), true, revision));
-    expect(reply).to.deep.include({ op: 2, revision });
-    expect(reply.op === 2 && reply.value?.toString()).to.equal("one");
+    expect(reply).to.deep.include({ op: Op.get, revision });
+    expect(reply.op === Op.get && reply.value?.toString()).to.equal("one");
     const future = await client.one(getRequest(id(), 0, bytes("past"), true, revision + 1_000));
     expect(future).to.deep.include({
-      op: 0,
+      op: REPLY_ERROR,
       code: "FUTURE_REVISION",
       revision: revision + 1,
       retryable: false,
     });
   });
 
-  it("ranges come in pages at one revision, whatever is written meanwhile", async () => {
+  it("range returns its pages at one revision, whatever is written meanwhile", async () => {
     const keys = Array.from({ length: 25 }, (_, i) => `page/${String(i).padStart(2, "0")}`);
     for (const key of keys) await put(key, "before");
     const all = prefixRange(bytes("page/"));
@@ -108,11 +110,11 @@ describe("the operations of a node", () => {
     expect(new Set(found.map(({ value }) => text(value)))).to.deep.equal(new Set(["before"]));
   });
 
-  it("ranges count, leave values out, go backwards and keep to bounds and limits", async () => {
+  it("range supports countOnly, keysOnly, descending order, a limit and revision filters", async () => {
     const revisions: number[] = [];
     for (const key of ["a", "b", "c"]) {
       const reply = await put(`select/${key}`, key);
-      revisions.push(reply.op === 1 ? reply.revision : 0);
+      revisions.push(reply.op === Op.put ? reply.revision : 0);
     }
     const counted = await range("select/", { countOnly: true });
     expect(counted).to.deep.include({ count: 3, more: false });
@@ -127,27 +129,30 @@ describe("the operations of a node", () => {
     expect(await names({ maxCreateRevision: revisions[0] ?? 0 })).to.deep.equal(["select/a=a"]);
   });
 
-  it("answers every range of a frame, many more than are read at one time", async () => {
+  it("all of 100 ranges in one frame are answered, although fewer run at a time", async () => {
     await put("many", "v");
     const query = { ...EVERYTHING, range: singleKey(bytes("many")), revision: 0 };
     const asked = Array.from({ length: 100 }, (_, i) =>
       rangeRequest(id(), 0, { ...query, linearizable: i % 2 === 0 }),
     );
     const replies = [...(await client.ask(asked)).values()];
-    expect(replies.map((reply) => reply.op === 4 && reply.entries.length)).to.deep.equal(
+    expect(replies.map((reply) => reply.op === Op.range && reply.entries.length)).to.deep.equal(
       Array.from({ length: 100 }, () => 1),
     );
   });
 
-  it("deletes a range at one revision and tells what it was", async () => {
+  it("delete removes a range and returns the previous values", async () => {
     for (const key of ["x", "y"]) await put(`gone/${key}`, key);
     const reply = await client.one(deleteRangeRequest(id(), 0, prefixRange(bytes("gone/")), true));
-    expect(reply).to.deep.include({ op: 3, deleted: 2 });
-    expect(reply.op === 3 && reply.previous.map(({ value }) => text(value))).to.deep.equal(["x", "y"]);
+    expect(reply).to.deep.include({ op: Op.delete, deleted: 2 });
+    expect(reply.op === Op.delete && reply.previous.map(({ value }) => text(value))).to.deep.equal([
+      "x",
+      "y",
+    ]);
     expect([...(await range("gone/")).entries]).to.deep.equal([]);
   });
 
-  it("carries a transaction out as its compares say, and its answer has one result an operation", async () => {
+  it("txn runs the branch that its compares select, with one result per operation", async () => {
     const txn = (version: number): Txn => ({
       compares: [{ range: singleKey(bytes("t")), target: "version", relation: "=", operand: version }],
       then: [
@@ -157,41 +162,41 @@ describe("the operations of a node", () => {
       else: [{ kind: "delete", range: singleKey(bytes("t")), wantPrevious: false }],
     });
     const then = await client.one(txnRequest(id(), 0, txn(0)));
-    expect(then).to.deep.include({ op: 5, succeeded: true });
-    expect(then.op === 5 && then.results.map(({ kind }) => kind)).to.deep.equal(["put", "get"]);
+    expect(then).to.deep.include({ op: Op.txn, succeeded: true });
+    expect(then.op === Op.txn && then.results.map(({ kind }) => kind)).to.deep.equal(["put", "get"]);
     const otherwise = await client.one(txnRequest(id(), 0, txn(7)));
-    expect(otherwise).to.deep.include({ op: 5, succeeded: false });
-    expect(otherwise.op === 5 && otherwise.results).to.deep.equal([
+    expect(otherwise).to.deep.include({ op: Op.txn, succeeded: false });
+    expect(otherwise.op === Op.txn && otherwise.results).to.deep.equal([
       { kind: "delete", deleted: 1, previous: [] },
     ]);
   });
 
-  it("refuses an answer above --max-answer-bytes, which went into the log (F1), of a transaction that only reads as well", async () => {
+  it("txn refuses a reply above --max-answer-bytes, whether it writes or only reads (F1)", async () => {
     for (let i = 0; i < 5; i += 1) await put(`big/${i}`, "v".repeat(1_000));
     const get = { kind: "get", ...EVERYTHING, range: prefixRange(bytes("big/")) } as const;
     const gone = { kind: "delete", range: singleKey(bytes("none")), wantPrevious: false } as const;
     for (const then of [[gone, get], [get]]) {
       const reply = await client.one(txnRequest(id(), 0, { compares: [], then, else: [] }));
-      expect(reply).to.deep.include({ op: 0, code: "TOO_LARGE", limit: 4096, retryable: false });
+      expect(reply).to.deep.include({ op: REPLY_ERROR, code: "TOO_LARGE", limit: 4096, retryable: false });
     }
   });
 
-  it("grants, lists, keeps alive and revokes leases; what is attached goes with them", async () => {
+  it("leases are granted, listed and renewed, and revoking one deletes its keys", async () => {
     const granted = await client.one(leaseGrantRequest(id(), 0, 60_000));
-    const lease = granted.op === 6 ? granted.lease : 0;
-    expect(granted).to.deep.include({ op: 6, ttlMs: 60_000 });
+    const lease = granted.op === Op.leaseGrant ? granted.lease : 0;
+    expect(granted).to.deep.include({ op: Op.leaseGrant, ttlMs: 60_000 });
     await put("leased/a", "v", lease);
     await put("leased/b", "v", lease);
     await put("leased/b", "v");
     const left = await client.one(leaseTimeToLiveRequest(id(), 0, lease, true));
-    expect(left.op === 9 && left.keys.map(text)).to.deep.equal(["leased/a"]);
-    expect(left.op === 9 && left.remainingMs).to.be.within(1, 60_000);
+    expect(left.op === Op.leaseTimeToLive && left.keys.map(text)).to.deep.equal(["leased/a"]);
+    expect(left.op === Op.leaseTimeToLive && left.remainingMs).to.be.within(1, 60_000);
     const list = await client.one(leaseListRequest(id(), 0));
-    expect(list.op === 10 && list.leases.map((one) => one.lease)).to.include(lease);
+    expect(list.op === Op.leaseList && list.leases.map((one) => one.lease)).to.include(lease);
     const kept = await client.one(leaseKeepAliveRequest(id(), 0, [lease, 999_999]));
-    expect(kept).to.deep.include({ op: 8, ttlsMs: [60_000, 0] });
+    expect(kept).to.deep.include({ op: Op.leaseKeepAlive, ttlsMs: [60_000, 0] });
     const revoked = await client.one(leaseRevokeRequest(id(), 0, lease));
-    expect(revoked).to.deep.include({ op: 7, deleted: 1 });
+    expect(revoked).to.deep.include({ op: Op.leaseRevoke, deleted: 1 });
     expect([...(await range("leased/")).entries].map(({ key }) => text(key))).to.deep.equal(["leased/b"]);
     for (const request of [
       leaseRevokeRequest(id(), 0, lease),
@@ -199,25 +204,25 @@ describe("the operations of a node", () => {
       putRequest(id(), 0, bytes("leased/c"), bytes("v"), lease),
     ]) {
       const refused = await client.one(request);
-      expect(refused).to.deep.include({ op: 0, code: "LEASE_NOT_FOUND", lease, retryable: false });
+      expect(refused).to.deep.include({ op: REPLY_ERROR, code: "LEASE_NOT_FOUND", lease, retryable: false });
     }
   });
 
-  it("a lease that nobody keeps alive ends in log time, with nothing else being written (F5)", async () => {
+  it("a lease that is not renewed expires, even if nothing else is written (F5)", async () => {
     const granted = await client.one(leaseGrantRequest(id(), 0, 50));
-    await put("short", "v", granted.op === 6 ? granted.lease : 0);
+    await put("short", "v", granted.op === Op.leaseGrant ? granted.lease : 0);
     await until("the key is gone", async () => (await range("short")).entries.length === 0);
     expect(await client.one(leaseGrantRequest(id(), 0, 1))).to.deep.include({ code: "INVALID_ARGUMENT" });
   });
 
-  it("compacts: reads below the floor are refused with it, reads at it work (S8)", async () => {
+  it("compact makes reads below the floor fail with COMPACTED, but not reads at the floor (S8)", async () => {
     await put("old", "one");
     const second = await put("old", "two");
-    const floor = second.op === 1 ? second.revision : 0;
-    expect(await client.one(compactRequest(id(), 0, floor))).to.deep.include({ op: 14, floor });
+    const floor = second.op === Op.put ? second.revision : 0;
+    expect(await client.one(compactRequest(id(), 0, floor))).to.deep.include({ op: Op.compact, floor });
     const at = await client.one(getRequest(id(), 0, bytes("old"), true, floor));
-    expect(at.op === 2 && at.value?.toString()).to.equal("two");
-    const compacted = { op: 0, code: "COMPACTED", floor, retryable: false };
+    expect(at.op === Op.get && at.value?.toString()).to.equal("two");
+    const compacted = { op: REPLY_ERROR, code: "COMPACTED", floor, retryable: false };
     const below = { ...EVERYTHING, range: singleKey(bytes("old")), linearizable: true, revision: floor - 1 };
     for (const request of [
       getRequest(id(), 0, bytes("old"), false, floor - 1),
@@ -230,9 +235,9 @@ describe("the operations of a node", () => {
     expect(ahead).to.deep.include({ code: "FUTURE_REVISION", revision: floor });
   });
 
-  it("changes the catalog from the version that was read, and refuses another one with it", async () => {
+  it("catalogChange refuses an outdated version, and routes that leave a gap", async () => {
     const before = await client.one(catalogRequest(id(), 0));
-    if (before.op !== 15) throw new Error("the catalog is read");
+    if (before.op !== Op.catalog) throw new Error("the catalog is read");
     const [route] = before.routes;
     const { routeId = 0, groupId = 0 } = route ?? {};
     const split = [
@@ -240,18 +245,18 @@ describe("the operations of a node", () => {
       { routeId: 0, start: bytes("m"), end: null, groupId },
     ];
     const changed = await client.one(catalogChangeRequest(id(), 0, before.version, split));
-    expect(changed).to.deep.include({ op: 16, version: before.version + 1 });
+    expect(changed).to.deep.include({ op: Op.catalogChange, version: before.version + 1 });
     const again = await client.one(catalogChangeRequest(id(), 0, before.version, split));
-    const { version } = changed.op === 16 ? changed : { version: 0 };
-    expect(again).to.deep.include({ op: 0, code: "CATALOG_VERSION_CONFLICT", version });
+    const { version } = changed.op === Op.catalogChange ? changed : { version: 0 };
+    expect(again).to.deep.include({ op: REPLY_ERROR, code: "CATALOG_VERSION_CONFLICT", version });
     const gap = await client.one(catalogChangeRequest(id(), 0, version, split.slice(1)));
-    expect(gap).to.deep.include({ op: 0, code: "INVALID_ARGUMENT" });
+    expect(gap).to.deep.include({ op: REPLY_ERROR, code: "INVALID_ARGUMENT" });
   });
 
   for (const groups of [[1, 2], [2, 1], [7], [1, 2 ** 31, 1]]) {
-    it(`refuses routes to the groups ${groups.join(", ")}, of which one is not there, and serves all keys as before`, async () => {
+    it(`catalogChange refuses routes to the groups ${groups.join(", ")} with UNKNOWN_GROUP`, async () => {
       const before = await client.one(catalogRequest(id(), 0));
-      if (before.op !== 15) throw new Error("the catalog is read");
+      if (before.op !== Op.catalog) throw new Error("the catalog is read");
       const starts = ["", "h", "q"].slice(0, groups.length);
       const routes = groups.map((groupId, i) => {
         const end = starts[i + 1];
@@ -263,14 +268,14 @@ describe("the operations of a node", () => {
         };
       });
       expect(await client.one(catalogChangeRequest(id(), 0, before.version, routes))).to.deep.include({
-        op: 0,
+        op: REPLY_ERROR,
         code: "UNKNOWN_GROUP",
         retryable: false,
         message: `a route names group ${Math.max(...groups)}, and the cluster has only group 1`,
       });
       const after = await client.one(catalogRequest(id(), 0));
       expect(after).to.deep.include({ version: before.version, routes: before.routes });
-      for (const key of ["a", "k", "z"]) expect(await put(key, "v"), key).to.include({ op: 1 });
+      for (const key of ["a", "k", "z"]) expect(await put(key, "v"), key).to.include({ op: Op.put });
     });
   }
 });
