@@ -19,11 +19,12 @@ function outcomeOf(appender: Appender, value: string): Promise<string> {
   );
 }
 
+/** Returns the values of all puts that the cluster has applied, in order. */
 function written({ history }: FakeState): string[] {
   return history.map((event) => (event.kind === "put" ? Buffer.from(event.value).toString() : ""));
 }
 
-describe("batches behind one that was refused (F3)", () => {
+describe("Appender, when a batch is refused (F3)", () => {
   afterEach(cleanUp);
 
   for (const [before, behind] of [
@@ -31,7 +32,7 @@ describe("batches behind one that was refused (F3)", () => {
     [0, 3],
     [2, 2],
   ] as const) {
-    it(`are not carried out when they are sent again after it has failed: ${before} before it, ${behind} behind`, async () => {
+    it(`does not apply later batches that are resent (${before} batches before it, ${behind} after it)`, async () => {
       const cluster = await fakeCluster();
       const appender = (await cluster.connect()).appender({ pipelineSize: 8 });
       const batches = holdBack(cluster, Op.txn);
@@ -41,7 +42,7 @@ describe("batches behind one that was refused (F3)", () => {
       await batches.arrived(before + 1 + behind);
       batches.serve(before + 1);
       await refused;
-      // The first copies of those behind it are lost with the connection.
+      // The later batches are lost with the connection, so the client sends them again.
       batches.stop();
       cluster.leader.cut();
       expect(await Promise.all(earlier)).to.deep.equal(Array(before).fill("done"));
@@ -51,10 +52,13 @@ describe("batches behind one that was refused (F3)", () => {
   }
 });
 
-describe("batches behind one that ends with OUTCOME_UNKNOWN (C1, F3)", () => {
+describe("Appender, when its first batch ends with OUTCOME_UNKNOWN (C1, F3)", () => {
   afterEach(cleanUp);
 
-  /** The first batch has timed out at a node that stands still. Two more are there, and a fourth waits for room. */
+  /**
+   * Appends the batches "1" to "4" while the leader holds back all transactions. On return, batch 1 has timed out,
+   * batches 2 and 3 have reached the leader, and batch 4 was never sent, because the pipeline was full.
+   */
   async function firstTimedOut() {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
@@ -64,7 +68,7 @@ describe("batches behind one that ends with OUTCOME_UNKNOWN (C1, F3)", () => {
     const appender = client.appender({ pipelineSize: 3, batchTimeoutMs: 1_000 });
     const outcomes = [outcomeOf(appender, "1")];
     await batches.arrived(1);
-    // All batches of an appender have the same time, so those that are to outlive the first need a clock that is ahead.
+    // All batches of an appender have the same timeout. Moving the clock ahead gives these three a later deadline.
     skipTime(600_000);
     outcomes.push(...["2", "3", "4"].map((value) => outcomeOf(appender, value)));
     skipTime(-600_000);
@@ -73,7 +77,7 @@ describe("batches behind one that ends with OUTCOME_UNKNOWN (C1, F3)", () => {
     return { cluster, appender, batches, outcomes };
   }
 
-  it("that were sent succeed when it was carried out after all; those that were not are CLOSED", async () => {
+  it("completes the sent batches if the first is applied late, and fails the unsent ones with CLOSED", async () => {
     const { cluster, appender, batches, outcomes } = await firstTimedOut();
     batches.serve(3);
     expect(await Promise.all(outcomes)).to.deep.equal(["OUTCOME_UNKNOWN", "done", "done", "CLOSED"]);
@@ -82,7 +86,7 @@ describe("batches behind one that ends with OUTCOME_UNKNOWN (C1, F3)", () => {
     expect(written(cluster.state)).to.deep.equal(["0", "1", "2", "3"]);
   });
 
-  it("are CLOSED, and not carried out, when they come to the cluster without it", async () => {
+  it("fails the later batches with CLOSED, unapplied, if the first never reaches the cluster", async () => {
     const { cluster, batches, outcomes } = await firstTimedOut();
     batches.drop(1);
     batches.serve(2);
@@ -90,7 +94,7 @@ describe("batches behind one that ends with OUTCOME_UNKNOWN (C1, F3)", () => {
     expect(written(cluster.state)).to.deep.equal(["0"]);
   });
 
-  it("are unknown as well when a copy of them may still arrive behind it", async () => {
+  it("fails the sent batches with OUTCOME_UNKNOWN too if their connection breaks", async () => {
     const { cluster, batches, outcomes } = await firstTimedOut();
     batches.stop();
     cluster.leader.cut();
@@ -100,10 +104,10 @@ describe("batches behind one that ends with OUTCOME_UNKNOWN (C1, F3)", () => {
   });
 });
 
-describe("several that wait for room in an appender", () => {
+describe("Appender, with a full pipeline", () => {
   afterEach(cleanUp);
 
-  it("keep their places and their order when one between them gives up", async () => {
+  it("keeps the waiting batches in order when one of them is aborted", async () => {
     const cluster = await fakeCluster();
     const appender = (await cluster.connect()).appender({ pipelineSize: 1 });
     const batches = holdBack(cluster, Op.txn);

@@ -11,8 +11,11 @@ import { cleanUp, failure, surfacing } from "./support/help.js";
 
 const isTxn = (request: { readonly op: number }): request is TxnRequest => request.op === Op.txn;
 
-/** Answers of transactions are held back until `release`. */
-function holding({ state, leader }: FakeCluster): { held: () => number; release: (count?: number) => void } {
+/** Makes the leader apply transactions but withhold their replies until `release`. `held` counts those replies. */
+function withholdReplies({ state, leader }: FakeCluster): {
+  held: () => number;
+  release: (count?: number) => void;
+} {
   const serve = state.script();
   let held: (() => void)[] = [];
   const script: Script = (request, node, origin) => {
@@ -32,27 +35,27 @@ function holding({ state, leader }: FakeCluster): { held: () => number; release:
   };
 }
 
-describe("appender", () => {
+describe("Appender", () => {
   afterEach(cleanUp);
 
-  it("batches are carried out in order, each at one revision, and callbacks run in that order (C3)", async () => {
+  it("applies batches in order, each at one revision, and runs their callbacks in that order (C3)", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender({ pipelineSize: 8 });
-    const told: number[] = [];
+    const reported: number[] = [];
     for (let i = 0; i < 50; i += 1) {
       await appender.append([put("a", String(i)), put(`b${i}`, "x")], (result, error) => {
         expect(error).to.equal(null);
-        told.push(result!.revision);
+        reported.push(result!.revision);
       });
     }
     await appender.flush();
-    expect(told).to.deep.equal(Array.from({ length: 50 }, (_, i) => i + 1));
+    expect(reported).to.deep.equal(Array.from({ length: 50 }, (_, i) => i + 1));
     expect(state.history.filter(({ key }) => key.length === 1).length).to.equal(50);
     await appender.close();
   });
 
-  it("each batch names the one before it", async () => {
+  it("names the previous batch as each batch's predecessor", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender({ pipelineSize: 4 });
@@ -74,45 +77,45 @@ describe("appender", () => {
     [99, 16],
     [Number.NaN, 1],
   ] as const) {
-    it(`pipelineSize ${given} is ${size}`, async () => {
+    it(`keeps ${size} batches in flight with pipelineSize ${given}`, async () => {
       const cluster = await fakeCluster();
       const client = await cluster.connect();
       const appender = client.appender(given === undefined ? {} : { pipelineSize: given });
       expect(appender.pipelineSize).to.equal(size);
-      const hold = holding(cluster);
+      const hold = withholdReplies(cluster);
       const appended = Array.from({ length: size + 3 }, () => appender.append([put("a", "1")]));
       await until("the pipeline is full", () => hold.held() === size);
-      await client.get("k"); // a round trip, in which more would have come
+      await client.get("k"); // Any further batch would arrive during this round trip.
       expect(hold.held()).to.equal(size);
       for (let left = size + 3; left > 0;) {
         left -= hold.held();
         hold.release();
-        await client.get("k"); // the next ones come in the meantime
+        await client.get("k"); // The next batches arrive during this round trip.
       }
       await Promise.all(appended);
     });
   }
 
-  it("a callback's promise is waited for, whatever library it is of (C3)", async () => {
+  it("awaits any thenable that a callback returns before it runs the next callback (C3)", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender();
-    const told: string[] = [];
+    const reported: string[] = [];
     const work = {
       then: (resolve: () => void): void => {
         setTimeout(() => {
-          told.push("a");
+          reported.push("a");
           resolve();
         }, 20);
       },
     };
     await appender.append([put("a", "1")], () => work);
-    await appender.append([put("b", "1")], () => told.push("b"));
+    await appender.append([put("b", "1")], () => reported.push("b"));
     await appender.flush();
-    expect(told).to.deep.equal(["a", "b"]);
+    expect(reported).to.deep.equal(["a", "b"]);
   });
 
-  it("close before the first append: everything fails with CLOSED", async () => {
+  it("fails every append with CLOSED if it was closed before the first one", async () => {
     const { connect } = await fakeCluster();
     const appender = (await connect()).appender();
     await appender.close();
@@ -127,31 +130,31 @@ describe("appender", () => {
     await appender.close();
   });
 
-  it("close after appends waits for their answers and their callbacks (C4)", async () => {
+  it("waits in close() for the replies and callbacks of the batches in flight (C4)", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const appender = client.appender();
-    const hold = holding(cluster);
-    const told: string[] = [];
+    const hold = withholdReplies(cluster);
+    const reported: string[] = [];
     for (const name of ["a", "b"]) {
       await appender.append([put(name, "1")], async () => {
         await new Promise((resolve) => setImmediate(resolve));
-        told.push(name);
+        reported.push(name);
       });
     }
     await until("both are under way", () => hold.held() === 2);
-    const closing = appender.close().then(() => told.push("closed"));
+    const closing = appender.close().then(() => reported.push("closed"));
     await failure(appender.append([put("c", "1")]), "CLOSED");
     hold.release();
     await closing;
-    expect(told).to.deep.equal(["a", "b", "closed"]);
+    expect(reported).to.deep.equal(["a", "b", "closed"]);
   });
 
-  it("close while appends wait for room: those fail with CLOSED and were not sent", async () => {
+  it("fails appends that wait for room with CLOSED on close(), without sending them", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const appender = client.appender({ pipelineSize: 1 });
-    const hold = holding(cluster);
+    const hold = withholdReplies(cluster);
     const first = appender.append([put("a", "1")]);
     await until("it is under way", () => hold.held() === 1);
     const waiting = [failure(appender.append([put("b", "1")]), "CLOSED")];
@@ -169,10 +172,10 @@ describe("appender", () => {
     expect(cluster.state.revision).to.equal(1);
   });
 
-  it("flush and close end with TIMEOUT or the signal's reason when their time is over; the batches go on (C4)", async () => {
+  it("ends flush() and close() at their timeout or abort, while the batches continue (C4)", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
-    const hold = holding(cluster);
+    const hold = withholdReplies(cluster);
     const appender = client.appender();
     const appended = appender.append([put("a", "1")]);
     await until("it is under way", () => hold.held() === 1);
@@ -189,71 +192,75 @@ describe("appender", () => {
     await appender.close();
   });
 
-  it("close and flush inside a callback do not wait for it", async () => {
+  it("lets a callback await flush() and close() without waiting for itself", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender({ pipelineSize: 3 });
-    const told: string[] = [];
+    const reported: string[] = [];
     await appender.append([put("a", "1")], async () => {
       await appender.flush();
-      told.push("flushed");
+      reported.push("flushed");
       await appender.close();
-      told.push("closed");
+      reported.push("closed");
     });
-    await appender.append([put("b", "1")], () => told.push("b"));
-    await until("all was told", () => told.length === 3);
-    expect(told).to.deep.equal(["flushed", "closed", "b"]);
+    await appender.append([put("b", "1")], () => reported.push("b"));
+    await until("all was reported", () => reported.length === 3);
+    expect(reported).to.deep.equal(["flushed", "closed", "b"]);
     await failure(appender.append([put("c", "1")]), "CLOSED");
   });
 
-  it("flush inside a callback does not wait for those outside, who wait for that callback (C3)", async () => {
+  it("does not make flush() in a callback wait for appends that are blocked by that callback (C3)", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender({ pipelineSize: 1 });
-    const told: string[] = [];
+    const reported: string[] = [];
     const first = appender.append([put("a", "1")], async () => {
       await appender.flush();
-      told.push("a");
+      reported.push("a");
     });
-    const others = ["b", "c", "d"].map((name) => appender.append([put(name, "1")], () => told.push(name)));
+    const others = ["b", "c", "d"].map((name) =>
+      appender.append([put(name, "1")], () => reported.push(name)),
+    );
     await Promise.all([first, ...others]);
     await appender.flush();
-    expect(told).to.deep.equal(["a", "b", "c", "d"]);
+    expect(reported).to.deep.equal(["a", "b", "c", "d"]);
   });
 
-  it("append inside a callback with a full pipeline does not deadlock (C3)", async () => {
+  it("does not deadlock when a callback appends to a full pipeline (C3)", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const appender = client.appender({ pipelineSize: 1 });
-    const told: string[] = [];
+    const reported: string[] = [];
     const first = appender.append([put("a", "1")], async () => {
-      await appender.append([put("inner 1", "1")], () => told.push("inner 1"));
-      await appender.append([put("inner 2", "1")], () => told.push("inner 2"));
-      told.push("a");
+      await appender.append([put("inner 1", "1")], () => reported.push("inner 1"));
+      await appender.append([put("inner 2", "1")], () => reported.push("inner 2"));
+      reported.push("a");
     });
-    const others = ["b", "c", "d"].map((name) => appender.append([put(name, "1")], () => told.push(name)));
+    const others = ["b", "c", "d"].map((name) =>
+      appender.append([put(name, "1")], () => reported.push(name)),
+    );
     await first;
     await Promise.all(others);
     await appender.flush();
-    expect(told[0]).to.equal("a");
-    expect(told).to.have.members(["a", "b", "c", "d", "inner 1", "inner 2"]);
+    expect(reported[0]).to.equal("a");
+    expect(reported).to.have.members(["a", "b", "c", "d", "inner 1", "inner 2"]);
     expect(cluster.state.revision).to.equal(6);
   });
 
-  it("what an append inside a callback comes to is known there, though its own turn comes behind it (C3)", async () => {
+  it("resolves an append made in a callback before the inner batch's own callback runs (C3)", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
-    const told: string[] = [];
-    const appender = client.appender({ defaultCallback: () => told.push("inner") });
+    const reported: string[] = [];
+    const appender = client.appender({ defaultCallback: () => reported.push("inner") });
     await appender.append([put("a", "1")], async () => {
       const { revision } = await appender.append([put("b", "1")]);
-      told.push(`b at ${revision}`);
+      reported.push(`b at ${revision}`);
     });
     await appender.flush();
-    expect(told).to.deep.equal(["b at 2", "inner"]);
+    expect(reported).to.deep.equal(["b at 2", "inner"]);
   });
 
-  it("several callers share the pipeline; each one's order holds", async () => {
+  it("keeps the order of each caller when several share the pipeline", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender({ pipelineSize: 4 });
@@ -270,7 +277,7 @@ describe("appender", () => {
     }
   });
 
-  it("a slow callback holds up those outside: TIMEOUT, and nothing of it was sent; the stream goes on", async () => {
+  it("fails an append that a slow callback blocks with TIMEOUT, unsent, and stays usable", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender({ pipelineSize: 1 });
@@ -289,7 +296,7 @@ describe("appender", () => {
     expect(state.revision).to.equal(3);
   });
 
-  it("a callback that throws surfaces, and the others run", async () => {
+  it("raises a callback's error as an uncaught exception, and stays usable", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender();
@@ -301,18 +308,18 @@ describe("appender", () => {
     await appender.append([put("b", "1")]);
   });
 
-  it("the default callback is told of what has none of its own", async () => {
+  it("calls defaultCallback only for batches without a callback of their own", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
-    const told: unknown[] = [];
-    const appender = client.appender({ defaultCallback: (result) => told.push(result?.revision) });
+    const reported: unknown[] = [];
+    const appender = client.appender({ defaultCallback: (result) => reported.push(result?.revision) });
     expect(await appender.append([put("a", "1")])).to.include({ revision: 1 });
-    await appender.append([put("a", "2")], () => told.push("own"));
+    await appender.append([put("a", "2")], () => reported.push("own"));
     await appender.flush();
-    expect(told).to.deep.equal([1, "own"]);
+    expect(reported).to.deep.equal([1, "own"]);
   });
 
-  it("a lost connection is mended without loss, repetition or reordering", async () => {
+  it("survives lost connections and leader changes without loss, repetition or reordering", async () => {
     const cluster = await fakeCluster(3);
     const { state, nodes } = cluster;
     const client = await cluster.connect();
@@ -336,7 +343,7 @@ describe("appender", () => {
     expect(values).to.deep.equal(Array.from({ length: 200 }, (_, i) => String(i)));
   });
 
-  it("a batch that has to wait holds up those behind it, and then all go on in order", async () => {
+  it("keeps the order when the first batch is refused with OVERLOADED and retried", async () => {
     const cluster = await fakeCluster();
     const { state, leader } = cluster;
     const client = await cluster.connect();
@@ -356,7 +363,7 @@ describe("appender", () => {
     expect(results.map(({ revision }) => revision)).to.deep.equal([1, 2, 3, 4, 5, 6, 7, 8]);
   });
 
-  it("after one failure nothing that was submitted behind it slips through (F3)", async () => {
+  it("applies no later batch once one has failed (F3)", async () => {
     const cluster = await fakeCluster();
     const { state, leader } = cluster;
     const client = await cluster.connect();
@@ -386,11 +393,11 @@ describe("appender", () => {
     expect(state.revision).to.equal(3);
   });
 
-  it("an expired session ends it with SESSION_EXPIRED, and nothing is sent in another", async () => {
+  it("fails the batches in flight with SESSION_EXPIRED, and does not resend them in a new session", async () => {
     const cluster = await fakeCluster();
     const { state } = cluster;
     const client = await cluster.connect();
-    const hold = holding(cluster);
+    const hold = withholdReplies(cluster);
     const appender = client.appender({ pipelineSize: 2 });
     const first = appender.append([put("k", "0")]);
     await until("it is under way", () => hold.held() === 1);
@@ -412,17 +419,17 @@ describe("appender", () => {
     expect(state.revision).to.equal(1);
   });
 
-  it("an idle one goes on in another session", async () => {
+  it("continues in a new session if the old one expired while no batch was in flight", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender();
     await appender.append([put("k", "0")]);
     state.expireSessions();
-    await client.put("k", "1"); // finds it out, and opens another
+    await client.put("k", "1"); // This write notices the expiry, and opens a new session.
     expect(await appender.append([put("k", "2")])).to.include({ revision: 3 });
   });
 
-  it("works with sessions switched off: it has one of its own kind", async () => {
+  it("uses a session even if the client has sessions: false", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect({ sessions: false });
     const appender = client.appender();
@@ -433,24 +440,24 @@ describe("appender", () => {
     }
   });
 
-  it("when the client closes: OUTCOME_UNKNOWN for what was sent, CLOSED for the rest, callbacks run (C4)", async () => {
+  it("fails sent batches with OUTCOME_UNKNOWN and unsent ones with CLOSED when the client closes (C4)", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
-    const hold = holding(cluster);
+    const hold = withholdReplies(cluster);
     const appender = client.appender({ pipelineSize: 2 });
-    const told: (string | undefined)[] = [];
+    const reported: (string | undefined)[] = [];
     for (let i = 0; i < 2; i += 1) {
-      await appender.append([put("k", "1")], (_, error) => told.push(error?.code));
+      await appender.append([put("k", "1")], (_, error) => reported.push(error?.code));
     }
     const waiting = failure(appender.append([put("k", "2")]), "CLOSED");
     await until("two are under way", () => hold.held() === 2);
     await client.close();
     await waiting;
     await appender.close();
-    expect(told).to.deep.equal(["OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"]);
+    expect(reported).to.deep.equal(["OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"]);
   });
 
-  it("what cannot be appended is refused before, and does the stream no harm", async () => {
+  it("refuses an empty or oversized batch, and stays usable", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender();

@@ -4,9 +4,10 @@ import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { cleanUp, failure } from "./support/help.js";
 
-/** As JavaScript calls it: nothing is typed there. */
+/** The client as plain JavaScript sees it, so that the table can pass arguments of any type. */
 type Untyped = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;
 
+/** Each row has a label for failure messages, and a call with an invalid argument. */
 const CALLS: readonly (readonly [string, (client: Client, untyped: Untyped) => unknown])[] = [
   ["put(1, v)", (_, untyped) => untyped["put"]?.(1, "v")],
   ["put(k)", (_, untyped) => untyped["put"]?.("k")],
@@ -81,10 +82,10 @@ const CALLS: readonly (readonly [string, (client: Client, untyped: Untyped) => u
   ["members.list({ consistency: x })", (client) => client.members.list({ consistency: "x" as never })],
 ];
 
-describe("arguments that are none", () => {
+describe("Client, given invalid arguments", () => {
   afterEach(cleanUp);
 
-  it("are refused with INVALID_ARGUMENT, whatever the call, and nothing is sent", async () => {
+  it("fails every call with INVALID_ARGUMENT, and sends nothing", async () => {
     const { connect, leader } = await fakeCluster();
     const client = await connect();
     for (const [name, call] of CALLS) {

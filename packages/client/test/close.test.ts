@@ -7,13 +7,14 @@ import { fakeCluster } from "./support/fake-cluster.js";
 import { FakeNode, refusal, servingScript } from "./support/fake-node.js";
 import { blackHole, cleanUp, connected, failure } from "./support/help.js";
 
+/** Starts a leader that accepts connections but answers no request. */
 async function silent(): Promise<FakeNode> {
   const node = await FakeNode.start();
   node.leader = node.asLeader(1);
   return node;
 }
 
-describe("close (C4)", () => {
+describe("Client.close (C4)", () => {
   afterEach(cleanUp);
 
   it("ends writes that were sent with OUTCOME_UNKNOWN, and everything else with CLOSED", async () => {
@@ -39,13 +40,13 @@ describe("close (C4)", () => {
     });
     const client = await connected({ endpoints: [node.address] });
     const put = failure(client.put("k", "v"), "CLOSED");
-    await client.get("k", { consistency: "serializable" }); // its answer comes behind the refusal
+    await client.get("k", { consistency: "serializable" }); // This reply follows the put's refusal.
     await client.close();
     await put;
     expect(node.requests.length).to.equal(2);
   });
 
-  it("everything after it fails with CLOSED, and it may be called again", async () => {
+  it("makes later calls fail with CLOSED, and may be called again", async () => {
     const node = await silent();
     const client = await connected({ endpoints: [node.address] });
     const closing = client.close();
@@ -58,7 +59,7 @@ describe("close (C4)", () => {
     expect(node.dialled).to.equal(1);
   });
 
-  it("is the same for whoever closes the client since it is told that a lease is lost", async () => {
+  it("returns the same promise when a lease's abort listener calls it during the close", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const { signal } = await client.lease({ ttlSeconds: 10 });
@@ -69,14 +70,14 @@ describe("close (C4)", () => {
     await closing[1];
   });
 
-  it("comes to an end also when the node is frozen", async () => {
+  it("resolves even if the node is frozen", async () => {
     const node = await silent();
     const client = await connected({ endpoints: [node.address] });
     node.freeze();
     await client.close();
   });
 
-  it("a closed client dials no more", async () => {
+  it("stops the client from reconnecting", async () => {
     const node = await silent();
     const client = await connected({ endpoints: [node.address] });
     node.cut();
@@ -87,7 +88,7 @@ describe("close (C4)", () => {
   });
 });
 
-describe("AbortSignal", () => {
+describe("the signal option", () => {
   afterEach(cleanUp);
 
   /** Returns the promise's rejection reason, or null if it resolves. */
@@ -97,7 +98,7 @@ describe("AbortSignal", () => {
       (error: unknown) => error,
     );
 
-  it("ends what was not sent, and what changes nothing, with the signal's reason", async () => {
+  it("rejects reads and unsent writes with the signal's reason", async () => {
     const node = await silent();
     const client = await connected({ endpoints: [node.address] });
     const controller = new AbortController();
@@ -124,7 +125,7 @@ describe("AbortSignal", () => {
     expect((await put).cause).to.equal(controller.signal.reason);
   });
 
-  it("comes too late for what has ended", async () => {
+  it("has no effect on a call that has finished", async () => {
     const node = await silent();
     node.script = servingScript();
     const client = await connected({ endpoints: [node.address] });
@@ -135,7 +136,7 @@ describe("AbortSignal", () => {
     await client.put("k", "v");
   });
 
-  it("has one listener for all that it is given to, and none behind that", async () => {
+  it("adds one listener for all calls that share a signal, and removes it when they end", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const { signal } = new AbortController();
@@ -147,7 +148,7 @@ describe("AbortSignal", () => {
     expect(getEventListeners(signal, "abort")).to.deep.equal([]);
   });
 
-  it("ends connect, and leaves nothing behind", async () => {
+  it("rejects connect() with the signal's reason", async () => {
     const hole = await blackHole();
     const controller = new AbortController();
     const connecting = reason(connect({ endpoints: [hole.address], signal: controller.signal }));

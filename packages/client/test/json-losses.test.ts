@@ -13,8 +13,8 @@ class Point {
   x = 1;
 }
 
-describe("JSON that loses data", () => {
-  it("is stored as before, with one warning for each kind", async () => {
+describe("encodeJson", () => {
+  it("encodes a value that loses data as JSON.stringify does, with one warning for each kind of loss", async () => {
     const lossy = {
       Blob: new Blob(["a"]),
       RangeError: Object.assign(new RangeError("a"), { code: 7 }),
@@ -34,7 +34,7 @@ describe("JSON that loses data", () => {
     }
   });
 
-  it("is not suspected in values that keep their contents", async () => {
+  it("does not warn of values that keep their contents", async () => {
     const kept = [
       {},
       [],

@@ -11,7 +11,7 @@ const codeOf = (work: Promise<unknown>): Promise<string> =>
     ({ code }) => code,
   );
 
-describe("JSON values", () => {
+describe("client.json()", () => {
   const real = realCluster({ nodes: 1 });
   const schema = z.object({
     name: z.string(),
@@ -24,7 +24,7 @@ describe("JSON values", () => {
     return { prefix, users: real.client.json({ prefix, schema }) };
   };
 
-  it("are read back with the schema's type, defaults and transformations", async () => {
+  it("reads values back with the schema's type, defaults and transformations", async () => {
     const { prefix, users } = fresh();
     await users.put("7", { name: "Alice", at: new Date(5) });
     const user = await users.get("7");
@@ -38,7 +38,7 @@ describe("JSON values", () => {
     ]);
   });
 
-  it("are not written if a reader would reject them", async () => {
+  it("refuses to write a value that a reader would reject", async () => {
     const { prefix, users } = fresh();
     const cyclic: Record<string, unknown> = {};
     cyclic["self"] = cyclic;
@@ -49,7 +49,7 @@ describe("JSON values", () => {
     expect(await real.client.count({ prefix })).to.equal(0);
   });
 
-  it("name the key and the field of a bad value, and never quote the value", async () => {
+  it("names the key and the field of a bad value, and never quotes the value", async () => {
     const { prefix, users } = fresh();
     await real.client
       .txn()
@@ -68,12 +68,12 @@ describe("JSON values", () => {
     );
   });
 
-  it("may start with a byte order mark and end with CRLF", async () => {
+  it("shares its parser with KeyValue.json(), which accepts a byte order mark and a final CRLF", async () => {
     await real.client.put("saved", "\uFEFF[1]\r\n");
     expect((await real.client.get("saved"))?.json()).to.deep.equal([1]);
   });
 
-  it("are updated atomically, and keep their TTL", async () => {
+  it("updates a value atomically, and keeps its TTL", async () => {
     const { prefix, users } = fresh();
     await users.put("7", { name: "Alice" }, { ttlSeconds: 3600 });
     const visit = (name: string) => users.update(name, (user) => ({ name, visits: (user?.visits ?? 0) + 1 }));
@@ -85,7 +85,7 @@ describe("JSON values", () => {
     expect((await real.client.timeToLive(`${prefix}7`))?.remainingMs).to.be.above(0);
   });
 
-  it("join a transaction, and are listed without the streams beside them", async () => {
+  it("writes a value as an operation of a txn, and lists values without the streams under the prefix", async () => {
     const { prefix, users } = fresh();
     await real.client.stream(`${prefix}events`).append([{ body: "x" }]);
     await real.client
@@ -95,7 +95,7 @@ describe("JSON values", () => {
     expect(await all(users.entries())).to.deep.equal([["7", { name: "Alice", visits: 0 }]]);
   });
 
-  it("are read and written within a transaction, all or nothing", async () => {
+  it("reads and writes within an stm transaction, all or nothing", async () => {
     const { users } = fresh();
     await users.put("old", { name: "Bob" });
     const rename = (name: unknown) =>
@@ -112,7 +112,7 @@ describe("JSON values", () => {
     expect(await all(users.entries())).to.deep.equal([["new", { name: "Rob", visits: 0 }]]);
   });
 
-  it("are written with the end of a job", async () => {
+  it("writes in the transaction that completes a queue's job", async () => {
     const { prefix, users } = fresh();
     const queue = real.client.queue<string>(prefix.slice(0, -1));
     await queue.add("Alice");
@@ -124,7 +124,7 @@ describe("JSON values", () => {
     await worker.close();
   });
 
-  it("refuse a transaction of another namespace, and what is none", async () => {
+  it("refuses in() with a transaction of another namespace, or with a txn() builder", async () => {
     const { users } = fresh();
     expect(await codeOf(real.client.namespace("other/").stm((tx) => users.in(tx)))).to.equal(
       "INVALID_ARGUMENT",
@@ -132,7 +132,7 @@ describe("JSON values", () => {
     expect(() => users.in(real.client.txn() as never)).to.throw("in() takes the transaction");
   });
 
-  it("are listed page by page, in both orders and never beyond the prefix", async () => {
+  it("lists values page by page, in both orders and never beyond the prefix", async () => {
     const { prefix, users } = fresh();
     for (const name of ["a", "b/1", "b/2", "b/3", "b/é", "c"]) await users.put(name, { name });
     await real.client.stream(`${prefix}b/ü`).append([{ body: "x" }]);
@@ -165,7 +165,7 @@ describe("JSON values", () => {
       expect(await codeOf(users.page(bad as never)), JSON.stringify(bad)).to.equal("INVALID_ARGUMENT");
   });
 
-  it("refuse what is no schema, and an asynchronous one", async () => {
+  it("refuses an object that is not a Standard Schema, and an asynchronous schema", async () => {
     expect(() => real.client.json({ schema: {} as Schema })).to.throw("Standard Schema");
     const slow = real.client.json({ schema: z.string().refine(async () => true) });
     expect(await codeOf(slow.put("slow", "a"))).to.equal("INVALID_ARGUMENT");

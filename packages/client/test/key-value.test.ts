@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import { cleanUp } from "./support/help.js";
 
-const FACTS = { createRevision: 2, modRevision: 3, version: 2, lease: 0 };
+const METADATA = { createRevision: 2, modRevision: 3, version: 2, lease: 0 };
 
 /** Gives a view into the middle of a larger buffer, as the values of a range are. */
 function viewOf(bytes: string | readonly number[]): Uint8Array {
@@ -17,38 +17,40 @@ const jsonOf = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
 describe("a KeyValue", () => {
   afterEach(cleanUp);
 
-  it("has text in JSON where it is UTF-8", () => {
+  it("serializes a UTF-8 key and value to JSON as text", () => {
     for (const text of ["hello", "", "grüße 🌍", "\uFEFFmarked", "a\0b"]) {
-      const expected = { key: text, keyBase64: null, value: text, valueBase64: null, ...FACTS };
-      expect(jsonOf(new KeyValue(text, viewOf(text), FACTS))).to.deep.equal(expected);
-      expect(jsonOf(new KeyValue(viewOf(text), viewOf(text), FACTS))).to.deep.equal(expected);
+      const expected = { key: text, keyBase64: null, value: text, valueBase64: null, ...METADATA };
+      expect(jsonOf(new KeyValue(text, viewOf(text), METADATA))).to.deep.equal(expected);
+      expect(jsonOf(new KeyValue(viewOf(text), viewOf(text), METADATA))).to.deep.equal(expected);
     }
   });
 
-  it("has base64 in JSON for other bytes, and shows them as bytes", () => {
+  it("serializes other bytes to JSON as base64, and shows them as bytes in inspect()", () => {
     for (const bytes of [
       [0xff, 0x00],
       [0x61, 0xc3],
       [0xed, 0xa0, 0x80],
     ]) {
-      const kv = new KeyValue(viewOf(bytes), viewOf(bytes), FACTS);
+      const kv = new KeyValue(viewOf(bytes), viewOf(bytes), METADATA);
       const base64 = Buffer.from(bytes).toString("base64");
       expect(jsonOf(kv)).to.deep.equal({
         key: null,
         keyBase64: base64,
         value: null,
         valueBase64: base64,
-        ...FACTS,
+        ...METADATA,
       });
       expect(inspect(kv)).to.include(`value: ${inspect(new Uint8Array(bytes))}`);
     }
   });
 
-  it("shows text as text, and a binary number as bytes", () => {
-    expect(inspect(new KeyValue(viewOf("k"), viewOf("grüße\n"), FACTS), { breakLength: Infinity })).to.equal(
+  it("shows text as text in inspect(), and a binary number as bytes", () => {
+    expect(
+      inspect(new KeyValue(viewOf("k"), viewOf("grüße\n"), METADATA), { breakLength: Infinity }),
+    ).to.equal(
       "KeyValue { key: 'k', value: 'grüße\\n', createRevision: 2, modRevision: 3, version: 2, lease: 0 }",
     );
-    expect(inspect(new KeyValue("k", viewOf([0, 0, 0, 7]), FACTS))).to.include(
+    expect(inspect(new KeyValue("k", viewOf([0, 0, 0, 7]), METADATA))).to.include(
       "Uint8Array(4) [ 0, 0, 0, 7 ]",
     );
   });
@@ -72,14 +74,14 @@ describe("a KeyValue", () => {
   });
 
   it("may be written by hand without toJSON, as the fakes in a program's tests are", () => {
-    // The compiler makes this test: the build fails if the type demands more.
-    const fake: KeyValue<string> = { key: "k", value: viewOf("v"), ...FACTS, text: () => "v" };
+    // The compiler is the check here: the build fails if the type requires more members.
+    const fake: KeyValue<string> = { key: "k", value: viewOf("v"), ...METADATA, text: () => "v" };
     expect(jsonOf(new KeyValue(fake.key, fake.value, fake))).to.include({ key: "k", value: fake.text() });
   });
 
   it("spreads, clones and compares as its six fields", () => {
-    const kv = new KeyValue("k", viewOf("v"), FACTS);
-    const fields = { key: "k", value: new Uint8Array([0x76]), ...FACTS };
+    const kv = new KeyValue("k", viewOf("v"), METADATA);
+    const fields = { key: "k", value: new Uint8Array([0x76]), ...METADATA };
     expect(Reflect.ownKeys(kv)).to.deep.equal(Object.keys(fields));
     deepStrictEqual({ ...(kv as object) }, fields);
     deepStrictEqual(structuredClone(kv), fields);

@@ -1,3 +1,4 @@
+// A client treats a lease as lost somewhat before its TTL ends. `marginPercent` says how much earlier.
 import { Lease } from "@raftkv/client";
 import type { Client, RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
@@ -30,23 +31,23 @@ const HOLDERS: readonly (readonly [string, number, Take])[] = [
   ],
 ];
 
-describe("the margin of a lease", () => {
+describe("the marginPercent of a lease", () => {
   afterEach(cleanUp);
 
-  it("whoever cannot keep a lease alive is told before its time is over", async () => {
+  it("aborts the signal of each kind of holder before the TTL ends if keep-alives get no reply", async () => {
     const { state, leader, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
     leader.script = (request, node, origin) => {
-      // The first one is that of the lease which is attached, before any is due.
+      // Only the first keep-alive is answered. `attachLease` sends it, before any renewal is due.
       const isFirst = leader.requests.filter(({ op }) => op === Op.leaseKeepAlive).length === 1;
       return request.op === Op.leaseKeepAlive && !isFirst ? null : serve(request, node, origin);
     };
-    const told: Promise<readonly [string, string | undefined]>[] = [];
+    const outcomes: Promise<readonly [string, string | undefined]>[] = [];
     for (const [what, share, take] of HOLDERS.toReversed()) {
       const { signal } = await take(client);
-      // Timers fire in their order however late they are, so this judges no time.
-      told.push(
+      // Timers fire in order however late they are, so this does not depend on the machine's speed.
+      outcomes.push(
         new Promise((resolve) => {
           const look = (): void => resolve([what, (signal.reason as RaftKvError | undefined)?.code]);
           setTimeout(look, share * TTL_SECONDS * 1000);
@@ -54,10 +55,10 @@ describe("the margin of a lease", () => {
       );
     }
     const expected = HOLDERS.toReversed().map(([what]) => [what, "LEASE_NOT_FOUND"]);
-    expect(await Promise.all(told)).to.deep.equal(expected);
+    expect(await Promise.all(outcomes)).to.deep.equal(expected);
   });
 
-  it("the widest one leaves time to keep the lease alive", async () => {
+  it("leaves time for keep-alives at its maximum of 50", async () => {
     hidePauses();
     const { leader, connect } = await fakeCluster();
     const lock = await (await connect()).lock("job", { ttlSeconds: 5, marginPercent: 50 });
@@ -69,17 +70,17 @@ describe("the margin of a lease", () => {
     expect(lock.remainingMs).to.be.within(1, 5_000);
   });
 
-  // The first row is a lock of 10 s whose renewal has met the default deadline of 5 s.
+  // The first row stands for a lock with a TTL of 10 s whose renewal has timed out after the default 5 s.
   for (const [marginPercent, spentPercent] of [
     [10, 84],
     [30, 62],
     [50, 45],
   ] as const) {
-    it(`one of ${marginPercent} % leaves another try when ${spentPercent} % of the time is spent`, async () => {
+    it(`allows another renewal at ${marginPercent} % when ${spentPercent} % of the TTL has passed`, async () => {
       hidePauses();
       const ttlMs = 1_000;
       const sentAt = performance.now() - (ttlMs * spentPercent) / 100;
-      // Timers fire in their order however late they are, so this judges no time.
+      // Timers fire in order however late they are, so this does not depend on the machine's speed.
       const first = await new Promise((resolve) => {
         const keeper = { renew: () => resolve("tried again"), forget: () => {} };
         void new Lease(keeper as never, { lease: 1, ttlMs, sentAt, marginPercent }, () => resolve("lost"));
@@ -88,7 +89,7 @@ describe("the margin of a lease", () => {
     });
   }
 
-  it("one that is not allowed is refused before a lease is granted", async () => {
+  it("is refused before a lease is granted if it is out of range", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     for (const marginPercent of [0, 51, Number.NaN]) {

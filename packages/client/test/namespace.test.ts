@@ -8,7 +8,7 @@ import { FakeNode } from "./support/fake-node.js";
 import { FakeState } from "./support/fake-state.js";
 import { cleanUp, connected, failure } from "./support/help.js";
 
-/** Before it and behind it; the last but one comes right behind the last key that it could have. */
+/** Keys that sort before and after the namespace "app/". "app0" is the very first key after it. */
 const OUTSIDE = ["a", "app", "app0", "b"];
 
 describe("client.namespace", () => {
@@ -27,7 +27,7 @@ describe("client.namespace", () => {
   const stored = (): string[] =>
     [...cluster.state.keys.keys()].filter((key) => !OUTSIDE.includes(key)).sort();
 
-  it("has its keys below the prefix, and shows them without it", async () => {
+  it("stores keys under the prefix, and returns them without it", async () => {
     await own.put("k", "1");
     await client.put("k", "outside");
     expect(stored()).to.deep.equal(["app/k", "k"]);
@@ -38,7 +38,7 @@ describe("client.namespace", () => {
     expect(stored()).to.deep.equal(["k"]);
   });
 
-  it("has ranges that end where it does, page by page and in either order", async () => {
+  it("confines ranges to the namespace, page by page and in either order", async () => {
     const keys = ["", "k/0", "k/1", "k/2", "k/3", "ключ"];
     for (const key of keys) await own.put(key, key);
     const ranges: readonly Range<string>[] = [{ prefix: "" }, { start: "" }, { start: "", end: null }];
@@ -57,7 +57,7 @@ describe("client.namespace", () => {
     expect(cluster.state.keys.size).to.equal(OUTSIDE.length);
   });
 
-  it("ends also where its prefix ends with 0xff, and there is nothing behind one of 0xff alone", async () => {
+  it("reads ranges if the prefix ends with 0xff, or consists only of 0xff", async () => {
     for (const prefix of [Uint8Array.of(0x61, 0xff), Uint8Array.of(0xff, 0xff)]) {
       const high = client.namespace(prefix);
       await high.put(Uint8Array.of(0xff), "v");
@@ -67,7 +67,7 @@ describe("client.namespace", () => {
     }
   });
 
-  it("has transactions that compare, read and write nothing outside", async () => {
+  it("confines the compares, reads and writes of transactions to the namespace", async () => {
     const writes = [
       put("x", "1", { previous: true }),
       get({ start: "" }),
@@ -75,7 +75,7 @@ describe("client.namespace", () => {
     ];
     const attempt = own
       .txn()
-      // Over no key at all, though there are some behind.
+      // These compares match no key in the namespace, although the cluster has keys after it.
       .if(compare({ start: "" }).version.equals(0), compare("b").version.equals(0))
       .then(...writes)
       .else(del("x", { previous: true }), get({ prefix: "" }));
@@ -98,7 +98,7 @@ describe("client.namespace", () => {
     expect((await own.get("y"))?.text()).to.equal("nothing");
   });
 
-  it("has watches that see its own keys alone", async () => {
+  it("confines watches to the namespace", async () => {
     const watch = own.watch({ start: "" }, { previous: true });
     await watch.started;
     await client.put("b", "outside");
@@ -136,7 +136,7 @@ describe("client.namespace", () => {
     expect(stored()).to.deep.equal([]);
   });
 
-  it("has locks of its own; leases are everybody's, and show the keys that it has of them", async () => {
+  it("has locks of its own, but shares leases, of whose keys it lists only its own", async () => {
     const lock = await own.lock("job");
     expect(stored()).to.deep.equal([`app/${lock.key}`]);
     const other = await client.lock("job");
@@ -151,7 +151,7 @@ describe("client.namespace", () => {
     expect(await names(client)).to.have.members(["app/k", "k"]);
   });
 
-  it("may stand in another, and is closed with the client", async () => {
+  it("can be nested, and closes the whole client when it is closed", async () => {
     await own.namespace("in/").put("k", "v");
     expect(stored()).to.deep.equal(["app/in/k"]);
     const lease = await own.lease({ ttlSeconds: 60 });
@@ -160,7 +160,7 @@ describe("client.namespace", () => {
     await failure(client.get("k"), "CLOSED");
   });
 
-  it("counts its prefix where the cluster has limits (C7)", async () => {
+  it("counts the prefix towards the cluster's size limits (C7)", async () => {
     const node = await FakeNode.start({ limits: { keyBytes: 600, valueBytes: 1_000, frameBytes: 4_000 } });
     new FakeState().lead(node);
     const long = (await connected({ endpoints: [node.address] })).namespace("p".repeat(500));

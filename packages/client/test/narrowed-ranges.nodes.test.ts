@@ -11,9 +11,9 @@ import { warningsOf } from "./support/warnings.js";
 const js = (value: unknown): never => value as never;
 
 const ALL = ["a", "o/1", "o/2", "o/3", "z"];
-const O = { prefix: "o/" };
+const WHOLE_PREFIX = { prefix: "o/" };
 
-describe("a call that is given less than a whole prefix", () => {
+describe("a range with a prefix and also a start or an end", () => {
   const real = realCluster({ nodes: 1 });
   let client: Client;
   let tests = 0;
@@ -28,7 +28,7 @@ describe("a call that is given less than a whole prefix", () => {
 
   const keysOf = ({ entries }: { entries: readonly { key: unknown }[] }): unknown[] =>
     entries.map(({ key }) => key);
-  const left = async (): Promise<unknown[]> => keysOf(await client.getRange({ prefix: "" }));
+  const remainingKeys = async (): Promise<unknown[]> => keysOf(await client.getRange({ prefix: "" }));
   const refusal = async (call: () => unknown): Promise<string> =>
     (await failure((async () => call())(), "INVALID_ARGUMENT")).message;
 
@@ -63,7 +63,7 @@ describe("a call that is given less than a whole prefix", () => {
       .txn()
       .then(del({ prefix: Buffer.from("o/"), start: Buffer.from("o/3") }))
       .commit();
-    expect(await left()).to.deep.equal(["a", "o/2", "z"]);
+    expect(await remainingKeys()).to.deep.equal(["a", "o/2", "z"]);
   });
 
   it("grants only the keys within the bounds", async () => {
@@ -73,10 +73,10 @@ describe("a call that is given less than a whole prefix", () => {
     expect(permissions.map(({ range }) => Buffer.from(range.end ?? []).toString())).to.deep.equal(["o/2"]);
   });
 
-  it("refuses a deletion or a grant with any other bound, while a read ignores that bound", async () => {
+  it("refuses a deletion or a grant with a bound outside the prefix, while a read ignores that bound", async () => {
     const warnings: string[] = [];
     for (const bound of [{ end: "2" }, { end: "p" }, { start: "a" }, { start: "o0" }, { end: 2 }]) {
-      const keys = js({ ...O, ...bound });
+      const keys = js({ ...WHOLE_PREFIX, ...bound });
       for (const call of [
         () => client.delete(keys),
         () => del(keys),
@@ -87,29 +87,30 @@ describe("a call that is given less than a whole prefix", () => {
     }
     expect(warnings.join()).to.include("start and end are ignored");
     expect(await refusal(() => client.delete({ prefix: "o/", end: "o/" }))).to.include("before its start");
-    expect(await left()).to.deep.equal(ALL);
+    expect(await remainingKeys()).to.deep.equal(ALL);
   });
 
-  it("refuses every field whose neglect would destroy or expose more than was meant", async () => {
+  it("refuses an unsupported field if ignoring it would destroy or expose more than was meant", async () => {
+    // Each row has the field that the error must name, and a call that passes it.
     const cases: readonly (readonly [string, () => unknown])[] = [
-      ["end", () => client.delete(O, js({ end: "o/2" }))],
+      ["end", () => client.delete(WHOLE_PREFIX, js({ end: "o/2" }))],
       ["end", () => client.delete({ start: "o/" }, js({ end: "o0" }))],
-      ["prefix", () => client.delete({ prefix: "" }, js(O))],
-      ["to", () => client.delete(js({ ...O, to: "o/2" }))],
-      ["ned", () => client.delete(js({ ...O, ned: "o/2" }))],
+      ["prefix", () => client.delete({ prefix: "" }, js(WHOLE_PREFIX))],
+      ["to", () => client.delete(js({ ...WHOLE_PREFIX, to: "o/2" }))],
+      ["ned", () => client.delete(js({ ...WHOLE_PREFIX, ned: "o/2" }))],
       ["lt", () => client.delete(js({ start: "o/", lt: "o/2" }))],
-      ["limit", () => client.delete(O, js({ limit: "1" }))],
-      ["maxModRevision", () => client.delete(O, js({ maxModRevision: 1 }))],
-      ["minCreateRevision", () => del(js({ ...O, minCreateRevision: 9 }))],
-      ["revision", () => client.delete(O, js({ revision: 1 }))],
-      ["countOnly", () => del(O, js({ countOnly: true }))],
-      ["dryRun", () => client.delete(O, js({ dryRun: true }))],
+      ["limit", () => client.delete(WHOLE_PREFIX, js({ limit: "1" }))],
+      ["maxModRevision", () => client.delete(WHOLE_PREFIX, js({ maxModRevision: 1 }))],
+      ["minCreateRevision", () => del(js({ ...WHOLE_PREFIX, minCreateRevision: 9 }))],
+      ["revision", () => client.delete(WHOLE_PREFIX, js({ revision: 1 }))],
+      ["countOnly", () => del(WHOLE_PREFIX, js({ countOnly: true }))],
+      ["dryRun", () => client.delete(WHOLE_PREFIX, js({ dryRun: true }))],
       [
         "dryRun",
         () =>
           client
             .txn()
-            .then(del(O))
+            .then(del(WHOLE_PREFIX))
             .commit(js({ dryRun: true })),
       ],
       ["ifVersion", () => client.delete("a", js({ ifVersion: 7 }))],
@@ -120,14 +121,14 @@ describe("a call that is given less than a whole prefix", () => {
       ["fence", () => client.stream("s").trim(1, js({ fence: "7" }))],
       ["olderThanMs", () => client.queue("q").purge("all", js({ olderThanMs: 5 }))],
       ["ttlSeconds", () => client.auth.grant("u", "r", js({ ttlSeconds: 60 }))],
-      ["end", () => client.auth.allow("r", "read", O, js({ end: "o/2" }))],
+      ["end", () => client.auth.allow("r", "read", WHOLE_PREFIX, js({ end: "o/2" }))],
       ["witness", () => client.members.add("n2", js({ peer: "127.0.0.1:1", witness: "true" }))],
     ];
     for (const [name, call] of cases) expect(await refusal(call)).to.include(`"${name}"`);
-    expect(await left()).to.deep.equal(ALL);
+    expect(await remainingKeys()).to.deep.equal(ALL);
   });
 
-  it("tolerates those fields where they restrict nothing", async () => {
+  it("tolerates an unsupported field whose value restricts nothing", async () => {
     await warningsOf(async () => {
       await client.put("a", "v", js({ dryRun: false, ttlSeconds: 600, expiresAt: 1 }));
       await client.put("z", "v", js({ key: "z", expires: 1 }));
@@ -135,7 +136,7 @@ describe("a call that is given less than a whole prefix", () => {
       const query = { prefix: "o/", end: "o/3" };
       await client.delete(query, js(query));
     });
-    expect(await left()).to.deep.equal(["a", "o/3", "z"]);
+    expect(await remainingKeys()).to.deep.equal(["a", "o/3", "z"]);
   });
 });
 

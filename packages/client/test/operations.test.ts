@@ -11,7 +11,7 @@ import { hidePauses } from "./support/steady-clock.js";
 describe("ranges", () => {
   afterEach(cleanUp);
 
-  it("give each key as it was put, whatever stands beside it", async () => {
+  it("return each key as it was put, whether or not the page has non-ASCII keys", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const plain = Array.from({ length: 30 }, (_, i) => `plain/${10 + i}`);
@@ -27,7 +27,7 @@ describe("ranges", () => {
     }
   });
 
-  it("go on behind a key of the greatest length", async () => {
+  it("continue with the next page after a key of the maximum length", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const longest = "a".repeat(DEFAULT_LIMITS.keyBytes);
@@ -57,7 +57,7 @@ describe("ranges", () => {
     expect(down.entries.map(({ key }) => key)).to.deep.equal(all.toReversed());
   });
 
-  it("go on to their end, whatever the arrays that they were passed in are used for meanwhile", async () => {
+  it("are read to their end even if the caller overwrites the buffers of the bounds meanwhile", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     for (let i = 0; i < 5; i += 1) await client.put(`k${i}`, "v");
@@ -72,7 +72,7 @@ describe("ranges", () => {
     }
   });
 
-  it("come a page at a time, each with the revision and with whether there is more", async () => {
+  it("are yielded by rangePages() with each page's revision and more flag", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     for (let i = 0; i < 5; i += 1) await client.put(`k${i}`, "v");
@@ -86,7 +86,7 @@ describe("ranges", () => {
     ]);
   });
 
-  it("end at once when they are aborted while they wait for a node that is behind", async () => {
+  it("end at once when they are aborted during the backoff after FUTURE_REVISION", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     for (const key of ["k0", "k1"]) await client.put(key, "v");
@@ -103,7 +103,8 @@ describe("ranges", () => {
     const read = client.getRange({ prefix: "k" }, options).catch((error: unknown) => {
       ended = error;
     });
-    // Pauses have grown to a tenth of a second at least; this answer comes behind the refusal before one.
+    // After seven tries the backoff is at least 100 ms. The get's reply follows the last refusal, so the backoff has
+    // begun.
     await until("it pauses for long", () => tries > 6);
     await client.get("k0");
     const reason = new Error("enough");
@@ -113,7 +114,7 @@ describe("ranges", () => {
     await read;
   });
 
-  it("with a limit, keys only, counted, as bytes", async () => {
+  it("support limit, keysOnly, count() and bounds given as bytes", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     for (let i = 0; i < 8; i += 1) await client.put(`k${i}`, "v");
@@ -134,7 +135,7 @@ describe("ranges", () => {
     await failure(client.getRange({ start: "b", end: "a" }), "INVALID_ARGUMENT");
   });
 
-  it("keys that are no UTF-8 do not confuse the paging", async () => {
+  it("are paged correctly over keys that are not UTF-8", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     for (let i = 0; i < 7; i += 1) await client.put(Buffer.from([0x61, 0xff, i]), "v");
@@ -142,7 +143,7 @@ describe("ranges", () => {
     expect(entries.length).to.equal(7);
   });
 
-  it("are deleted at one revision, and say what was there", async () => {
+  it("are deleted at one revision, and return the previous values if asked", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     for (const key of ["a", "b", "c"]) await client.put(key, key);
@@ -158,7 +159,7 @@ describe("ranges", () => {
 describe("keys in results", () => {
   afterEach(cleanUp);
 
-  it("are of the kind that was passed, as the compiler knows", async () => {
+  it("are strings or bytes like the key that was passed, also in their static type", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     for (const key of ["a", "b"]) await client.put(key, "1");
@@ -179,7 +180,7 @@ describe("keys in results", () => {
 describe("transactions", () => {
   afterEach(cleanUp);
 
-  it("carry out one branch, and say what became of each operation", async () => {
+  it("run one branch, and return the result of each operation", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const attempt = client.txn().if(compare("k").version.equals(0)).then(put("k", "1")).else(get("k"));
@@ -205,7 +206,7 @@ describe("transactions", () => {
     expect(inner?.kind === "get" && inner.entries.map(({ key }) => key)).to.deep.equal(["k"]);
   });
 
-  it("that are awaited without commit say so, instead of waiting for ever", async () => {
+  it("fail with INVALID_ARGUMENT, instead of hanging, if they are awaited without commit()", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const wrong = Promise.resolve(client.txn().then(put("k", "v")));
@@ -214,7 +215,7 @@ describe("transactions", () => {
     await failure(txn().commit(), "INVALID_ARGUMENT");
   });
 
-  it("over the limits are refused before anything is sent (C7)", async () => {
+  it("are refused with TOO_LARGE before anything is sent if they exceed a limit (C7)", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     const many = Array.from({ length: 1025 }, (_, i) => put(`k${i}`, "v"));
@@ -248,10 +249,10 @@ describe("transactions", () => {
   });
 });
 
-describe("transactions in transactions", () => {
+describe("nested transactions", () => {
   afterEach(cleanUp);
 
-  it("that are too deep are refused before anything is sent, and hold up nothing that is under way", async () => {
+  it("are refused by the client if they are too deep, without harm to other requests", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     let deep = txn().then(put("deep", "v"));
@@ -265,7 +266,7 @@ describe("transactions in transactions", () => {
     expect(leader.dialled).to.equal(1);
   });
 
-  it("go four deep", async () => {
+  it("may be four levels deep, but not five", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const three = txn().then(txn().then(txn().then(put("k", "v"))));
@@ -278,7 +279,7 @@ describe("leases and locks", () => {
   beforeEach(hidePauses);
   afterEach(cleanUp);
 
-  it("a lease keeps itself alive, until it is revoked, and its keys go with it", async () => {
+  it("a lease is kept alive until it is revoked, which deletes its keys", async () => {
     const { state, leader, connect } = await fakeCluster();
     const client = await connect();
     const lease = await client.lease({ ttlSeconds: 1 });
@@ -304,7 +305,7 @@ describe("leases and locks", () => {
     await failure(client.leaseStatus(lease.id), "LEASE_NOT_FOUND");
   });
 
-  it("a lease that was granted later than its time behind the call, as by a cluster without a leader, is not lost", async () => {
+  it("a lease is not lost if retries delay its grant for longer than its TTL", async () => {
     const { state, leader, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
@@ -329,7 +330,7 @@ describe("leases and locks", () => {
     expect(lost).to.deep.equal([lease.signal.reason]);
   });
 
-  it("a lease that could not be kept alive in time is lost, no later than the cluster lets it go", async () => {
+  it("a lease is lost if its keep-alives get no reply", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     const before = performance.now();
@@ -364,7 +365,7 @@ describe("leases and locks", () => {
     expect(Math.max(...kept())).to.be.at.most(8);
   });
 
-  it("a lease whose listener throws keeps no other one, and no client, from going on", async () => {
+  it("an onLost listener that throws does not keep another lease's listener from being called", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const lost: string[] = [];
@@ -392,7 +393,7 @@ describe("leases and locks", () => {
     expect(lost).to.deep.equal([]);
   });
 
-  it("a lock goes from one to the next, with tokens that grow", async () => {
+  it("a lock passes to the next waiter, with a greater fencing token", async () => {
     const { connect } = await fakeCluster();
     const clients = [await connect(), await connect(), await connect()];
     const first = await clients[0]!.lock("job", { ttlSeconds: 1 });
@@ -414,9 +415,9 @@ describe("leases and locks", () => {
     expect(await clients[0]!.count({ prefix: "" })).to.equal(0);
   });
 
-  it("whoever gives up waiting for a lock does not wait for the cluster to hear of it", async () => {
+  it("a lock() that times out rejects without waiting for a frozen cluster to remove its key", async () => {
     const { leader, state, connect } = await fakeCluster();
-    // Longer than a test may take.
+    // The client's timeout is longer than a test may take, so waiting for the cluster would fail the test.
     const client = await connect({ timeoutMs: 3_600_000 });
     await client.lock("seat");
     const giveUp = async (timeoutMs: number): Promise<boolean> => {
@@ -431,7 +432,7 @@ describe("leases and locks", () => {
     expect(await withEnoughTime(500, giveUp, (isInTime) => isInTime)).to.equal(true);
   });
 
-  it("a lock whose lease is lost says so", async () => {
+  it("a lock aborts its signal when its lease is lost", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const lock = await client.lock("job", { ttlSeconds: 0.1 });
@@ -440,7 +441,7 @@ describe("leases and locks", () => {
     await until("it is known", () => lock.signal.aborted);
   });
 
-  it("compact and catalog give what the node answers", async () => {
+  it("compact() and catalog() return the node's reply", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     for (let i = 0; i < 5; i += 1) await client.put("k", String(i));

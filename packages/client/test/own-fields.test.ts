@@ -10,7 +10,7 @@ import { warningsOf } from "./support/warnings.js";
 const js = (value: unknown): never => value as never;
 
 // A process warns once of each name, so every test has names of its own.
-describe("a program's own fields among the options", () => {
+describe("unknown fields that a program has in its options objects", () => {
   let cluster: FakeCluster;
   let client: Client;
 
@@ -21,7 +21,7 @@ describe("a program's own fields among the options", () => {
   });
   afterEach(cleanUp);
 
-  it("pass in every kind of call, with one warning for all of them", async () => {
+  it("are accepted by every kind of call, with one warning for all of them", async () => {
     const context = js({ signal: new AbortController().signal, traceId: "t-1", tenant: { id: 7 } });
     const warnings = await warningsOf(async () => {
       await client.put("k", "v", context);
@@ -42,7 +42,7 @@ describe("a program's own fields among the options", () => {
     expect(warnings[0]).to.include('put() ignores "traceId", "tenant": it has ');
   });
 
-  it("pass although they resemble an option, unless they plainly stand for it", async () => {
+  it("are accepted if they only resemble an option, but refused if they clearly misspell it", async () => {
     const endpoints = [cluster.leader.address];
     const config = { endpoints, hosts: ["web1"], endpoint: "s3", users: ["ann"], session: { secret: "s" } };
     const warnings = await warningsOf(async () => {
@@ -58,7 +58,7 @@ describe("a program's own fields among the options", () => {
     await failure(client.get("k", js({ timeout: 1 })), "INVALID_ARGUMENT");
   });
 
-  it("are not ignored in silence in a record, a range or a route, and neither is a switch that is no boolean", async () => {
+  it("cause a warning in a record, a range or a route too, as does a flag that is not a boolean", async () => {
     const row = { key: "row", author: "me" };
     const { routes, version } = await client.catalog();
     const cases: readonly (readonly [() => unknown, string])[] = [
@@ -81,7 +81,7 @@ describe("a program's own fields among the options", () => {
     }
   });
 
-  it("a put that is given the ttlSeconds of a lock warns, and keeps its key without them", async () => {
+  it("put() warns that its key will expire if it is given the same options object as a lock", async () => {
     const shared = { ttlSeconds: 60 };
     const expiring = (fields: Parameters<typeof put>[2]): boolean => "extra" in put("k", "v", fields).op;
     const quiet = await warningsOf(async () => {
@@ -94,7 +94,7 @@ describe("a program's own fields among the options", () => {
     expect(warnings.join()).to.include("so its key expires");
   });
 
-  it("a put that is given a lease with the options of that lease ends with the lease", async () => {
+  it("put() with both a lease and ttlSeconds uses the lease, and warns that ttlSeconds is ignored", async () => {
     const shared = { ttlSeconds: 60 };
     const lease = await client.lease(shared);
     const warnings = await warningsOf(() => client.put("k", "v", { ...shared, lease }));

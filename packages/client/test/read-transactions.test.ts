@@ -7,10 +7,10 @@ import { followingScript, refusal } from "./support/fake-node.js";
 import { cleanUp, connected, failure } from "./support/help.js";
 import { hidePauses } from "./support/steady-clock.js";
 
-describe("transactions that write nothing", () => {
+describe("read-only transactions", () => {
   afterEach(cleanUp);
 
-  it("belong to no session, whatever else goes out in their turn: an earlier node would count them there (F3)", async () => {
+  it("are sent outside the session even beside writes, since an older node would count them in it (F3)", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     await client.put("a", "1");
@@ -29,7 +29,7 @@ describe("transactions that write nothing", () => {
     expect(results[0]?.kind === "get" && results[0].kv?.text()).to.equal("1");
     const frames = leader.frames.filter(({ requests }) => requests.some(({ op }) => op === Op.txn));
     expect(frames.map(({ session }) => session)).to.deep.equal([null]);
-    // Numbers of writes are odd, and follow each other without a gap.
+    // The request ids of writes are consecutive odd numbers, so the transaction has used none of them.
     const puts = leader.requests.filter(({ op }) => op === Op.put).map(({ requestId }) => requestId);
     expect(puts.map((number) => number - (puts[0] ?? 0))).to.deep.equal([0, 2, 4]);
     expect(state.sessions.size).to.equal(1);
@@ -42,11 +42,12 @@ describe("transactions that write nothing", () => {
     expect(leader.requests.map(({ op }) => op)).to.deep.equal([Op.txn]);
   });
 
-  it("are asked again when their answer is lost, and have no unknown outcome (C1)", async () => {
+  it("are resent when their reply is lost, and never end with OUTCOME_UNKNOWN (C1)", async () => {
     hidePauses();
     const { leader, state, connect } = await fakeCluster();
     const client = await connect({ sessions: false });
     const serve = state.script();
+    // The first attempt loses its connection, the second is refused, and the third is served.
     leader.script = (request, node) => {
       leader.script = (again) => {
         leader.script = serve;
@@ -60,6 +61,7 @@ describe("transactions that write nothing", () => {
     expect(leader.requests.length).to.equal(3);
     expect(new Set(leader.requests.map(({ requestId }) => requestId)).size).to.equal(1);
 
+    // Without any reply, the transaction ends as a read does: with TIMEOUT, or with CLOSED.
     leader.script = () => null;
     const late = failure(client.txn().then(get("k")).commit({ timeoutMs: 500 }), "TIMEOUT");
     await until("it has arrived", () => leader.requests.length === 4);
@@ -72,7 +74,7 @@ describe("transactions that write nothing", () => {
     await closed;
   });
 
-  it("are asked where gets are, and of the leader when that node makes writes of them", async () => {
+  it("go to the node that serves gets, and to the leader if that node answers NOT_LEADER", async () => {
     const { leader, nodes, state } = await fakeCluster(2);
     const [, follower] = nodes;
     const client = await connected({ endpoints: [follower!.address] });
@@ -85,7 +87,7 @@ describe("transactions that write nothing", () => {
     expect([leader.requests.length, follower!.requests.length]).to.deep.equal([1, 2]);
   });
 
-  it("of an appender stay in its session and its order (F3)", async () => {
+  it("keep their session and their order when an appender sends them (F3)", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     const appender = client.appender();

@@ -10,9 +10,10 @@ import { cleanUp, standStill } from "./support/help.js";
 import { hidePauses } from "./support/steady-clock.js";
 
 const TTL_MS = 3_000;
-const WAY_BACK_MS = 50;
+const REPLY_DELAY_MS = 50;
 
-describe("a lease is reckoned from the request, since the cluster may have counted from long before its answer", () => {
+// The cluster may start a lease's TTL long before its reply arrives, so the client must count from the request.
+describe("Lease.remainingMs", () => {
   afterEach(cleanUp);
 
   /** Delays the response to the next request of a kind. Returns the time by which the request had arrived. */
@@ -20,23 +21,26 @@ describe("a lease is reckoned from the request, since the cluster may have count
     const held = holdBack(cluster, op);
     await held.arrived(1);
     const arrivedAt = performance.now();
-    standStill(WAY_BACK_MS);
+    standStill(REPLY_DELAY_MS);
     held.serve(1);
     return arrivedAt;
   }
 
-  /** The clock is read first, so a pause between the two readings makes the sum smaller, never larger. */
+  /**
+   * Returns when the client expects the lease to end. The clock is read first, so a pause between the two readings
+   * makes the sum smaller, never larger.
+   */
   const endOf = (lease: Lease): number => performance.now() + lease.remainingMs;
   const grant = (client: Client): Promise<Lease> => client.lease({ ttlSeconds: TTL_MS / 1_000 });
 
-  it("when it is granted", async () => {
+  it("counts from the request of the grant, not from its reply", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const [arrivedAt, lease] = await Promise.all([answerLate(cluster, Op.leaseGrant), grant(client)]);
     expect(endOf(lease)).to.be.at.most(arrivedAt + TTL_MS);
   });
 
-  it("when it is granted with a polyfill's signal, which has no throwIfAborted", async () => {
+  it("counts from the request of a grant with a polyfilled signal, which has no throwIfAborted", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const signal = Object.assign(new EventTarget(), { aborted: false }) as AbortSignal;
@@ -45,7 +49,7 @@ describe("a lease is reckoned from the request, since the cluster may have count
     expect(endOf(lease)).to.be.at.most(arrivedAt + TTL_MS);
   });
 
-  it("when it is attached", async () => {
+  it("counts from the request of attachLease()", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const first = await grant(client);
@@ -55,7 +59,7 @@ describe("a lease is reckoned from the request, since the cluster may have count
     expect(endOf(lease)).to.be.at.most((await late) + TTL_MS);
   });
 
-  it("when it is kept alive", async () => {
+  it("counts from the request of a keep-alive", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const lease = await grant(client);
@@ -70,14 +74,14 @@ describe("leases that are kept alive in one request", () => {
   beforeEach(hidePauses);
   afterEach(cleanUp);
 
-  /** Three leases that fall due in one turn of the event loop. */
+  /** Grants three leases whose renewals are due in the same turn of the event loop. */
   async function three({ connect }: FakeCluster): Promise<Lease[]> {
     const client = await connect();
     return Promise.all([1, 2, 3].map(() => client.lease({ ttlSeconds: TTL_MS / 1_000 })));
   }
 
   for (const gone of [0, 2]) {
-    it(`have each their own answer: number ${gone + 1} of three is lost, and it alone`, async () => {
+    it(`get separate results: if lease ${gone + 1} of three has ended, only that one is lost`, async () => {
       const cluster = await fakeCluster();
       const leases = await three(cluster);
       cluster.state.endLease(leases[gone]!.id);

@@ -40,7 +40,7 @@ describe("two copies of the library in one program", () => {
   after(() => rmSync(directory, { recursive: true, force: true }));
   afterEach(cleanUp);
 
-  it("take each other's transactions, compares, operations and leases", async () => {
+  it("accept each other's transactions, compares, operations and leases", async () => {
     const { connect, leader } = await fakeCluster();
     const client = await connect();
     const other = await theirs.connect({ endpoints: [leader.address] });
@@ -66,7 +66,7 @@ describe("two copies of the library in one program", () => {
     }
   });
 
-  it("know each other's errors by instanceof, and keep the subclasses apart", () => {
+  it("recognize each other's errors with instanceof, and distinguish the subclasses", () => {
     class OwnError extends theirs.RaftKvError {
       override readonly name = "OwnError";
     }
@@ -111,7 +111,7 @@ describe("arguments from another vm context, as under Jest", () => {
     expect((await client.get("copy"))?.text()).to.equal("v");
   });
 
-  it("work when the library itself has the Uint8Array and Error of another context than Buffer", async () => {
+  it("work when the global Uint8Array and Error come from another context than Buffer", async () => {
     const { connect } = await fakeCluster();
     const own = { Uint8Array, Error };
     Object.assign(globalThis, foreign("({ Uint8Array, Error })"));
@@ -130,7 +130,7 @@ describe("arguments from another vm context, as under Jest", () => {
     }
   });
 
-  it("are refused for the same faults as others", async () => {
+  it("are validated like any other arguments", async () => {
     const client = await (await fakeCluster()).connect();
     await failure(client.put("k", foreign("new Uint16Array(1)")), "INVALID_ARGUMENT");
     await failure(client.put("k", "v", foreign("({ previous: true, ttl: 1 })")), "INVALID_ARGUMENT");

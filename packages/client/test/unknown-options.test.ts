@@ -11,7 +11,7 @@ const js = (value: unknown): never => value as never;
 
 const USERS = { prefix: "user/" };
 
-describe("the names of options", () => {
+describe("the check of option names", () => {
   let cluster: FakeCluster;
   let client: Client;
 
@@ -30,7 +30,7 @@ describe("the names of options", () => {
   const refusal = async (call: () => unknown): Promise<string> =>
     (await failure((async () => call())(), "INVALID_ARGUMENT")).message;
 
-  it("with RAFTKV_UNKNOWN_OPTIONS=refuse every call refuses an unknown one, names both, and sends nothing", async () => {
+  it("refuses an unknown option in every call with RAFTKV_UNKNOWN_OPTIONS=refuse, and writes nothing", async () => {
     refuseAll();
     const lock = await client.lock("held");
     const lease = await client.lease({ ttlSeconds: 60 });
@@ -96,7 +96,7 @@ describe("the names of options", () => {
     expect(lock.remainingMs, "the lock is still held").to.be.above(0);
   });
 
-  it("a misspelt one is refused, with the right name", async () => {
+  it("refuses a misspelt option, and suggests the right name", async () => {
     const lease = await client.lease({ ttlSeconds: 60 });
     const endpoints = [cluster.leader.address];
     const cases: readonly (readonly [() => unknown, string])[] = [
@@ -122,7 +122,7 @@ describe("the names of options", () => {
     expect(cluster.state.keys.size).to.equal(3);
   });
 
-  it("an option in the wrong place is refused where it would have changed the outcome", async () => {
+  it("refuses an option in the wrong place if it would have changed the outcome", async () => {
     const cases: readonly (readonly [() => unknown, string])[] = [
       [() => client.delete(USERS, js({ limit: 1 })), 'no option "limit"'],
       [() => del(js({ ...USERS, limit: 1 })), 'no option "limit"'],
@@ -146,7 +146,7 @@ describe("the names of options", () => {
     expect(cluster.leader.requests).to.deep.equal([]);
   });
 
-  it("a key in the place of a range is refused, with the range that was probably meant", async () => {
+  it("refuses a key in place of a range, and suggests a prefix", async () => {
     for (const call of [
       () => client.range(js("user/")).next(),
       () => client.rangePages(js("user/")).next(),
@@ -160,7 +160,7 @@ describe("the names of options", () => {
     );
   });
 
-  it("one object may serve several calls", async () => {
+  it("lets related calls share one options object", async () => {
     refuseAll();
     const common = { timeoutMs: 30_000, signal: new AbortController().signal };
     await client.watch("k", common).started;
@@ -188,7 +188,7 @@ describe("the names of options", () => {
     expect(cluster.state.leases.size).to.equal(0);
   });
 
-  it("a switch of another call passes when it is off, and only then", async () => {
+  it("accepts a flag of another call only if it is false", async () => {
     refuseAll();
     expect((await client.getRange(USERS, js({ countOnly: false }))).entries).to.have.length(2);
     await client.put("k", "v", js({ keysOnly: false, force: false }));
@@ -196,7 +196,7 @@ describe("the names of options", () => {
     await failure(client.put("k", "v", js({ sync: false })), "INVALID_ARGUMENT");
   });
 
-  it("RAFTKV_UNKNOWN_OPTIONS=warn lets the call go on, and warns once of each mistake", async () => {
+  it("lets the call proceed with RAFTKV_UNKNOWN_OPTIONS=warn, and warns once of each mistake", async () => {
     process.env["RAFTKV_UNKNOWN_OPTIONS"] = "warn";
     const warnings = await warningsOf(async () => {
       await client.put("k", "1", js({ ttl: 1 }));
@@ -208,7 +208,7 @@ describe("the names of options", () => {
     expect(warnings[1]).to.include("getRange() takes a range, not a key");
   });
 
-  it("options without a value pass, and so do the index of map() and the fields of a record", async () => {
+  it("accepts empty options, the index that map() passes, and a program's own objects as options", async () => {
     await warningsOf(async () => {
       await client.put("k", "v", js({ ttl: undefined, colour: null }));
       await client.put("k", "v", js(false));

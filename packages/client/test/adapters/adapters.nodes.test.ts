@@ -20,6 +20,7 @@ const realNow = Date.now;
 
 describe("raftkv/adapters", () => {
   const real = realCluster({ nodes: 1, settings: { maxRangeDeleteKeys: 50 } });
+  // Each test has a key prefix of its own. A "copy" is one of several instances of a service that share the prefix.
   let prefix = "";
   let made = 0;
   beforeEach(() => void (prefix = `adapter-${(made += 1)}/`));
@@ -41,7 +42,7 @@ describe("raftkv/adapters", () => {
   });
 
   describe("cronCoordinator", () => {
-    it("gives a run to one copy, and keeps the claim for 15 minutes or for a longer lease", async () => {
+    it("lets one copy run a job, and keeps the claim for 15 minutes or the requested time if longer", async () => {
       const copies = numbers(0, 5).map((): RunCoordinator => cronCoordinator(real.client, { prefix }));
       const answers = await Promise.all(copies.map(async (copy) => copy.shouldRun("job:1", 30_000)));
       expect(answers.filter(Boolean)).to.have.length(1);
@@ -55,6 +56,7 @@ describe("raftkv/adapters", () => {
   describe("rateLimitStore", () => {
     const START_MS = Math.floor(Date.now() / HOUR_MS) * HOUR_MS;
     beforeEach(() => setClock(START_MS));
+    /** Returns one instance's store, which allows 2 hits an hour. `hit` counts a request and returns the total. */
     function copy(options: Partial<Options> = {}, client = real.client) {
       const store = rateLimitStore(client, { prefix }) satisfies Store;
       store.init({ windowMs: HOUR_MS, limit: 2, ...options });
@@ -83,7 +85,7 @@ describe("raftkv/adapters", () => {
       expect(await counters()).to.deep.equal([]);
     });
 
-    it("takes a hit back only in its own window, and neither creates a counter nor goes below zero", async () => {
+    it("decrements only in the window of the hit, and neither creates a counter nor goes below zero", async () => {
       const [one, other] = [copy({ skipFailedRequests: true }), copy()];
       await one.hit();
       await one.decrement("never-seen");
@@ -96,7 +98,7 @@ describe("raftkv/adapters", () => {
       expect(await counters()).to.deep.equal([1, 1]);
     });
 
-    it("refuses a flood without writes, until another copy resets the caller", async () => {
+    it("stops writing the hits of a caller that is over the limit, until another copy resets the caller", async () => {
       const store = copy();
       for (const expected of numbers(1, 20)) expect(await store.hit()).to.equal(expected);
       expect(await counters()).to.deep.equal([3]);

@@ -24,8 +24,11 @@ describe("sessionStore", () => {
   let made = 0;
   beforeEach(() => void (prefix = `sessions-${(made += 1)}/`));
 
-  /** Returns the store of one copy of a service, with promises. `load` builds a session object as a request does. */
-  function copy(client = real.client) {
+  /**
+   * Returns the store of one instance of a service, with promises in place of callbacks. All calls use one session id.
+   * `load` builds a session object as a request does.
+   */
+  function newStore(client = real.client) {
     const store = sessionStore(client, { prefix, session, ttlSeconds: 600 });
     const added: SessionStore = store;
     const own: Required<Pick<Store, keyof SessionStore>> = added;
@@ -37,7 +40,7 @@ describe("sessionStore", () => {
       destroy: () => promisify(own.destroy.bind(own))("secret-id"),
     };
   }
-  function fresh(user: string, maxAge: number | undefined = HOUR_MS): SessionData {
+  function sessionOf(user: string, maxAge: number | undefined = HOUR_MS): SessionData {
     return { user, cookie: Object.assign(new session.Cookie(), { maxAge }) };
   }
   const keys = async () => (await real.client.getRange({ prefix })).entries.map(({ key }) => key);
@@ -73,8 +76,8 @@ describe("sessionStore", () => {
   });
 
   it("lets no request that was in flight undo a logout, or change a later session with the same id", async () => {
-    const [one, other] = [copy(), copy()];
-    const saved = fresh("alice");
+    const [one, other] = [newStore(), newStore()];
+    const saved = sessionOf("alice");
     await one.set(saved);
     const [loaded, prolonged] = [await one.load(), await one.load()];
     prolonged.cookie.maxAge = 9 * HOUR_MS;
@@ -86,16 +89,16 @@ describe("sessionStore", () => {
     }
     await other.destroy();
     await finishRequests();
-    await one.touch(fresh("alice"));
+    await one.touch(sessionOf("alice"));
     expect(await keys()).to.deep.equal([]);
-    await other.set(fresh("bob"));
+    await other.set(sessionOf("bob"));
     await finishRequests();
     expect((await real.client.getRange({ prefix })).entries.map((kv) => kv.version)).to.deep.equal([1]);
   });
 
   it("never revives a session that it has reported as expired, and keeps one that was renewed first", async () => {
-    const [store, client] = [copy(), await real.connect()];
-    await store.set(fresh("alice"));
+    const [store, client] = [newStore(), await real.connect()];
+    await store.set(sessionOf("alice"));
     const running = await store.load();
     const timeToLive = client.timeToLive.bind(client);
     // The key's time seems to have run out, but the running request renews it before `get` can delete it.
@@ -107,18 +110,19 @@ describe("sessionStore", () => {
       Object.assign(client, { get, timeToLive });
       return { remainingMs: 0 };
     };
-    expect((await copy(client).load()).user).to.equal("alice");
+    expect((await newStore(client).load()).user).to.equal("alice");
 
+    // This time nothing renews the key, so the session expires, and the running request cannot bring it back.
     client.timeToLive = async () => ({ remainingMs: 0 });
-    expect(await copy(client).load()).to.equal(undefined);
+    expect(await newStore(client).load()).to.equal(undefined);
     await store.touch(running);
     await store.set(running);
     expect(await keys()).to.deep.equal([]);
   });
 
   it("keeps the data and the lifetime of a newer version when an older request touches it", async () => {
-    const store = copy();
-    await store.set(fresh("alice"));
+    const store = newStore();
+    await store.set(sessionOf("alice"));
     const [older, newer] = [await store.load(), await store.load()];
     newer.user = "alice, remembered";
     newer.cookie.maxAge = 9 * HOUR_MS;
@@ -129,8 +133,8 @@ describe("sessionStore", () => {
   });
 
   it("renews a session at every touch, and reports the renewed expiry", async () => {
-    const store = copy();
-    const data = fresh("alice");
+    const store = newStore();
+    const data = sessionOf("alice");
     data.cookie.expires = new Date(0);
     data.cookie.originalMaxAge = HOUR_MS;
     await store.set(data);
@@ -143,8 +147,8 @@ describe("sessionStore", () => {
   });
 
   it("stores a changed maxAge that arrives as a touch, without the request's older data", async () => {
-    const store = copy();
-    await store.set(fresh("alice"));
+    const store = newStore();
+    await store.set(sessionOf("alice"));
     const prolonged = await store.load();
     await store.set(Object.assign(await store.load(), { user: "newer" }));
     prolonged.cookie.maxAge = 9 * HOUR_MS;
@@ -155,12 +159,12 @@ describe("sessionStore", () => {
   });
 
   it("hides the id, uses ttlSeconds for a cookie without maxAge, and ends a session whose maxAge is over", async () => {
-    const store = copy();
+    const store = newStore();
     await store.set({ cookie: new session.Cookie() });
     expect((await keys())[0]).to.match(/^sessions-\d+\/[0-9a-f]{64}$/);
     expect(await remainingMs()).to.be.within(500_000, 600_000);
     expect((await store.load()).cookie.expires).to.equal(null);
-    await store.set(fresh("alice", 0));
+    await store.set(sessionOf("alice", 0));
     await until("the session has ended", async () => (await store.load()) === undefined);
   });
 });

@@ -16,10 +16,13 @@ import { FakeNode, stopFakeNodes } from "../support/fake-node.js";
 const IDENTITY = { clusterId: "c", nodeName: "n1", leader: null, limits: DEFAULT_LIMITS, members: [] };
 const LOGIN = { enabled: true, user: "ann", ticket: "T", ttlMs: 3_600_000 };
 
-describe("a ticket in the hello", () => {
+describe("a login ticket in the hello, the first message of a connection", () => {
   afterEach(stopFakeNodes);
 
-  /** Gives the logins that a node gets after it has cut its client. */
+  /**
+   * Cuts a logged-in client's connection, and returns the kind of proof in each login request that follows.
+   * `takesTickets` says whether the node accepts the ticket in the hello.
+   */
   async function loginsAfterCut(takesTickets: boolean): Promise<string[]> {
     const node = await FakeNode.start({
       answer: (hello) => answerHello(hello, IDENTITY, takesTickets && hello.ticket === LOGIN.ticket).bytes,
@@ -42,15 +45,15 @@ describe("a ticket in the hello", () => {
     return node.requests.flatMap((request) => (request.op === Op.login ? [request.proof.kind] : []));
   }
 
-  it("spares a new connection its login", async () => {
+  it("makes a login request unnecessary after a reconnect", async () => {
     expect(await loginsAfterCut(true)).to.deep.equal([]);
   });
 
-  it("is shown again in a login where the node has not taken it", async () => {
+  it("is sent again in a login request if the node has not accepted it", async () => {
     expect(new Set(await loginsAfterCut(false))).to.deep.equal(new Set(["ticket"]));
   });
 
-  it("is left out where a long name leaves no room for it", () => {
+  it("is left out if a long client name leaves no room for it", () => {
     const hello = {
       versionMin: 1,
       versionMax: 3,

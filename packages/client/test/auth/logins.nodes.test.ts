@@ -64,7 +64,7 @@ describe("a client with a login", () => {
     expect(await codeOf(real.client.get("early/0"))).to.equal("UNAUTHENTICATED");
   });
 
-  it("asks its function for the password that was changed, while a fixed one fails", async () => {
+  it("gets a changed password from its password function, while a client with a fixed password fails", async () => {
     let password = "first";
     await addUser("changing", password);
     const [asking, fixed] = [await as("changing", async () => password), await as("changing", password)];
@@ -81,7 +81,7 @@ describe("a client with a login", () => {
     expect(await client.auth.whoami()).to.equal("forgotten");
   });
 
-  it("is refused other keys, and its watch ends with the permission", async () => {
+  it("is denied keys outside its role, and its watch ends when the permission is withdrawn", async () => {
     await addUser("narrow", "secret");
     const client = await as("narrow", "secret");
     expect(await codeOf(client.put("other", ""))).to.equal("PERMISSION_DENIED");

@@ -1,14 +1,17 @@
+// A login request is `[id, op, deadlineMs, proof]`. The proof is `[1, user, password]`, `[2, ticket]`, or `[3]`, which
+// asks about the connection's present login and so renews its ticket. Each test stubs the node's side as `logIn`.
 import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import type { WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Logins } from "../../dist/requests/logins.js";
 import type { Connection } from "../../dist/transport/connection.js";
 
-describe("a client's ticket", () => {
-  it("is earned once for connections that come together, and renewed before it ends, also at a busy node", async () => {
+describe("Logins", () => {
+  it("sends the password once for concurrent connections, and renews the ticket even at a busy node", async () => {
     const proofs: string[] = [];
     let onRenewal = (): void => {};
     const renewed = new Promise<void>((resolve) => (onRenewal = resolve));
+    // The node first issues ticket A, which lasts 100 ms. It refuses the first renewal, and then issues ticket B.
     const logIn = async (_id: number, request: WireRequest): Promise<object> => {
       const [kind, ticket] = request[3] as [number, unknown];
       const proof = ["password", `ticket ${String(ticket)}`, "connection"][kind - 1] ?? "";
@@ -34,6 +37,8 @@ describe("a client's ticket", () => {
     }
   });
 
+  // Each row has the protocol version, the user whom the client's certificate names, and whether the connection is kept
+  // when ann's login fails. "a later user" is a certificate that the node does not map to a user yet.
   for (const [version, certified, isKept] of [
     [4, "root", false],
     [4, "ann", true],
@@ -69,7 +74,7 @@ describe("a client's ticket", () => {
       }
     });
 
-  it("A5: a client with TLS names its user to the node even if it cannot get the password", async () => {
+  it("names its user to the node over TLS even if it cannot get the password (A5)", async () => {
     const sent: unknown[] = [];
     const logIn = async (_id: number, request: readonly unknown[]) => {
       sent.push((request.at(-1) as unknown[])[1]);

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 
 const ROOT = fileURLToPath(new URL("../../../../", import.meta.url));
-/** Inside of the package, where `@raftkv/client` is found by its name. */
+/** The generated program lies inside the package, so that its import of `@raftkv/client` resolves. */
 const PROGRAM = fileURLToPath(new URL("../../dist-test/client-doc-programs.mts", import.meta.url));
 const PAGES = ["getting-started", "client", "streams", "users", "reference/client", "reference/streams"];
 const FS_IMPORT = 'import { readFileSync } from "node:fs";';
@@ -21,7 +21,7 @@ declare const endpoints: string[];
 declare function work(token: number, signal: AbortSignal): Promise<void>;
 `;
 
-/** One program that has all of a text's, each in a function of its own, and their imports in front. */
+/** Joins the code blocks of Markdown pages into one program: their imports, and then one function for each block. */
 function programOf(texts: readonly string[]): string {
   const imports = new Set(["Client"]);
   const bodies = texts
@@ -39,7 +39,7 @@ function programOf(texts: readonly string[]): string {
 }
 
 /** Returns the compiler's errors, or an empty string if the program compiles. */
-function complaints(program: string): Promise<string> {
+function compilerErrors(program: string): Promise<string> {
   const tsc = join(
     createRequire(join(ROOT, "package.json")).resolve("typescript/package.json"),
     "../bin/tsc",
@@ -59,7 +59,7 @@ describe("the programs of the README and the manual", () => {
 
   after(() => rmSync(PROGRAM, { force: true }));
 
-  it("compile as they stand, strictly", async () => {
-    expect(await complaints(programOf(texts))).to.equal("");
+  it("compile unchanged under --strict", async () => {
+    expect(await compilerErrors(programOf(texts))).to.equal("");
   });
 });

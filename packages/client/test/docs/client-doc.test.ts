@@ -4,7 +4,7 @@ import { expect } from "chai";
 
 const SRC = new URL("../../src/", import.meta.url);
 
-/** Names of the fields and methods that somebody sees, as they stand in the source: `interface XOptions`, `class Client` … */
+/** Returns the names that `member` captures within the exported declarations of a source file that match `head`. */
 function namesIn(text: string, head: RegExp, member: RegExp): string[] {
   const names: string[] = [];
   for (const part of text.split(/^(?=export )/m)) {
@@ -24,7 +24,7 @@ describe("the manual of the client and its streams", () => {
     .map((name) => readFileSync(new URL(name, SRC), "utf8"));
   const has = (name: string): boolean => new RegExp(`\\b${name}\\b`).test(text);
 
-  it("tells of every option of every call", () => {
+  it("mentions every option of every call", () => {
     const options = sources.flatMap((source) =>
       namesIn(source, /^export interface (?:\w+Options|Selection|PutFields)\b/, /^ {2}readonly (\w+)\??:/gm),
     );
@@ -32,7 +32,7 @@ describe("the manual of the client and its streams", () => {
     expect(options.filter((name) => !has(name))).to.deep.equal([]);
   });
 
-  it("tells of every method of what a program gets to hold", () => {
+  it("mentions every public method of the client's classes", () => {
     const methods = sources.flatMap((source) =>
       namesIn(
         source,
@@ -49,7 +49,7 @@ describe("the manual of the client and its streams", () => {
 describe("docs/reference/errors.md", () => {
   const text = readFileSync(new URL("../../../../docs/reference/errors.md", import.meta.url), "utf8");
 
-  it("tells of every error's code", () => {
+  it("mentions every error code", () => {
     expect(Object.keys(ERRORS).filter((code) => !text.includes(`\`${code}\``))).to.deep.equal([]);
   });
 });

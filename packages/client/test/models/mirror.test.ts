@@ -6,7 +6,10 @@ import { Mirror } from "../../dist/mirror/mirror.js";
 /** Each key's value is the revision of its last put. */
 type State = Record<string, number>;
 
-/** Stands in for a client. Its watch delivers only when it is told to, so reads can overtake it, as they seldom do on a network. */
+/**
+ * Stands in for a client. Its watch delivers an event only when the test calls `deliver`, so reads can overtake the
+ * watch, which they seldom do on a network. `states[r]` holds the mirrored keys at revision r.
+ */
 class ModelStore {
   readonly states: State[] = [{}, {}];
   readonly #undelivered: object[] = [];
@@ -16,6 +19,7 @@ class ModelStore {
     return this.states.length - 1;
   }
 
+  /** Adds a revision that puts or deletes a mirrored key, or that changes only a key outside the mirrored range. */
   change(random: Random): void {
     const [state, name] = [{ ...this.states.at(-1) }, random.pick(["a", "b", "outside"])];
     const revision = this.states.push(state) - 1;
@@ -43,7 +47,7 @@ class ModelStore {
   }
 }
 
-describe("Mirror, beside a model of the store (F6)", () => {
+describe("Mirror, compared with a model of the store (F6)", () => {
   it("always holds the keys of its revision, however reach() overtakes the watch", async () => {
     const random = new Random(seed());
     for (let run = 0; run < 300; run += 1) {

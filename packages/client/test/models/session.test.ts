@@ -3,8 +3,8 @@ import { expect } from "chai";
 import type { PendingRequest } from "../../dist/requests/pending-request.js";
 import { Session } from "../../dist/requests/session.js";
 
-describe("Session, beside a list of its open writes (F3)", () => {
-  it("confirms exactly the writes before the oldest open one, in whatever order they are answered", () => {
+describe("Session, compared with a plain list of its unanswered writes (F3)", () => {
+  it("reports the oldest unanswered write as answeredBelow, in whatever order the replies arrive", () => {
     const random = new Random(seed());
     for (let run = 0; run < 1_000; run += 1) {
       const [session, open] = [new Session(1, 1_000, 0), [] as PendingRequest[]];

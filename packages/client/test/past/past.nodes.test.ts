@@ -6,14 +6,15 @@ import { failure } from "../support/help.js";
 import { realCluster } from "../support/real-cluster.js";
 
 const ALL = { prefix: "" };
-const EVER = new Date(0);
+const EPOCH = new Date(0);
 const text = (key: unknown): string => Buffer.from(key as Uint8Array).toString();
 
-describe("the past of a cluster", () => {
+describe("the client's history(), revisionAt(), undo() and undelete()", () => {
   const real = realCluster({ nodes: 1 });
   let client: Client;
   let tests = 0;
 
+  // The tests need changes with an author and an exact time, which a new cluster does not record at once.
   before(() =>
     until("changes have times", async () => {
       await real.client.put("probe", "");
@@ -40,7 +41,7 @@ describe("the past of a cluster", () => {
     }
   };
   /** Returns a time between the cluster's last change and its next one. */
-  const between = async (): Promise<Date> => {
+  const timeBetweenChanges = async (): Promise<Date> => {
     const timeOf = async (): Promise<number> => {
       await real.client.put("probe", "");
       return Number((await real.client.history("probe", { limit: 1 })).entries[0]?.time);
@@ -88,16 +89,16 @@ describe("the past of a cluster", () => {
 
   it("maps the time of a change to its revision, and refuses a time before the first", async () => {
     const { revision } = await client.put("a", "1");
-    const time = await between();
+    const time = await timeBetweenChanges();
     await client.put("a", "2");
     const found = await client.revisionAt(time);
     expect(found).to.be.at.least(revision);
     expect((await client.get("a", { revision: found }))?.text()).to.equal("1");
     expect((await client.history("a", { since: time })).entries).to.have.length(1);
-    expect((await failure(client.revisionAt(EVER), "COMPACTED")).message).to.contain("begin at");
+    expect((await failure(client.revisionAt(EPOCH), "COMPACTED")).message).to.contain("begin at");
   });
 
-  it("reverts the puts, creations and deletions of a revision, keeps due times, and can be repeated", async () => {
+  it("reverts the puts, creations and deletions of a revision, keeps expiry times, and can be repeated", async () => {
     await client.put("changed", "old");
     await client.put("deleted", "old", { ttlSeconds: 3_600 });
     const before = await client.timeToLive("deleted");
@@ -111,7 +112,7 @@ describe("the past of a cluster", () => {
     expect(await client.undo(revision)).to.deep.include({ restored: 0, unchanged: 3, skipped: [] });
   });
 
-  it("writes nothing if it must skip a key, unless it may be partial", async () => {
+  it("writes nothing if it must skip a key, unless partial is set", async () => {
     const lease = await client.lease({ ttlSeconds: 600 });
     await client.put("held", "old", { lease });
     for (const key of ["back", "later", "queues/q/v1/job/1", "twice"]) await client.put(key, "old");
@@ -149,7 +150,7 @@ describe("the past of a cluster", () => {
     ]);
     expect(progress.at(-1)).to.deep.equal({ checked: 21_000, total: 20_999, done: 20_999 });
     const again = await client.delete(ALL);
-    expect([again.deleted, (await client.undelete(ALL, { since: EVER })).restored]).to.deep.equal([
+    expect([again.deleted, (await client.undelete(ALL, { since: EPOCH })).restored]).to.deep.equal([
       21_000, 21_000,
     ]);
   });
@@ -164,10 +165,10 @@ describe("the past of a cluster", () => {
     const ann = await real.cluster.connect({ clientName: "raftkv-cli ann@laptop" });
     await fill(4);
     await ann.delete(`${tests}/k0`);
-    const since = await between();
+    const since = await timeBetweenChanges();
     await ann.delete(`${tests}/k1`);
     await client.delete("k2");
-    const last = await between();
+    const last = await timeBetweenChanges();
     await ann.delete(`${tests}/k3`);
     await ann.close();
     expect(await client.undelete(ALL, { since, until: last, by: "ann" })).to.include({ restored: 1 });
@@ -181,7 +182,7 @@ describe("the past of a cluster", () => {
 
   it("lists a deleted key that has been written since, also if it was then deleted by somebody else", async () => {
     await fill(3);
-    const since = await between();
+    const since = await timeBetweenChanges();
     await client.delete(ALL);
     await client.put("k0", "placeholder");
     await client.put("k0", "changed placeholder");
@@ -203,11 +204,11 @@ describe("the past of a cluster", () => {
     await failure(client.undo(2 ** 40), "FUTURE_REVISION");
   });
 
-  it("keeps the stamp of a live version after a compaction, and says what it can no longer do", async () => {
+  it("keeps the author of a live version after a compaction, and fails with COMPACTED for older changes", async () => {
     await client.put("kept", "old");
     const kept = await client.put("kept", "new");
     await client.put("gone", "old");
-    const since = await between();
+    const since = await timeBetweenChanges();
     const { revision } = await client.delete("gone");
     await client.compact((await client.put("last", "")).revision);
     const { entries, isComplete } = await client.history({ start: "gone", end: "l" });

@@ -3,8 +3,8 @@ import { expect } from "chai";
 import { runUndo } from "../../dist/past/undo.js";
 import { Layout } from "../../dist/queue/layout.js";
 
-describe("an undo", () => {
-  it("skips every folder of a queue (F15)", async () => {
+describe("runUndo", () => {
+  it("skips the keys under every prefix of a queue's layout (F15)", async () => {
     const changes = Object.values(new Layout("q", "shop/"))
       .filter((one): one is string => typeof one === "string" && one.endsWith("/"))
       .map((folder) => ({

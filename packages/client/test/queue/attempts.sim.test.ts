@@ -5,9 +5,9 @@ import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, abortOf, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
 
-describe("the control over an attempt (C18)", () => {
+describe("a queue's Worker, ending an attempt (C18)", () => {
   it(
-    "fails an attempt at its time limit, frees its place, and discards the writes of a handler that goes on",
+    "fails an attempt at timeLimitMs, frees its slot, and discards the writes of a handler that continues",
     onOneNode(async ({ client, jobs }) => {
       await jobs.add("hangs", { id: "hangs", attempts: 2, backoffMs: 0 });
       await jobs.add("late", { id: "late", attempts: 1 });
@@ -34,7 +34,7 @@ describe("the control over an attempt (C18)", () => {
   );
 
   it(
-    "lets a commit that is on its way at the time limit end the job",
+    "completes a job whose commit is in flight when the time limit passes",
     onOneNode(async ({ cluster, jobs }) => {
       await jobs.add(1, { attempts: 1 });
       const reports: unknown[] = [];
@@ -52,7 +52,7 @@ describe("the control over an attempt (C18)", () => {
 
   for (const timeLimitMs of [undefined, 3_600_000])
     it(
-      `${timeLimitMs === undefined ? "reports" : "with a time limit, lets go of"} the handler of a removed job`,
+      `${timeLimitMs === undefined ? "reports" : "with a time limit, abandons"} the hung handler of a removed job`,
       onOneNode(async ({ jobs }) => {
         for (const id of ["hangs", "next"]) await jobs.add(null, { id });
         const seen: string[] = [];
@@ -69,7 +69,7 @@ describe("the control over an attempt (C18)", () => {
     );
 
   it(
-    "buries a job at once for a PermanentError, also of another copy of the library",
+    "marks a job dead at once for a PermanentError, even one from another copy of the library",
     onOneNode(async ({ jobs }) => {
       await jobs.add(1, { id: "a" });
       const reports: unknown[] = [];
@@ -104,7 +104,7 @@ describe("the control over an attempt (C18)", () => {
   );
 
   it(
-    "ends a worker after its grace, and returns the unfinished jobs to their places uncounted",
+    "closes after graceMs, and returns unfinished jobs to their places without counting an attempt",
     onOneNode(async ({ client, jobs }) => {
       for (const id of ["hangs", "quick", "stops"]) await jobs.add(null, { id, attempts: 1 });
       const reasons: string[] = [];
@@ -132,7 +132,7 @@ describe("the control over an attempt (C18)", () => {
   );
 
   it(
-    "ends a worker with a grace although the cluster is gone",
+    "closes with graceMs although the cluster is down",
     onOneNode(async ({ cluster, jobs }) => {
       await jobs.add(1);
       const worker = jobs.work(forEver, QUIET);
@@ -144,7 +144,8 @@ describe("the control over an attempt (C18)", () => {
     }),
   );
 
-  it("ends a worker with a grace although the disk has no room for the return of its job", () => {
+  it("closes with graceMs although the disk is too full to return its job", () => {
+    // The disk has 100 MiB, of which a node needs 50 MiB free to accept puts.
     let freeMib = 90;
     const statfs = async () => ({ bsize: 4_096, blocks: 100 * 256, bavail: freeMib * 256 });
     return simulate({ nodes: 1, partsOf: { n1: { statfs } } }, async (cluster) => {
@@ -162,9 +163,10 @@ describe("the control over an attempt (C18)", () => {
   });
 
   it(
-    "no longer keeps a job apart after a crash once it has been postponed",
+    "stops isolating a job whose worker crashed once the job has been postponed",
     onOneNode(async ({ cluster, jobs }) => {
       await jobs.add("polls", { attempts: 2 });
+      // Closing this client in the handler stands for a crash, after which the job's last attempt must run alone.
       const own = await cluster.connect();
       own.queue("jobs").work(() => own.close(), { ttlSeconds: 1 });
       await pause(5_000);

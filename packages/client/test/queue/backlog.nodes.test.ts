@@ -10,7 +10,7 @@ const CONCURRENCY = 4;
 describe("a long queue (C17)", () => {
   const real = realCluster({ nodes: 1 });
 
-  it(`lets an urgent job pass ${WAITING} waiting ones, for a new worker and for a busy one`, async function () {
+  it(`runs a high-priority job before ${WAITING} waiting ones, in a new worker and in a busy one`, async function () {
     this.timeout(300_000);
     const jobs = real.client.queue("jobs");
     const addBatch = () =>
@@ -24,7 +24,7 @@ describe("a long queue (C17)", () => {
     const seen: unknown[] = [];
     const worker = jobs.work(
       ({ data }, tx) => {
-        // The job is added at a known place among the others, whatever the machine's speed.
+        // The 100th handler adds the second urgent job, so that its place does not depend on the machine's speed.
         if (seen.push(data) === 100) tx.enqueue(jobs.job("second", { priority: "high" }));
       },
       { concurrency: CONCURRENCY },

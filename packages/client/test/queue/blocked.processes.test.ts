@@ -2,6 +2,7 @@ import { until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 
+/** Blocks the event loop. The tests block for 1,100 ms, which is longer than the worker's lease of 1 s. */
 function block(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
@@ -15,7 +16,7 @@ function blockBeforeNextStart(): void {
 describe("a worker whose process is blocked starts no further job under the expired lease (C15)", () => {
   const cases = [
     { title: "if a handler blocks", padding: "", act: () => block(1_100) },
-    { title: "if the jobs' data is read apart", padding: "x".repeat(2_000), act: () => block(1_100) },
+    { title: "if large data needs its own read", padding: "x".repeat(2_000), act: () => block(1_100) },
     { title: "if the lease's timer has not fired yet", padding: "", act: blockBeforeNextStart },
   ];
   for (const { act, padding, title } of cases)

@@ -7,6 +7,7 @@ import { expect } from "chai";
 
 const PATIENT = { limitMs: 1_000_000, everyMs: 500 };
 const JOBS = 24;
+/** Calls after which a handler may block: a read, a write, a transaction and a write that is refused. */
 const CALLS: ((client: Client) => Promise<unknown>)[] = [
   (client) => client.get("config"),
   (client) => client.put("seen", ""),
@@ -16,11 +17,12 @@ const CALLS: ((client: Client) => Promise<unknown>)[] = [
 
 interface Scene {
   readonly client: Client;
-  /** Keeps the event loop for a random time below half of a lease's TTL, and often for nearly that long. */
+  /** Simulates blocking the event loop for a random time below half of the TTL, and often for nearly that long. */
   readonly block: (ttlSeconds: number) => void;
   readonly random: SimulatedCluster["world"]["random"];
 }
 
+/** Returns a test body that runs `test` against a simulated cluster of three nodes. */
 function blocking(test: (scene: Scene) => Promise<void>): () => Promise<void> {
   return () =>
     simulate({ nodes: 3 }, async (cluster) => {
@@ -37,6 +39,7 @@ describe("code that blocks the event loop for longer than a lease's TTL", () => 
     simulate({ nodes: 1 }, async (cluster) => {
       const lock = await (await cluster.connect()).lock("lock", { ttlSeconds: 2 });
       await pause(100);
+      // Moving the client process's clock ahead simulates a blocked event loop.
       cluster.driver.nowMs += 2_500;
       await pause(1);
       expect(lock.signal.aborted).to.equal(true);
@@ -100,7 +103,7 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
   );
 
   it(
-    "keeps a lock while the callers that one frame answers block one after another, in the order of their calls",
+    "keeps a lock while many callers, resumed in order by one frame of replies, block one after another",
     blocking(async ({ block, client }) => {
       const lock = await client.lock("lock", { ttlSeconds: 2 });
       const [callers, order] = [Array.from({ length: JOBS }, (_, at) => at), [] as number[]];
@@ -116,10 +119,10 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
   );
 
   it(
-    "grants no lock whose caller gave up while the reply waited for its turn",
+    "does not return a lock whose caller aborted between the reply's arrival and its delivery",
     blocking(async ({ client }) => {
       await client.lock("other", { ttlSeconds: 60 });
-      // Each read gives up one reply later, so one of them does so just before the lock's last reply resumes.
+      // Each round aborts one reply later, so one round aborts just before the lock's last reply is delivered.
       for (let reads = 1; reads <= 4; reads += 1) {
         const giveUp = new AbortController();
         const reading = (async () => {
@@ -153,7 +156,7 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
   );
 
   it(
-    "keeps a consumer's turn through a long batch",
+    "keeps a stream consumer's lease through a long batch",
     blocking(async ({ block, client }) => {
       const stream = client.stream("events");
       await stream.append(Array.from({ length: 20 }, () => ({ body: "" })));

@@ -1,3 +1,5 @@
+// A job whose worker has died is a "suspect", since it may have caused the crash. Workers run a suspect's last attempt
+// alone, so that a poison job does not use up the attempts of healthy ones. See src/queue/worker/isolation.ts.
 import type { Client, Job, Queue, Stm } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
@@ -5,7 +7,7 @@ import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { QUIET, all, onOneNode, reaches } from "./scene.js";
 
-const SOUND = 1_000;
+const HEALTHY_JOBS = 1_000;
 const PATIENT = { limitMs: 3_000_000, everyMs: 5_000 };
 
 /** Keeps a program with `workers` workers running, as a supervisor does. Closing its client stands for its crash. */
@@ -43,25 +45,26 @@ describe("a job that crashes its workers (C15)", () => {
         const random = cluster.world.random.fork();
         const client = await cluster.connect();
         const jobs = client.queue("jobs");
-        const [poison, fuseMs] = [random.below(SOUND), random.pick([0, 50, 1_000])];
+        const [poison, crashAfterMs] = [random.below(HEALTHY_JOBS), random.pick([0, 50, 1_000])];
         const options = { attempts: random.pick([3, 3, 4, 5]), backoffMs: random.pick([0, 0, 1_000]) };
-        const lengthOf = (at: number): number =>
+        // A healthy job's data is its duration. The poison job's neighbours run long, so that its crashes hit them.
+        const durationMsOf = (at: number): number =>
           Math.abs(at - poison) < 8 ? random.pick([2_000, 10_000, 45_000]) : random.pick([0, 20, 2_000]);
         await Promise.all(
-          Array.from({ length: SOUND + 1 }, (_, at) =>
-            jobs.add(at === poison ? "poison" : lengthOf(at), options),
+          Array.from({ length: HEALTHY_JOBS + 1 }, (_, at) =>
+            jobs.add(at === poison ? "poison" : durationMsOf(at), options),
           ),
         );
         const concurrency = random.pick([16, 64]);
         for (let at = 0; at < programs; at += 1)
           await supervise(cluster, { workers, concurrency }, async ({ data, signal }, tx, crash) => {
-            await pause(data === "poison" ? fuseMs : Number(data));
+            await pause(data === "poison" ? crashAfterMs : Number(data));
             if (data === "poison" && !signal.aborted) crash();
             tx.increment("done");
           });
         await onlyDeadAreLeft(jobs);
         expect((await all(jobs.dead())).map(({ data }) => data)).to.deep.equal(["poison"]);
-        expect((await client.get("done"))?.text()).to.equal(String(SOUND));
+        expect((await client.get("done"))?.text()).to.equal(String(HEALTHY_JOBS));
       }));
 
   it(
@@ -78,8 +81,10 @@ describe("a job that crashes its workers (C15)", () => {
     }),
   );
 
+  /** Returns the key of a job that is due at time 0, with the position `at` in the queue. */
   const suspect = (at: number) =>
     `queues/jobs/v1/due/${"0".repeat(15)}-${String(at).padStart(12, "0")}-${"0".repeat(16)}`;
+  /** A stored job that has used 2 of its 3 attempts and has no error, which means that both ended in crashes. */
   const LAST_ATTEMPT = '[null,2,3,0,null,null]\n"suspect"';
 
   it(
@@ -98,7 +103,7 @@ describe("a job that crashes its workers (C15)", () => {
   );
 
   it(
-    "does not stop a worker for good that cannot run it alone, because another handler never returns",
+    "does not block a worker for ever that cannot run it alone because another handler never returns",
     onOneNode(async ({ client, jobs }) => {
       await jobs.add("hangs");
       const runs: unknown[] = [];

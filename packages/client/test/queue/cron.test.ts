@@ -4,7 +4,7 @@ import { CronTimes } from "../../dist/queue/cron.js";
 const [MINUTE_MS, DAY_MS] = [60_000, 86_400_000];
 const YEAR = { fromMs: Date.UTC(2027, 0, 1), toMs: Date.UTC(2028, 0, 1) };
 
-/** The changes of 2027 by the zones' own laws: the time in UTC, and the offset in minutes from then on. */
+/** Each zone's daylight-saving changes around 2027: the time in UTC, and the offset in minutes from then on. */
 const ZONES: Readonly<Record<string, readonly (readonly [string, number])[]>> = {
   "Europe/Oslo": [
     ["2026-10-25T01:00Z", 60],
@@ -23,13 +23,17 @@ const ZONES: Readonly<Record<string, readonly (readonly [string, number])[]>> = 
   ],
 };
 
+/** Returns all times in 2027 that `CronTimes` computes for an expression. */
 function yearOf(cron: string, timeZone: string): number[] {
   const [times, all] = [new CronTimes({ cron, timeZone }), [] as number[]];
   for (let ms = times.after(YEAR.fromMs); ms !== null && ms < YEAR.toMs; ms = times.after(ms)) all.push(ms);
   return all;
 }
 
-/** Finds the moments at which the local clock first reaches or passes one of the given minutes of a day. */
+/**
+ * The reference model: returns the moments at which the local clock first reaches or passes one of the given minutes of
+ * a day.
+ */
 function firstReaching(timeZone: string, minutes: readonly number[]): number[] {
   const changes = (ZONES[timeZone] ?? []).map(([at, offset]) => ({ atMs: Date.parse(at), offset }));
   const localOf = (ms: number): number =>
@@ -49,9 +53,10 @@ function firstReaching(timeZone: string, minutes: readonly number[]): number[] {
   return all;
 }
 
-describe("the times of a schedule (C19)", () => {
+describe("the times that CronTimes computes (C19)", () => {
   for (const timeZone of Object.keys(ZONES))
     it(`are right for a year in ${timeZone}, where a skipped or repeated local time runs once`, () => {
+      // Each expression comes with its local times, in minutes after midnight.
       const cases = {
         "45 1 * * *": [105],
         "15 2 * * *": [135],

@@ -19,7 +19,7 @@ describe("the messages on diagnostics_channel", () => {
     for (const [name, listener] of subscriptions.splice(0)) unsubscribe(name, listener);
   });
 
-  it("tell of each request's start and end, in the caller's context", async () => {
+  it("report each request's start and end, in the caller's async context", async () => {
     const seen: string[] = [];
     for (const moment of ["start", "end"])
       on(`raftkv:request:${moment}`, ({ error, operation }: RequestMessage) => {

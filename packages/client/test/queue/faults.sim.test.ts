@@ -6,7 +6,7 @@ import { LONG, QUIET, abortOf, all, onOneNode, reaches, storedKeys } from "./sce
 
 describe("a work queue under faults (C15)", () => {
   it(
-    "backs off and buries a job although the cluster has no room for the time stream",
+    "backs off and marks a job dead although maxStreams leaves no room for the queue's time stream",
     onOneNode(
       async ({ client, cluster, jobs }) => {
         await client.stream("other").append([{ body: "" }]);
@@ -37,11 +37,13 @@ describe("a work queue under faults (C15)", () => {
   );
 
   it(
-    "buries a job whose data nearly fills a small value, and keeps the data behind a damaged header",
+    "marks a job dead whose data nearly fills maxValueBytes, and keeps the data after a damaged header",
     onOneNode(
       async ({ client, jobs }) => {
         const data = "x".repeat(988);
         await jobs.add(data, { attempts: 2, backoffMs: 0 });
+        // A stored job is a JSON header, a newline and the data. Three are written directly: one with a damaged header,
+        // one that is all garbage, and a valid one that fills the value.
         await client.put(
           `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`,
           '[oops\n"kept"',
@@ -80,7 +82,7 @@ describe("a work queue under faults (C15)", () => {
   );
 
   it(
-    "deletes a late copy of its own claim",
+    "deletes a claim key in its worker's name that the worker does not know, as a delayed write leaves it",
     onOneNode(async ({ client, jobs }) => {
       jobs.work(() => undefined);
       const claimer = await until(
@@ -116,7 +118,7 @@ describe("a work queue under faults (C15)", () => {
   });
 
   it(
-    "runs a job again that is removed and committed again while its end is on the way",
+    "runs a job again that is removed and added again while its completion is in flight",
     onOneNode(async ({ client, cluster, jobs }) => {
       const job = jobs.job(0);
       await client.txn().then(job).commit();
@@ -140,13 +142,15 @@ describe("a work queue under faults (C15)", () => {
   );
 
   it(
-    "returns the jobs of a dead worker in their order, but not those that its claim had lost",
+    "returns the jobs of a dead worker in order, except one that another worker had claimed first",
     onOneNode(async ({ client, jobs }) => {
       const root = "queues/jobs/v1/";
       for (const id of ["held", "returned", "later"]) await jobs.add(0, { id });
       const runs: string[] = [];
       jobs.work(({ attempt, id }) => new Promise(() => runs.push(`${id} ${attempt}`)));
       await reaches(jobs, { active: 1, waiting: 2 });
+      // A made-up worker claims "held", which is already taken, and "returned". Revoking its lease stands for its
+      // death.
       const { entries } = await client.getRange({ prefix: `${root}due/` }, { limit: 2 });
       const versions = entries.map(({ key, modRevision }) => `${key.split("/").at(-1)} ${modRevision}`);
       const lease = await client.lease({ ttlSeconds: 600 });
@@ -256,6 +260,7 @@ describe("a work queue under faults (C15)", () => {
         cluster.machine("n1").wallErrorMs = wallErrorMs;
         await cluster.start();
       };
+      // A queue reads the cluster's time by appending to this stream, whose timestamps never go back.
       const time = client.stream("queues/jobs/v1/time");
       const aheadMs = async (): Promise<number> =>
         (await time.append([{ body: "" }])).timestampMs - cluster.driver.machine.wallMs(cluster.world.nowMs);

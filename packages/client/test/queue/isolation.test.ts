@@ -4,8 +4,13 @@ import { encodeJob } from "../../dist/queue/layout.js";
 import type { Entry } from "../../dist/queue/layout.js";
 import { hidePauses, showPauses, skipTime } from "../support/steady-clock.js";
 
-/** An epoch that holds and runs every job that it takes, while it is in `held`. A job is given by its crashes, and has three attempts. */
-function shift(held = new Set<Entry>()): (...crashes: number[]) => number[] {
+/**
+ * Returns a `take` function over an `Isolation` with a stubbed worker. Every job has three attempts, and is represented
+ * by the number of times that its worker has crashed: 0 is an ordinary job, 1 a suspect, and 2 a suspect on its last
+ * attempt, which must run alone. `take(2, 0)` offers two due jobs, and returns those that may be claimed. A claimed job
+ * counts as running until the test deletes it from `held`.
+ */
+function takerOf(held = new Set<Entry>()): (...crashes: number[]) => number[] {
   const claimedJobs = {
     has: (entry: Entry) => held.has(entry),
     get isEmpty() {
@@ -29,12 +34,12 @@ function shift(held = new Set<Entry>()): (...crashes: number[]) => number[] {
   };
 }
 
-describe("a job whose last attempt must run alone (C15)", () => {
+describe("Isolation (C15)", () => {
   beforeEach(hidePauses);
   afterEach(showPauses);
 
-  it("is joined after a long time by ordinary jobs, but never by other suspects", () => {
-    const take = shift();
+  it("lets ordinary jobs, but never other suspects, join a job that has run alone for 30 s", () => {
+    const take = takerOf();
     expect([take(2, 0), take(1, 0)]).to.deep.equal([[2], []]);
     skipTime(31_000);
     expect(take(1, 0, 2)).to.deep.equal([0]);
@@ -42,9 +47,9 @@ describe("a job whose last attempt must run alone (C15)", () => {
     expect(take(1, 0, 2)).to.deep.equal([0]);
   });
 
-  it("holds up the jobs behind it, except while a job runs that has outlasted the patience", () => {
+  it("claims nothing while a suspect waits to run alone, except while a job runs that outlasted a 30 s wait", () => {
     const held = new Set<Entry>();
-    const take = shift(held);
+    const take = takerOf(held);
     expect([take(0), take(2, 0)]).to.deep.equal([[0], []]);
     skipTime(31_000);
     expect(take(2, 0)).to.deep.equal([0]);

@@ -50,7 +50,7 @@ describe("a queue that is used in a way that cannot work", () => {
     ]);
   });
 
-  it("only warns of the newer options' near misses and bad values, which programs of 0.3.0 may pass", async () => {
+  it("only warns of mistakes in options that are newer than 0.3.0, which older programs may pass", async () => {
     const jobs = real.client.queue("lenient");
     const warnings = await warningsOf(async () => {
       await jobs.add(1, { id: "a", priority: 5, keepms: 1 } as never);
@@ -75,7 +75,7 @@ describe("a queue that is used in a way that cannot work", () => {
     expect(await jobs.get("a")).to.include({ state: "waiting", priority: "normal" });
   });
 
-  it("tells a job's time limit from a request's timeout", () => {
+  it("suggests the option that was meant: id for ID, and timeLimitMs for timeout", () => {
     expect(() => real.client.queue("jobs").job(1, { ID: "a" } as never)).to.throw('did you mean "id"?');
     const adding = real.client.queue("jobs").add(1, { timeout: 5 } as never);
     return adding.then(String, String).then((text) => expect(text).to.include('"timeLimitMs" of work()'));

@@ -10,7 +10,7 @@ const PLAIN_ENTRY = /^due\/\d{15}-[0-9a-z]{12}-[0-9a-f]{16}$/;
 
 describe("the priorities of a queue (C17)", () => {
   it(
-    "serve each line in order, and a lower one only when the higher ones have no due job",
+    "run the jobs of one priority in order, and lower ones only when no higher one is due",
     onOneNode(async ({ jobs }) => {
       await jobs.add("high later", { priority: "high", delayMs: 5_000 });
       for (const at of [1, 2]) {
@@ -32,7 +32,7 @@ describe("the priorities of a queue (C17)", () => {
   );
 
   it(
-    "hold over many pages, and among workers that choose at random",
+    "apply across many pages of jobs, and among workers that choose at random",
     onOneNode(async ({ cluster, jobs }) => {
       for (const priority of ["low", "high"] as const)
         await Promise.all(Array.from({ length: 1_500 }, () => jobs.add(priority, { priority })));
@@ -46,7 +46,7 @@ describe("the priorities of a queue (C17)", () => {
   );
 
   it(
-    "hold for a new worker that finds the urgent job only behind pages of active ones",
+    "apply for a new worker that finds the urgent job only after pages of active ones",
     onOneNode(async ({ cluster, jobs }) => {
       await Promise.all(Array.from({ length: 1_000 }, () => jobs.add("active", { priority: "high" })));
       jobs.work(forEver, { concurrency: 1_000 });
@@ -66,7 +66,7 @@ describe("the priorities of a queue (C17)", () => {
   );
 
   it(
-    "keep a job that needs a newer worker, and its claim, out of the sight of 0.3.0",
+    "hide a job that needs a newer worker, and its claim, from workers of 0.3.0",
     onOneNode(async ({ client, jobs }) => {
       for (const options of [{ priority: "high" }, { priority: "low" }, { keepMs: 1 }] as const)
         await jobs.add(0, options);
@@ -97,7 +97,7 @@ describe("the priorities of a queue (C17)", () => {
   );
 });
 
-describe("the pause of a queue (C18)", () => {
+describe("Queue.pause (C18)", () => {
   it(
     "lets running jobs end, begins none in any worker, and ends with resume",
     onOneNode(async ({ cluster, jobs }) => {
@@ -119,7 +119,7 @@ describe("the pause of a queue (C18)", () => {
   );
 
   it(
-    "returns a job uncounted whose claim arrives after the pause",
+    "returns a job whose claim arrives after the pause, without counting an attempt",
     onOneNode(async ({ client, cluster, jobs }) => {
       const attempts: number[] = [];
       jobs.work(({ attempt }) => attempts.push(attempt), QUIET);
@@ -161,11 +161,11 @@ describe("the pause of a queue (C18)", () => {
   );
 });
 
-describe("the rate of a queue (C20)", () => {
+describe("the rate limit of a queue (C20)", () => {
   const fill = (client: Client, count: number) =>
     Promise.all(Array.from({ length: count }, (_, at) => client.queue("jobs").add(at)));
 
-  it("holds in every window for three workers over a killed leader, and is nearly reached", () =>
+  it("is kept in every window by three workers across a leader's death, and is nearly reached", () =>
     simulate({ nodes: 3 }, async (cluster, leader) => {
       const client = await cluster.connect();
       await fill(client, 3_200);
@@ -195,7 +195,7 @@ describe("the rate of a queue (C20)", () => {
       const windows: number[] = [];
       const wallMs = (): number => cluster.driver.machine.wallMs(cluster.world.nowMs);
       jobs.work(() => windows.push(Math.floor(wallMs() / 1_000)), {
-        // A worker with more places would ask again at once, and so replace the late permits.
+        // A worker with a higher concurrency would ask again at once, and so replace the late permits.
         concurrency: 5,
         rate: { max: 5, perMs: 1_000 },
         ...QUIET,
@@ -229,8 +229,9 @@ describe("the rate of a queue (C20)", () => {
     }));
 
   it(
-    "leaves its permits to the others while a worker runs a suspect alone",
+    "gives no permits to a worker while it runs a job alone that is suspected of causing crashes",
     onOneNode(async ({ client, jobs }) => {
+      // This stored job has lost the first of its two attempts to a crash.
       const suspect = `[null,1,2,0,null,null]\n"suspect"`;
       await client.put(`${ROOT}due/${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`, suspect);
       jobs.work(forEver, { concurrency: 16, rate: { max: 5, perMs: 1_000 } });

@@ -4,8 +4,9 @@ import { Permits } from "../../dist/queue/worker/permits.js";
 
 const DAY_MS = 86_400_000;
 
-describe("the permits of an epoch (C20)", () => {
-  it("are whole, in a window of at least 100 ms", () => {
+describe("the permits of a worker's rate limit (C20)", () => {
+  it("are normalized by toRate() to a whole number in a window of at least 100 ms", () => {
+    // Each row is `[max, perMs]`, and each result is "max/perMs".
     const given = [
       [5, 30 * DAY_MS],
       ["5", "1000"],
@@ -28,9 +29,10 @@ describe("the permits of an epoch (C20)", () => {
   });
 
   for (const isSeenBefore of [true, false])
-    it(`go on when the queue's time is set back ${isSeenBefore ? "between two requests" : "by a request's own reading"}`, async () => {
+    it(`survive a clock that is set back ${isSeenBefore ? "between requests" : "during a request"}`, async () => {
       let trueMs = 2 * DAY_MS;
       const clock = { earliestMs: 0, refresh: async () => void (clock.earliestMs = trueMs) };
+      // The stubbed cluster reports each window's counter as 1, so a request always gets the window's only permit.
       const commit = async () => ({ results: [{ kind: "increment", value: 1 }] });
       const client = { txn: () => ({ then: () => ({ commit }) }) };
       const permits = new Permits({ client, clock, layout: { counter: () => "rate" } } as never, {

@@ -28,6 +28,7 @@ const writesOf = (cluster: SimulatedCluster): Promise<number> =>
   cluster.metric("n1", "raftkv_proposals_total");
 const never = (): Promise<void> => new Promise(() => {});
 
+/** Adds `count` jobs, whose data are the numbers from 0, in transactions of 100. */
 async function fill(client: Client, jobs: Queue, count: number): Promise<void> {
   await jobs.add(0);
   for (let from = 1; from < count; from += 100) {
@@ -42,7 +43,7 @@ async function fill(client: Client, jobs: Queue, count: number): Promise<void> {
 describe("a work queue (C15)", () => {
   describe("adding", () => {
     it(
-      "takes an id once, and commits the rest of a transaction that repeats it",
+      "adds a job only once for an id, and commits the rest of a transaction that repeats the id",
       onOneNode(async ({ client, cluster, jobs }) => {
         const { put } = cluster.product.client;
         expect(await jobs.add("first", { id: "a/ü" })).to.deep.equal({ id: "a/ü", added: true });
@@ -71,7 +72,7 @@ describe("a work queue (C15)", () => {
 
     for (const data of ["small", "large".repeat(1_000)])
       it(
-        `knows a job of ${data.length} bytes by its generated id, wherever the job is`,
+        `recognizes a job of ${data.length} bytes by its generated id, whether it is waiting, delayed or dead`,
         onOneNode(async ({ client, jobs }) => {
           const job = jobs.job(data, { attempts: 2, backoffMs: 1_000 });
           const add = async (): Promise<boolean[]> => {
@@ -197,7 +198,7 @@ describe("a work queue (C15)", () => {
     );
 
     it(
-      "of sixteen workers seldom claim the same job",
+      "seldom compete for the same job among sixteen workers",
       onOneNode(async ({ client, cluster, jobs }) => {
         await fill(client, jobs, 300);
         const clients = await Promise.all(Array.from({ length: 16 }, () => cluster.connect()));
@@ -205,7 +206,7 @@ describe("a work queue (C15)", () => {
         for (const one of clients) one.queue("jobs").work((_, tx) => tx.increment("done"));
         await reaches(jobs);
         expect(await textOf(client, "done")).to.equal("300");
-        // Each job was added by 0.01 transactions, and the workers need 64 for sessions, leases, their own keys and the time.
+        // The workers need 64 writes for sessions, leases, their own keys and the time. The other writes are per job.
         expect(((await writesOf(cluster)) - before - 64) / 300).to.be.below(1.6);
       }),
     );
@@ -228,7 +229,7 @@ describe("a work queue (C15)", () => {
     );
 
     it(
-      "that end together do not overlook each other's writes",
+      "see each other's writes even if they finish together (no write skew)",
       onOneNode(async ({ client, jobs }) => {
         await fill(client, jobs, 2);
         jobs.work(
@@ -297,7 +298,7 @@ describe("a work queue (C15)", () => {
     );
 
     it(
-      "never see data that fails the schema, nor keys that are no jobs",
+      "never see data that fails the schema, nor keys that are not jobs",
       onOneNode(async ({ client, jobs }) => {
         const root = "queues/jobs/v1/";
         const garbage = await jobs.add(1);
@@ -322,7 +323,7 @@ describe("a work queue (C15)", () => {
 
   describe("workers", () => {
     it(
-      "that die use up the job's attempts, and leave its last error",
+      "use up a job's attempts by dying, and leave its last error",
       onOneNode(async ({ cluster, jobs }) => {
         await jobs.add("poison", { id: "p", attempts: 3, backoffMs: 0 });
         const attempts: number[] = [];
@@ -377,7 +378,7 @@ describe("a work queue (C15)", () => {
     );
 
     it(
-      "recognize a claim and an end whose replies were lost",
+      "recognize a claim and a completion whose replies were lost",
       onOneNode(async ({ client, cluster, jobs }) => {
         await fill(client, jobs, 2);
         const [runs, codes] = [[] as string[], new Set<string>()];
@@ -487,7 +488,7 @@ describe("a work queue (C15)", () => {
 
   describe("managing", () => {
     it(
-      "retries a dead job, and removes an active one with its writes",
+      "retries a dead job, and discards the writes of an active job that is removed",
       onOneNode(async ({ client, jobs }) => {
         await jobs.add(0, { id: "j", attempts: 1 });
         const runs: string[] = [];

@@ -9,22 +9,24 @@ const MONTH_MS = 30 * 86_400_000;
 const fill = (jobs: Queue, count: number) =>
   Promise.all(Array.from({ length: count }, () => jobs.add(null, { attempts: 1 })));
 
-describe("the runs of a handler (C21)", () => {
+describe("a job's handler (C21)", () => {
   for (const isClosed of [false, true])
     it(
-      `are not repeated for an urgent stm, which ${isClosed ? "does not prolong the grace" : "commits first"}`,
+      `runs once beside an urgent stm, which ${isClosed ? "does not delay close()" : "commits first"}`,
       onOneNode(async ({ client, jobs }) => {
-        let [bodies, runs] = [0, 0];
+        let [stmRuns, runs] = [0, 0];
+        // This transaction makes itself conflict twice. It is then urgent: the client's other transactions on the key
+        // give way to it.
         const urgent = client.stm(
           async (tx) => {
             await tx.get("usage");
-            if ((bodies += 1) < 3) await client.put("usage", "0");
+            if ((stmRuns += 1) < 3) await client.put("usage", "0");
             await pause(5_000);
             tx.put("usage", "10");
           },
           { timeoutMs: 600_000 },
         );
-        await until("the stm has lost twice", () => bodies === 3, LONG);
+        await until("the stm has lost twice", () => stmRuns === 3, LONG);
         await fill(jobs, 1);
         const worker = jobs.work(async (_, tx) => {
           await tx.get("setting");
@@ -33,7 +35,7 @@ describe("the runs of a handler (C21)", () => {
         });
         await until("the handler has run", () => runs > 0, LONG);
         await (isClosed ? worker.close({ graceMs: 0 }) : reaches(jobs));
-        expect([runs, bodies, (await client.get("usage"))?.text()]).to.deep.equal([
+        expect([runs, stmRuns, (await client.get("usage"))?.text()]).to.deep.equal([
           1,
           3,
           isClosed ? "1" : "11",
@@ -43,7 +45,7 @@ describe("the runs of a handler (C21)", () => {
     );
 
   it(
-    "are not repeated by a promotion around the due time",
+    "runs once if promote() is called around the job's due time",
     onOneNode(async ({ client, cluster, jobs }) => {
       const runs: string[] = [];
       (await cluster.connect())
@@ -63,10 +65,11 @@ describe("the runs of a handler (C21)", () => {
   );
 
   it(
-    "go on when a promotion that has seen a delayed job arrives after the claim",
+    "keeps its job if promote() finds the job delayed but already claimed",
     onOneNode(async ({ client, jobs }) => {
       const { id } = await jobs.add(null, { delayMs: MONTH_MS });
       const entry = await client.get(`queues/jobs/v1/due/${id}`);
+      // These two keys make up a worker named "early" and its claim on the job.
       await client.put("queues/jobs/v1/claimer/early", "host:1");
       await client.put("queues/jobs/v1/claim/early/1", `${id} ${entry?.modRevision}`);
       expect([await jobs.promote(id), (await jobs.get(id))?.state]).to.deep.equal([false, "active"]);
@@ -75,12 +78,13 @@ describe("the runs of a handler (C21)", () => {
   );
 
   it(
-    "do not begin with a claim that arrives during a promotion",
+    "does not start on a claim that arrives during a promotion",
     onOneNode(async ({ client, cluster, jobs }) => {
       const { id } = await jobs.add(null, { delayMs: 2_000 });
       const versions: unknown[] = [];
       jobs.work(async () => versions.push((await client.get(`queues/jobs/v1/due/${id}`))?.version));
       await pause(1_500);
+      // A promotion begins by writing the job's `delay` key. Pausing the log puts that write just before the claim.
       const release = cluster.holdLog(...cluster.names);
       const holding = client.put(`queues/jobs/v1/delay/${id}`, "", { ttlSeconds: 2 });
       await pause(800);
@@ -93,7 +97,7 @@ describe("the runs of a handler (C21)", () => {
   );
 
   it(
-    "are not feigned by an earlier result when a job is removed or purged",
+    "does not seem to have run, through an earlier job's result, when its job is removed or purged",
     onOneNode(async ({ jobs }) => {
       jobs.work(({ data }) => (data === "fails" ? Promise.reject(new Error("no")) : data), QUIET);
       for (const id of ["a", "b"]) await jobs.add("first", { id, keepMs: MONTH_MS });
@@ -107,12 +111,14 @@ describe("the runs of a handler (C21)", () => {
   );
 });
 
-describe("a quota (C20)", () => {
+describe("a rate limit with a very long window (C20)", () => {
   it(
-    "is used exactly, by workers that compete, close, crash and get a higher one",
+    "is used up exactly while workers compete, close, crash and get a higher limit",
     onOneNode(async ({ cluster, jobs }) => {
       let runs = 0;
       const perMs = 100 * MONTH_MS;
+      // Each round starts four workers and adds 16 jobs. Even rounds close the workers, and odd rounds close their
+      // clients, which stands for a crash.
       for (const [at, max] of [50, 50, 50, 50, 70].entries()) {
         const clients = await Promise.all([1, 2, 3, 4].map(() => cluster.connect()));
         const options = { concurrency: 16, ttlSeconds: 2, rate: { max, perMs } };

@@ -1,10 +1,13 @@
+// Helpers for the tests of queues.
 import type { Client, Queue, QueueCounts, RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 
 export const NONE: QueueCounts = { waiting: 0, delayed: 0, active: 0, dead: 0 };
+/** Worker options that silence expected errors. */
 export const QUIET = { onError: () => {} };
+/** Options of `until` for long waits in simulated time. */
 export const LONG = { limitMs: 120_000, everyMs: 50 };
 
 interface Scene {
@@ -13,6 +16,7 @@ interface Scene {
   readonly jobs: Queue;
 }
 
+/** Returns a test body that runs `test` with the queue "jobs" on a simulated cluster of one node. */
 export function onOneNode(test: (scene: Scene) => Promise<void>, settings = {}): () => Promise<void> {
   return () =>
     simulate({ nodes: 1, settings }, async (cluster) => {
@@ -21,6 +25,9 @@ export function onOneNode(test: (scene: Scene) => Promise<void>, settings = {}):
     });
 }
 
+/**
+ * Waits until the queue has the wanted counts. Omitted counts must be 0, so `reaches(jobs)` waits for an empty queue.
+ */
 export function reaches(jobs: Pick<Queue, "counts">, wanted: Partial<QueueCounts> = {}): Promise<unknown> {
   const text = JSON.stringify({ ...NONE, ...wanted });
   return until(`the counts are ${text}`, async () => JSON.stringify(await jobs.counts()) === text, LONG);

@@ -12,6 +12,7 @@ interface Run {
   readonly data: unknown;
 }
 
+/** Starts a worker, and returns the list to which it adds each run. */
 function record(jobs: Queue, runs: Run[] = []): Run[] {
   jobs.work(
     ({ data, missed, scheduledAtMs }) => runs.push({ atMs: scheduledAtMs ?? NaN, missed, data }),
@@ -48,7 +49,7 @@ describe("a schedule (C19)", () => {
     }));
 
   it(
-    "runs once after a downtime or a pause, and tells how many times were missed",
+    "runs once after a downtime or a pause, and reports how many times were missed",
     onOneNode(async ({ jobs }) => {
       await jobs.schedule("tick", { cron: EVERY_10_S, data: "x".repeat(2_000) });
       await pause(300_000);
@@ -87,11 +88,11 @@ describe("a schedule (C19)", () => {
   );
 
   it(
-    "counts the missed times by the expression that held when they passed",
+    "counts missed times by the cron expression that was in force when they passed",
     onOneNode(async ({ cluster, jobs }) => {
       await pause(15_000 - (cluster.driver.machine.wallMs(cluster.world.nowMs) % 10_000));
       const never = "0 0 29 2 *";
-      // Three times pass, and then none, and then two.
+      // Each row is in force for `ms`. Three scheduled times pass, then none, then two: one runs, and four are missed.
       for (const [cron, data, ms] of [
         [EVERY_10_S, 1, 30_000],
         [never, 1, 50_000],
@@ -108,7 +109,7 @@ describe("a schedule (C19)", () => {
   );
 
   it(
-    "names itself to its jobs, and waits if asked until the previous one is done or dead",
+    "passes its name to its jobs, and with overlap: false waits until the previous job is done or dead",
     onOneNode(async ({ jobs }) => {
       const declare = (data: number) =>
         jobs.schedule("slow", { cron: EVERY_10_S, overlap: false, attempts: 2, data });
@@ -131,7 +132,7 @@ describe("a schedule (C19)", () => {
   );
 
   it(
-    "ends with unschedule, and is not held up by a damaged one",
+    "ends with unschedule(), and is not blocked by another schedule that is damaged",
     onOneNode(async ({ client, jobs }) => {
       await client.put("queues/jobs/v1/cron/damaged", "?");
       const [runs, reports]: [unknown[], string[]] = [[], []];

@@ -9,12 +9,12 @@ const HOUR_MS = 3_600_000;
 const idsOf = async (jobs: Queue, state: JobState): Promise<string[]> =>
   (await all(jobs.list({ state }))).map(({ id }) => id);
 
-describe("the view into a queue", () => {
+describe("inspecting and managing a Queue", () => {
   it(
     "shows the jobs of every state, by their ids and in lists",
     onOneNode(async ({ client, cluster, jobs }) => {
       const wallMs = (): number => cluster.driver.machine.wallMs(cluster.world.nowMs);
-      // This job is made before the client has read the time, so a key holds it back.
+      // This job is made before the client has read the cluster's time, so an expiring key implements its delay.
       await client
         .txn()
         .then(jobs.job("held", { id: "held", delayMs: HOUR_MS }))

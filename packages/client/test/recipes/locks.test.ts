@@ -10,25 +10,25 @@ import { refusal } from "../support/fake-node.js";
 import { cleanUp, failure, withEnoughTime } from "../support/help.js";
 import { hidePauses, skipTime } from "../support/steady-clock.js";
 
-/** No node serves until the returned function is called: it leads again then, in another term. */
+/** Makes the leader refuse all requests with UNAVAILABLE. The returned function lets it serve again, in a new term. */
 function outage({ leader, state }: FakeCluster): () => void {
   leader.script = (request) => refusal(request, "UNAVAILABLE", { retryAfterMs: 10_000 });
   return () => state.lead(leader);
 }
 
-/** Resolves once everything has timed out that `client` was asked for before, during an outage. */
+/** During an outage, resolves once all earlier requests of `client` have timed out. */
 async function timedOut(client: Client): Promise<void> {
   await failure(client.put("k", "v"), "UNAVAILABLE");
 }
 
-/** Nothing happens in this process for so long, as when it is stopped. The clock of `hidePauses` counts it. */
+/** Blocks this process as if it were suspended, and advances the clock of `hidePauses` by the same time. */
 function standStill(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
   skipTime(ms);
 }
 
-/** Signals that Node.js has noted at another one, since `AbortSignal.any` made them of it. */
-function followersOf(signal: AbortSignal): number {
+/** Counts the signals that `AbortSignal.any` has derived from `signal`, which Node.js keeps in an internal set. */
+function dependentSignalsOf(signal: AbortSignal): number {
   const names = Object.getOwnPropertySymbols(signal);
   const noted = names.find(({ description }) => description === "kDependantSignals");
   return noted === undefined ? 0 : (Reflect.get(signal, noted) as ReadonlySet<unknown>).size;
@@ -37,19 +37,19 @@ function followersOf(signal: AbortSignal): number {
 describe("waiting for a lock", () => {
   afterEach(cleanUp);
 
-  it("goes on while no node serves, however long the client waits for other things", async () => {
+  it("continues through an outage that is longer than the client's request timeout", async () => {
     hidePauses();
     const cluster = await fakeCluster();
     const client = await cluster.connectImpatient();
-    const over = outage(cluster);
+    const endOutage = outage(cluster);
     const waiting = client.lock("job");
     await timedOut(client);
-    over();
+    endOutage();
     await (await waiting).release();
     expect(cluster.state.keys.size).to.equal(0);
   });
 
-  it("keeps its place over an outage that its lease does not outlast", async () => {
+  it("keeps its place in line through an outage that is longer than its lease's TTL", async () => {
     hidePauses();
     const cluster = await fakeCluster();
     const { state } = cluster;
@@ -58,18 +58,18 @@ describe("waiting for a lock", () => {
     const waiting = client.lock("job", { ttlSeconds: 0.3 });
     await until("it has its place", () => state.keys.size === 2);
     const token = state.revision;
-    // Kept alive later than the lock's own, so it is lost later as well.
+    // This lease outlasts the waiter's, so its loss shows that the client has given up the waiter's lease too.
     const other = await client.lease({ ttlSeconds: 1 });
-    const over = outage(cluster);
+    const endOutage = outage(cluster);
     await until("its lease is lost", () => other.signal.aborted);
-    over();
+    endOutage();
     await held.release();
     const lock = await waiting;
     expect(lock.token).to.equal(token);
     expect(lock.signal.aborted).to.equal(false);
   });
 
-  it("takes a place anew when its lease was revoked", async () => {
+  it("joins the line again when its lease was revoked", async () => {
     hidePauses();
     const { state, connect } = await fakeCluster();
     const client = await connect();
@@ -84,7 +84,7 @@ describe("waiting for a lock", () => {
     expect((await waiting).signal.aborted).to.equal(false);
   });
 
-  it("takes a place anew when its key was deleted", async () => {
+  it("joins the line again when its key was deleted", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const held = await client.lock("job");
@@ -99,7 +99,7 @@ describe("waiting for a lock", () => {
     expect(lock.token).to.be.greaterThan(place?.createRevision ?? Infinity);
   });
 
-  it("has one place, also when the answer to the taking of it was lost", async () => {
+  it("creates only one key even if the reply to its joining transaction is lost", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect({ sessions: false });
     const serve = state.script();
@@ -118,13 +118,14 @@ describe("waiting for a lock", () => {
     expect(state.keys.size).to.equal(0);
   });
 
-  it("does not end with a lock whose time passed while this process stood still", async () => {
+  it("does not return a lock whose lease ran out while the process was suspended", async () => {
     hidePauses();
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
     const free: { reply: WireReply | null } = { reply: null };
-    // That the lock is free is told together with what this process stands still behind: before any timer.
+    // The reply that shows the lock as free is sent in one frame with the reply to a get. The get's caller suspends the
+    // process, so the waiter sees its reply after the TTL, but before any timer has fired.
     leader.script = (request, node, origin) => {
       const reply = serve(request, node, origin);
       if (request.op === Op.range) {
@@ -144,7 +145,7 @@ describe("waiting for a lock", () => {
     expect(lock.signal.aborted).to.equal(false);
   });
 
-  it("does not believe a node that shows the line from before it joined (C22)", async () => {
+  it("ignores a stale read of the line from before it joined (C22)", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
@@ -162,16 +163,16 @@ describe("waiting for a lock", () => {
     expect([stale, joins]).to.deep.equal([null, 1]);
   });
 
-  it("leaves nothing behind at its signal, which may be that of the whole process", async () => {
+  it("leaves no listener on its signal, which may live as long as the process", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const { signal } = new AbortController();
     await client.withLock("job", () => {}, { signal });
-    expect(followersOf(signal)).to.equal(0);
+    expect(dependentSignalsOf(signal)).to.equal(0);
     expect(getEventListeners(signal, "abort")).to.deep.equal([]);
   });
 
-  it("that is given up before the cluster has answered does not say that somebody has it", async () => {
+  it("does not claim that the lock is held if it times out before the cluster has answered", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     cluster.leader.script = () => null;
@@ -179,7 +180,7 @@ describe("waiting for a lock", () => {
     expect(late.message).to.match(/ within 100 ms: the queue of waiters could not be read$/);
   });
 
-  it("that is given up during an outage leaves no place behind, and says why it was in vain", async () => {
+  it("removes its key after an abort during an outage, and names the outage in a TIMEOUT", async () => {
     hidePauses();
     const cluster = await fakeCluster();
     const { state } = cluster;
@@ -188,7 +189,7 @@ describe("waiting for a lock", () => {
     const stop = new AbortController();
     const aborted = client.lock("job", { signal: stop.signal }).catch((error: unknown) => error);
     await until("it has its place", () => state.keys.size === 2);
-    const over = outage(cluster);
+    const endOutage = outage(cluster);
     stop.abort(new Error("enough"));
     expect(await aborted).to.equal(stop.signal.reason);
     await timedOut(client);
@@ -198,7 +199,7 @@ describe("waiting for a lock", () => {
       ({ message }) => message.includes("no node could serve"),
     );
     expect(late.message).to.match(/^lock "other" was not free within \d+00 ms: no node could serve/);
-    over();
+    endOutage();
     await until("its place is gone", () => state.keys.size === 1);
   });
 });
@@ -206,7 +207,7 @@ describe("waiting for a lock", () => {
 describe("a lock", () => {
   afterEach(cleanUp);
 
-  it("is not waited for with `wait: false`: null when somebody has it, and no place is taken", async () => {
+  it("is null with wait: false if somebody holds it, and nothing is written", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const held = await client.lock("job", { wait: false });
@@ -219,7 +220,7 @@ describe("a lock", () => {
     expect(again?.token).to.be.greaterThan(held?.token ?? Infinity);
   });
 
-  it("with `wait: false` fails when no node serves", async () => {
+  it("fails with UNAVAILABLE with wait: false during an outage", async () => {
     hidePauses();
     const cluster = await fakeCluster();
     const client = await cluster.connectImpatient();
@@ -227,7 +228,7 @@ describe("a lock", () => {
     await failure(client.lock("job", { wait: false }), "UNAVAILABLE");
   });
 
-  it("that was lost is released already, so that the work's own error is what comes out", async () => {
+  it("can be released after it was lost, so that a finally block does not hide the work's own error", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const work = async (lock: Lock): Promise<never> => {
@@ -249,7 +250,7 @@ describe("a lock", () => {
     expect(own).to.include({ message: "of the work" });
   });
 
-  it("of withLock is held for as long as the work takes, and released whatever came of it", async () => {
+  it("is held by withLock() during the work, and released whether the work returns or throws", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const order: string[] = [];
@@ -275,7 +276,7 @@ describe("a lock", () => {
 describe("an election", () => {
   afterEach(cleanUp);
 
-  it("has one leader after the other, with tokens that grow, whom everybody can look up", async () => {
+  it("has one leader at a time, with growing tokens, and leader() returns the current one", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     const [anna, bert] = [client.election("boss"), client.election("boss")];

@@ -29,7 +29,7 @@ describe("a loop over election.observe() when the program closes its client (C4)
     expect(await loops).to.deep.equal([["me"], []]);
   });
 
-  it("ends without an error while it reads the queue", async () => {
+  it("ends without an error while it reads the list of candidates", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const ranges = holdBack(cluster, Op.range);

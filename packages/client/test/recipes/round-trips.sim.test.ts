@@ -6,7 +6,10 @@ import { until } from "@raftkv/kit";
 
 const ROUND_TRIP_MS = 40;
 
-/** Moves the members apart. Returns a client, and a function that counts the round trips of a call in virtual time. */
+/**
+ * Adds latency between the members. Returns a client, and `trips`, which measures a call in round trips of virtual
+ * time.
+ */
 async function apart(cluster: SimulatedCluster) {
   const { names, world } = cluster;
   const client = await cluster.connect();
@@ -24,7 +27,7 @@ async function apart(cluster: SimulatedCluster) {
 
 const median = (values: number[]): number => values.sort((a, b) => a - b)[values.length >> 1] ?? NaN;
 
-/** Adds a waiter behind the others. */
+/** Adds a waiter to the lock's line, and resolves once its key exists. `holds` turns true when it gets the lock. */
 async function join(client: Client) {
   const before = await client.count({ prefix: "lock/" });
   const waiter = { holds: false, lock: client.lock("lock") };

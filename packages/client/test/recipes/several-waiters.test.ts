@@ -8,7 +8,7 @@ import { refusal } from "../support/fake-node.js";
 import { holdBack } from "../support/held-requests.js";
 import { cleanUp, failure } from "../support/help.js";
 
-/** The revisions that a watch has given, as they come. */
+/** Reads a watch in the background, and returns the list to which it adds the revision of each event. */
 function revisionsOf(watch: Watch<string>): number[] {
   const revisions: number[] = [];
   const read = async (): Promise<void> => {
@@ -28,7 +28,7 @@ describe("several watches of one client (F6)", () => {
     return all;
   }
 
-  it("all go on when their connection breaks, each from where it was", async () => {
+  it("all resume after their connection breaks, each at its own revision", async () => {
     const { state, leader, connect } = await fakeCluster();
     const seen = (await watches(await connect(), ["a", "b", "c"])).map(revisionsOf);
     state.put("b", "1");
@@ -39,7 +39,7 @@ describe("several watches of one client (F6)", () => {
     expect(seen).to.deep.equal([[2], [1, 3], [4]]);
   });
 
-  it("go on when one of them is closed, also one of the same key", async () => {
+  it("continue when another watch of the same key is closed", async () => {
     const { state, connect } = await fakeCluster();
     const all = await watches(await connect(), ["a", "a", "a"]);
     const seen = all.map(revisionsOf);
@@ -50,7 +50,7 @@ describe("several watches of one client (F6)", () => {
     expect(seen).to.deep.equal([[1], [], [1]]);
   });
 
-  it("are not held up by one that nobody reads, which misses nothing either", async () => {
+  it("are not blocked by a watch that nobody reads, which misses no event either", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const unread = client.watch("a", { maxQueuedBytes: 1 });
@@ -69,13 +69,13 @@ describe("several watches of one client (F6)", () => {
   });
 });
 
-describe("several that wait for one lock", () => {
+describe("several waiters for one lock or election", () => {
   afterEach(cleanUp);
 
   const watched = ({ watchers }: FakeState): string[] =>
     watchers.map(({ request }) => Buffer.from(request.range.start).toString());
 
-  it("the last does not get it when the one before it gives up, but waits for the holder", async () => {
+  it("the last waiter keeps waiting for the holder when the waiter before it aborts", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const held = await client.lock("job");
@@ -93,7 +93,7 @@ describe("several that wait for one lock", () => {
     await third;
   });
 
-  it("whoever took its place first has it, also when the other one's lease is older", async () => {
+  it("the waiter whose key was created first gets the lock, even if another's lease is older", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const places = holdBack(cluster, Op.txn);
@@ -109,7 +109,7 @@ describe("several that wait for one lock", () => {
     await older;
   });
 
-  it("an observer is told of no candidate that only stands, or gives up before it leads", async () => {
+  it("observe() yields no candidate that is only waiting, or that aborts before it leads", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const first = client.election("boss");
@@ -135,10 +135,10 @@ describe("several that wait for one lock", () => {
   });
 });
 
-describe("several calls at one time", () => {
+describe("concurrent calls", () => {
   afterEach(cleanUp);
 
-  it("that share a signal are all ended by it, also after one of them is over", async () => {
+  it("are all aborted by a shared signal, even after one of them has finished", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const gets = holdBack(cluster, Op.get);
@@ -153,7 +153,7 @@ describe("several calls at one time", () => {
     expect(await Promise.all(calls)).to.deep.equal([null, "enough", "enough"]);
   });
 
-  it("that are refused one after the other for an expired session go on in one new session (F3)", async () => {
+  it("share one new session after each is refused with SESSION_EXPIRED (F3)", async () => {
     const cluster = await fakeCluster();
     const client = await cluster.connect();
     const puts = holdBack(cluster, Op.put);
@@ -169,7 +169,7 @@ describe("several calls at one time", () => {
     expect(cluster.state.revision).to.equal(2);
   });
 
-  it("that wait for a session all hear why there is none", async () => {
+  it("all fail with the node's error if their session cannot be opened", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     leader.script = (request) => refusal(request, "INVALID_ARGUMENT", { retryable: false });

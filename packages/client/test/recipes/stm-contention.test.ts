@@ -1,3 +1,5 @@
+// A "run" is one execution of a transaction's body, and it "loses" if its commit meets a conflict. Within one client,
+// the losers on a key wait in line, and the one that "has the turn" runs next. See src/recipes/key-turns.ts.
 import { setTimeout as delay } from "node:timers/promises";
 import type { Client, RequestOptions, Stm } from "@raftkv/client";
 import { until } from "@raftkv/kit";
@@ -10,7 +12,7 @@ import type { HeldRequests } from "../support/held-requests.js";
 import { cleanUp, failure } from "../support/help.js";
 import { hidePauses, skipTime } from "../support/steady-clock.js";
 
-/** No test waits for this to pass. */
+/** A timeout that no test reaches. */
 const PATIENT = { timeoutMs: 600_000 };
 
 describe("client.stm under contention", () => {
@@ -33,6 +35,7 @@ describe("client.stm under contention", () => {
     tx.put(key, String(Number((await tx.get(key))?.text() ?? 0) + amount));
   }
 
+  /** Adds 1 to a key in a transaction, and counts the runs. */
   function raise(by: Client, key: string, options: RequestOptions = {}): Promise<void> {
     return by.stm((tx) => {
       runs += 1;
@@ -40,7 +43,7 @@ describe("client.stm under contention", () => {
     }, options);
   }
 
-  /** Loses its first run at `key`, and calls `inTurn` in its second, which has the turn. */
+  /** Runs a transaction whose first run loses on `key`. Its second run has the turn, and calls `inTurn`. */
   function withTurn(key: string, inTurn: () => Promise<unknown>): Promise<void> {
     let run = 0;
     return client.stm(async (tx) => {
@@ -51,7 +54,7 @@ describe("client.stm under contention", () => {
     });
   }
 
-  /** Loses its first run at `key`, and so has to wait for whoever has the turn. */
+  /** Runs a transaction whose first run loses on `key`, so that it must wait for the turn. */
   function loser(key: string, options: RequestOptions = {}): Promise<void> {
     let hasLost = false;
     return client.stm(async (tx) => {
@@ -72,14 +75,14 @@ describe("client.stm under contention", () => {
     });
   }
 
-  it("100 increments in four clients take no more than one run a client each, beside their first", async () => {
+  it("100 increments in four clients take at most five runs each on average", async () => {
     const clients = await Promise.all(times(4, () => cluster.connect(PATIENT)));
     await Promise.all(clients.flatMap((one) => times(25, () => raise(one, "k"))));
     expect(await numberAt("k")).to.equal(100);
     expect(runs).to.be.at.most(500);
   });
 
-  it("transfers whose keys cross all get through", async () => {
+  it("transfers between overlapping pairs of keys all commit", async () => {
     const keys = ["a", "b", "c"];
     const transfer = (at: number): Promise<void> =>
       client.stm(async (tx) => {
@@ -100,12 +103,12 @@ describe("client.stm under contention", () => {
     expect([runs, await numberAt("b")]).to.deep.equal([2, 1]);
   });
 
-  it("a body may wait for a transaction that stands behind it", async () => {
+  it("a body that has the turn may await a transaction that waits for the same key", async () => {
     await withTurn("a", () => loser("a"));
     expect(await numberAt("a")).to.equal(2);
   });
 
-  it("two bodies may each wait for a transaction that stands behind the other", async () => {
+  it("two bodies may each await a transaction that waits for the other's key", async () => {
     let inTurn = 0;
     const cross = (own: string, other: string): Promise<void> =>
       withTurn(own, async () => {
@@ -117,7 +120,7 @@ describe("client.stm under contention", () => {
     expect([await numberAt("a"), await numberAt("b")]).to.deep.equal([2, 2]);
   });
 
-  it("a slow transaction gets through a stream of quick ones", async () => {
+  it("a slow transaction is not starved by a series of quick ones", async () => {
     let isDone = false;
     const stream = async (): Promise<void> => {
       for (;;) {
@@ -128,7 +131,7 @@ describe("client.stm under contention", () => {
     const streaming = stream();
     await client.stm(async (tx) => {
       await add(tx, "k");
-      // The stream commits several times meanwhile, unless it gives way.
+      // The quick transactions would commit several times during these reads if they did not give way.
       for (let reads = 0; reads < 8; reads += 1) await client.get("other");
     });
     isDone = true;
@@ -146,7 +149,7 @@ describe("client.stm under contention", () => {
 
   describe("when the losers no longer write the key that they lost", () => {
     const { random } = Math;
-    // Without their random pause all losers stand in line before the first has run again.
+    // Without the random backoff, all losers are in line before the first has run again.
     beforeEach(() => void (Math.random = () => 0));
     afterEach(() => void (Math.random = random));
 
@@ -157,7 +160,7 @@ describe("client.stm under contention", () => {
       throw: (tx) => (tx.put("k", "late"), Promise.reject(new Error("sold out"))),
     };
     for (const [name, end] of Object.entries(endings)) {
-      it(`those that ${name} run side by side, not one after the other`, async () => {
+      it(`losers that ${name} run concurrently`, async () => {
         const running = { now: 0, most: 0 };
         const claim = (at: number): Promise<unknown> =>
           client.stm(async (tx) => {
@@ -179,7 +182,7 @@ describe("client.stm under contention", () => {
       });
     }
 
-    it("those that still write it keep to their turns", async () => {
+    it("losers that still write the key keep taking turns", async () => {
       const sometimes = (at: number): Promise<void> =>
         client.stm(async (tx) => {
           runs += 1;
@@ -191,15 +194,15 @@ describe("client.stm under contention", () => {
     });
   });
 
-  describe("behind a turn whose commit gets no answer", () => {
+  describe("when the commit of the transaction that has the turn gets no reply", () => {
     const { random } = Math;
     let holder: Promise<void>;
 
     afterEach(() => void (Math.random = random));
     beforeEach(async () => {
       hidePauses();
-      // A body keeps its turn four times as long as its last run took. So that a pause of the process cannot take the
-      // holder's turn, its first run seems to take seconds, and the random pause behind that run is none.
+      // A body may keep its turn four times as long as its last run took. `skipTime` makes the first run seem to take 2
+      // s, so that a busy machine cannot cost the holder its turn. The random backoff after that run is turned off.
       Math.random = () => 0;
       const serve = cluster.state.script();
       let isCommitLost = false;
@@ -218,7 +221,7 @@ describe("client.stm under contention", () => {
     // Each lost run is a read and a commit, and the holder has read once more.
     const hasLost = (): boolean => cluster.state.done.length >= 5;
 
-    it("a transaction with less time does not wait until that is over", async () => {
+    it("a waiter with a shorter timeout commits without waiting for that reply", async () => {
       // A busy machine may need more time than the first try has.
       for (let timeoutMs = 400; timeoutMs < 20_000 && (await numberAt("k")) === 0; timeoutMs *= 2) {
         await loser("k", { timeoutMs }).catch((error: Error) => failure(Promise.reject(error), "TIMEOUT"));
@@ -247,7 +250,10 @@ describe("client.stm under contention", () => {
 
   describe("at its deadline (C1)", () => {
     beforeEach(hidePauses);
-    /** Answers the commit only when the deadline has passed. A machine too busy to read in time gets more of it. */
+    /**
+     * Runs an increment whose commit is answered only after the deadline. `isBeaten` makes the commit conflict. If a
+     * busy machine times out before the commit, this tries again with twice the timeout.
+     */
     async function answeredLate(isBeaten: boolean, timeoutMs = 100): Promise<void> {
       await client.put("session", "is open");
       const seen = { commits: null as HeldRequests | null, isOver: false };
@@ -288,7 +294,7 @@ describe("client.stm under contention", () => {
       );
     });
 
-    it("has written exactly for those that did not end with TIMEOUT", async () => {
+    it("applies exactly the transactions that did not end with TIMEOUT", async () => {
       const slow = (): Promise<boolean> =>
         client
           .stm(

@@ -26,8 +26,10 @@ describe("the retries of client.stm", () => {
     );
   });
 
-  it("let a first run give way to an urgent transaction only while half of its time is left", async () => {
+  it("let a first run give way to an urgent transaction only while half of its timeout is left", async () => {
     const client = await (await fakeCluster()).connect();
+    // Runs a body that takes `tookMs` of the 600 s timeout. The stubs say that an urgent transaction, one that has
+    // conflicted repeatedly, claims every key, and reveal whether the commit was asked to give way to it.
     const outcomeAfter = (tookMs: number): Promise<unknown> => {
       const turns = { isClaimed: () => true };
       const commit = (_tx: unknown, _result: unknown, giveWay: unknown) =>

@@ -23,7 +23,7 @@ describe("client.stm", () => {
 
   const textOf = async (tx: Stm, key: string): Promise<string | undefined> => (await tx.get(key))?.text();
 
-  it("writes all at one revision, and gives what its body gives", async () => {
+  it("applies all writes at one revision, and returns the body's result", async () => {
     const sum = await client.stm(async (tx) => {
       const total = Number(await textOf(tx, "a")) + Number(await textOf(tx, "b"));
       tx.put("sum", String(total));
@@ -35,7 +35,7 @@ describe("client.stm", () => {
     expect([...cluster.state.keys.keys()]).to.have.members(["b", "sum"]);
   });
 
-  it("its reads see its writes, the last one of each key, however the key is given", async () => {
+  it("reads its own last write of each key, whether the key is a string or bytes", async () => {
     const { id: lease } = await client.lease({ ttlSeconds: 60 });
     await client.stm(async (tx) => {
       tx.put("a", "5");
@@ -54,7 +54,7 @@ describe("client.stm", () => {
     expect((await client.get("b"))?.text()).to.equal("7");
   });
 
-  it("is about keys and values as they were passed, whatever their arrays are used for next", async () => {
+  it("copies keys and values, so that the caller may reuse their buffers", async () => {
     await client.stm(async (tx) => {
       const [key, value] = [Buffer.from("a"), Buffer.from("5")];
       await tx.get(key);
@@ -66,7 +66,7 @@ describe("client.stm", () => {
     expect(await client.get(Buffer.alloc(1))).to.equal(null);
   });
 
-  it("runs anew when something that it has read was changed, or has come into being, before it wrote", async () => {
+  it("runs the body again if a key that it read is changed or created before the commit", async () => {
     const seen: unknown[] = [];
     const others = [(): void => cluster.state.put("a", "10"), (): void => cluster.state.put("new", "20")];
     await client.stm(async (tx) => {
@@ -95,7 +95,7 @@ describe("client.stm", () => {
     expect(requests.slice(1).map((request) => (request as GetRequest).revision)).to.deep.equal([2, 2]);
   });
 
-  it("goes on at a later revision when the one that it reads is compacted away", async () => {
+  it("continues at a later revision if its read revision is compacted", async () => {
     const serve = cluster.state.script();
     cluster.leader.script = (request, node, origin) => {
       if (request.op !== Op.get) return serve(request, node, origin);
@@ -110,7 +110,7 @@ describe("client.stm", () => {
     expect([both, runs]).to.deep.equal([["1", "2"], 1]);
   });
 
-  it("writes nothing when something could not be read, whatever its body makes of that", async () => {
+  it("writes nothing after a failed read, even if the body catches the error", async () => {
     const serve = cluster.state.script();
     cluster.leader.script = (request, node, origin) =>
       request.op === Op.get
@@ -125,14 +125,14 @@ describe("client.stm", () => {
     expect(cluster.state.revision).to.equal(2);
   });
 
-  it("counts right however many count at once", async () => {
+  it("loses no update among concurrent increments", async () => {
     const raise = (): Promise<void> =>
       client.stm(async (tx) => tx.put("count", String(Number((await textOf(tx, "count")) ?? 0) + 1)));
     await Promise.all(Array.from({ length: 10 }, raise));
     expect((await client.get("count"))?.text()).to.equal("10");
   });
 
-  it("gives up with TIMEOUT when others are faster each time, and has written nothing", async () => {
+  it("fails with TIMEOUT, having written nothing, if every run conflicts", async () => {
     hidePauses();
     let runs = 0;
     const beaten = client.stm(
@@ -149,7 +149,7 @@ describe("client.stm", () => {
     expect((await client.get("b"))?.text()).to.equal("2");
   });
 
-  it("what its body throws ends it, and nothing is written", async () => {
+  it("rejects with the error that the body throws, and writes nothing", async () => {
     const error = new Error("not enough");
     const failed = client.stm((tx) => {
       tx.put("a", "0");
@@ -159,7 +159,7 @@ describe("client.stm", () => {
     expect(cluster.state.revision).to.equal(2);
   });
 
-  it("tells a body that did not wait for all that it began", async () => {
+  it("refuses a read after the body has ended, as a missing await causes it", async () => {
     let late: Stm | null = null;
     await client.stm((tx) => {
       late = tx;

@@ -17,10 +17,10 @@ import { cleanUp } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
 const MIB = new Uint8Array(1024 * 1024);
-/** Together more than the system takes for a node that does not read. */
+/** This many puts of 1 MiB exceed the kernel's socket buffers if the node does not read. */
 const PUTS = 32;
 
-/** A leader that reads nothing until it is told to, and a client with a session there. */
+/** Returns a leader that reads nothing until `thaw`, and a client that has a session and a lease there. */
 async function frozen(): Promise<{ leader: FakeNode; client: Client; lease: number }> {
   const { leader, connect } = await fakeCluster();
   const client = await connect();
@@ -30,12 +30,12 @@ async function frozen(): Promise<{ leader: FakeNode; client: Client; lease: numb
   return { leader, client, lease };
 }
 
-/** All in one turn of the event loop. */
+/** Starts all the large puts in one turn of the event loop. */
 function bulk(client: Client, options: RequestOptions = {}): Promise<unknown>[] {
   return Array.from({ length: PUTS }, (_, i) => client.put(`bulk/${i}`, MIB, options));
 }
 
-/** With what each ended; null: it was done. */
+/** Returns each promise's error code, or null if it succeeded. */
 function codes(promises: readonly Promise<unknown>[]): Promise<(string | null)[]> {
   const codeOf = (error: unknown): string => (error instanceof RaftKvError ? error.code : String(error));
   return Promise.all(promises.map((promise) => promise.then(() => null, codeOf)));
@@ -45,10 +45,10 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-describe("more than the connection takes at once", () => {
+describe("a client with a congested connection", () => {
   afterEach(cleanUp);
 
-  it("keep-alives, reads and small writes go ahead of bulk data that waits, which keeps its order (C5)", async () => {
+  it("sends keep-alives, reads and small writes before waiting bulk data, which keeps its order (C5)", async () => {
     const { leader, client, lease } = await frozen();
     const large = bulk(client);
     await turn();
@@ -65,7 +65,7 @@ describe("more than the connection takes at once", () => {
     }
   });
 
-  it("small writes that fill the socket each time leave every second turn to bulk data", () => {
+  it("alternates between small writes and bulk data if every write fills the socket", () => {
     const ignore = (): void => {};
     const [small, bulk] = [1, 100_000];
     const waiting = [bulk, small, bulk, small, small, small].map((bytes) => {
@@ -85,7 +85,7 @@ describe("more than the connection takes at once", () => {
     expect(sent).to.deep.equal(["small", "bulk", "small", "bulk", "small", "small"]);
   });
 
-  it("a deadline that passes while a write waits: TIMEOUT, and it is never sent (C1)", async () => {
+  it("fails a write with TIMEOUT, and never sends it, if its deadline passes while it is queued (C1)", async () => {
     hidePauses();
     const { leader, client } = await frozen();
     const ended = await codes(bulk(client, { timeoutMs: 300 }));
@@ -96,7 +96,7 @@ describe("more than the connection takes at once", () => {
     expect(came.length).to.equal(ended.filter((code) => code === "OUTCOME_UNKNOWN").length);
   });
 
-  it("close ends what waits with CLOSED, and what was handed over with OUTCOME_UNKNOWN (C4)", async () => {
+  it("fails queued writes with CLOSED and sent ones with OUTCOME_UNKNOWN on close() (C4)", async () => {
     const { client } = await frozen();
     const ending = codes(bulk(client));
     await turn();
@@ -105,7 +105,7 @@ describe("more than the connection takes at once", () => {
     expect([ended.at(0), ended.at(-1)]).to.deep.equal(["OUTCOME_UNKNOWN", "CLOSED"]);
   });
 
-  it("batches of an appender that wait come behind those that are sent again (F3)", async () => {
+  it("resends an appender's batches before it sends the queued ones (F3)", async () => {
     const { leader, client } = await frozen();
     const appender = client.appender({ pipelineSize: 16 });
     const appended = Array.from({ length: 16 }, () => appender.append([put("k", MIB)]));
@@ -113,17 +113,17 @@ describe("more than the connection takes at once", () => {
     leader.cut();
     await Promise.all(appended);
     const numbers = leader.requests.filter(({ op }) => op === Op.txn).map(({ requestId }) => requestId);
-    // One that came before its predecessor would be refused, and come once more.
+    // A batch that arrived before its predecessor would be refused and resent, and so be counted twice.
     expect(numbers.length).to.equal(appended.length);
     expect(numbers).to.deep.equal(numbers.toSorted((one, other) => one - other));
   });
 });
 
-describe("a node that pings without end, and reads no answer", () => {
+describe("a client whose node floods it with pings and reads no pongs", () => {
   const PINGS = 200_000;
   const LAST = Buffer.from("last");
 
-  it("gets as many as the client may have waiting, and takes no more of its memory (C7)", async () => {
+  it("skips pongs instead of buffering them without limit (C7)", async () => {
     const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
     await once(server, "listening");
     const identity = { clusterId: "c", nodeName: "n1", leader: null, limits: DEFAULT_LIMITS, members: [] };
@@ -141,11 +141,12 @@ describe("a node that pings without end, and reads no answer", () => {
     const [socket] = (await connected) as [WebSocket];
     const under = (socket as unknown as { readonly _socket: Socket })._socket;
     socket.pause();
+    // A raw WebSocket ping frame: 0x89 is FIN with the ping opcode, and 125 is the largest payload.
     const ping = Buffer.alloc(2 + 125);
     ping.set([0x89, 125]);
     await new Promise((resolve) => under.write(Buffer.alloc(PINGS * ping.length, ping), resolve));
     socket.resume();
-    // Its answer comes behind those to all the others, once the client has room for it.
+    // The pong for this ping follows all others, once the client's buffer has room for it.
     await until("the last ping is answered", () => {
       if (!isOver) socket.ping(LAST);
       return isOver;

@@ -10,7 +10,7 @@ const refusalOf = (call: Promise<unknown>): Promise<string> =>
   );
 
 describe("an argument in the wrong place", () => {
-  it("is refused by increment, which would drop a time to live that comes third", async () => {
+  it("is refused by increment(), which would otherwise ignore a TTL in a third argument", async () => {
     const third = [{ ttlSeconds: 60 }] as unknown as [];
     expect(() => increment("calls", 1, ...third)).to.throw("increment(key, { by: 1, ttlSeconds: 60 })");
     const client = await (await startCluster({ nodes: 1 })).connect();
@@ -21,7 +21,7 @@ describe("an argument in the wrong place", () => {
     expect(stored).to.equal(null);
   });
 
-  it("is not repeated by connect when it is a password in an endpoint", async () => {
+  it("is not quoted in the error of connect() if it is a password in an endpoint", async () => {
     expect(await refusalOf(connect({ endpoints: "http://ann:se,cret@127.0.0.1:1" })))
       .to.match(/^INVALID_ARGUMENT .*user and password/)
       .and.not.to.match(/ann|cret/);

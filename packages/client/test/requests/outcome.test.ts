@@ -12,7 +12,7 @@ async function leader(script: Script): Promise<FakeNode> {
   return node;
 }
 
-/** Refuses so often, then serves. */
+/** Returns a script that refuses the first `times` requests with `code`, and serves the rest. */
 function refusingFirst(times: number, code: Parameters<typeof refusal>[1], facts = {}): Script {
   const serve = servingScript();
   let left = times;
@@ -23,12 +23,12 @@ function refusingFirst(times: number, code: Parameters<typeof refusal>[1], facts
   };
 }
 
-describe("what becomes of a request (C1)", () => {
+describe("the outcome of a request without a session (C1)", () => {
   beforeEach(hidePauses);
   afterEach(cleanUp);
 
   for (const operation of ["put", "delete"] as const) {
-    it(`a ${operation} whose connection broke after it was sent: OUTCOME_UNKNOWN, and it is not sent again`, async () => {
+    it(`a ${operation} ends with OUTCOME_UNKNOWN, and is not resent, if its connection breaks`, async () => {
       const node = await leader(() => null);
       const client = await connected({ endpoints: [node.address] });
       const write = operation === "put" ? client.put("k", "v") : client.delete("k");
@@ -45,7 +45,7 @@ describe("what becomes of a request (C1)", () => {
     });
   }
 
-  it("a get whose connection broke is sent again, with its number", async () => {
+  it("a get is resent with the same request id if its connection breaks", async () => {
     const node = await leader(() => null);
     const client = await connected({ endpoints: [node.address] });
     const get = client.get("k");
@@ -57,7 +57,7 @@ describe("what becomes of a request (C1)", () => {
     expect(second).to.equal(first);
   });
 
-  it("a put that is not answered in time: OUTCOME_UNKNOWN; a late answer hurts nobody", async () => {
+  it("a put ends with OUTCOME_UNKNOWN at its deadline, and a late reply is ignored", async () => {
     const node = await leader(() => null);
     const client = await connected({ endpoints: [node.address] });
     const error = await failure(client.put("k", "v", { timeoutMs: 50 }), "OUTCOME_UNKNOWN");
@@ -69,10 +69,10 @@ describe("what becomes of a request (C1)", () => {
     expect(node.dialled).to.equal(1);
   });
 
-  it("an answer that came in time counts, also when this process stood still and reads it late", async () => {
+  it("a reply that arrived in time counts, even if a blocked event loop reads it after the deadline", async () => {
     const serve = servingScript();
     const node = await leader((request, self, origin) => {
-      // Behind the answer, which has left by then.
+      // The microtask blocks the process just after the node has sent its reply.
       queueMicrotask(() => standStill(150));
       return serve(request, self, origin);
     });
@@ -80,7 +80,7 @@ describe("what becomes of a request (C1)", () => {
     expect(await client.put("k", "v", { timeoutMs: 100 })).to.deep.equal({ revision: 1 });
   });
 
-  it("what this process was about to send when it stood still until the deadline is never sent: TIMEOUT", async () => {
+  it("a put ends with TIMEOUT, unsent, if the event loop is blocked until its deadline", async () => {
     const node = await leader(servingScript());
     const client = await connected({ endpoints: [node.address] });
     const put = failure(client.put("k", "v", { timeoutMs: 20 }), "TIMEOUT");
@@ -90,7 +90,7 @@ describe("what becomes of a request (C1)", () => {
     expect(node.requests.map(({ op }) => op)).to.deep.equal([Op.get]);
   });
 
-  it("a get that is not answered in time: TIMEOUT, for nothing was done", async () => {
+  it("a get without a reply ends with TIMEOUT, and its outcome is known", async () => {
     const node = await leader(() => null);
     const client = await connected({ endpoints: [node.address] });
     expect(await failure(client.get("k", { timeoutMs: 50 }), "TIMEOUT")).to.include({ outcomeKnown: true });
@@ -109,7 +109,7 @@ describe("what becomes of a request (C1)", () => {
     expect(ended).to.deep.equal([30, 30, 60, 90, 120]);
   });
 
-  it("OVERLOADED: sent again after retryAfterMs, writes as well", async () => {
+  it("a put that is refused with OVERLOADED is resent after retryAfterMs", async () => {
     const node = await leader(refusingFirst(2, "OVERLOADED", { retryAfterMs: 30 }));
     const client = await connected({ endpoints: [node.address] });
     const before = performance.now();
@@ -119,7 +119,7 @@ describe("what becomes of a request (C1)", () => {
   });
 
   for (const code of ["OVERLOADED", "NO_SPACE"] as const) {
-    it(`${code} until the deadline: says so, and when to try again`, async () => {
+    it(`a put ends with ${code} and retryAfterMs if its deadline comes before the retry`, async () => {
       const node = await leader((request) => refusal(request, code, { retryAfterMs: 1000 }));
       const client = await connected({ endpoints: [node.address] });
       const error = await failure(client.put("k", "v", { timeoutMs: 60 }), code);
@@ -141,7 +141,7 @@ describe("what becomes of a request (C1)", () => {
     await slow;
   });
 
-  it("UNAVAILABLE: nothing was done, so a put is sent again", async () => {
+  it("a put that is refused with UNAVAILABLE is resent, since it had no effect", async () => {
     const node = await leader(refusingFirst(3, "UNAVAILABLE"));
     const client = await connected({ endpoints: [node.address] });
     expect(await client.put("k", "v")).to.deep.equal({ revision: 1 });
@@ -151,12 +151,12 @@ describe("what becomes of a request (C1)", () => {
   it("a node that cannot serve is not asked in a tight loop", async () => {
     const node = await leader((request) => refusal(request, "UNAVAILABLE"));
     const client = await connected({ endpoints: [node.address] });
-    // Some of them may have been sent once more when their time is over: what they end with is not the point here.
+    // The error codes do not matter here. They vary, since a put may be in flight again at its deadline.
     await Promise.allSettled(Array.from({ length: 50 }, () => client.put("k", "v", { timeoutMs: 600 })));
     expect(node.frames.length).to.be.within(2, 15);
   });
 
-  it("OUTCOME_UNKNOWN from the node: a put is not sent again, a get is", async () => {
+  it("a get is resent after the node answers OUTCOME_UNKNOWN, but a put is not", async () => {
     const node = await leader(refusingFirst(1, "OUTCOME_UNKNOWN", { retryable: false }));
     const client = await connected({ endpoints: [node.address] });
     await failure(client.put("k", "v"), "OUTCOME_UNKNOWN");
@@ -165,7 +165,7 @@ describe("what becomes of a request (C1)", () => {
     expect(node.requests.map((request) => request.op)).to.deep.equal([Op.put, Op.get, Op.get]);
   });
 
-  it("OUTCOME_UNKNOWN from the node, and no time to ask again: the caller is not told that nothing was sent", async () => {
+  it("a membership change keeps the node's OUTCOME_UNKNOWN if there is no time to retry", async () => {
     const node = await leader((request) =>
       refusal(request, "OUTCOME_UNKNOWN", { retryable: false, retryAfterMs: 5_000 }),
     );
@@ -174,7 +174,7 @@ describe("what becomes of a request (C1)", () => {
     expect(node.requests.length).to.equal(1);
   });
 
-  it("a refusal that another try cannot change reaches the caller at once, with its facts", async () => {
+  it("a refusal that is not retryable reaches the caller at once, with its details", async () => {
     const node = await leader((request) => refusal(request, "TOO_LARGE", { limit: 5, retryable: false }));
     const client = await connected({ endpoints: [node.address] });
     const error = await failure(client.put("k", "v"), "TOO_LARGE");
@@ -183,7 +183,7 @@ describe("what becomes of a request (C1)", () => {
     expect(node.requests.length).to.equal(1);
   });
 
-  it("a connection that the node is closing takes no more writes: they go out over the next one", async () => {
+  it("writes use a new connection once the node has begun to close the old one", async () => {
     const node = await leader(servingScript());
     const client = await connected({ endpoints: [node.address] });
     await client.put("k", "v");

@@ -15,7 +15,7 @@ async function leader(limits = {}): Promise<FakeNode> {
 describe("requests", () => {
   afterEach(cleanUp);
 
-  it("put, get and delete give what the node answers", async () => {
+  it("put, get and delete return the node's replies", async () => {
     const node = await leader();
     const client = await connected({ endpoints: [node.address] });
     expect(await client.get("k")).to.equal(null);
@@ -48,7 +48,7 @@ describe("requests", () => {
     expect((await client.get(new TextEncoder().encode("ключ 🔑")))?.text()).to.equal("值");
   });
 
-  it("a value that was got does not keep the message alive that brought it (J)", async () => {
+  it("a returned value does not retain the buffer of the frame that carried it (J)", async () => {
     const node = await leader();
     const client = await connected({ endpoints: [node.address] });
     await client.put("k", "four");
@@ -102,7 +102,7 @@ describe("requests", () => {
     await client.put("k".repeat(10), "v".repeat(20));
   });
 
-  it("arguments of the wrong kind are refused, by a rejection, with what is allowed (C6)", async () => {
+  it("invalid arguments cause a rejection with INVALID_ARGUMENT, and nothing is sent (C6)", async () => {
     const node = await leader();
     const client = await connected({ endpoints: [node.address] });
     await failure(client.put(7 as unknown as string, "v"), "INVALID_ARGUMENT");
@@ -131,7 +131,7 @@ describe("requests", () => {
     });
   }
 
-  it("connect refuses options that are none, as a call from JavaScript may give them", async () => {
+  it("connect refuses missing options and options of the wrong type", async () => {
     const endpoints = ["127.0.0.1:1"];
     const named = [
       { endpoints, clientName: {} },
@@ -142,7 +142,7 @@ describe("requests", () => {
       await failure(connect(options as Parameters<typeof connect>[0]), "INVALID_ARGUMENT");
   });
 
-  it("the removal of a member and the look who it is have one deadline together", async () => {
+  it("members.remove() uses one deadline for looking the member up and for removing it", async () => {
     const node = await leader();
     node.script = (request, _node, { send }) => {
       if (request.op !== Op.memberList) return memberChangeReply(request.requestId, []);
@@ -166,7 +166,7 @@ describe("requests", () => {
     expect(change?.deadlineMs).to.be.below((list?.deadlineMs ?? 0) - 200);
   });
 
-  it("the node is told how long the client will wait, less what its last word takes, and how it reads (C1)", async () => {
+  it("a request carries its consistency, and its timeout less a margin for the node's reply (C1)", async () => {
     const node = await leader();
     const client = await connected({ endpoints: [node.address], clientName: "tester" });
     await Promise.all([
@@ -189,7 +189,7 @@ describe("requests", () => {
     expect(brief.deadlineMs).to.be.within(1, 450);
   });
 
-  it("a full socket makes requests wait unsent, and none is lost (J)", async () => {
+  it("requests are queued while the socket is full, and all are then sent in order (J)", async () => {
     const node = await leader();
     const client = await connected({ endpoints: [node.address], maxBufferedBytes: 1 });
     const value = "v".repeat(100_000);
@@ -204,7 +204,7 @@ describe("requests", () => {
     );
   });
 
-  it("a write stuck behind a full socket was not sent: TIMEOUT (C1)", async () => {
+  it("a write that is still queued behind a full socket at its deadline ends with TIMEOUT (C1)", async () => {
     hidePauses();
     const node = await leader();
     const client = await connected({ endpoints: [node.address], maxBufferedBytes: 1000 });
@@ -216,7 +216,7 @@ describe("requests", () => {
     const more = Array.from({ length: 12 }, () => new Uint8Array(1_000_000));
     const pushed = more.map((value) => client.put("more", value, { timeoutMs: 200 }).catch(() => {}));
     await new Promise((resolve) => setImmediate(resolve));
-    // A small one would go before those that wait, should the system take more yet.
+    // This put is large too, because a small one would overtake the queued puts if the kernel accepted more bytes.
     const last = client.put("unsent", new Uint8Array(1_000_000), { timeoutMs: 100 });
     const unsent = failure(last, "TIMEOUT");
     expect((await unsent).outcomeKnown).to.equal(true);

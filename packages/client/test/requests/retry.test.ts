@@ -14,6 +14,7 @@ const READ: RetryState = {
 };
 const WRITE: RetryState = { ...READ, isWrite: true };
 const IN_SESSION: RetryState = { ...WRITE, inSession: true };
+/** An appender's batch, which is chained to the batch before it. */
 const BATCH: RetryState = { ...IN_SESSION, inChain: true };
 
 function reply(code: ErrorCode, retryAfterMs: number | null = null): ErrorReply {
@@ -22,9 +23,9 @@ function reply(code: ErrorCode, retryAfterMs: number | null = null): ErrorReply 
   return { requestId: 1, op: 0, code, retryable, message: "m", retryAfterMs, ...none };
 }
 
-describe("retrying (C1)", () => {
+describe("afterRefusal and wantedWaitMs (C1)", () => {
   for (const code of Object.keys(ERRORS) as ErrorCode[]) {
-    it(`after ${code}`, () => {
+    it(`decide whether a write without a session and a read are retried after ${code}`, () => {
       const write = afterRefusal(reply(code), WRITE).kind;
       const read = afterRefusal(reply(code), READ).kind;
       if (code === "NOT_LEADER" || code === "UNAVAILABLE")
@@ -37,7 +38,7 @@ describe("retrying (C1)", () => {
     });
   }
 
-  it("only a serializable read backs off when node after node sends it away", () => {
+  it("make only a serializable read back off after repeated UNAVAILABLE", () => {
     const after = (refusals: number, mayBeStale: boolean): string =>
       afterRefusal(reply("UNAVAILABLE"), { ...READ, refusals, mayBeStale }).kind;
     expect([after(7, true), after(8, true), after(100, false)]).to.deep.equal([
@@ -47,18 +48,19 @@ describe("retrying (C1)", () => {
     ]);
   });
 
-  it("a session makes a write whose outcome was unknown one to send again (F3)", () => {
+  it("retry a write after OUTCOME_UNKNOWN only in a session (F3)", () => {
     const verdict = (state: RetryState): string => afterRefusal(reply("OUTCOME_UNKNOWN"), state).kind;
     expect([verdict(WRITE), verdict(IN_SESSION), verdict(BATCH)]).to.deep.equal([
       "give up",
       "later",
       "later",
     ]);
+    // A revision in the refusal means that the write was applied, but that the session has not kept its result.
     const notKept = { ...reply("OUTCOME_UNKNOWN"), revision: 7 };
     expect(afterRefusal(notKept, IN_SESSION).kind).to.equal("give up");
   });
 
-  it("an expired session: a new one, but not for what may have been done, nor for an appender (F3)", () => {
+  it("open a new session after SESSION_EXPIRED, except after a lost reply and for an appender (F3)", () => {
     const verdict = (state: RetryState): string => afterRefusal(reply("SESSION_EXPIRED"), state).kind;
     expect(verdict(IN_SESSION)).to.equal("new session");
     expect(verdict({ ...IN_SESSION, hasLostReply: true })).to.equal("unknown");
@@ -66,7 +68,7 @@ describe("retrying (C1)", () => {
     expect(verdict({ ...BATCH, hasLostReply: true })).to.equal("unknown");
   });
 
-  it("one node's refusal says nothing of a copy that went elsewhere before", () => {
+  it("keep the outcome unknown after a lost reply if a refusal speaks only for the refusing node", () => {
     for (const code of [
       "INVALID_ARGUMENT",
       "TOO_LARGE",
@@ -81,16 +83,16 @@ describe("retrying (C1)", () => {
     );
   });
 
-  it("waits at least as long as the node asks, and at most twice that", () => {
+  it("wait at least as long as the node asks, and at most twice that", () => {
     for (let i = 0; i < 100; i += 1) expect(wantedWaitMs(reply("OVERLOADED", 1000))).to.be.within(1000, 2000);
     expect(wantedWaitMs(reply("OVERLOADED"))).to.equal(null);
   });
 
-  it("an absurd wait does not reach a timer (J)", () => {
+  it("cap an absurdly long retryAfterMs (J)", () => {
     expect(wantedWaitMs(reply("OVERLOADED", Number.MAX_SAFE_INTEGER))).to.be.at.most(20_000);
   });
 
-  it("waits grow with the refusals, to an end", () => {
+  it("back off longer with each refusal, up to a maximum", () => {
     const delay = (refusals: number): number => {
       const verdict = afterRefusal(reply("OVERLOADED"), { ...WRITE, refusals });
       return verdict.kind === "later" ? verdict.delayMs : expect.fail(verdict.kind);

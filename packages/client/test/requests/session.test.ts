@@ -9,7 +9,7 @@ import { refusal } from "../support/fake-node.js";
 import { cleanUp, failure, standStill } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
-/** Operations in the order in which they came, without those that keep things alive. */
+/** Returns the operation code of each request. */
 function ops(requests: readonly { readonly op: number }[]): number[] {
   return requests.map(({ op }) => op);
 }
@@ -18,7 +18,7 @@ describe("sessions (F3)", () => {
   beforeEach(hidePauses);
   afterEach(cleanUp);
 
-  it("the first write opens one; reads need none", async () => {
+  it("the first write opens a session, and reads need none", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     await client.get("k");
@@ -26,6 +26,7 @@ describe("sessions (F3)", () => {
     await Promise.all([client.put("a", "1"), client.put("b", "2"), client.delete("c")]);
     await client.put("k", "v");
     expect(ops(leader.requests)).to.deep.equal([Op.get, Op.sessionOpen, Op.put, Op.put, Op.delete, Op.put]);
+    // 101 is the first id that the fake cluster gives out.
     const sessions = leader.frames.map(({ session }) => session?.session ?? null);
     expect(sessions).to.deep.equal([null, null, 101, 101]);
   });
@@ -56,7 +57,7 @@ describe("sessions (F3)", () => {
     expect(second?.requestId).to.equal(first?.requestId);
   });
 
-  it("also at the next leader", async () => {
+  it("a write whose answer was lost is applied once even if it is resent to a new leader", async () => {
     const { nodes, leader, state, connect } = await fakeCluster(3);
     const client = await connect();
     await client.put("k", "0");
@@ -73,7 +74,7 @@ describe("sessions (F3)", () => {
     expect(state.revision).to.equal(2);
   });
 
-  it("a leader that is frozen is left as soon as another node tells of the next one", async () => {
+  it("requests leave a frozen leader as soon as another node announces a new one", async () => {
     const { nodes, leader, state, connect } = await fakeCluster(3);
     const client = await connect();
     await client.put("k", "0");
@@ -88,7 +89,7 @@ describe("sessions (F3)", () => {
     await get;
   });
 
-  it("also where it is the only endpoint that the client was given", async () => {
+  it("requests leave a frozen leader even if it is the client's only configured endpoint", async () => {
     const { nodes, leader, state, connect } = await fakeCluster(3);
     const client = await connect({ endpoints: [leader.address] });
     await client.put("k", "0");
@@ -118,7 +119,7 @@ describe("sessions (F3)", () => {
     await put;
   });
 
-  it("OUTCOME_UNKNOWN from a node is asked again, until there is an answer", async () => {
+  it("a write is resent after OUTCOME_UNKNOWN until the node returns its result", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
@@ -133,7 +134,7 @@ describe("sessions (F3)", () => {
     expect(state.done.length).to.equal(1);
   });
 
-  it("a write of which no node can tell yet what became of it holds up no other request", async () => {
+  it("a write that waits for a retry after OUTCOME_UNKNOWN does not block other requests", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     await client.put("k", "0");
@@ -150,7 +151,7 @@ describe("sessions (F3)", () => {
     await put;
   });
 
-  it("a deadline that passes while a lost answer is sought: OUTCOME_UNKNOWN, whatever the node refuses with", async () => {
+  it("a write whose answer was lost ends with OUTCOME_UNKNOWN if all its retries are refused", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     await client.put("k", "0");
@@ -165,7 +166,7 @@ describe("sessions (F3)", () => {
     expect(error.cause).to.include({ code: "OVERLOADED" });
   });
 
-  it("a write that is refused for now is a new one when it is sent again, and holds up no other", async () => {
+  it("a write that is refused with OVERLOADED is resent with a new request id", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     await client.put("k", "0");
@@ -180,7 +181,7 @@ describe("sessions (F3)", () => {
     expect(new Set(grants.map(({ requestId }) => requestId)).size).to.equal(2);
   });
 
-  it("a sign of life that is refused for now takes no write's answer with it (F3)", async () => {
+  it("a refused keep-alive does not make the cluster forget the result of an unanswered write (F3)", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect({ sessionTtlMs: 400 });
     await client.put("k", "0");
@@ -202,7 +203,7 @@ describe("sessions (F3)", () => {
     expect(state.done.length).to.equal(2);
   });
 
-  it("expired, and the only copy was refused: it did nothing, and goes out in another session", async () => {
+  it("a write whose only attempt is refused with SESSION_EXPIRED is resent in a new session", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     await client.put("k", "0");
@@ -214,7 +215,7 @@ describe("sessions (F3)", () => {
     expect(new Set(numbers).size, "no number is used in two sessions").to.equal(7);
   });
 
-  it("expired, and an answer was lost before: OUTCOME_UNKNOWN, and it is not sent in another", async () => {
+  it("a write whose answer was lost ends with OUTCOME_UNKNOWN if the session has expired", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     await client.put("k", "0");
@@ -234,13 +235,13 @@ describe("sessions (F3)", () => {
   });
 
   for (const isGone of [true, false]) {
-    it(`unheard of for its whole time it is asked for before anything is written in it: ${isGone ? "gone" : "still there"}`, async () => {
+    it(`a session unconfirmed for its TTL is checked before a write (${isGone ? "expired" : "alive"})`, async () => {
       const { leader, state, connect } = await fakeCluster();
       const client = await connect({ sessionTtlMs: 200 });
       const appender = client.appender();
       await appender.append([put("k", "0")]);
       standStill(250);
-      // As it is for a laptop that slept: the connection is dead as well, and nobody has noticed yet.
+      // As after a laptop's sleep, the connection is dead too, and the client has not noticed yet.
       leader.cut();
       if (isGone) state.expireSessions();
       await Promise.all([client.put("k", "1"), appender.append([put("k", "2")])]);
@@ -250,7 +251,7 @@ describe("sessions (F3)", () => {
     });
   }
 
-  it("says which answers it has, and never claims one that is still to come", async () => {
+  it("answeredBelow never passes a write that is still unanswered", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     await client.put("k", "0");
@@ -261,17 +262,19 @@ describe("sessions (F3)", () => {
     };
     const slow = client.put("slow", "1");
     for (let i = 0; i < 5; i += 1) await client.put("k", String(i));
-    const number = leader.requests.find(({ op, ...r }) => op === Op.put && "key" in r && r.key.length === 4);
+    const slowRequest = leader.requests.find(
+      ({ op, ...r }) => op === Op.put && "key" in r && r.key.length === 4,
+    );
     const claimed = leader.frames.map(({ session }) => session?.answeredBelow ?? 0);
-    expect(Math.max(...claimed)).to.equal(number?.requestId);
+    expect(Math.max(...claimed)).to.equal(slowRequest?.requestId);
     leader.script = serve;
     leader.cut();
     await slow;
     await client.put("k", "last");
-    expect(leader.frames.at(-1)?.session?.answeredBelow).to.be.greaterThan(number!.requestId);
+    expect(leader.frames.at(-1)?.session?.answeredBelow).to.be.greaterThan(slowRequest!.requestId);
   });
 
-  it("is kept alive while nothing is written, and left when the client closes", async () => {
+  it("an idle session is kept alive, and is closed with the client", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect({ sessionTtlMs: 100 });
     await client.put("k", "0");
@@ -281,7 +284,7 @@ describe("sessions (F3)", () => {
     await until("it is gone", () => state.sessions.size === 0);
   });
 
-  it("was heard of when a write was asked for, not when its answer came", () => {
+  it("heardAt is the latest start of an answered write (dueAt - timeoutMs), not the time of the answer", () => {
     const session = new Session(1, 60_000, 100);
     const heardAt = [5_000, 4_000, 6_000].map((dueAt) => {
       session.heard({ dueAt, timeoutMs: 3_000 } as PendingRequest);
@@ -290,7 +293,7 @@ describe("sessions (F3)", () => {
     expect(heardAt).to.deep.equal([2_000, 2_000, 3_000]);
   });
 
-  it("that cannot be opened fails the write with what the node said", async () => {
+  it("a write fails with the node's error if no session can be opened", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     leader.script = (request) => refusal(request, "INVALID_ARGUMENT", { retryable: false });
@@ -299,7 +302,7 @@ describe("sessions (F3)", () => {
     await failure(client.put("k", "v", { timeoutMs: 50 }), "NO_SPACE");
   });
 
-  it("more writes at once than the cluster remembers stay within that bound", async () => {
+  it("request ids stay within 16,384 of answeredBelow, the span that the cluster remembers", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     await Promise.all(Array.from({ length: byTier(20_000, 50_000) }, (_, i) => client.put(`k${i}`, "")));

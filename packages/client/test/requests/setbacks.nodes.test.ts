@@ -3,10 +3,11 @@ import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { warningsOf } from "../support/warnings.js";
 
+/** The names by which the warnings refer to each kind of operation. */
 const LOOPS = ["a consumer", "a follower of a stream", "a watch", "a lock or an election"];
 
-describe("the loops that outlast an outage", () => {
-  it("warn once for each kind when it goes on, and do their work afterwards", async () => {
+describe("consumers, stream followers, watches and locks during an outage", () => {
+  it("warn once for each kind that they keep retrying, and succeed when the node is back", async () => {
     const cluster = await startCluster({ nodes: 1 });
     const client = await until("it is connected", () => cluster.connect({ timeoutMs: 1_000 }));
     await cluster.stop("n1");

@@ -15,8 +15,8 @@ function recorder(): { readonly timeouts: Timeouts<Item>; readonly due: string[]
   return { due, timeouts: new Timeouts<Item>((item) => due.push(item.name)) };
 }
 
-describe("timeouts over one timer", () => {
-  it("come due in the order of their times, and never early", async () => {
+describe("Timeouts", () => {
+  it("fires items in the order of their due times, and never early", async () => {
     const late: number[] = [];
     const due: string[] = [];
     const timeouts = new Timeouts<Item>((item) => {
@@ -25,7 +25,7 @@ describe("timeouts over one timer", () => {
     });
     const items = [50, 10, 30, 10, 20].map((ms, at) => ({ ms, item: new Item(`${at}`) }));
     for (const { ms, item } of items) timeouts.add(item, ms);
-    // The process may have been held up between two of them, so the order is that of the times that they were given.
+    // The process may have paused between two calls of `add`, so the expected order comes from `dueAt`.
     const expected = items.map(({ item }) => item).sort((left, right) => left.dueAt - right.dueAt);
     const names = expected.map((item) => item.name);
     await until("all are due", () => due.length === 5);
@@ -33,7 +33,7 @@ describe("timeouts over one timer", () => {
     expect(Math.min(...late)).to.be.at.least(0);
   });
 
-  it("what was removed does not come due; removing twice does no harm", async () => {
+  it("does not fire a removed item, and tolerates a second removal", async () => {
     const { timeouts, due } = recorder();
     const items = ["a", "b", "c"].map((name) => new Item(name));
     for (const item of items) timeouts.add(item, 10);
@@ -44,7 +44,7 @@ describe("timeouts over one timer", () => {
     expect(due).to.deep.equal(["a", "c"]);
   });
 
-  it("the removal of the earliest does not hold up the next", async () => {
+  it("fires the next item after the earliest is removed", async () => {
     const { timeouts, due } = recorder();
     const first = new Item("first");
     timeouts.add(first, 5);
@@ -54,7 +54,7 @@ describe("timeouts over one timer", () => {
     expect(due).to.deep.equal(["second"]);
   });
 
-  it("an item may be added again, also by what is called when it is due", async () => {
+  it("lets the callback add its item again", async () => {
     const due: string[] = [];
     const timeouts: Timeouts<Item> = new Timeouts((item) => {
       due.push(item.name);
@@ -64,7 +64,7 @@ describe("timeouts over one timer", () => {
     await until("it came thrice", () => due.length === 3);
   });
 
-  it("drain gives what is left, and nothing comes due afterwards", async () => {
+  it("returns the remaining items from drain(), and fires none of them afterwards", async () => {
     const { timeouts, due } = recorder();
     for (const ms of [5, 6, 5]) timeouts.add(new Item(`${ms}`), ms);
     expect(timeouts.drain().map((item) => item.name)).to.have.members(["5", "5", "6"]);

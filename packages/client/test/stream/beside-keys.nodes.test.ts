@@ -7,6 +7,7 @@ describe("skipStreams", () => {
   const keys = ["p/a", "p/m", "p/m\u0001", "p/z"];
   const range = { prefix: "p/" };
 
+  // A stream stores each append as one key, a chunk. Here 60 chunks lie before, between and after the 4 plain keys.
   before(async () => {
     for (const key of keys) await real.client.put(key, "v");
     for (const name of ["p/", "p/m", "p/zz"])
@@ -54,11 +55,12 @@ describe("skipStreams", () => {
   });
 });
 
-describe("A consumer's lag", () => {
+describe("Stream.lag", () => {
   const real = realCluster({ nodes: 1 });
 
   it("follows the position through appends, a trim and a recreated stream", async () => {
     const stream = real.fresh();
+    // `fill` appends the records [from, to), whose timestamps are 1 ms apart.
     await fill(stream, 0, 4, 1);
     expect(await stream.lag("position")).to.equal(null);
     await stream.consume("position", () => {}, { follow: false });

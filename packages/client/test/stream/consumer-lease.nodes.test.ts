@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { numbered, numbers } from "../support/real-cluster.js";
 import { warningsOf } from "../support/warnings.js";
 
-/** Consumes five new records, and gives the warnings that this brings. */
+/** Consumes five new records, and returns the process warnings that this causes. */
 async function warningsOfConsumer(client: Client, consumer: Client = client): Promise<string[]> {
   await client.stream("orders").append(numbered(0, 5));
   const got: number[] = [];
@@ -16,12 +16,12 @@ async function warningsOfConsumer(client: Client, consumer: Client = client): Pr
   return warnings;
 }
 
-describe("a consumer's lease (C12)", () => {
+describe("Stream.consume and its lease (C12)", () => {
   for (const [code, settings] of [
     ["INVALID_ARGUMENT", { minTtlMs: 5_000 }],
     ["OVERLOADED", { maxLeases: 1 }],
   ] as const) {
-    it(`is done without, with one warning, under ${JSON.stringify(settings)}`, async () => {
+    it(`works without a lease, and warns once, if ${JSON.stringify(settings)} prevents the grant`, async () => {
       const client = await (await startCluster({ nodes: 1, settings })).connect();
       await client.lease({ ttlSeconds: 600 });
       const warnings = await warningsOfConsumer(client);
@@ -30,7 +30,7 @@ describe("a consumer's lease (C12)", () => {
     });
   }
 
-  it("is asked for again when it has expired before its grant arrived", async () => {
+  it("asks for another lease if the first has expired before its grant arrived", async () => {
     const client = await (await startCluster({ nodes: 1 })).connect();
     const lease = client.lease.bind(client);
     let grants = 0;

@@ -1,3 +1,5 @@
+// A consumer stores its position in a key. The position must stay valid when the stream is exported and imported, but
+// must not be applied to a different stream of the same name.
 import { RaftKvError } from "@raftkv/client";
 import type { Client, RecordHandler, Stream, StreamConsumeOptions } from "@raftkv/client";
 import { until } from "@raftkv/kit";
@@ -8,14 +10,14 @@ import { warningsOf } from "../support/warnings.js";
 
 type Named = Stream<string>;
 
-const keyOf = ({ name }: Named): string => `${name}/position`;
+const positionKeyOf = ({ name }: Named): string => `${name}/position`;
 const thrownBy = (running: Promise<unknown>): Promise<unknown> => running.catch((error: unknown) => error);
 
 function consume(stream: Named, handler: RecordHandler, options: StreamConsumeOptions = {}): Promise<void> {
-  return stream.consume(keyOf(stream), handler, { follow: false, ...options });
+  return stream.consume(positionKeyOf(stream), handler, { follow: false, ...options });
 }
 
-/** Consumes up to the tail, and gives the bodies. */
+/** Consumes up to the tail, and returns the bodies, joined by commas. */
 async function drain(stream: Named, options: StreamConsumeOptions = {}): Promise<string> {
   const got: string[] = [];
   await consume(stream, (record) => got.push(record.text()), options);
@@ -28,9 +30,10 @@ function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
   return { opened, open };
 }
 
-describe("a consumer (C12)", () => {
+describe("Stream.consume (C12)", () => {
   const real = realCluster({ nodes: 1, settings: { maxTxnOperations: 32 } });
 
+  /** Returns a new stream of `count` records. Record N has the body "N" and the timestamp 1000 + N. */
   const filled = async (count: number): Promise<Named> => {
     const stream = real.fresh();
     await fill(stream, 0, count, 1);
@@ -38,18 +41,21 @@ describe("a consumer (C12)", () => {
   };
   const textAt = async (key: string): Promise<string> => (await real.client.get(key))?.text() ?? "";
 
-  /** Does what an export and an import do, where the clock is behind by `earlierMs`: the copy has other ids and versions. */
+  /**
+   * Copies a stream and its position as an export and an import do, into a cluster whose clock is `earlierMs` behind.
+   * The copy has other ids and versions.
+   */
   async function imported(stream: Named, earlierMs: number): Promise<Named> {
     const copy = real.fresh();
     await copy.create({ startSeq: (await stream.info())?.first ?? 0 });
     for (const record of await all(stream.read()))
       await copy.append([{ body: record.body, timestampMs: record.timestampMs - earlierMs }]);
-    await real.client.put(keyOf(copy), await textAt(keyOf(stream)));
+    await real.client.put(positionKeyOf(copy), await textAt(positionKeyOf(stream)));
     return copy;
   }
 
-  describe("knows its stream", () => {
-    it("when it is deleted and imported again, while the position stays", async () => {
+  describe("matching a stored position to a stream", () => {
+    it("resumes if the stream is deleted and imported again", async () => {
       const stream = await filled(2);
       await drain(stream);
       await recreate(stream);
@@ -62,7 +68,7 @@ describe("a consumer (C12)", () => {
       ["the same records at earlier times", "1", 900],
       ["the same records at later times", "1", 1002],
     ] as const) {
-      it(`from a new one with ${what}`, async () => {
+      it(`restarts in a new stream with ${what}`, async () => {
         const stream = await filled(2);
         await drain(stream);
         await recreate(stream);
@@ -72,10 +78,10 @@ describe("a consumer (C12)", () => {
       });
     }
 
-    it("while it is imported, whether the position has stayed or come along", async () => {
+    it("waits during an unfinished import, whether the position was kept or imported too", async () => {
       const [stream, copy] = [await filled(3), real.fresh()];
       await drain(stream);
-      await real.client.put(keyOf(copy), await textAt(keyOf(stream)));
+      await real.client.put(positionKeyOf(copy), await textAt(positionKeyOf(stream)));
       await Promise.all([recreate(stream), copy.create()]);
       for (const importing of [stream, copy]) {
         expect(await drain(importing)).to.equal("");
@@ -89,19 +95,19 @@ describe("a consumer (C12)", () => {
       }
     });
 
-    it("while it is imported under the id that the imported position happens to have", async () => {
+    it("keeps its position during an import whose stream happens to get the id in the position", async () => {
       const [stream, copy] = [await filled(3), real.fresh()];
       await drain(stream);
       await copy.create();
       const id = (await copy.info())?.id;
-      const position = (await textAt(keyOf(stream))).replace(/"stream":\d+/, `"stream":${id}`);
-      await real.client.put(keyOf(copy), position);
-      expect([await drain(copy), await textAt(keyOf(copy))]).to.deep.equal(["", position]);
+      const position = (await textAt(positionKeyOf(stream))).replace(/"stream":\d+/, `"stream":${id}`);
+      await real.client.put(positionKeyOf(copy), position);
+      expect([await drain(copy), await textAt(positionKeyOf(copy))]).to.deep.equal(["", position]);
       await fill(copy, 0, 4, 1);
       expect(await drain(copy)).to.equal("3");
     });
 
-    it("from a shorter one with old times, once that has stopped growing", async () => {
+    it("restarts in a shorter stream with old timestamps, once that has stopped growing", async () => {
       const stream = await filled(3);
       await drain(stream);
       await recreate(stream);
@@ -111,7 +117,7 @@ describe("a consumer (C12)", () => {
     });
 
     for (const trimmed of [0, 2, 3]) {
-      it(`after an import that lowers the times, with ${trimmed} of 3 consumed records trimmed`, async () => {
+      it(`resumes after an import that lowers the times, with ${trimmed} of 3 consumed records trimmed`, async () => {
         const stream = await filled(5);
         await drain(stream, { end: { seq: 3 } });
         await stream.trim(trimmed);
@@ -124,47 +130,47 @@ describe("a consumer (C12)", () => {
       });
     }
 
-    it("from another one that an imported position meets", async () => {
+    it("restarts if an imported position belongs to a different stream", async () => {
       const [stream, other] = [await filled(2), real.fresh()];
       await drain(stream);
       await fill(other, 0, 3, 1, "new");
-      await real.client.put(keyOf(other), await textAt(keyOf(stream)));
+      await real.client.put(positionKeyOf(other), await textAt(positionKeyOf(stream)));
       await warningsOf(async () => expect(await drain(other)).to.equal("new0,new1,new2"));
     });
 
-    it("from another one that happens to have the id in an imported position", async () => {
+    it("restarts in a different stream that happens to have the id in an imported position", async () => {
       const [stream, other] = [await filled(2), real.fresh()];
       await drain(stream);
       await fill(other, 0, 3, 1, "new");
       const id = (await other.info())?.id;
-      const position = (await textAt(keyOf(stream))).replace(/"stream":\d+/, `"stream":${id}`);
-      await real.client.put(keyOf(other), position);
+      const position = (await textAt(positionKeyOf(stream))).replace(/"stream":\d+/, `"stream":${id}`);
+      await real.client.put(positionKeyOf(other), position);
       await warningsOf(async () => expect(await drain(other)).to.equal("new0,new1,new2"));
     });
 
-    it("by a position of 0.2.0, also after an import, and writes one that 0.2.0 reads", async () => {
+    it("accepts a position of 0.2.0, also after an import, and writes one that 0.2.0 reads", async () => {
       const stream = await filled(4);
-      const ofRelease = (next: number, timestampMs: number): Promise<unknown> =>
-        real.client.put(keyOf(stream), JSON.stringify({ next, timestampMs }));
-      await ofRelease(1, 1000);
-      await ofRelease(2, 1001);
+      const putOldPosition = (next: number, timestampMs: number): Promise<unknown> =>
+        real.client.put(positionKeyOf(stream), JSON.stringify({ next, timestampMs }));
+      await putOldPosition(1, 1000);
+      await putOldPosition(2, 1001);
       expect(await drain(await imported(stream, 500))).to.equal("2,3");
       const twice = await imported(stream, 500);
-      await real.client.put(keyOf(twice), await textAt(keyOf(stream)));
+      await real.client.put(positionKeyOf(twice), await textAt(positionKeyOf(stream)));
       expect(await drain(twice)).to.equal("2,3");
       expect(await drain(stream)).to.equal("2,3");
-      expect(JSON.parse(await textAt(keyOf(stream)))).to.include({ next: 4, timestampMs: 1003 });
+      expect(JSON.parse(await textAt(positionKeyOf(stream)))).to.include({ next: 4, timestampMs: 1003 });
       for (const ofEarlierStream of [900, 2000]) {
-        await ofRelease(2, ofEarlierStream);
+        await putOldPosition(2, ofEarlierStream);
         await warningsOf(async () => expect(await drain(stream)).to.equal("0,1,2,3"));
       }
     });
   });
 
-  describe("stores where it begins", () => {
+  describe("the initial position", () => {
     const starts = [{ last: 0 }, { timestampMs: 1003 }, { seq: 3 }] as const;
     for (const from of starts) {
-      it(`for ${JSON.stringify(from)}, although no record has come`, async () => {
+      it(`is stored for ${JSON.stringify(from)} before any record arrives`, async () => {
         const stream = await filled(3);
         expect(await drain(stream, { from })).to.equal("");
         await fill(stream, 3, 5, 1);
@@ -173,7 +179,7 @@ describe("a consumer (C12)", () => {
       });
     }
 
-    it("for a stream that is not there yet", async () => {
+    it("is stored for a stream that does not exist yet", async () => {
       const stream = real.fresh();
       await failure(drain(stream, { from: { last: 0 } }), "STREAM_NOT_FOUND");
       await stream.create({ startSeq: 7 });
@@ -181,7 +187,7 @@ describe("a consumer (C12)", () => {
       expect(await drain(stream, { from: { last: 0 } })).to.equal("7,8");
     });
 
-    it("unless that record is trimmed", async () => {
+    it("is not stored if its record has been trimmed", async () => {
       const stream = await filled(3);
       await stream.trim(2);
       await failure(drain(stream, { from: { seq: 1 } }), "STREAM_TRIMMED");
@@ -189,8 +195,8 @@ describe("a consumer (C12)", () => {
     });
   });
 
-  describe("splits a batch", () => {
-    it("that has too many operations, and names a record that is too large alone", async () => {
+  describe("a batch that cannot commit", () => {
+    it("is split if it has too many operations, and the error names a record that is too large alone", async () => {
       const stream = real.fresh();
       await stream.append(numbered(0, 40));
       const handler: RecordHandler = ({ seq }, tx) => {
@@ -206,17 +212,17 @@ describe("a consumer (C12)", () => {
       LEASE_NOT_FOUND: (_record, tx) => tx.put("leased", "", { lease: 987_654 }),
     };
     for (const [code, refused] of Object.entries(refusals)) {
-      it(`that is refused with ${code}, and names the record that causes it`, async () => {
+      it(`is split if it is refused with ${code}, and the error names the record that causes it`, async () => {
         const stream = real.fresh();
         await stream.append(numbered(0, 50));
         const handler: RecordHandler = (record, tx) => record.seq === 37 && refused(record, tx);
         const error = await thrownBy(consume(stream, handler, { batchSize: 50 }));
         expect(error).to.include({ code, recordSeq: 37 });
-        expect(JSON.parse(await textAt(keyOf(stream)))).to.include({ next: 37 });
+        expect(JSON.parse(await textAt(positionKeyOf(stream)))).to.include({ next: 37 });
       });
     }
 
-    it("that has too many bytes", async () => {
+    it("is split if it has too many bytes", async () => {
       const stream = real.fresh();
       await stream.append(numbered(0, 12));
       const value = new Uint8Array(1024 * 1024);
@@ -225,9 +231,9 @@ describe("a consumer (C12)", () => {
     });
   });
 
-  describe("ends with what its handler throws", () => {
+  describe("with a handler that throws", () => {
     for (const code of ["TIMEOUT", "OUTCOME_UNKNOWN", "TOO_LARGE", "COMPACTED", "CLOSED"] as const) {
-      it(`also with ${code}, and tells the record`, async () => {
+      it(`rejects with the handler's own ${code}, without a retry, and sets recordSeq`, async () => {
         const stream = await filled(3);
         const error = new RaftKvError(code, "the handler's own");
         let runs = 0;
@@ -240,7 +246,7 @@ describe("a consumer (C12)", () => {
       });
     }
 
-    it("also with what cannot carry a number", async () => {
+    it("names the record in a warning if the thrown value cannot take a recordSeq", async () => {
       const stream = await filled(1);
       const warnings = await warningsOf(async () => {
         for (const thrown of ["text", undefined, Object.freeze(new Error("frozen"))])
@@ -265,7 +271,7 @@ describe("a consumer (C12)", () => {
       expect([runs, await textAt(`${stream.name}/done`)]).to.deep.equal([1, "yes"]);
     });
 
-    it("never shows it the keys of two revisions", async () => {
+    it("never shows a transaction the keys of two revisions", async () => {
       const seen: string[] = [];
       await real.client.stm(async (tx) => {
         const left = (await tx.get("left"))?.text();
@@ -278,7 +284,7 @@ describe("a consumer (C12)", () => {
       expect(seen).to.deep.equal(["1,1"]);
     });
 
-    it("goes on with a warning while other writers come first, if it follows", async () => {
+    it("fails with TIMEOUT under constant conflicts, but warns and retries with follow: true", async () => {
       const [stream, hot] = [await filled(1), "hot"];
       await warningsOf(async (soFar) => {
         const handler: RecordHandler = async (_record, tx) => {
@@ -294,7 +300,7 @@ describe("a consumer (C12)", () => {
     });
   });
 
-  describe("in several copies", () => {
+  describe("with several copies of a consumer that share a position", () => {
     const on = (client: Client, { name }: Named): Named => client.stream(name);
     const count: RecordHandler = (_record, tx) => tx.append("counted", [{ body: "" }]);
     const counted = async (): Promise<number> => (await real.client.stream("counted").tail()).next;
@@ -384,7 +390,7 @@ describe("a consumer (C12)", () => {
     expect(await drain(stream)).to.equal("");
   });
 
-  it("takes no field of the program's own for an option of its reading", async () => {
+  it("does not pass unknown options such as limit and order on to its read", async () => {
     const stream = await filled(3);
     const options = { limit: 1, order: "descending" } as StreamConsumeOptions;
     await warningsOf(async () => expect(await drain(stream, options)).to.equal("0,1,2"));

@@ -10,7 +10,7 @@ import { all, numbered, seqs } from "../support/real-cluster.js";
 describe("a node of protocol version 2", () => {
   afterEach(cleanUp);
 
-  it("is sent nothing that it does not know, and the calls end with NOT_UPGRADED", async () => {
+  it("is sent no stream, counter or TTL request, and those calls end with NOT_UPGRADED", async () => {
     const node: FakeNode = await FakeNode.start({
       answer: (hello) => {
         const identity = { clusterId: node.clusterId, nodeName: node.name, leader: node.leader, members: [] };

@@ -14,11 +14,11 @@ import {
   swept,
 } from "../support/real-cluster.js";
 
-/** A reading whose loop the test steps by hand. */
+/** Starts a read that the test advances with `upTo`. `seen` lists the sequence numbers so far. */
 function stepped(stream: Stream, options: StreamReadOptions) {
   const records: AsyncIterator<StreamRecord, void> = stream.read(options)[Symbol.asyncIterator]();
   const seen: number[] = [];
-  /** Reads until the record `last` was given, or to the end. */
+  /** Reads up to and including the record `last`, or to the end. */
   const upTo = async (last: number): Promise<number[]> => {
     while (seen.at(-1) !== last) {
       const { value } = await records.next();
@@ -33,7 +33,10 @@ function stepped(stream: Stream, options: StreamReadOptions) {
 describe("against a real node with pages of two chunks", () => {
   const real = realCluster({ nodes: 1, settings: { maxRangeEntries: 2 } });
 
-  /** Gives a follower of a stream with the records 0 and 1. It has got the second by its watch, which pauses at any backlog. */
+  /**
+   * Appends the records 0 and 1, and returns a following read that has seen both. The second came through its watch,
+   * which pauses at any backlog.
+   */
   async function watching(stream: Stream, options: StreamReadOptions = {}) {
     await fill(stream, 0, 1, 1);
     const follower = stepped(stream, { follow: true, maxQueuedBytes: 1, ...options });
@@ -47,12 +50,13 @@ describe("against a real node with pages of two chunks", () => {
     await real.client.compact((await real.client.put("tick", "")).revision);
   }
 
-  describe("a reading (C11)", () => {
-    it("gives what a filter of all records gives, for every start, bound and order", async () => {
+  describe("Stream.read (C11)", () => {
+    it("returns the same as filtering all records, for every start, end and order", async () => {
       const stream = real.fresh();
       await fill(stream, 0, 20, 3);
       await stream.trim(4);
       const timeOf = (seq: number): number => 1000 + seq - (seq % 3);
+      // Each option comes with a predicate for the records that it selects. `sign` is 1 if ascending, -1 if descending.
       type Wanted = (seq: number, sign: number) => boolean;
       const starts: [StreamReadOptions, Wanted][] = [
         [{}, () => true],
@@ -103,7 +107,7 @@ describe("against a real node with pages of two chunks", () => {
       expect(await reader.upTo(Infinity)).to.deep.equal(numbers(0, 12));
     });
 
-    it("tells of records that were trimmed before it got them, unless it may skip them", async () => {
+    it("fails with STREAM_TRIMMED if unread records are trimmed, unless skipTrimmed is set", async () => {
       const stream = real.fresh();
       await failure(seqs(stream), "STREAM_NOT_FOUND");
       await fill(stream, 0, 12, 1);
@@ -131,8 +135,8 @@ describe("against a real node with pages of two chunks", () => {
     });
   });
 
-  describe("a follower (C11)", () => {
-    it("waits for the stream, and for a number or a time that is still to come", async () => {
+  describe("Stream.read with follow: true (C11)", () => {
+    it("waits for the stream to exist, and for a future sequence number or timestamp", async () => {
       const stream = real.fresh();
       const starts = ["first", { seq: 5 }, { timestampMs: 1004 }] as const;
       const followers = starts.map((from) => seqs(stream, { from, follow: true, end: { seq: 8 } }));
@@ -141,7 +145,7 @@ describe("against a real node with pages of two chunks", () => {
       expect(await Promise.all(followers)).to.deep.equal([numbers(0, 8), numbers(5, 8), numbers(4, 8)]);
     });
 
-    it("goes on by number when what its watch needs was compacted", async () => {
+    it("resumes at the next sequence number when its watch's revision is compacted", async () => {
       const stream = real.fresh();
       const follower = await watching(stream);
       for (const seq of numbers(2, 8)) await fill(stream, seq, seq + 1, 1);
@@ -163,13 +167,13 @@ describe("against a real node with pages of two chunks", () => {
       await follower.close();
     });
 
-    it("hears of the stream's deletion", async () => {
+    it("fails with STREAM_NOT_FOUND when the stream is deleted", async () => {
       const stream = real.fresh();
       const follower = await watching(stream);
       await Promise.all([failure(follower.upTo(2), "STREAM_NOT_FOUND"), stream.delete()]);
     });
 
-    it("takes no record of a new stream, even if that has the number that is due", async () => {
+    it("yields no record of a recreated stream, even one with the expected sequence number", async () => {
       const [full, emptied] = [real.fresh(), real.fresh()];
       const roomy = { maxQueuedBytes: 1e6 };
       const followers = [await watching(full, roomy)];
@@ -211,7 +215,7 @@ describe("against a real node with pages of two chunks", () => {
     });
   });
 
-  describe("a consumer (C12)", () => {
+  describe("Stream.consume (C12)", () => {
     /** Copies each record's body to another stream, which therefore shows every effect that was committed. */
     const copy = (from: Stream<string>, to: Stream<string>, options = {}) =>
       from.consume(`${from.name}/position`, (record, tx) => tx.append(to.name, [{ body: record.body }]), {
@@ -219,7 +223,7 @@ describe("against a real node with pages of two chunks", () => {
         ...options,
       });
 
-    it("has each effect once, though several run with one position", async () => {
+    it("commits each effect once although several consumers share the position", async () => {
       const [stream, effects] = [real.fresh(), real.fresh()];
       await fill(stream, 0, 12, 5);
       await Promise.all([1, 2, 5].map((batchSize) => copy(stream, effects, { batchSize })));
@@ -240,7 +244,7 @@ describe("against a real node with pages of two chunks", () => {
       expect(await seqs(effects)).to.deep.equal(numbers(0, 5));
     });
 
-    it("begins anew in a new stream of the same name, and at a number that was put by hand", async () => {
+    it("restarts in a new stream of the same name, and accepts a position that was written by hand", async () => {
       const [stream, effects] = [real.fresh(), real.fresh()];
       await fill(stream, 0, 2, 1);
       await copy(stream, effects);

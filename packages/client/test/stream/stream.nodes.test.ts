@@ -5,7 +5,7 @@ import { until } from "@raftkv/kit";
 import { failure, surfacing } from "../support/help.js";
 import { all, fill, numbered, numbers, realCluster, seqs } from "../support/real-cluster.js";
 
-/** Passes what only JavaScript could. */
+/** Passes a value as JavaScript would, without types. */
 const js = (value: unknown): never => value as never;
 
 describe("against a real node", () => {
@@ -34,7 +34,7 @@ describe("against a real node", () => {
       expect(await stream.tail()).to.deep.equal({ next: 3, timestampMs });
     });
 
-    it("refuses an append that misses a condition, and names the number and the fence", async () => {
+    it("refuses an append whose condition fails, and reports the next sequence number and the fence", async () => {
       const stream = real.fresh();
       await stream.append(numbered(0, 2), { matchSeq: 0 });
       expect(await stream.fence("new")).to.include({ fence: "new", next: 2 });
@@ -118,7 +118,7 @@ describe("against a real node", () => {
       expect([runs, await seqs(stream)]).to.deep.equal([2, [0, 1, 2]]);
     });
 
-    it("refuses what it would misunderstand, and says why", async () => {
+    it("refuses invalid arguments with a message that names the mistake", async () => {
       const stream = real.fresh();
       const one = numbered(0, 1);
       const cases: readonly (readonly [() => unknown, string])[] = [
@@ -153,7 +153,7 @@ describe("against a real node", () => {
   describe("a stream's writer", () => {
     const chunksOf = ({ name }: { name: string }) => real.client.count({ prefix: `${name}\0` });
 
-    it("joins the appends of one turn as far as the cluster takes them, and tells each its own numbers", async () => {
+    it("batches the appends of one turn up to the cluster's limit, and returns each its own numbers", async () => {
       const stream = real.fresh();
       const writer = stream.writer({ matchSeq: 0 });
       const results = await Promise.all(numbers(0, 40).map((n) => writer.append(numbered(3 * n, 3 * n + 3))));
@@ -164,16 +164,16 @@ describe("against a real node", () => {
       expect(await seqs(stream)).to.deep.equal(numbers(0, 120));
     });
 
-    it("holds a program back while its pipeline is full, and tells outcomes in order (C3)", async () => {
+    it("applies backpressure while its pipeline is full, and reports outcomes in order (C3)", async () => {
       const writer = real.fresh().writer({ pipelineSize: 2, maxBatchRecords: 2 });
-      const told: number[] = [];
+      const reported: number[] = [];
       let ahead = 0;
       for (const n of numbers(0, 30)) {
-        await writer.append(numbered(n, n + 1), (result) => told.push(result?.first ?? -1));
-        ahead = Math.max(ahead, n + 1 - told.length);
+        await writer.append(numbered(n, n + 1), (result) => reported.push(result?.first ?? -1));
+        ahead = Math.max(ahead, n + 1 - reported.length);
       }
       await writer.flush();
-      expect(told).to.deep.equal(numbers(0, 30));
+      expect(reported).to.deep.equal(numbers(0, 30));
       expect(ahead).to.be.within(4, 6);
     });
 
@@ -184,7 +184,7 @@ describe("against a real node", () => {
       await writer.close();
     });
 
-    it("lingers over turns until it is flushed, and keeps the records' own times apart", async () => {
+    it("waits for lingerMs or a flush, and puts records with different timestamps in separate chunks", async () => {
       const stream = real.fresh();
       const writer = stream.writer({ lingerMs: 3_600_000 });
       const results: Promise<AppendResult>[] = [];
@@ -198,14 +198,14 @@ describe("against a real node", () => {
       await failure(writer.append(numbered(0, 1)), "CLOSED");
     });
 
-    it("ends at the first refusal, and tells every append that it had taken (F3)", async () => {
+    it("stops at the first refusal, and reports an error to every accepted append (F3)", async () => {
       const stream = real.fresh();
       const writer = stream.writer({ fence: "old", pipelineSize: 2, maxBatchRecords: 1 });
       await writer.append(numbered(0, 1));
       await stream.fence("new");
       const codes: unknown[] = [];
-      const tell = (_: unknown, error: RaftKvError | null) => codes.push(error?.code);
-      await Promise.all(numbers(1, 6).map((n) => writer.append(numbered(n, n + 1), tell)));
+      const noteCode = (_: unknown, error: RaftKvError | null) => codes.push(error?.code);
+      await Promise.all(numbers(1, 6).map((n) => writer.append(numbered(n, n + 1), noteCode)));
       await failure(writer.flush(), "APPEND_CONDITION");
       expect(codes).to.deep.equal(["APPEND_CONDITION", "CLOSED", "CLOSED", "CLOSED", "CLOSED"]);
       await stream.fence(null);
@@ -215,7 +215,7 @@ describe("against a real node", () => {
       expect(await seqs(stream)).to.deep.equal([0]);
     });
 
-    it("goes on behind an append that is too large, and behind a callback that throws", async () => {
+    it("stays usable after an append that is too large, and after a callback that throws", async () => {
       const stream = real.fresh();
       const writer = stream.writer();
       const thrown = surfacing();
@@ -235,7 +235,7 @@ describe("against a real node", () => {
   });
 
   describe("counters and times to live", () => {
-    it("count alone, in transactions and in namespaces", async () => {
+    it("increment() works alone, in transactions and in namespaces", async () => {
       const { client } = real;
       const values = await Promise.all(numbers(0, 20).map(() => client.increment("c/n")));
       expect(values.map(({ value }) => value)).to.have.members(numbers(1, 21));
@@ -252,7 +252,7 @@ describe("against a real node", () => {
       await failure(inner.increment("n"), "NOT_A_NUMBER");
     });
 
-    it("are given to a key by every kind of write, and taken away by a plain put", async () => {
+    it("every kind of write can set a TTL, and a plain put removes it", async () => {
       const client = real.client.namespace("t/");
       const hour = { ttlSeconds: 3600 };
       await client.put("put", "", hour);

@@ -4,9 +4,12 @@ import { FakeNode } from "./fake-node.js";
 import { FakeState } from "./fake-state.js";
 import { connected } from "./help.js";
 
-/** Nodes over one state, the first of which leads. */
+/** Fake nodes that share one state. The first node leads. */
 export interface FakeCluster {
-  /** Gives a client whose calls give up after a second. That is the deadline of `connect` too, which is therefore repeated. */
+  /**
+   * Returns a client whose calls time out after a second. That limit also applies to `connect`, which is therefore
+   * retried.
+   */
   readonly connectImpatient: () => Promise<Client>;
   readonly state: FakeState;
   readonly nodes: readonly FakeNode[];

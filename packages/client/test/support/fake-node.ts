@@ -42,7 +42,10 @@ export interface Origin {
   readonly session: SessionPlace | null;
   /** Tells connections apart. */
   readonly connection: object;
-  /** Sends to the connection that it came over: behind the replies to its frame, or later. */
+  /**
+   * Sends a frame on the request's connection. During a script, it is queued until the replies to the request's frame
+   * are sent.
+   */
   readonly send: (frame: Buffer) => void;
 }
 
@@ -57,7 +60,7 @@ export interface FakeNodeOptions {
   readonly script?: Script;
   /** Overrides the response to the hello. */
   readonly answer?: (hello: Hello) => Buffer | string | null;
-  /** 0, the default, takes any free one. */
+  /** The default, 0, takes any free port. */
   readonly port?: number;
   /** With certificates it speaks TLS. */
   readonly tls?: ServerOptions;
@@ -73,9 +76,9 @@ export class FakeNode {
   readonly name: string;
   clusterId: string;
   leader: LeaderHint | null;
-  /** Where the members are, as its welcome says. */
+  /** The member addresses that the node announces in its welcome. */
   members: readonly MemberAddress[] = [];
-  /** It ends each new connection at once, and keeps its port so that no other test is given that. */
+  /** While this is set, the node resets each new connection. It keeps its port, so that no other test gets it. */
   isDown = false;
   script: Script;
   /** Frames in the order in which they came. */
@@ -160,12 +163,12 @@ export class FakeNode {
     for (const client of this.#clients) client.send(bytes);
   }
 
-  /** As a kill -9 of the node's process does it to its sockets. */
+  /** Resets all connections, as killing the node's process would. */
   cut(): void {
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
 
-  /** From now on a node of another cluster is at its address; with an empty id, one whose cluster has not formed. */
+  /** Turns this node into a node of another cluster. An empty id stands for a cluster that has not formed yet. */
   become(clusterId: string): void {
     this.clusterId = clusterId;
     this.cut();
@@ -176,7 +179,7 @@ export class FakeNode {
     for (const socket of this.#sockets) socket.pause();
   }
 
-  /** Reads on behind `freeze`. */
+  /** Resumes reading after `freeze`. */
   thaw(): void {
     for (const socket of this.#sockets) socket.resume();
   }
@@ -203,7 +206,7 @@ export class FakeNode {
     });
     client.on("message", (data) => {
       const bytes = data as Buffer;
-      if (greeted) this.#work(client, bytes);
+      if (greeted) this.#handleFrame(client, bytes);
       else greeted = this.#greet(client, bytes);
     });
   }
@@ -230,7 +233,7 @@ export class FakeNode {
     return answer.accepted;
   }
 
-  #work(client: WebSocket, bytes: Buffer): void {
+  #handleFrame(client: WebSocket, bytes: Buffer): void {
     const replies: WireReply[] = [];
     let later: Buffer[] | null = [];
     const send = (frame: Buffer): void => {
@@ -260,7 +263,7 @@ export class FakeNode {
 
 const running = new Set<FakeNode>();
 
-/** For an `afterEach`: nothing of one test is left for the next. */
+/** Stops all running fake nodes. Call it in `afterEach`. */
 export async function stopFakeNodes(): Promise<void> {
   await Promise.all([...running].map((node) => node.stop()));
 }
@@ -274,7 +277,9 @@ export function refusal(
   return errorReply(request.requestId, { code, message: `refused with ${code}`, retryable }, rest);
 }
 
-/** A node that leads, and keeps its keys in memory. It opens sessions, and remembers nothing in them. */
+/**
+ * Returns a leader's script that serves put, get and delete from memory. It opens sessions, but does not deduplicate.
+ */
 export function servingScript(): Script {
   const keys = new Map<
     string,
@@ -283,8 +288,8 @@ export function servingScript(): Script {
   let revision = 0;
   return (request) => {
     if (request.op === Op.sessionOpen) return sessionOpenReply(request.requestId, 1, 60_000);
-    const isWritten = request.op === Op.put || request.op === Op.get || request.op === Op.delete;
-    if (!isWritten) return refusal(request, "INVALID_ARGUMENT", { retryable: false });
+    const isSupported = request.op === Op.put || request.op === Op.get || request.op === Op.delete;
+    if (!isSupported) return refusal(request, "INVALID_ARGUMENT", { retryable: false });
     const name = keyOf(request).toString("hex");
     const found = keys.get(name);
     if (request.op === Op.get) return getReply(request.requestId, revision, found ?? null);
@@ -304,7 +309,7 @@ export function servingScript(): Script {
   };
 }
 
-/** A node that follows: it refuses what only the leader takes, with its hint. */
+/** Returns a follower's script, which answers NOT_LEADER with a leader hint. If `gets` is given, it serves the gets. */
 export function followingScript(gets: Script | null = null): Script {
   return (request, node, origin) => {
     if (gets !== null && request.op === Op.get) return gets(request, node, origin);

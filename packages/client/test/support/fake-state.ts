@@ -76,10 +76,10 @@ export class FakeState {
   readonly leases = new Map<number, { ttlMs: number }>();
   /** Every event, in its order. */
   readonly history: WatchEvent[] = [];
-  /** Numbers of the writes that were carried out, in their order: a number twice would be a write done twice. */
+  /** The request ids of the executed writes, in order. A repeated id means that a write was executed twice. */
   readonly done: number[] = [];
   watchers: Watcher[] = [];
-  /** Events in one frame at most; a transaction is cut to pieces then. */
+  /** The maximum bytes of events in one frame. A larger transaction is split over several frames. */
   eventBytes = 1_000_000;
   #lastId = 100;
   #term = 0;
@@ -120,11 +120,12 @@ export class FakeState {
     this.floor = revision;
   }
 
-  /** A put that nobody asked for. */
+  /** Writes a key directly, as another client would. */
   put(key: string, value: string): void {
     this.#commit([this.#put(Buffer.from(key), Buffer.from(value), 0, this.revision + 1)]);
   }
 
+  /** Executes a write at most once in its session, and only after its predecessor has succeeded (F3). */
   #write(request: ClientRequest, { session: place }: Origin): WireReply {
     if (place === null) return this.#serve(request, null);
     const session = this.sessions.get(place.session);
@@ -232,7 +233,7 @@ export class FakeState {
     }
   }
 
-  /** Returns how many keys ended with it. */
+  /** Ends a lease, and returns the number of keys that were deleted with it. */
   endLease(lease: number): number {
     this.leases.delete(lease);
     const gone = [...this.keys.values()].filter((kv) => kv.lease === lease);
@@ -299,7 +300,7 @@ export class FakeState {
     return all.sort((left, right) => Buffer.compare(left.key, right.key));
   }
 
-  /** Pages of at most three. */
+  /** Returns one page of a range. Pages have at most three entries, so that small tests exercise paging. */
   #found(selection: RangeSelection): RangeFound {
     const { range, limit, order, keysOnly, countOnly, maxCreateRevision: created } = selection;
     const all = this.#within(range).filter((kv) => created === 0 || kv.createRevision <= created);
@@ -333,7 +334,7 @@ export class FakeState {
     if (events.length === 0) return;
     this.revision += 1;
     this.history.push(...events);
-    for (const watcher of this.watchers) this.#tell(watcher, events);
+    for (const watcher of this.watchers) this.#sendEvents(watcher, events);
   }
 
   #watch(request: WatchRequest, node: FakeNode, { send, connection }: Origin): WireReply {
@@ -345,7 +346,7 @@ export class FakeState {
     const watcher = { request, node, connection, send };
     this.watchers.push(watcher);
     if (request.fromRevision !== 0) {
-      this.#tell(
+      this.#sendEvents(
         watcher,
         this.history.filter((event) => event.modRevision >= request.fromRevision),
       );
@@ -353,7 +354,7 @@ export class FakeState {
     return watchReply(request.requestId, this.revision);
   }
 
-  #tell({ request, send }: Watcher, all: readonly WatchEvent[]): void {
+  #sendEvents({ request, send }: Watcher, all: readonly WatchEvent[]): void {
     const { start, end } = request.range;
     const events = all.filter(
       ({ key, kind }) =>
@@ -361,10 +362,10 @@ export class FakeState {
         (end === null || Buffer.compare(key, end) < 0) &&
         !(kind === "put" ? request.noPut : request.noDelete),
     );
-    const told = events.map(
+    const encoded = events.map(
       (event) => new EncodedEvent(request.wantPrevious ? event : { ...event, previous: null }),
     );
-    for (const frame of encodeWatchEvents([request.watchId], told, this.eventBytes)) send(frame);
+    for (const frame of encodeWatchEvents([request.watchId], encoded, this.eventBytes)) send(frame);
   }
 }
 

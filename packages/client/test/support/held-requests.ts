@@ -1,13 +1,13 @@
 import { until } from "@raftkv/kit";
 import type { FakeCluster } from "./fake-cluster.js";
 
-/** Requests that have come to the leader and that it has not looked at yet, oldest first. */
+/** Requests that the leader has received but not yet executed, oldest first. */
 export interface HeldRequests {
-  /** Resolves when so many are held. */
+  /** Resolves once at least `count` requests are held. */
   arrived(count: number): Promise<unknown>;
-  /** Carries the oldest ones out, and answers them. */
+  /** Executes and answers the oldest `count` requests. */
   serve(count: number): void;
-  /** The oldest ones are lost. */
+  /** Discards the oldest `count` requests. */
   drop(count: number): void;
   /** Stops holding requests, so that later ones are served immediately. */
   stop(): void;

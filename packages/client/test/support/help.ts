@@ -17,21 +17,21 @@ const PATIENT_CLIENT = {
   silenceTimeoutMs: PATIENCE_MS,
 };
 
-/** Gives a patient client, which the `afterEach` closes. It uses no sessions, unless the test says so. */
+/** Returns a client with long timeouts, which `cleanUp` closes. Sessions are off unless `options` turns them on. */
 export async function connected(options: ConnectOptions): Promise<Client> {
   const client = await connect({ ...PATIENT_CLIENT, sessions: false, ...options });
   cleanups.push(() => client.close());
   return client;
 }
 
-/** For an `afterEach`. */
+/** Closes the test's clients, servers and fake nodes, and restores the clock. Call it in `afterEach`. */
 export async function cleanUp(): Promise<void> {
   for (const cleanup of cleanups.splice(0)) await cleanup();
   await stopFakeNodes();
   showPauses();
 }
 
-/** The error with which a promise ends; its code is checked, and that it is ours. */
+/** Asserts that the promise rejects with a `RaftKvError` of this code, and returns the error. */
 export async function failure(promise: Promise<unknown>, code: ErrorCode): Promise<RaftKvError> {
   let error: unknown = null;
   try {
@@ -45,7 +45,7 @@ export async function failure(promise: Promise<unknown>, code: ErrorCode): Promi
   return ours;
 }
 
-/** The next error that nobody catches, which would end the test otherwise. */
+/** Resolves with the next uncaught exception, which would otherwise fail the test. */
 export function surfacing(): Promise<unknown> {
   return new Promise((resolve) => {
     const listeners = process.listeners("uncaughtException");
@@ -58,8 +58,9 @@ export function surfacing(): Promise<unknown> {
 }
 
 /**
- * Gives `attempt` twice the time until it says that it got to its case. The deadline of `connect` is a plain timer, which
- * on a busy machine may fire before the first answer is read. The last result is returned in any case.
+ * Repeats `attempt` with a doubled timeout until `isReached` accepts its result, or the timeout reaches 4 s. Returns
+ * the last result. The deadline of `connect` is a plain timer, which on a busy machine may fire before the first answer
+ * is read.
  */
 export async function withEnoughTime<T>(
   firstMs: number,
@@ -72,7 +73,7 @@ export async function withEnoughTime<T>(
   }
 }
 
-/** The UNAVAILABLE with which `connect` ends when it had the time to hear of every endpoint. */
+/** Returns the UNAVAILABLE error of a `connect` that has had enough time to get a result from every endpoint. */
 export function refusedByAll(options: ConnectOptions, firstMs: number): Promise<RaftKvError> {
   return withEnoughTime(
     firstMs,
@@ -81,7 +82,7 @@ export function refusedByAll(options: ConnectOptions, firstMs: number): Promise<
   );
 }
 
-/** Holds up the event loop, as a debugger does, or much work: nothing is read or sent meanwhile, and no timer fires. */
+/** Blocks the event loop: nothing is read or sent meanwhile, and no timer fires. */
 export function standStill(ms: number): void {
   const end = performance.now() + ms;
   while (performance.now() < end);
@@ -108,7 +109,7 @@ export async function deadAddress(): Promise<string> {
   return `127.0.0.1:${port}`;
 }
 
-/** An address whose connections `take` is given, until the test is over. */
+/** Listens until the test ends, and passes each connection to `take`. Returns the address. */
 export async function listening(take: (socket: Socket) => void): Promise<string> {
   const sockets = new Set<Socket>();
   const server = createServer((socket) => {
@@ -128,7 +129,7 @@ export async function listening(take: (socket: Socket) => void): Promise<string>
   return `127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/** Another address of `target`, which brings `bytes` of what it sends every 10 ms. */
+/** Returns the address of a proxy that forwards the output of `target` at `bytes` every 10 ms. */
 export function slowLink(target: string, bytes: number): Promise<string> {
   const [host, port] = target.split(":");
   return listening((near) => {
@@ -151,7 +152,7 @@ export function slowLink(target: string, bytes: number): Promise<string> {
   });
 }
 
-/** An address that takes connections and never says a word. */
+/** Listens without ever sending anything. `taken` counts the accepted connections. */
 export async function blackHole(): Promise<{ readonly address: string; readonly taken: () => number }> {
   let taken = 0;
   const address = await listening(() => {

@@ -40,7 +40,7 @@ export function numbers(from: number, to: number): number[] {
   return Array.from({ length: to - from }, (_, at) => from + at);
 }
 
-/** Gives records whose bodies are the numbers in [from, to), behind a mark. */
+/** Returns records whose bodies are the numbers in [from, to), each prefixed with `mark`. */
 export function numbered(from: number, to: number, mark = ""): NewRecord[] {
   return numbers(from, to).map((seq) => ({ body: `${mark}${seq}` }));
 }
@@ -60,7 +60,10 @@ export async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
   return found;
 }
 
-/** Gives the numbers of what a reading has. @throws {Error} a record's body is not its number. */
+/**
+ * Reads a stream, and returns the sequence numbers.
+ * @throws {Error} a record's body is not its sequence number.
+ */
 export async function seqs(stream: Stream, options: StreamReadOptions = {}): Promise<number[]> {
   return (await all(stream.read(options))).map(checkedSeq);
 }

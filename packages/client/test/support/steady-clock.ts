@@ -7,9 +7,10 @@ let reader: NodeJS.Timeout | undefined;
 let aheadMs = 0;
 
 /**
- * Stops `performance.now()` whenever the system does not run this process, until `cleanUp`. The fake nodes stand still
- * with the client, so a short deadline or lease would otherwise pass before they could answer. `standStill` still counts.
- * Plain timers keep to the real time: the deadlines of `connect` and `lock` are such.
+ * Makes `performance.now()` skip the time in which the system does not run this process, until `cleanUp`. The fake
+ * nodes pause together with the client, so a short deadline or lease would otherwise pass before they could answer.
+ * Time spent in `standStill` still counts. Plain timers, such as the deadlines of `connect` and `lock`, keep to the
+ * real time.
  */
 export function hidePauses(): void {
   showPauses();

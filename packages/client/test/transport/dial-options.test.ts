@@ -47,20 +47,20 @@ describe("the endpoints of connect", () => {
     });
   }
 
-  it("lead to the node when they are written as a variable has them", async () => {
+  it("connect although they have spaces and a trailing comma, as an environment variable may", async () => {
     const { leader } = await fakeCluster();
     const client = await connected({ endpoints: [` HTTP://${leader.address}/,`] });
     expect(await client.put("k", "v")).to.deep.equal({ revision: 1 });
   });
 
-  it("take certificates whose bytes were made in another context", () => {
+  it("accept a CA certificate whose bytes come from another vm context", () => {
     const bytes = [...readFileSync(new URL("../../../../tests/certificates/ca.pem", import.meta.url))];
     const ca = runInNewContext("Uint8Array.from(bytes)", { bytes }) as Uint8Array;
     expect(toDialSettings(["a:1"], { ca }).secureDial?.()).to.include({ rejectUnauthorized: true });
   });
 });
 
-describe("a name with several addresses that all fail", () => {
+describe("a host name whose addresses all fail", () => {
   afterEach(async () => {
     mock.restoreAll();
     await cleanUp();
@@ -87,7 +87,7 @@ describe("a name with several addresses that all fail", () => {
     [new AggregateError([new Error("one")], "all failed"), "all failed, one"],
     [Object.assign(new AggregateError([]), { code: "ETIMEDOUT" }), "ETIMEDOUT"],
   ] as const) {
-    it(`gives "${message}"`, () => expect(dialErrorOf(error, false).message).to.equal(message));
+    it(`is described as "${message}"`, () => expect(dialErrorOf(error, false).message).to.equal(message));
   }
 });
 
@@ -98,10 +98,10 @@ describe("a runtime whose WebSocket hides its socket, as Bun's own does", () => 
   });
 
   for (const [what, instead] of [
-    ["tells of no upgrade", []],
-    ["tells of an upgrade without a socket", [{}]],
+    ["emits no upgrade event", []],
+    ["emits an upgrade event without a socket", [{}]],
   ] as const) {
-    it(`is named by connect when it ${what}`, async () => {
+    it(`makes connect() fail with UNSUPPORTED_VERSION if it ${what}`, async () => {
       const { leader } = await fakeCluster();
       mock.method(
         WebSocket.prototype,

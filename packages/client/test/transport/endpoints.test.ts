@@ -17,26 +17,27 @@ import {
 } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
 
+/** Starts a node that leads a cluster of its own. */
 async function lone(options: { name?: string; clusterId?: string } = {}): Promise<FakeNode> {
   const node = await FakeNode.start({ ...options, script: servingScript() });
   node.leader = node.asLeader(1);
   return node;
 }
 
-describe("endpoints", () => {
+describe("a client and its endpoints", () => {
   afterEach(cleanUp);
 
-  it("two that refuse connections and a live one: works", async () => {
+  it("connects if two endpoints refuse connections and the third is alive", async () => {
     const node = await lone();
     const client = await connected({ endpoints: [await deadAddress(), await deadAddress(), node.address] });
     expect(await client.put("k", "v")).to.deep.equal({ revision: 1 });
   });
 
-  it("two that take connections and never answer, and a live one: works, without waiting for their timeout", async () => {
+  it("connects to a live endpoint without waiting for two silent ones to time out", async () => {
     const node = await lone();
     const holes = [await blackHole(), await blackHole()];
     const endpoints = [...holes.map((hole) => hole.address), node.address];
-    // The attempts' own timeout is longer than the whole time there is: only racing can succeed.
+    // A dial's timeout is longer than that of `connect`, so only dialling in parallel can succeed.
     const client = await connected({
       endpoints,
       connectTimeoutMs: 2 * PATIENCE_MS,
@@ -45,7 +46,7 @@ describe("endpoints", () => {
     expect(await client.put("k", "v")).to.deep.equal({ revision: 1 });
   });
 
-  it("all dead: UNAVAILABLE when the time is over, with what each said", async () => {
+  it("fails with UNAVAILABLE and each endpoint's error if all refuse connections", async () => {
     const endpoints = [await deadAddress(), await deadAddress(), await deadAddress()];
     const error = await refusedByAll({ endpoints }, 150);
     expect(error).to.include({ retryable: true, outcomeKnown: true, exitCode: 3 });
@@ -53,7 +54,7 @@ describe("endpoints", () => {
     for (const { said } of error.endpoints) expect(said).to.include("ECONNREFUSED");
   });
 
-  it("all silent: UNAVAILABLE, saying so", async () => {
+  it("fails with UNAVAILABLE and reports the missing welcome if all endpoints are silent", async () => {
     const attempt = async (timeoutMs: number) => {
       const hole = await blackHole();
       const options = { endpoints: [hole.address], timeoutMs, connectTimeoutMs: 50 };
@@ -64,7 +65,7 @@ describe("endpoints", () => {
     expect(taken).to.be.greaterThan(1);
   });
 
-  it("a node that comes up while connect waits is found", async () => {
+  it("finds a node that starts while connect() waits", async () => {
     const address = await deadAddress();
     const connecting = connected({ endpoints: [address] });
     const node = await FakeNode.start({ script: servingScript(), port: Number(address.split(":")[1]) });
@@ -72,7 +73,7 @@ describe("endpoints", () => {
     await (await connecting).put("k", "v");
   });
 
-  it("one that fails again and again is dialled with growing pauses", async () => {
+  it("backs off from an endpoint that keeps failing", async () => {
     const dials = async (timeoutMs: number): Promise<number> => {
       const node = await FakeNode.start({ answer: () => "garbage" });
       await failure(connect({ endpoints: [node.address], timeoutMs }), "UNAVAILABLE");
@@ -81,7 +82,7 @@ describe("endpoints", () => {
     expect(await withEnoughTime(500, dials, (dialled) => dialled > 1)).to.be.within(2, 12);
   });
 
-  it("without a leader a serializable get goes on to the next one when a node cannot serve it, as a witness", async () => {
+  it("tries the next node for a serializable get if one, such as a witness, cannot serve it", async () => {
     const witness = await FakeNode.start({ script: (request) => refusal(request, "UNAVAILABLE") });
     const data = await FakeNode.start({ name: "n2", script: servingScript() });
     const client = await connected({ endpoints: [witness.address, data.address] });
@@ -89,7 +90,7 @@ describe("endpoints", () => {
     expect(await client.get("k", { consistency: "serializable" })).to.equal(null);
   });
 
-  it("a slow link is no dead one: an answer may take longer than the node may be silent", async () => {
+  it("keeps a slow connection on which one reply takes longer than silenceTimeoutMs", async () => {
     hidePauses();
     const node = await lone();
     const address = await slowLink(node.address, 16 * 1024);
@@ -99,7 +100,7 @@ describe("endpoints", () => {
     expect((await client.get("k"))?.value.length).to.equal(value.length);
   });
 
-  it("connect succeeds without a leader, and serializable gets are served; others end UNAVAILABLE", async () => {
+  it("connects without a leader and gets serializable reads, while a put ends with UNAVAILABLE", async () => {
     hidePauses();
     const serve = servingScript();
     const script: Script = (request, self, origin) =>
@@ -114,7 +115,7 @@ describe("endpoints", () => {
     expect(error.message).to.include("NOT_LEADER");
   });
 
-  it("a connection that is lost is made again, before anybody asks", async () => {
+  it("reconnects after a lost connection without waiting for a request", async () => {
     const node = await lone();
     const client = await connected({ endpoints: [node.address] });
     for (let round = 1; round <= 3; round += 1) {
@@ -124,7 +125,7 @@ describe("endpoints", () => {
     await client.put("k", "v");
   });
 
-  it("a node that vanished without a word is given up after the silence timeout", async () => {
+  it("gives up a frozen node after silenceTimeoutMs", async () => {
     hidePauses();
     const node = await lone();
     const other = await FakeNode.start({ name: "n2", leader: node.leader, script: followingScript() });
@@ -144,7 +145,7 @@ describe("endpoints", () => {
     expect(other.requests.length).to.equal(2);
   });
 
-  it("when this process itself stood still, the node is not blamed for the silence", async () => {
+  it("does not count its own blocked event loop as the node's silence", async () => {
     const node = await lone();
     const client = await connected({ endpoints: [node.address], silenceTimeoutMs: 40 });
     for (let round = 0; round < 5; round += 1) {
@@ -154,7 +155,7 @@ describe("endpoints", () => {
     expect(node.dialled).to.equal(1);
   });
 
-  it("an idle connection is kept alive by pings", async () => {
+  it("keeps an idle connection alive with pings", async () => {
     hidePauses();
     const node = await lone();
     const client = await connected({ endpoints: [node.address], silenceTimeoutMs: 160 });
@@ -177,7 +178,7 @@ describe("the handshake", () => {
     await connected({ endpoints: [node.address], clusterId: "cluster-a" });
   });
 
-  it("the first node decides on the cluster: an endpoint or a hint of another one is not used", async () => {
+  it("the first node fixes the cluster id, and a leader hint to another cluster gets no requests", async () => {
     const node = await lone();
     const stranger = await lone({ name: "s1", clusterId: "cluster-b" });
     const client = await connected({ endpoints: [node.address] });
@@ -188,9 +189,9 @@ describe("the handshake", () => {
     expect(stranger.requests).to.deep.equal([]);
   });
 
-  it("no version in common: refused at once, naming those of both", async () => {
+  it("connect() fails with UNSUPPORTED_VERSION, naming both ranges, if no version is shared", async () => {
     const node = await FakeNode.start({
-      // A node from the future, in whose eyes this client is one that speaks only older versions.
+      // Rewriting the hello simulates a future node that no longer speaks any of this client's versions.
       answer: (hello) => answerHello({ ...hello, versionMin: 0, versionMax: 0 }, identity).bytes,
     });
     const error = await failure(connect({ endpoints: [node.address] }), "UNSUPPORTED_VERSION");
@@ -222,7 +223,7 @@ describe("the handshake", () => {
     });
   }
 
-  it("the support's welcome is one (the tests above would pass for a wrong reason)", () => {
+  it("the identity fixture yields a valid welcome, so the refusals above have the intended cause", () => {
     const hello = { versionMin: 1, versionMax: 1, clusterId: null, clientName: "x" };
     expect(decodeHelloAnswer(answerHello(hello, identity).bytes)).to.include({ accepted: true });
   });

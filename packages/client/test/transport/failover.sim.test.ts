@@ -5,7 +5,7 @@ import { numbered, numbers, seqs } from "../support/real-cluster.js";
 const RECORDS = 120;
 
 describe("a client whose leader is killed", () => {
-  it("has each record of a stream's writer once, and so have its follower and its consumer (F3, C11, C12)", () =>
+  it("writes, follows and consumes each record of a stream exactly once (F3, C11, C12)", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const client = await cluster.connect();
       const [stream, effects] = [client.stream("records"), client.stream("effects")];
@@ -16,20 +16,20 @@ describe("a client whose leader is killed", () => {
         batchSize: 20,
       });
       const writer = stream.writer({ maxBatchRecords: 3, batchTimeoutMs: 100_000 });
-      const told: unknown[] = [];
+      const reported: unknown[] = [];
       for (const seq of numbers(0, RECORDS)) {
         await writer.append(numbered(seq, seq + 1), (result, error) => {
-          told.push(result?.first ?? error);
+          reported.push(result?.first ?? error);
           if (seq === RECORDS / 3) cluster.kill(leader);
         });
       }
       await writer.flush();
       await consuming;
-      for (const found of [told, await following, await seqs(stream), await seqs(effects)])
+      for (const found of [reported, await following, await seqs(stream), await seqs(effects)])
         expect(found).to.deep.equal(numbers(0, RECORDS));
     }));
 
-  it("comes back by its ticket, and does not need the password", () =>
+  it("logs in again with its ticket, without needing the password", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const { auth } = await cluster.connect({ user: "root", password: "of root" });
       await auth.addUser("root", "of root");
@@ -41,7 +41,7 @@ describe("a client whose leader is killed", () => {
       await auth.enable();
       let isKnown = true;
       const password = (): string => (isKnown ? "secret" : "forgotten");
-      // With one endpoint the client has met two nodes at most, and one of those goes.
+      // With one endpoint the client has logged in at two nodes at most. The loop below restarts every node.
       const client = await cluster.connect({
         endpoints: [cluster.endpoint(leader)],
         user: "steady",

@@ -3,8 +3,8 @@ import { toSettings } from "../../dist/options/options.js";
 import type { Connection } from "../../dist/transport/connection.js";
 import { LeaderFinder } from "../../dist/transport/leader-finder.js";
 
-describe("a relayed connection to the leader", () => {
-  it("gets no more writes once another node leads", async () => {
+describe("LeaderFinder", () => {
+  it("stops using a relayed connection for writes once another node leads", async () => {
     const n1 = { name: "n1", address: "n1:7401", term: 1 };
     const welcome = { nodeName: "n1", clusterId: "c", leader: n1, members: [] };
     const stub = (more: object) =>
@@ -15,6 +15,7 @@ describe("a relayed connection to the leader", () => {
         close: () => undefined,
         ...more,
       }) as never;
+    // The client reaches the leader n1 through n3, which relays the connection.
     const relayed: Connection = stub({ address: "n3:7401", isRelayed: true, isOpen: true, welcome });
     const dialed = [relayed];
     const finder = new LeaderFinder(

@@ -40,7 +40,7 @@ describe("finding the leader", () => {
     expect(leader.connected).to.equal(1);
   });
 
-  it("a range goes to the leader; of several at one time another node takes a part, and what it refuses the leader does", async () => {
+  it("concurrent range reads are shared with a follower, and the leader serves those that it refuses", async () => {
     const { leader, followers } = await cluster(1);
     const [helper] = followers as [FakeNode];
     const nothing = { entries: [], more: false, count: 0 };
@@ -52,6 +52,7 @@ describe("finding the leader", () => {
     expect([rangesAt(leader), rangesAt(helper)]).to.deep.equal([1, 0]);
     const several = (): Promise<unknown> =>
       Promise.all(Array.from({ length: 6 }, () => client.getRange({ prefix: "a" })));
+    // The counts are totals. Each node gets three of the six reads.
     await several();
     expect([rangesAt(leader), rangesAt(helper)]).to.deep.equal([4, 3]);
     helper.script = (request) => refusal(request, "UNAVAILABLE");
@@ -59,7 +60,7 @@ describe("finding the leader", () => {
     expect([rangesAt(leader), rangesAt(helper)]).to.deep.equal([10, 6]);
   });
 
-  it("behind its first page a range is read from the leader, also beside others: who gave a page of a revision holds on to it", async () => {
+  it("the later pages of a range are all read from the leader, even if a follower served the first", async () => {
     const { leader, followers } = await cluster(1);
     const [helper] = followers as [FakeNode];
     const numbers = { createRevision: 1, modRevision: 1, version: 1, lease: 0 };
@@ -78,7 +79,7 @@ describe("finding the leader", () => {
     expect(revisionsAt(leader).filter((revision) => revision === 5)).to.have.length(6);
   });
 
-  it("a range that a helper does not answer is asked of the leader, and the helper of no more until it answers", async () => {
+  it("a range read that a follower leaves unanswered goes to the leader, and the follower gets no more", async () => {
     const { leader, followers } = await cluster(1);
     const [helper] = followers as [FakeNode];
     const nothing = { entries: [], more: false, count: 0 };
@@ -94,7 +95,7 @@ describe("finding the leader", () => {
     expect([leader.requests.length, helper.requests.length]).to.deep.equal([12, 3]);
   });
 
-  it("a refusal with a hint is followed, and the write keeps its number", async () => {
+  it("a NOT_LEADER hint is followed, and the write keeps its request id", async () => {
     const { leader, followers } = await cluster(1);
     const [follower] = followers;
     const hint = leader.leader;
@@ -106,7 +107,7 @@ describe("finding the leader", () => {
     expect(leader.requests.map((request) => request.requestId)).to.deep.equal([1]);
   });
 
-  it("a node whose cluster has not formed yet does not decide which cluster it is", async () => {
+  it("a node whose cluster has not formed yet does not fix the client's cluster id", async () => {
     const { leader } = await cluster(0);
     const forming = await FakeNode.start({ name: "n2", clusterId: "" });
     forming.script = (request) => refusal(request, "UNAVAILABLE", { leader: leader.leader });
@@ -127,12 +128,12 @@ describe("finding the leader", () => {
     await client.put("k", "v");
     await client.get("k");
     await client.get("k", { consistency: "serializable" });
-    expect(leader.requests.map((request) => request.op)).to.deep.equal([1]);
-    expect(follower!.requests.map((request) => request.op)).to.deep.equal([2, 2]);
+    expect(leader.requests.map((request) => request.op)).to.deep.equal([Op.put]);
+    expect(follower!.requests.map((request) => request.op)).to.deep.equal([Op.get, Op.get]);
     expect(follower!.connected).to.equal(1);
   });
 
-  it("when that follower goes away, its gets go to the leader", async () => {
+  it("gets go to the leader when the follower that is the only endpoint stops", async () => {
     const { leader, followers } = await cluster(1);
     const client = await connected({ endpoints: [followers[0]!.address] });
     await client.put("k", "v");
@@ -141,7 +142,7 @@ describe("finding the leader", () => {
     expect(leader.requests.length).to.equal(2);
   });
 
-  it("when its connection breaks, it is made again, and serves the gets again", async () => {
+  it("gets return to the follower that is the only endpoint after a reconnect", async () => {
     const { leader, followers } = await cluster(1);
     const [follower] = followers;
     follower!.script = followingScript(servingScript());
@@ -182,7 +183,7 @@ describe("finding the leader", () => {
   });
 
   for (const sessions of [false, true])
-    it(`a transfer of leadership to nobody in particular is not asked for again at the next leader, which would hand it on (${sessions ? "with" : "without"} sessions)`, async () => {
+    it(`transferLeadership() without a target is not resent to the new leader (sessions: ${sessions})`, async () => {
       hidePauses();
       const { leader, followers } = await cluster(1);
       const [next] = followers;
@@ -217,7 +218,7 @@ describe("finding the leader", () => {
     expect(old.requests.length).to.equal(1);
   });
 
-  it("a hint whose address is none hurts nobody (C6)", async () => {
+  it("a hint with a malformed address does no harm (C6)", async () => {
     const { leader } = await cluster(0);
     const client = await connected({ endpoints: [leader.address] });
     for (const [i, address] of ["", "10.0.0.256:1", "127.0.0.1:1#x", "127.0.0.1:1/x?"].entries()) {
@@ -256,7 +257,7 @@ describe("finding the leader", () => {
     expect(followers[0]!.requests.length).to.equal(2);
   });
 
-  it("a leader whose address cannot be reached: UNAVAILABLE, naming it", async () => {
+  it("a write fails with UNAVAILABLE, naming the leader's address, if that cannot be reached", async () => {
     hidePauses();
     const address = await deadAddress();
     const follower = await FakeNode.start({

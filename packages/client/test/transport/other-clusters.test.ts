@@ -16,13 +16,13 @@ async function drain(items: AsyncIterable<unknown>): Promise<void> {
   for await (const _item of items);
 }
 
-/** Resolves when each node has been dialled twice more: whatever it said the first time, the client has heard. */
+/** Resolves once each node has been dialled twice more, which proves that the client has handled the first result. */
 async function triedAgain(...nodes: readonly FakeNode[]): Promise<void> {
   const before = nodes.map(({ dialled }) => dialled);
   await until("all were tried again", () => nodes.every(({ dialled }, at) => dialled >= before[at]! + 2));
 }
 
-function tellMembers({ nodes }: FakeCluster): void {
+function announceMembers({ nodes }: FakeCluster): void {
   for (const node of nodes) node.members = nodes.map(({ address, name }) => ({ name, client: address }));
 }
 
@@ -30,7 +30,7 @@ describe("a client whose cluster was replaced (R25)", () => {
   afterEach(cleanUp);
 
   for (const size of [1, 3]) {
-    it(`ends all that waits with WRONG_CLUSTER, two of each, when all of ${size} endpoints refuse`, async () => {
+    it(`fails waiting watches, locks and elections with WRONG_CLUSTER when all ${size} endpoints refuse`, async () => {
       const { state, nodes, connect: join } = await fakeCluster(size);
       const client = await join(PATIENT);
       await (await join()).election("boss", { ttlSeconds: 600 }).campaign("first");
@@ -53,7 +53,7 @@ describe("a client whose cluster was replaced (R25)", () => {
     });
   }
 
-  it("ends later calls and appenders alike, and works again when its cluster is back", async () => {
+  it("fails later calls and appenders with WRONG_CLUSTER, and works again when its cluster is back", async () => {
     const { state, leader, connect: join } = await fakeCluster();
     const client = await join(PATIENT);
     leader.become("cluster-b");
@@ -91,9 +91,9 @@ describe("a client whose cluster was replaced (R25)", () => {
     for (const { cause } of await ended) expect(cause).to.include({ code: "WRONG_CLUSTER" });
   });
 
-  it("is not kept waiting by members that it only heard of and that are down, as after force-new-cluster", async () => {
+  it("does not wait for discovered members that are down, as after force-new-cluster", async () => {
     const cluster = await fakeCluster(3);
-    tellMembers(cluster);
+    announceMembers(cluster);
     const client = await cluster.connect({ ...PATIENT, endpoints: [cluster.leader.address] });
     const watch = client.watch("a");
     await watch.started;
@@ -104,7 +104,7 @@ describe("a client whose cluster was replaced (R25)", () => {
     await failure(drain(watch), "WRONG_CLUSTER");
   });
 
-  it("notices it also when it connected before its cluster had formed", async () => {
+  it("notices the replacement even if it connected before its cluster had formed", async () => {
     const node = await FakeNode.start({ clusterId: "" });
     const client = await connected({ ...PATIENT, endpoints: [node.address] });
     node.clusterId = "cluster-a";
@@ -116,7 +116,7 @@ describe("a client whose cluster was replaced (R25)", () => {
     await failure(drain(watch), "WRONG_CLUSTER");
   });
 
-  it("has each of its leases lost at once, since the new cluster gives their locks to others", async () => {
+  it("loses all its leases at once, since the new cluster may give their locks to others", async () => {
     const { leader, connect: join } = await fakeCluster();
     const client = await join(PATIENT);
     const held = [await client.lease({ ttlSeconds: 600 }), await client.lock("job", { ttlSeconds: 600 })];
@@ -129,7 +129,7 @@ describe("a client whose cluster was replaced (R25)", () => {
 describe("a client whose cluster may still be there", () => {
   afterEach(cleanUp);
 
-  /** Begins to watch; what it gives checks that the watch has lived through what came between. */
+  /** Starts a watch, and returns a function that asserts that the watch still delivers events. */
   async function watching(client: Client, state: FakeState): Promise<() => Promise<void>> {
     const watch = client.watch("a");
     await watch.started;
@@ -160,11 +160,11 @@ describe("a client whose cluster may still be there", () => {
     });
   }
 
-  it("goes on with a member that it only heard of, also when that was down before and its only endpoint refuses", async () => {
+  it("continues at a discovered member that was down, when its only endpoint joins another cluster", async () => {
     const cluster = await fakeCluster(3);
     const { state, nodes } = cluster;
     const [given, second, third] = nodes as [FakeNode, FakeNode, FakeNode];
-    tellMembers(cluster);
+    announceMembers(cluster);
     state.lead(second, given, third);
     third.isDown = true;
     const client = await cluster.connect({
@@ -187,7 +187,9 @@ describe("a client whose cluster may still be there", () => {
 describe("endpoints of two clusters in one list (R25)", () => {
   afterEach(cleanUp);
 
-  /** A node that leads a cluster of its own for each letter. */
+  /**
+   * Starts one leader for each letter. The letter is its cluster: "aab" gives two of cluster-a and one of cluster-b.
+   */
   function nodesOf(letters: string): Promise<FakeNode[]> {
     const start = async (letter: string, at: number): Promise<FakeNode> => {
       const node = await FakeNode.start({
@@ -212,7 +214,7 @@ describe("endpoints of two clusters in one list (R25)", () => {
     });
   }
 
-  it("are refused also when the odd one answers last, long after the leader and another node", async () => {
+  it("are refused even if the other cluster's node answers long after the rest", async () => {
     const [odd] = await nodesOf("b");
     const { nodes } = await fakeCluster(2);
     const endpoints = [...nodes.map(({ address }) => address), await slowLink(odd!.address, 16)];
@@ -221,37 +223,37 @@ describe("endpoints of two clusters in one list (R25)", () => {
     expect(odd!.dialled, "its first connection is kept until it answers").to.equal(1);
   });
 
-  it("are no error with clusterId, which says where writes go", async () => {
+  it("are accepted if clusterId selects one cluster", async () => {
     const nodes = await nodesOf("ab");
     const endpoints = nodes.map(({ address }) => address);
-    const told: RaftKvError[] = [];
+    const reported: RaftKvError[] = [];
     for (const { clusterId } of nodes) {
-      const client = await connected({ endpoints, clusterId, onMixedClusters: (why) => told.push(why) });
+      const client = await connected({ endpoints, clusterId, onMixedClusters: (why) => reported.push(why) });
       await client.put("k", clusterId);
     }
     await triedAgain(...nodes);
     expect(nodes.map(({ requests }) => requests.length)).to.deep.equal([1, 1]);
-    expect(told).to.deep.equal([]);
+    expect(reported).to.deep.equal([]);
   });
 
-  it("are told, each once, when they come up after connect", async () => {
+  it("are reported to onMixedClusters, once each, if they come up after connect", async () => {
     const nodes = await nodesOf("abc");
     const late = nodes.slice(1);
     for (const node of late) node.isDown = true;
-    const told: RaftKvError[] = [];
+    const reported: RaftKvError[] = [];
     const endpoints = nodes.map(({ address }) => address);
-    const client = await connected({ endpoints, onMixedClusters: (why) => told.push(why) });
+    const client = await connected({ endpoints, onMixedClusters: (why) => reported.push(why) });
     for (const node of late) node.isDown = false;
-    await until("both are told of", () => told.length >= 2);
+    await until("both are reported", () => reported.length >= 2);
     await triedAgain(late[0]!);
-    expect(told.map(({ code }) => code)).to.deep.equal(["MIXED_CLUSTERS", "MIXED_CLUSTERS"]);
+    expect(reported.map(({ code }) => code)).to.deep.equal(["MIXED_CLUSTERS", "MIXED_CLUSTERS"]);
     for (const { address } of late)
-      expect(told.filter(({ message }) => message.includes(address))).to.have.length(1);
+      expect(reported.filter(({ message }) => message.includes(address))).to.have.length(1);
     await client.put("k", "v");
     expect(nodes.map(({ requests }) => requests.length)).to.deep.equal([1, 0, 0]);
   });
 
-  it("are a warning of the process where the program does not listen for them", async () => {
+  it("cause a process warning if there is no onMixedClusters", async () => {
     const [own, late] = (await nodesOf("ab")) as [FakeNode, FakeNode];
     late.isDown = true;
     await connected({ endpoints: [own.address, late.address] });

@@ -1,3 +1,4 @@
+// A member can relay a client's connection to the leader. Most tests force that by advertising a useless address.
 import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { addBalancer, deadAddress, pause, simulate } from "@raftkv/kit/sim";
@@ -71,7 +72,7 @@ describe("a client that cannot reach the leader (C13)", () => {
       expect(await stranger.put("k", "w").catch((error) => error.code)).to.equal("UNAUTHENTICATED");
     }));
 
-  it("has each record once behind a balancer that deals connections in turn, while leaders are killed", () =>
+  it("writes each record once behind a round-robin balancer while leaders are killed", () =>
     simulate({}, async (cluster) => {
       await advertise(cluster, deadAddress(cluster, true));
       const client = await cluster.connect({ endpoints: [addBalancer(cluster)], timeoutMs: 30_000 });
@@ -129,7 +130,7 @@ describe("a client that cannot reach the leader (C13)", () => {
       expect(error.message).to.contain(`as a relay: node ${follower} knows of no leader`);
     }));
 
-  it("serves a crowd, and holds little for a client that stops reading (C7)", () =>
+  it("is relayed beside 39 others, and the relay buffers little for it when it stops reading (C7)", () =>
     simulate({ settings: { clientSilenceMs: 3_000 } }, async (cluster) => {
       const [follower] = cluster.others(await advertise(cluster, deadAddress(cluster, false)));
       const options = { endpoints: [cluster.endpoint(follower!)], silenceTimeoutMs: 600_000 };

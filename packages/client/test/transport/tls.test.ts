@@ -24,7 +24,7 @@ async function leader(options: FakeNodeOptions = { tls: SERVER }): Promise<FakeN
 describe("a client over TLS", () => {
   afterEach(cleanUp);
 
-  it("dials all nodes like that, also those that others tell of without a scheme", async () => {
+  it("uses TLS for all nodes, including a leader whose hint has no scheme", async () => {
     const first = await leader();
     const other = await FakeNode.start({
       name: "n2",
@@ -76,7 +76,7 @@ describe("a client over TLS", () => {
     expect((await client.put("k", "v")).revision).to.equal(1);
   });
 
-  it("refuses at once a node whose CA it does not trust, by a code of its own", async () => {
+  it("fails at once with TLS_FAILED if it does not trust the node's CA", async () => {
     const node = await leader();
     const endpoints = [`https://${node.address}`];
     const others: readonly Partial<ConnectOptions>[] = [{}, { tls: { ca: pem("other-ca") } }];
@@ -88,7 +88,7 @@ describe("a client over TLS", () => {
     expect(node.hellos).to.deep.equal([]);
   });
 
-  it("refuses one that has expired, and takes it when it is told to take any", async () => {
+  it("refuses an expired certificate, unless rejectUnauthorized is false", async () => {
     const node = await leader({ tls: { cert: pem("expired"), key: pem("expired-key") } });
     const endpoints = [node.address];
     const error = await failure(connect({ endpoints, tls: { ca: CA } }), "TLS_FAILED");
@@ -97,7 +97,7 @@ describe("a client over TLS", () => {
     await client.put("k", "v");
   });
 
-  it("verifies the address that it dials, or the name that it is given", async () => {
+  it("verifies the certificate against serverName", async () => {
     const node = await leader();
     const to = (serverName: string): ConnectOptions => ({
       endpoints: [node.address],
@@ -108,13 +108,13 @@ describe("a client over TLS", () => {
     await (await connected(to("localhost"))).put("k", "v");
   });
 
-  it("says so when the node speaks none", async () => {
+  it("fails with TLS_FAILED and says so if the node does not speak TLS", async () => {
     const node = await leader({});
     const error = await failure(connect({ endpoints: [`https://${node.address}`] }), "TLS_FAILED");
     expect(error.message).to.match(/^the node speaks no TLS: connect without TLS/);
   });
 
-  it("asks a function for each connection, and keeps to what it gave before while it fails", async () => {
+  it("calls a tls function for each connection, and keeps the last result while the function throws", async () => {
     const node = await leader();
     let asked = 0;
     const tls = (): TlsOptions => {
@@ -141,7 +141,7 @@ describe("a client over TLS", () => {
     "a promise": Promise.resolve({ ca: CA }),
     "no object": "ca.pem",
   })) {
-    it(`does not take ${what}, and dials nobody`, async () => {
+    it(`refuses tls options with ${what} before it dials`, async () => {
       const node = await leader();
       const options = { endpoints: [node.address], tls: tls as TlsOptions };
       expect((await failure(connect(options), "INVALID_ARGUMENT")).message).to.match(/^tls: /);

@@ -5,7 +5,7 @@ import { cleanUp, failure, listening, refusedByAll, withEnoughTime } from "../su
 
 const FULL = "HTTP/1.1 503 Too Many Connections\r\nconnection: close\r\n\r\n";
 
-describe("a node that has too many clients", () => {
+describe("connect() to a node that has too many clients", () => {
   afterEach(cleanUp);
 
   const cuts: Readonly<Record<string, (socket: Socket) => void>> = {
@@ -13,7 +13,7 @@ describe("a node that has too many clients", () => {
     "resets the connection": (socket) => socket.resetAndDestroy(),
   };
   for (const [what, cut] of Object.entries(cuts)) {
-    it(`is told as such, also when after saying so it only ${what}`, async () => {
+    it(`reports the limit even if the node answers 503 only once and afterwards ${what}`, async () => {
       let tries = 0;
       const address = await listening((socket) => {
         socket.once("data", () => {
@@ -32,7 +32,7 @@ describe("a node that has too many clients", () => {
     });
   }
 
-  it("and ends a connection before TLS is agreed on is not said to have something wrong with TLS", async () => {
+  it("suggests the limit, not a TLS problem, if the node hangs up during the TLS handshake", async () => {
     const address = await listening((socket) => socket.once("data", () => socket.end()));
     const error = await refusedByAll({ endpoints: [`https://${address}`] }, 1_000);
     expect(error.message).to.include("too many clients").and.to.not.include("TLS");

@@ -36,13 +36,13 @@ for (const [name, loop] of LOOPS) {
       expect((await failure(watch.started, "CLOSED")).message).to.equal("the client is closed");
     });
 
-    it("gets what has arrived first, unless the watch is closed too", async () => {
+    it("first yields the events that have arrived, unless the watch is closed too", async () => {
       const client = await (await fakeCluster()).connect();
       const [kept, closed] = [client.watch("k"), client.watch("k")];
       await Promise.all([kept.started, closed.started]);
       await client.put("k", "1");
       await client.put("k", "2");
-      // Its reply comes behind the events.
+      // This reply follows the events, so they have arrived by then.
       await client.get("k");
       await client.close();
       closed.close();
@@ -56,14 +56,14 @@ for (const [name, loop] of LOOPS) {
       await failure(loop(client.watch("k")), "CLOSED");
     });
 
-    it("still throws what had ended the watch before", async () => {
+    it("still throws the error that had ended the watch earlier", async () => {
       const { state, connect } = await fakeCluster();
       const client = await connect();
       for (const value of ["1", "2", "3"]) state.put("k", value);
       state.compact(3);
       const watch = client.watch("k", { fromRevision: 1 });
       await watch.started;
-      // Its reply comes behind the end of the watch.
+      // This reply follows the message that ends the watch.
       await client.get("k");
       await client.close();
       await failure(loop(watch), "COMPACTED");

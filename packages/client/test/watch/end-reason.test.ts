@@ -4,11 +4,12 @@ import { fakeCluster } from "../support/fake-cluster.js";
 import type { FakeCluster } from "../support/fake-cluster.js";
 import { cleanUp, failure } from "../support/help.js";
 
+/** Iterates until the first event, or until the watch ends. */
 async function loop(watch: Watch): Promise<void> {
   for await (const _event of watch) break;
 }
 
-describe("a watch tells why it has ended (C4)", () => {
+describe("Watch.endReason (C4)", () => {
   let cluster: FakeCluster;
   let client: Client;
 
@@ -18,7 +19,7 @@ describe("a watch tells why it has ended (C4)", () => {
   });
   afterEach(cleanUp);
 
-  it("tells a loop that was left from one that the client's close has ended", async () => {
+  it("is closed after a break from the loop, and clientClosed after the client's close()", async () => {
     const [left, standby] = [client.watch("a"), client.namespace("n/").watch("leader")];
     await Promise.all([left.started, standby.started]);
     const waiting = loop(standby);
@@ -29,7 +30,7 @@ describe("a watch tells why it has ended (C4)", () => {
     expect([left.endReason, standby.endReason]).to.deep.equal(["closed", "clientClosed"]);
   });
 
-  it("tells an abort from a failure", async () => {
+  it("is aborted after an abort, and failed after an error", async () => {
     const aborted = client.watch("a", { signal: AbortSignal.abort() });
     await client.put("a", "1");
     await client.compact((await client.put("a", "2")).revision);

@@ -16,6 +16,7 @@ describe("A mirror", () => {
 
   it("shows typed values, reports each transaction once, and counts a bad value as missing", async () => {
     const client = real.client.namespace("typed/");
+    // Of these three keys, the second has a value that is not JSON, and the third, "f/\xff", is not UTF-8.
     await client
       .txn()
       .then(put("f/a", "1"), put("f/bad", "one"), put(Uint8Array.of(102, 47, 255), "1"))

@@ -2,10 +2,10 @@ import { expect } from "chai";
 import { EventIterator } from "../../dist/watch/watch-iterator.js";
 import type { ItemConsumer } from "../../dist/watch/watch-iterator.js";
 
-/** Gives what it is told to, and counts how often it was closed. */
+/** A stub of an iterator's source. The iterator requests a batch with `take`, and the test answers with `give`. */
 class Source {
   closed = 0;
-  /** How often all that it had given was given on. */
+  /** The number of batches that the iterator has reported, through `gave`, as completely yielded. */
   given = 0;
   #waiting: ItemConsumer<number>[] = [];
 
@@ -21,15 +21,15 @@ class Source {
     this.closed += 1;
   };
 
-  /** @throws nobody asked. */
+  /** Answers the one pending `take` with a batch, or with null for the end. */
   give(items: readonly number[] | null): void {
     expect(this.#waiting.length, "asked for once at a time").to.equal(1);
     this.#waiting.pop()?.took(items);
   }
 }
 
-describe("what a watch gives, one by one", () => {
-  it("comes in order, also to who asks before there is an answer, and ends once", async () => {
+describe("EventIterator", () => {
+  it("answers pending next() calls in order, and all further ones with done after the end", async () => {
     const source = new Source();
     const events = new EventIterator(source);
     const asked = Array.from({ length: 5 }, () => events.next());
@@ -45,7 +45,7 @@ describe("what a watch gives, one by one", () => {
     expect(await Promise.all([...asked.slice(3), events.next()])).to.deep.equal([end, end, end]);
   });
 
-  it("is in order too for who asks again as soon as there is an answer, while others wait", async () => {
+  it("keeps the order if a caller calls next() again while another is still waiting", async () => {
     const source = new Source();
     const events = new EventIterator(source);
     const came: unknown[] = [];
@@ -62,7 +62,7 @@ describe("what a watch gives, one by one", () => {
     ]);
   });
 
-  it("takes what is there already within the asking, however many wait", async () => {
+  it("serves 50,000 next() calls from a source that answers synchronously", async () => {
     let last = 0;
     const events = new EventIterator<number>({
       take: (consumer) => consumer.took([(last += 1)]),
@@ -73,7 +73,7 @@ describe("what a watch gives, one by one", () => {
     expect(asked.map(({ value }) => value)).to.deep.equal(asked.map((_, at) => at + 1));
   });
 
-  it("ends what it reads from when the loop is left, or when that failed", async () => {
+  it("closes its source on return(), and when the source fails", async () => {
     const source = new Source();
     const events = new EventIterator(source);
     const first = events.next();

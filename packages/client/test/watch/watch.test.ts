@@ -8,7 +8,7 @@ import { fakeCluster } from "../support/fake-cluster.js";
 import { FakeNode, refusal } from "../support/fake-node.js";
 import { cleanUp, connected, deadAddress, failure } from "../support/help.js";
 
-/** Collects what comes until the watch ends. */
+/** Collects events in the background. `ended` resolves with the watch's error, or with null. */
 function collect(watch: Watch): { readonly events: WatchEvent[]; readonly ended: Promise<unknown> } {
   const events: WatchEvent[] = [];
   const run = async (): Promise<unknown> => {
@@ -23,7 +23,7 @@ const revisionsOf = (events: readonly WatchEvent[]): number[] => events.map(({ r
 describe("watch (F6)", () => {
   afterEach(cleanUp);
 
-  it("sees puts and deletes of its range from now on, with what was there before", async () => {
+  it("yields later puts and deletes in its range, with the previous values", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     await client.put("user/1", "before");
@@ -42,7 +42,7 @@ describe("watch (F6)", () => {
     expect(state.revision).to.equal(4);
   });
 
-  it("begins at any revision, and leaves out what it is told to", async () => {
+  it("starts at fromRevision, and leaves out puts with noPut", async () => {
     const { connect } = await fakeCluster();
     const client = await connect();
     for (const value of ["1", "2", "3"]) await client.put("k", value);
@@ -74,7 +74,7 @@ describe("watch (F6)", () => {
     expect(revisionsOf(events)).to.deep.equal(Array.from({ length: 100 }, (_, i) => i + 1));
   });
 
-  it("goes on with its key, whatever the array that it was passed in is used for next", async () => {
+  it("resumes on its key even if the caller has overwritten the key's buffer", async () => {
     const { state, leader, connect } = await fakeCluster();
     const client = await connect();
     const key = Buffer.from("a");
@@ -103,17 +103,17 @@ describe("watch (F6)", () => {
     await until("it came", () => events.length === 1);
   });
 
-  it("leaves a node that has lost the leader while another connection leads to it", async () => {
+  it("moves to the leader when its node reports that it knows no leader", async () => {
     const { state, nodes, leader, connect } = await fakeCluster(2);
     const client = await connect();
-    // Asked of the leader, where the watch goes then.
+    // This get finds the leader, so that the watch starts there.
     await client.get("k");
     const watch = client.watch("k");
     await watch.started;
     const { events } = collect(watch);
     const next = nodes[1]!;
     await until("a second node is connected", () => next.connected > 0);
-    // The old leader is the first to name the next one: what it serves stays with it.
+    // The old leader announces its successor itself, which shows that it is alive, so the watch stays there.
     leader.notice(next.asLeader(2));
     const put = client.put("other", "1");
     await until("it is known", () => next.requests.length > 0);
@@ -126,7 +126,7 @@ describe("watch (F6)", () => {
     await until("it came", () => events.length === 1);
   });
 
-  it("one at the only endpoint leaves it when that hears of no leader any more, and the leader is at hand", async () => {
+  it("moves to the leader even from the only configured endpoint when that knows no leader", async () => {
     const { state, nodes, connect } = await fakeCluster(2);
     const [leader, home] = nodes as [FakeNode, FakeNode];
     const client = await connect({ endpoints: [home.address] });
@@ -141,7 +141,7 @@ describe("watch (F6)", () => {
     await until("it came", () => events.length === 1);
   });
 
-  it("a transaction comes in one piece, though it takes several frames", async () => {
+  it("yields a transaction as a whole although it spans several frames", async () => {
     const { state, connect } = await fakeCluster();
     state.eventBytes = 200;
     const client = await connect();
@@ -164,7 +164,7 @@ describe("watch (F6)", () => {
     ]);
   });
 
-  it("a transaction of which a part was lost with its connection comes whole, and once", async () => {
+  it("yields a transaction whole and once if the connection breaks between its frames", async () => {
     const { state, leader, connect } = await fakeCluster();
     state.eventBytes = 200;
     const client = await connect();
@@ -172,7 +172,7 @@ describe("watch (F6)", () => {
     await watch.started;
     const { events } = collect(watch);
     const [watcher] = state.watchers;
-    // The first frame of three only.
+    // The node sends only the first of the transaction's frames.
     let sent = 0;
     state.watchers = [
       {
@@ -194,7 +194,7 @@ describe("watch (F6)", () => {
     expect(events.map(({ key }) => key)).to.deep.equal(["a", "b", "c", "d", "e"]);
   });
 
-  it("goes on behind the last progress mark, so that compaction does not outrun an idle watch", async () => {
+  it("resumes after the last progress notification, so that compaction does not end an idle watch", async () => {
     const { state, leader, connect } = await fakeCluster();
     const client = await connect();
     const watch = client.watch("quiet");
@@ -214,7 +214,7 @@ describe("watch (F6)", () => {
     expect(leader.requests.filter(({ op }) => op === Op.watch).at(-1)).to.include({ fromRevision: 11 });
   });
 
-  it("what was compacted away ends it with COMPACTED and the floor", async () => {
+  it("ends with COMPACTED and the floor if fromRevision has been compacted", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     for (let i = 0; i < 10; i += 1) state.put("k", String(i));
@@ -224,7 +224,7 @@ describe("watch (F6)", () => {
     expect(await ended).to.include({ code: "COMPACTED", floor: 7 });
   });
 
-  it("a consumer that is slow costs bounded memory, and misses nothing", async () => {
+  it("pauses at maxQueuedBytes for a slow consumer, and misses no event", async () => {
     const { state, leader, connect } = await fakeCluster();
     const client = await connect();
     const watch = client.watch("k", { maxQueuedBytes: 2_000 });
@@ -250,7 +250,7 @@ describe("watch (F6)", () => {
     expect(again).to.have.property("fromRevision").that.is.below(50);
   });
 
-  it("leaving the loop, close and the signal end it, and the node is told", async () => {
+  it("is cancelled at the node by a break from the loop, by close() and by its signal", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     const abort = new AbortController();
@@ -271,7 +271,7 @@ describe("watch (F6)", () => {
     await until("the node serves none", () => state.watchers.length === 0);
   });
 
-  it("nextRevision is the first that its consumer was not given whole, also when the loop was left", async () => {
+  it("reports as nextRevision the first revision that it has not yielded completely", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     state.put("a", "1");
@@ -280,8 +280,8 @@ describe("watch (F6)", () => {
       .then(...["a", "b", "c"].map((key) => put(key, "2")))
       .commit();
     state.put("a", "3");
-    /** Leaves a loop over everything behind so many events, when all have come. */
-    const leftBehind = async (count: number): Promise<number> => {
+    /** Breaks from a loop after `count` of the five events, which have all arrived, and returns `nextRevision`. */
+    const nextRevisionAfter = async (count: number): Promise<number> => {
       const watch = client.watch({ prefix: "" }, { fromRevision: 1 });
       await watch.started;
       await client.get("a"); // answered behind the events
@@ -292,7 +292,12 @@ describe("watch (F6)", () => {
       }
       return watch.nextRevision;
     };
-    const found = [await leftBehind(1), await leftBehind(2), await leftBehind(4), await leftBehind(5)];
+    const found = [
+      await nextRevisionAfter(1),
+      await nextRevisionAfter(2),
+      await nextRevisionAfter(4),
+      await nextRevisionAfter(5),
+    ];
     expect(found).to.deep.equal([2, 2, 3, 4]);
     const whole = client.watch({ prefix: "" }, { fromRevision: 1 });
     for await (const events of whole.transactions()) if (events.length === 3) break;
@@ -304,7 +309,7 @@ describe("watch (F6)", () => {
     expect(unread.nextRevision).to.equal(1);
   });
 
-  it("who goes on from nextRevision sees every transaction once, also where the node was asked to hold on", async () => {
+  it("yields every transaction once when restarted from nextRevision, also after a pause", async () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const value = "v".repeat(100);
@@ -325,54 +330,54 @@ describe("watch (F6)", () => {
     expect(leader.requests.filter(({ op }) => op === Op.watch).length).to.be.greaterThan(3);
   });
 
-  it("tells of an outage once it lasts, and when it is over; not of a change of the leader", async () => {
+  it("calls onDisconnected and onConnected for a lasting outage, but not for a change of leader", async () => {
     hidePauses();
     const { state, nodes, connectImpatient } = await fakeCluster(2);
     const client = await connectImpatient();
-    const told: string[] = [];
+    const reported: string[] = [];
     const watch = client.watch("k", {
-      onDisconnected: ({ code }) => told.push(code),
-      onConnected: () => told.push("connected"),
+      onDisconnected: ({ code }) => reported.push(code),
+      onConnected: () => reported.push("connected"),
     });
     await watch.started;
     const { events } = collect(watch);
     const other = nodes[1]!;
     await until("a second node is connected", () => other.connected > 0);
-    // The old one keeps silent: were it to tell of the new one itself, the watch could as well stay.
+    // The old leader stays silent. If it announced the new one itself, the watch could stay there.
     state.lead(other);
     await until("it has moved", () => state.watchers.some(({ node }) => node === other));
-    expect(told).to.deep.equal([]);
+    expect(reported).to.deep.equal([]);
     for (const node of nodes) {
       node.isDown = true;
       node.cut();
     }
-    await until("it is told", () => told.length === 1);
+    await until("it is reported", () => reported.length === 1);
     other.isDown = false;
     state.lead(other);
-    await until("that is told as well", () => told.length === 2);
-    expect(told).to.deep.equal(["UNAVAILABLE", "connected"]);
+    await until("that is reported as well", () => reported.length === 2);
+    expect(reported).to.deep.equal(["UNAVAILABLE", "connected"]);
     state.put("k", "1");
     await until("it came", () => events.length === 1);
   });
 
-  it("one at a node that has lost the leader is cut off", async () => {
+  it("calls onDisconnected when its node knows no leader", async () => {
     hidePauses();
     const { state, leader, connectImpatient } = await fakeCluster();
     const client = await connectImpatient();
-    const told: string[] = [];
+    const reported: string[] = [];
     const watch = client.watch("k", {
-      onDisconnected: ({ code }) => told.push(code),
-      onConnected: () => told.push("connected"),
+      onDisconnected: ({ code }) => reported.push(code),
+      onConnected: () => reported.push("connected"),
     });
     await watch.started;
     leader.notice(null);
-    await until("it is told", () => told.length === 1);
+    await until("it is reported", () => reported.length === 1);
     state.lead(leader);
-    await until("that is told as well", () => told.length === 2);
-    expect(told).to.deep.equal(["UNAVAILABLE", "connected"]);
+    await until("that is reported as well", () => reported.length === 2);
+    expect(reported).to.deep.equal(["UNAVAILABLE", "connected"]);
   });
 
-  it("asked of one node twice it begins where the second answer says: only what follows that one comes", async () => {
+  it("starts at the revision of the second reply if its request is sent to one node twice", async () => {
     const nodes = [await FakeNode.start({ name: "n1" }), await FakeNode.start({ name: "n2" })];
     const asked: { readonly node: FakeNode; readonly requestId: number }[] = [];
     for (const node of nodes)
@@ -387,7 +392,7 @@ describe("watch (F6)", () => {
     const [{ node }] = asked as [(typeof asked)[0]];
     const other = nodes.find((one) => one !== node)!;
     other.script = (request) => refusal(request, "UNAVAILABLE", { retryAfterMs: 10_000 });
-    // Nobody is there, and so the first one is asked again.
+    // The announced leader cannot be reached, so the client asks the first node again.
     other.notice({ name: "n3", address: await deadAddress(), term: 5 });
     await until("it was asked again", () => asked.length === 2);
     for (const [i, { requestId }] of asked.entries()) node.sendReplies([watchReply(requestId, 5 + i)]);

@@ -23,6 +23,7 @@ describe("etcd's Auth service", () => {
   const tokenOf = async (name: string, password: string): Promise<string> =>
     (await served.client.call(Auth.Authenticate, { name, password })).token;
 
+  /** Adds a user who may read and write (`permType` 2) the keys under "<name>/", and returns the user's token. */
   async function addUser(name: string): Promise<string> {
     await call(root, Auth.UserAdd, { name, password: "secret" });
     await call(root, Auth.RoleAdd, { name });
@@ -39,7 +40,7 @@ describe("etcd's Auth service", () => {
     ann = await addUser("ann");
   });
 
-  it("takes its tokens in both headers and at the gateway", async () => {
+  it("accepts a token in the token and authorization headers, and at the JSON gateway", async () => {
     const key = bytes("ann/a");
     await call(ann, KV.Put, { key });
     const { count } = await served.client.call(KV.Range, { key }, { metadata: { authorization: ann } });
@@ -62,7 +63,7 @@ describe("etcd's Auth service", () => {
     expect(await failureOf(tokenOf("ann", "wrong"))).to.contain("authentication failed");
   });
 
-  it("passes the login through every service (A1)", async () => {
+  it("is enforced by every service: for a missing permission, a missing token and a forged one (A1)", async () => {
     const [key, name] = [bytes("other"), bytes("other")];
     const { ID } = await call(root, Lease.LeaseGrant, { TTL: 600 });
     await call(root, KV.Put, { key, lease: ID });
@@ -108,7 +109,7 @@ describe("etcd's Auth service", () => {
     expect(await failureOf(call(token, Lease.LeaseLeases, {}))).to.equal(BAD_TOKEN);
   });
 
-  it("cancels a watch that lacks its permission, and breaks the stream of a token that has ended", async () => {
+  it("cancels a watch without permission, and ends the stream when its token becomes invalid", async () => {
     const stream = served.client.open(Watch.Watch, as(await addUser("watcher")));
     const perm = { permType: 0, key: bytes("lent") };
     await call(root, Auth.RoleGrantPermission, { name: "watcher", perm });
@@ -127,7 +128,7 @@ describe("a client with root's certificate", () => {
   const files = { certFile: pem("server"), keyFile: pem("server-key"), trustedCaFile: pem("ca") };
   const served = new Served(1, { ...files, clientCertAuth: true });
 
-  it("A5: cannot watch with a token that has ended", async () => {
+  it("cannot watch with an invalid token (A5)", async () => {
     const [ca, cert, key] = ["ca", "client", "client-key"].map((name) => readFileSync(pem(name)));
     const client = new GrpcClient(`https://${served.cluster.endpoint("n1")}`, { ca, cert, key });
     try {
@@ -151,7 +152,7 @@ describe("a client with root's certificate", () => {
 describe("a token of etcd's API", () => {
   const served = new Served(2);
 
-  it("is taken by a member that has not given it", async () => {
+  it("is accepted by a member that did not issue it", async () => {
     const [one, other, login] = [served.at("n1"), served.at("n2"), { name: "root", password: "secret" }];
     await one.call(Auth.UserAdd, login);
     await one.call(Auth.UserGrantRole, { user: "root", role: "root" });

@@ -10,7 +10,7 @@ import { Served, bytes, failureOf } from "../support/served.js";
 describe("etcd's API on a cluster", () => {
   const served = new Served(3);
 
-  it("takes writes at every member, which shows them at once, with the lease that another member granted", async () => {
+  it("accepts a put at every member and shows it there at once, with a lease that n1 granted", async () => {
     const ID = 2n ** 62n + 5n;
     await served.client.call(Lease.LeaseGrant, { ID, TTL: 600 });
     const key = bytes("everywhere");
@@ -25,7 +25,7 @@ describe("etcd's API on a cluster", () => {
     }
   });
 
-  it("lists the members under the ids of their headers", async () => {
+  it("lists each member under the member_id of its response headers", async () => {
     const { members } = await served.client.call(Cluster.MemberList, { linearizable: true });
     for (const name of served.cluster.names) {
       const { header, version } = await served.at(name).call(Maintenance.Status, {});
@@ -78,13 +78,14 @@ describe("etcd's API on a cluster", () => {
     expect([hashes.size, hashes.has(later.hash)]).to.deep.equal([1, false]);
   });
 
-  it("sends a snapshot that etcdctl and our own reader both take", async () => {
+  it("sends a snapshot that has the trailer that etcdctl checks, and that our parser reads", async () => {
     const stream = served.client.open(Maintenance.Snapshot);
     stream.send({});
     stream.end();
     const blobs = [];
     for await (const { blob } of stream) blobs.push(blob);
     const file = Buffer.concat(blobs);
+    // etcdctl expects a multiple of 512 bytes, followed by their SHA-256.
     expect(file.length % 512).to.equal(32);
     expect(file.subarray(-32)).to.deep.equal(createHash("sha256").update(file.subarray(0, -32)).digest());
     const parser = new SnapshotFileParser("the snapshot");
@@ -93,7 +94,7 @@ describe("etcd's API on a cluster", () => {
     expect(parser.records).to.be.above(0);
   });
 
-  it("answers for health, and as etcd does without authentication", async () => {
+  it("answers the health check, and answers Auth calls as etcd does while authentication is off", async () => {
     const { client } = served;
     expect((await client.call(Health.Check, {})).status).to.equal(1);
     expect((await client.call(Auth.AuthStatus, {})).enabled).to.equal(false);
@@ -103,7 +104,7 @@ describe("etcd's API on a cluster", () => {
 });
 
 describe("a node with etcd's API off", () => {
-  it("answers no gRPC call and no page of etcd's", async () => {
+  it("answers no gRPC call, and none of etcd's HTTP endpoints", async () => {
     const cluster = await startCluster({
       nodes: 1,
       settings: { etcdApi: "off" },

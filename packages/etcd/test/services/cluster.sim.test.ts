@@ -3,11 +3,12 @@ import { simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { bytes, etcdOf, failureOf, simulatedClient } from "../support/served.js";
 
+/** The metadata with which a client requires a leader, as clientv3's `WithRequireLeader` sends it. */
 const HASLEADER = { metadata: { hasleader: "true" } };
 const NO_LEADER = "14: etcdserver: no leader";
 
-describe("etcd's API at the last member of three (E4)", () => {
-  it("ends a stream that wants a leader once there is none, and leaves the others", () =>
+describe("etcd's API at the only surviving member of three (E4)", () => {
+  it("ends a stream that requires a leader once there is none, and keeps other streams open", () =>
     simulate({}, async (cluster) => {
       const { KV, Maintenance, Watch } = etcdOf(cluster);
       const client = simulatedClient(cluster, "n1");

@@ -1,3 +1,4 @@
+// A waiting call, such as a watch or a lock, keeps its request in memory. `--max-kept-bytes` limits the total.
 import { connect } from "node:http2";
 import type { ClientHttp2Session } from "node:http2";
 import { setFlagsFromString } from "node:v8";
@@ -35,7 +36,7 @@ function buffersInUse(): number {
   return process.memoryUsage().arrayBuffers;
 }
 
-describe("what a call of etcd's API makes a node keep (C7)", () => {
+describe("the limits on the memory that etcd requests keep (C7)", () => {
   let endpoint: string;
   const newClient = (): GrpcClient => closeWithTest(new GrpcClient(`http://${endpoint}`));
   const keptBytes = (): Promise<number> => metricOf(endpoint, "raftkv_kept_bytes");
@@ -47,12 +48,12 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
   }
 
   before(async () => {
-    // A connection may keep 4 MiB then.
+    // One connection may keep half of `maxKeptBytes`, which is 4 MiB here.
     const settings = { maxKeptBytes: "8MiB", maxFrameBytes: "2MiB", maxValueBytes: "1MiB" };
     endpoint = (await startCluster({ nodes: 1, settings, parts: { protocols: [etcdApi] } })).endpoint("n1");
   });
 
-  it("has no field beyond its limit, whatever the method", async () => {
+  it("refuse an overlong field in every method", async () => {
     const session = newSession();
     const methods = SERVICES.flatMap((service) => Object.values<Method>(service));
     const outcomes = new Set<string>();
@@ -68,13 +69,13 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
     expect(fields).to.be.above(45);
   });
 
-  it("has none through the gateway either", async () => {
+  it("refuse an overlong field at the JSON gateway too", async () => {
     const body = JSON.stringify({ name: Buffer.alloc(KEY_BYTES + 2).toString("base64") });
     const response = await fetch(`http://${endpoint}/v3/election/observe`, { method: "POST", body });
     expect(await response.text()).to.include("request is too large");
   });
 
-  it("may be the longest key, and a range that begins behind it", async () => {
+  it("allow the longest key, and a range that starts just after it", async () => {
     const client = newClient();
     const key = Buffer.alloc(KEY_BYTES, "z");
     const behind = Buffer.concat([key, Buffer.of(0)]);
@@ -84,7 +85,7 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
     expect(await keptBytes()).to.equal(0);
   });
 
-  it("is neither the message that it came in, nor the values that it has read", async () => {
+  it("let a waiting call retain neither its request's buffer nor the values that it has read", async () => {
     const client = newClient();
     const session = newSession();
     const name = bytes("office");
@@ -100,7 +101,7 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
     await until("the node keeps little", () => buffersInUse() - before < 8 * MIB);
   });
 
-  it("is counted for watches: a client gets half of the limit, and has it back when they end", async () => {
+  it("allow one connection's watches half of the total, and free it when they end", async () => {
     await until("nothing is kept", async () => (await keptBytes()) === 0);
     const stream = newClient().open(Watch.Watch);
     const ask = async (create_request: Init<wire.WatchCreateRequest>): Promise<string> => {
@@ -111,7 +112,7 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
     expect(await ask({ key: Buffer.alloc(MIB) })).to.equal("raftkv: a key must be at most 65536 bytes");
     let open = 0;
     while (open < 200 && (await ask({ key })) === "") open += 1;
-    // The request for the next one counts too.
+    // 4 MiB would hold 64 bare keys. Fewer watches fit, since the request for the next watch counts too.
     expect(open).to.equal(62);
     expect(await ask({ key })).to.match(/^raftkv: .*--max-kept-bytes/);
     expect(await ask({ key: bytes("usual") })).to.equal("");
@@ -120,7 +121,7 @@ describe("what a call of etcd's API makes a node keep (C7)", () => {
     await until("nothing is kept", async () => (await keptBytes()) === 0);
   });
 
-  it("is counted for calls that wait, and given back with their answers", async () => {
+  it("count waiting campaigns, and free their bytes when they are answered", async () => {
     const client = newClient();
     const name = bytes("crowded");
     const { leader } = await client.call(Election.Campaign, { name });

@@ -1,3 +1,4 @@
+// The tests share one node and run in order: later ones read the keys "a" and "large/…" that earlier ones have put.
 import { expect } from "chai";
 import { COMPARE_RESULT, COMPARE_TARGET, KV, Maintenance, SORT_ORDER, SORT_TARGET } from "@raftkv/etcd";
 import type { Init, RangeRequest, RequestOp } from "@raftkv/etcd";
@@ -15,7 +16,7 @@ describe("etcd's KV service", () => {
   });
   const range = (request: Init<RangeRequest>) => served.client.call(KV.Range, request);
 
-  it("begins at revision 1, and tells the latest revision also with a read of the past", async () => {
+  it("begins at revision 1, and has the latest revision in the header of a historical read", async () => {
     expect((await range({ key: bytes("a") })).header?.revision).to.equal(1);
     expect([await served.put("a", "1"), await served.put("a", "2")]).to.deep.equal([2, 3]);
     for (const keys of [{ key: bytes("a") }, prefix("a")]) {
@@ -29,14 +30,14 @@ describe("etcd's KV service", () => {
     const valueOf = (at: number): string => String((at * 7_919) % 1_000).padStart(3, "0");
     before(() => served.putAll(names.map((name, at) => [name, valueOf(at)])));
 
-    it("comes whole, in both orders", async () => {
+    it("is returned whole, in both orders", async () => {
       const { count, kvs, more } = await range(prefix("many/"));
       expect([keysOf(kvs), count, more]).to.deep.equal([names, names.length, false]);
       const descending = await range({ ...prefix("many/"), sort_order: SORT_ORDER.DESCEND, limit: 4_150 });
       expect(keysOf(descending.kvs)).to.deep.equal(names.toReversed().slice(0, 4_150));
     });
 
-    it("has the count of all that is left with each page, as of its revision (E1)", async () => {
+    it("has the count of all remaining keys in each page, as of the requested revision (E1)", async () => {
       const { range_end } = prefix("many/");
       let page = await range({ ...prefix("many/"), limit: 1_500 });
       const revision = page.header?.revision;
@@ -53,7 +54,7 @@ describe("etcd's KV service", () => {
       await served.client.call(KV.DeleteRange, { key: bytes("many/9999") });
     });
 
-    it("is sorted before it is cut, with equal ones in the order of their keys", async () => {
+    it("is sorted before the limit is applied, with ties in key order", async () => {
       const sorted = names
         .map((name, at) => ({ name, value: valueOf(at) }))
         .sort((a, b) => Number(b.value) - Number(a.value))
@@ -69,7 +70,7 @@ describe("etcd's KV service", () => {
       ]);
     });
 
-    it("counts also the keys that its bounds leave out (E1)", async () => {
+    it("also counts the keys that max_mod_revision filters out (E1)", async () => {
       const first = (await range({ key: bytes("many/0000") })).kvs[0]?.mod_revision;
       const request = { ...prefix("many/0"), max_mod_revision: first };
       const { responses } = await served.client.call(KV.Txn, { success: [{ request_range: request }] });
@@ -93,19 +94,19 @@ describe("etcd's KV service", () => {
     expect(await failureOf(range(prefix("large/")))).to.match(/^8: raftkv: .*--etcd-response-bytes/);
   });
 
-  it("sends an answer that is larger than what clients may leave unread", async () => {
+  it("sends a response that is larger than maxAllUnreadBytes", async () => {
     const { kvs } = await range({ ...prefix("large/"), limit: 5 });
     expect(kvs.map(({ value }) => value.length)).to.deep.equal(Array(5).fill(1_536 * 1_024 - 100));
   });
 
-  it("gives whole answers to more large ranges at once than it has room for", async () => {
+  it("answers concurrent large ranges completely although together they exceed its memory limit", async () => {
     const request = { ...prefix("large/"), limit: 2 };
     const keysFound = async () => keysOf((await range(request)).kvs);
     const roomy = await Promise.all(Array.from({ length: 10 }, keysFound));
     expect(roomy).to.deep.equal(Array.from({ length: 10 }, () => ["large/1", "large/2"]));
   });
 
-  it("answers a transaction that only reads with as much as a range", async () => {
+  it("gives a read-only transaction the same response limit as a range", async () => {
     const two = { ...prefix("large/"), limit: 2 };
     const { header, responses, succeeded } = await served.client.call(KV.Txn, {
       compare: [
@@ -147,7 +148,7 @@ describe("etcd's KV service", () => {
     ]);
   });
 
-  it("tells each operation of a transaction the revision that it saw", async () => {
+  it("reports in each operation's header the revision that the operation saw", async () => {
     const before = await served.put("t", "old");
     const get = { request_range: { key: bytes("t") } };
     const { header, responses } = await served.client.call(KV.Txn, { success: [get, put("t", "new"), get] });
@@ -189,8 +190,9 @@ describe("etcd's KV service", () => {
     ]);
   });
 
-  it("takes no put while the alarm NOSPACE stands, but deletes", async () => {
+  it("refuses puts but accepts deletes while the NOSPACE alarm is active", async () => {
     const { client } = served;
+    // Alarm 1 is NOSPACE. Action 1 activates it, and action 2 deactivates it.
     const alarm = { memberID: 2n ** 63n + 1n, alarm: 1 };
     await client.call(Maintenance.Alarm, { action: 1, ...alarm });
     expect((await client.call(Maintenance.Alarm, {})).alarms).to.deep.equal([alarm]);

@@ -5,13 +5,14 @@ import { bytes, etcdOf, failureOf, simulatedClient } from "../support/served.js"
 
 const BEHIND = "14: raftkv: this node is behind its leader, and may not know the latest permissions";
 
-describe("a member that hears its leader and gets no entries", () => {
-  it("begins a watch behind the writes that it answered before it was killed (C10)", () =>
+// Cutting the "bulk" connection from the leader stops log entries, while heartbeats still arrive.
+describe("etcd's API at a follower that gets heartbeats but no entries", () => {
+  it("starts a watch after the writes that the follower acknowledged before it was killed (C10)", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const { KV, Watch } = etcdOf(cluster);
       const [follower = ""] = cluster.others(leader);
       const key = bytes("restarted");
-      const feed = cluster.cut(leader, follower, "bulk");
+      const resumeEntries = cluster.cut(leader, follower, "bulk");
       const before = await simulatedClient(cluster, follower).call(KV.Put, { key, value: bytes("old") });
       cluster.kill(follower);
       cluster.launch(follower);
@@ -20,7 +21,7 @@ describe("a member that hears its leader and gets no entries", () => {
       stream.send({ create_request: { key } });
       stream.send({ create_request: { key: bytes("other"), start_revision: 1 } });
       await pause(500);
-      feed();
+      resumeEntries();
       for (const watch_id of [0, 1]) {
         const created = await stream.next();
         expect(created).to.include({ created: true, watch_id });
@@ -30,7 +31,7 @@ describe("a member that hears its leader and gets no entries", () => {
       expect((await stream.next())?.events.map(({ kv }) => String(kv?.value))).to.deep.equal(["new"]);
     }));
 
-  it("gives no final denial for what may have been granted meanwhile (A2)", () =>
+  it("answers UNAVAILABLE instead of denying a permission that may have been granted meanwhile (A2)", () =>
     simulate({}, async (cluster, { name: leader }) => {
       const { Auth, Watch } = etcdOf(cluster);
       const [follower = ""] = cluster.others(leader);
@@ -51,10 +52,10 @@ describe("a member that hears its leader and gets no entries", () => {
         stream.cancel();
       };
       const asked = () => Promise.all([failureOf(watch()), failureOf(lagging.call(Auth.UserList, {}, ann))]);
-      const feed = cluster.cut(leader, follower, "bulk");
+      const resumeEntries = cluster.cut(leader, follower, "bulk");
       await current.call(Auth.UserGrantRole, { user: "ann", role: "root" }, root);
       expect(await asked()).to.deep.equal([BEHIND, BEHIND]);
-      feed();
+      resumeEntries();
       await cluster.settled();
       expect(await asked()).to.deep.equal(["0: it succeeded", "0: it succeeded"]);
     }));

@@ -8,32 +8,33 @@ import { Served, bytes, failureOf, prefix } from "../support/served.js";
 
 const VALUE_BYTES = 50_000;
 
-/** A value is one letter many times, so its first letter and its length tell all of it. */
+/** Formats entries as "key=<letter><length>". Each value is one repeated letter, so that describes it fully. */
 function shown(kvs: readonly (KeyValue | null)[] = []): string[] {
   return kvs.map(
     (one) => `${one?.key.toString()}=${one?.value.toString("latin1", 0, 1)}${one?.value.length}`,
   );
 }
 
-describe("etcd's API, where our own protocol has limits", () => {
+describe("etcd's API, beyond the limits of the native protocol", () => {
   const served = new Served(1, {
     maxAnswerBytes: "16KiB",
     etcdResponseBytes: "1MiB",
     etcdTxnOperations: 1_024,
   });
+  // `fill` puts keys whose values each exceed `maxAnswerBytes`. `old` lists such keys in the format of `shown`.
   const fill = (name: string, count = 3) =>
     served.putAll(Array.from({ length: count }, (_, at) => [`${name}${at}`, "o".repeat(VALUE_BYTES)]));
   const old = (name: string, ...numbers: number[]) => numbers.map((at) => `${name}${at}=o${VALUE_BYTES}`);
   const count = async (name: string) =>
     (await served.client.call(KV.Range, { ...prefix(name), count_only: true })).count;
 
-  it("answers with all that a delete removed", async () => {
+  it("returns all previous values of a large delete", async () => {
     await fill("a");
     const { deleted, prev_kvs } = await served.client.call(KV.DeleteRange, { ...prefix("a"), prev_kv: true });
     expect([deleted, shown(prev_kvs), await count("a")]).to.deep.equal([3, old("a", 0, 1, 2), 0]);
   });
 
-  it("answers with what each operation of a writing transaction saw in its turn (E7)", async () => {
+  it("returns the state that each operation of a writing transaction saw at its position (E7)", async () => {
     await fill("b");
     const put = (key: string) => ({ request_put: { key: bytes(key), value: bytes("n"), prev_kv: true } });
     const { header, responses } = await served.client.call(KV.Txn, {
@@ -69,7 +70,7 @@ describe("etcd's API, where our own protocol has limits", () => {
     expect(await count("c")).to.equal(3);
   });
 
-  it("says that the write was done when its answer passes --etcd-response-bytes", async () => {
+  it("says that the write was applied when its response exceeds --etcd-response-bytes", async () => {
     await fill("d", 25);
     const failure = await failureOf(served.client.call(KV.DeleteRange, { ...prefix("d"), prev_kv: true }));
     expect(failure).to.match(/^2: raftkv: the request was carried out .*--etcd-response-bytes/);
@@ -91,7 +92,7 @@ describe("etcd's API, where our own protocol has limits", () => {
     );
   });
 
-  it("joins a list that lies in several pieces, and ends a message with it", () => {
+  it("converts a list that is encoded in several protobuf pieces into one JSON array", () => {
     const kvs = ["x", "y", "z"].map((key) => ({ key: bytes(key) }));
     const pieces = [{ kvs: kvs.slice(0, 2) }, {}, { kvs: kvs.slice(2) }].map((part) =>
       encode(RangeResponse, part),
@@ -100,7 +101,7 @@ describe("etcd's API, where our own protocol has limits", () => {
     expect(pieces.map((piece) => json.next(piece)).join("")).to.equal(toJson(RangeResponse, { kvs }));
   });
 
-  it("lets a lease take more than 10,000 keys, and ends them all", async () => {
+  it("attaches more than 10,000 keys to a lease, and deletes them all when it is revoked", async () => {
     const { ID: lease } = await served.client.call(Lease.LeaseGrant, { TTL: 600 });
     for (let from = 0; from <= 10_000; from += 1_000) {
       const success = Array.from({ length: from < 10_000 ? 1_000 : 1 }, (_, at) => ({

@@ -4,9 +4,10 @@ import type { Caller } from "../../dist/api/caller.js";
 import { withLeaseIds } from "../../dist/api/lease-ids.js";
 import { failureOf } from "../support/served.js";
 
+/** A client-chosen lease id that is too large for a JavaScript number, so the store uses another number for it. */
 const ID = 2n ** 62n + 5n;
 
-/** This member learns the lease's id only if its read is answered. */
+/** Stubs a call at a lagging member, which can map the lease's number back to `ID` only after a successful read. */
 function callerThat(catchesUp: boolean): Caller {
   let isKnown = false;
   const machine = { leaseIdOf: (number: number) => (isKnown ? ID : BigInt(number)) };
@@ -17,14 +18,14 @@ function callerThat(catchesUp: boolean): Caller {
   return { member: { machine }, read } as unknown as Caller;
 }
 
-describe("the answer to a write that names a lease which this member has not applied (C10)", () => {
+describe("withLeaseIds, at a member that has not applied the lease's grant yet (C10)", () => {
   const answer = (caller: Caller) => withLeaseIds(caller, (ids) => ids.of(leaseNumberOf(ID)));
 
-  it("has the id that the client chose", async () => {
+  it("catches up, and returns the id that the client chose", async () => {
     expect(await answer(callerThat(true))).to.equal(ID);
   });
 
-  it("is lost rather than wrong when the member does not catch up, and says that the write is done", async () => {
+  it("fails instead of returning a wrong id if it cannot catch up, and says that the write was applied", async () => {
     expect(await failureOf(answer(callerThat(false)))).to.match(/^2: raftkv: the request was carried out/);
   });
 });

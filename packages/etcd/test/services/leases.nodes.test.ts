@@ -4,7 +4,7 @@ import type { Id } from "@raftkv/etcd";
 import { until } from "@raftkv/kit";
 import { Served, bytes, failureOf, keysOf, prefix } from "../support/served.js";
 
-describe("etcd's leases, locks and elections", () => {
+describe("etcd's Lease, Lock and Election services", () => {
   const served = new Served(1);
   const grant = async (ID: Id = 0): Promise<Id> =>
     (await served.client.call(Lease.LeaseGrant, { ID, TTL: 600 })).ID;
@@ -35,7 +35,7 @@ describe("etcd's leases, locks and elections", () => {
     expect(await failureOf(tooLong)).to.equal("11: etcdserver: too large lease TTL");
   });
 
-  it("answer keep-alives in order, with 0 for an unknown lease, and share entries of the log", async () => {
+  it("answer keep-alives in order, with TTL 0 for an unknown lease, and batch them in the log", async () => {
     const [ID, node] = [await grant(), served.cluster.node("n1")];
     const lastIndex = async (): Promise<number> => (await node.status({ hash: false })).lastIndex;
     const before = await lastIndex();
@@ -49,7 +49,7 @@ describe("etcd's leases, locks and elections", () => {
     expect((await lastIndex()) - before).to.be.below(300);
   });
 
-  it("are renewed before they are revoked, when the requests come in that order", async () => {
+  it("renew a lease before they revoke it, if the requests arrive in that order", async () => {
     const ID = await grant();
     const stream = served.client.open(Lease.LeaseKeepAlive);
     stream.send({ ID });
@@ -60,7 +60,7 @@ describe("etcd's leases, locks and elections", () => {
     stream.cancel();
   });
 
-  it("give a lock to one after the other, and not to one who left or lost its lease (E3)", async () => {
+  it("pass a lock to the next waiter, skipping those that cancelled or lost their lease (E3)", async () => {
     const { client } = served;
     const name = bytes("lock");
     const [first, leaving, losing, last] = [

@@ -57,7 +57,7 @@ describe("users at a follower, in both protocols and at the gateway", () => {
     [root, ann] = [await logIn("root", "secret"), await addUser("ann")];
   });
 
-  it("get no empty password, and keep the one that they have", async () => {
+  it("cannot be given an empty password, and keep their old one", async () => {
     for (const password of ["", "\0", "\0\0\0"]) {
       const refused = /^3: raftkv: the password (is empty|has only zero bytes)/;
       expect(await failureOf(grpc.call(Auth.UserAdd, { name: "new", password }, root))).to.match(refused);
@@ -72,7 +72,7 @@ describe("users at a follower, in both protocols and at the gateway", () => {
     await Promise.all(["root", "ann"].map((name) => logIn(name, "secret")));
   });
 
-  it("log in only with the very bytes of their password", async () => {
+  it("log in only with the exact bytes of their password", async () => {
     const name = "latin";
     await grpc.call(Auth.UserAdd, { name, password: bytes("caf\xe9") }, root);
     const own = await cluster.connect({ user: name, password: bytes("caf\xe9") });
@@ -82,7 +82,7 @@ describe("users at a follower, in both protocols and at the gateway", () => {
       expect(await failureOf(logIn(name, wrong))).to.contain("authentication failed");
   });
 
-  it("have no password in JSON that is not UTF-8, and see none in an error", async () => {
+  it("cannot use a password that is invalid UTF-8 in JSON, and no error quotes a password", async () => {
     const withPassword = (password: string): string => `{"name":"json","password":${password}}`;
     expect(await post("auth/user/add", withPassword('"a\xef\xbf\xbd"'))).to.match(/^200/);
     expect(await post("auth/authenticate", withPassword('"a\\ufffd"'))).to.match(/^200/);
@@ -95,7 +95,7 @@ describe("users at a follower, in both protocols and at the gateway", () => {
       .and.not.contain("314159");
   });
 
-  it("renew no lease with a key that they may not write, and still their own in the same batch (A4)", async () => {
+  it("cannot renew a lease with a key that they may not write, but renew their own beside it (A4)", async () => {
     const leaseWith = async (key: string) => {
       const { ID } = await grpc.call(Lease.LeaseGrant, { TTL: 600 }, root);
       await grpc.call(KV.Put, { key: bytes(key), lease: ID }, root);
@@ -108,7 +108,7 @@ describe("users at a follower, in both protocols and at the gateway", () => {
       return failureOf(stream.next());
     });
     expect(await Promise.all(renewals)).to.deep.equal([FINE, DENIED, FINE]);
-    // These are more than one batch takes.
+    // These keep-alives need more than one batch. The denial ends the stream only after the others are answered.
     const shared = grpc.open(Lease.LeaseKeepAlive, ann);
     for (const ID of [foreign, ...Array.from({ length: 200 }, () => own)]) shared.send({ ID });
     for (let answers = 0; answers < 200; answers += 1)
@@ -122,14 +122,14 @@ describe("users at a follower, in both protocols and at the gateway", () => {
     await client.attachLease(Number(own));
   });
 
-  it("see the status and the alarms, and change no alarm", async () => {
+  it("may read the status and the alarms without the root role, but not change an alarm", async () => {
     await grpc.call(Maintenance.Status, {}, ann);
     await grpc.call(Maintenance.Alarm, {}, ann);
     for (const request of [{ action: 1, alarm: 1 }, { action: 2, alarm: 1 }, { action: 1 }])
       expect(await failureOf(grpc.call(Maintenance.Alarm, request, ann))).to.equal(DENIED);
   });
 
-  it("have one permission on all keys, whichever protocol gives or takes it", async () => {
+  it("have the same permission on all keys, whichever protocol grants or revokes it", async () => {
     await addUser("wide");
     const client = await cluster.connect({ user: "wide", password: "secret" });
     const shown = async () => (await grpc.call(Auth.RoleGet, { role: "wide" }, root)).perm;
@@ -144,7 +144,7 @@ describe("users at a follower, in both protocols and at the gateway", () => {
     expect(await shown()).to.deep.equal([{ permType: 2, ...prefix("wide/") }]);
   });
 
-  it("lose the stream with the permission of a watch, and are told why when they resume it", async () => {
+  it("lose a watch stream when its permission is revoked, and get the reason when they resume it", async () => {
     const watcher = await addUser("watcher");
     const watch = () => {
       const stream = grpc.open(Watch.Watch, watcher);
@@ -158,11 +158,11 @@ describe("users at a follower, in both protocols and at the gateway", () => {
     expect((await watch().next())?.cancel_reason).to.contain("permission denied");
   });
 
-  it("keep a token that is in use beyond its time, on any connection, until the password changes (A5)", async () => {
+  it("keep a token past its expiry while it is in use, until the password changes (A5)", async () => {
     const [used, unused] = [await addUser("busy"), await addUser("idle")];
     const status = (user: typeof root) => post("maintenance/status", "{}", user);
     await grpc.call(Maintenance.Status, {}, used);
-    // A token carries a time of the wall clock, while its pauses are measured by the monotonic one.
+    // A token's expiry is a wall-clock time, while its idle time is measured by the monotonic clock.
     const { now } = Date;
     Date.now = () => now() + 2 * 3_600_000;
     try {

@@ -11,11 +11,14 @@ import type { LocalMember } from "../../dist/api/local-member.js";
 import { bytes } from "../support/served.js";
 import { begin, outcomeOf, prefixed } from "../transport/support/node-http2.js";
 
-describe("a new stream that wants a leader while there is none (E4)", () => {
+describe("Gate, given streams that require a leader while there is none (E4)", () => {
   const node = { leader: null as object | null, options: { electionTimeoutMs: 1_000 }, members: () => [] };
   let gate: Gate;
   let seen: string[];
 
+  /**
+   * Opens a stubbed stream with the metadata `hasleader: true`, and records in `seen` whether it is served or fails.
+   */
   function open(kind: "watch" | "observe"): void {
     const call = {
       isOver: false,
@@ -37,6 +40,7 @@ describe("a new stream that wants a leader while there is none (E4)", () => {
     guarded.handle?.({}, call as unknown as Call<unknown>);
   }
 
+  // A leader is last seen at 10 s. Both streams open at 12.9 s, just within three election timeouts of that.
   beforeEach(() => {
     seen = [];
     gate = new Gate({ node } as unknown as LocalMember);
@@ -48,7 +52,7 @@ describe("a new stream that wants a leader while there is none (E4)", () => {
     open("observe");
   });
 
-  it("is served at once, or with the next leader if it begins with a read", () => {
+  it("serves a Watch at once, and an Observe, which begins with a read, once there is a leader", () => {
     expect(seen).to.deep.equal(["watch is served"]);
     node.leader = {};
     gate.tick(12_950);
@@ -56,7 +60,7 @@ describe("a new stream that wants a leader while there is none (E4)", () => {
     expect(seen).to.deep.equal(["watch is served", "observe is served"]);
   });
 
-  it("ends three election timeouts after the last leader, and is refused from then on", () => {
+  it("ends them three election timeouts after the last leader, and refuses new ones from then on", () => {
     gate.tick(13_200);
     open("watch");
     const ended = ["watch", "observe", "watch"].map((kind) => `${kind}: etcdserver: no leader`);
@@ -64,14 +68,14 @@ describe("a new stream that wants a leader while there is none (E4)", () => {
   });
 });
 
-describe("a planned stop (E4)", () => {
+describe("a node's planned stop (E4)", () => {
   let cluster: LocalNodes;
   before(async () => {
     cluster = await startCluster({ nodes: 3, parts: { protocols: [etcdApi] } });
   });
 
   for (const role of ["follower", "leader"]) {
-    it(`of a ${role} sends clients away first, and answers every put that it has taken`, async () => {
+    it(`sends GOAWAY first, and answers every put that the ${role} has accepted`, async () => {
       const leader = (await cluster.settled()).name;
       const name = role === "leader" ? leader : (cluster.names.find((one) => one !== leader) as string);
       const session = connect(`http://${cluster.endpoint(name)}`).on("error", () => undefined);
@@ -79,12 +83,13 @@ describe("a planned stop (E4)", () => {
       const body = prefixed(encode(KV.Put.request, { key: bytes(role) }));
       const outcomes: string[] = [];
       let isSentAway = false;
-      // This put is taken before the stop, and its message comes only behind the GOAWAY.
+      // This put's stream opens before the stop, but its body is sent only after the GOAWAY.
       const slow = begin(session, KV.Put);
       session.once("goaway", () => {
         isSentAway = true;
         slow.end(body);
       });
+      // Records a put's status. After the GOAWAY, puts that the node never accepted are left out.
       const note = async (stream: typeof slow): Promise<void> => {
         const { code, message } = await outcomeOf(stream, KV.Put);
         const isUntouched =

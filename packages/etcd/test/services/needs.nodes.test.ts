@@ -14,7 +14,7 @@ function isMethod(value: unknown): value is Method {
 
 const METHODS = Object.values(etcd).flatMap((service) => Object.values(service as object).filter(isMethod));
 
-/** Each method takes the fields that it has, and so is about `KEY` or its lease. */
+/** Returns a request for any method. Encoding keeps only the method's own fields, which refer to `KEY` or its lease. */
 function requestFor({ path }: Method): object {
   const name = path.includes(".Auth/") ? "root" : bytes("other");
   const leader = { name, key: KEY, rev: 1, lease: LEASE };
@@ -32,7 +32,7 @@ describe("every method of etcd's API while authentication is on (A1)", () => {
     if (method.kind !== "duplex") stream.end();
     return failureOf(stream.next());
   };
-  /** A watch is refused within its stream, which the tests of the service Auth show. */
+  /** A watch is refused by a message within its stream, which auth.nodes.test.ts covers. */
   const apart: readonly unknown[] = [Watch.Watch];
   const guarded = METHODS.filter(
     (method) => NEEDS.etcd[method.path] !== "anybody" && !apart.includes(method),
@@ -48,7 +48,7 @@ describe("every method of etcd's API while authentication is on (A1)", () => {
     ({ token } = await client.call(Auth.Authenticate, { name: "none", password: "secret" }));
   });
 
-  it("stands in the table of what operations need", () => {
+  it("is listed in NEEDS, the table of the rights that each operation requires", () => {
     expect(Object.keys(NEEDS.etcd)).to.have.members(METHODS.map(({ path }) => path));
   });
 

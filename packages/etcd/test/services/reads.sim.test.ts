@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { bytes, etcdOf, failureOf, prefix, simulatedClient } from "../support/served.js";
 
 describe("KV.RangeStream", () => {
-  it("gives what Range gives, in pages, with the header and totals last, while the keys change", () =>
+  it("returns the result of Range in pages, with the header and totals last, while the keys change", () =>
     simulate({ nodes: 1 }, async (cluster) => {
       const { KV } = etcdOf(cluster);
       const client = simulatedClient(cluster, "n1");
@@ -54,7 +54,7 @@ describe("KV.RangeStream", () => {
 });
 
 describe("a read of etcd's API at a member without a leader (E4)", () => {
-  it("waits for the election, unless it demands a leader or its time runs out", () =>
+  it("waits for an election, unless it has the hasleader metadata or times out", () =>
     simulate({ nodes: 2 }, async (cluster) => {
       const { KV } = etcdOf(cluster);
       const client = simulatedClient(cluster, "n1");

@@ -15,8 +15,8 @@ async function startFirstAnew(cluster: SimulatedCluster): Promise<GrpcClient> {
   return simulatedClient(cluster, "n1");
 }
 
-describe("a node of etcd's API whose cluster has not formed", () => {
-  it("lets a call wait until it serves", () =>
+describe("etcd's API at a node whose cluster has not formed", () => {
+  it("delays a call until the cluster has formed", () =>
     simulate({ nodes: 2 }, async (cluster) => {
       const { KV } = etcdOf(cluster);
       const put = failureOf((await startFirstAnew(cluster)).call(KV.Put, { key: bytes("early") }));
@@ -25,7 +25,7 @@ describe("a node of etcd's API whose cluster has not formed", () => {
       expect(await put).to.equal("0: it succeeded");
     }));
 
-  it("says why it does not serve once the wait is over, and not in the words that end a watch of clientv3", () =>
+  it("fails calls after the wait, and avoids the no-leader text for a watch, which clientv3 would end", () =>
     simulate({ nodes: 2 }, async (cluster) => {
       const { KV, Watch } = etcdOf(cluster);
       const client = await startFirstAnew(cluster);
@@ -38,7 +38,8 @@ describe("a node of etcd's API whose cluster has not formed", () => {
     }));
 });
 
-describe("a connection that came while its node started", () => {
+describe("EarlyConnections, given a connection that arrived while the node was starting", () => {
+  /** Runs the ticks, and returns after each one whether the connection has been served. */
   function servedAfter(ticks: readonly (readonly [nowMs: number, leader: object | null])[]): boolean[] {
     const early = new EarlyConnections({ electionTimeoutMs: 100, requestTimeoutMs: 50_000 });
     const socket = new Socket();
@@ -52,7 +53,7 @@ describe("a connection that came while its node started", () => {
     return seen;
   }
 
-  it("is served once a leader is known", () => {
+  it("serves it once a leader is known", () => {
     expect(
       servedAfter([
         [1_000, null],
@@ -61,7 +62,7 @@ describe("a connection that came while its node started", () => {
     ).to.deep.equal([false, true]);
   });
 
-  it("is served without one after three election timeouts", () => {
+  it("serves it without a leader after three election timeouts", () => {
     expect(
       servedAfter([
         [1_000, null],

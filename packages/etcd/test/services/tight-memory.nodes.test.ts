@@ -10,14 +10,17 @@ const shown = (kvs: readonly KeyValue[] = []): string[] =>
       `${key.toString()}:${version}=${value.toString("latin1", 0, 2)}${value.length}`,
   );
 
-describe("etcd's ranges on a node with little memory", () => {
+// Two nodes get the same keys. `tight` has little memory, and must answer exactly as `roomy` does.
+describe("etcd's KV service on a node with little memory", () => {
   const roomy = new Served(1);
   const constrainedMemory = process.constrainedMemory.bind(process);
-  // A container's limit may be lower than --memory-bytes allows, and this one leaves 256 KiB for answers.
+  // `tight` starts under a faked container limit, which can be lower than the minimum of --memory-bytes. This one
+  // leaves 256 KiB for responses.
   before(() => void (process.constrainedMemory = () => 4 * 1024 * 1024));
   const tight = new Served(1);
   before(() => void (process.constrainedMemory = constrainedMemory));
 
+  // The second pass rewrites every third key, so that versions and revisions differ.
   before(async () => {
     const random = new Random(seed());
     for (const step of [1, 3]) {
@@ -32,7 +35,7 @@ describe("etcd's ranges on a node with little memory", () => {
   }
 
   for (const [sort_target, name] of ["key", "version", "creation", "last change", "value"].entries())
-    it(`C7: answers ranges in the order of the ${name} as a roomy node does, several at once`, () =>
+    it(`answers concurrent ranges that are sorted by ${name} (C7)`, () =>
       expectEqual(({ client }) =>
         Promise.all(
           [
@@ -52,7 +55,7 @@ describe("etcd's ranges on a node with little memory", () => {
         ),
       ));
 
-  it("C7: answers with all that a transaction has read and deleted", () =>
+  it("returns everything that a transaction has read and deleted (C7)", () =>
     expectEqual(async ({ client }) => {
       const success = [
         { request_range: prefix("k") },

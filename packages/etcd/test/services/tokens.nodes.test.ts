@@ -2,10 +2,10 @@ import { Auth, Lease } from "@raftkv/etcd";
 import { expect } from "chai";
 import { Served, failureOf } from "../support/served.js";
 
-describe("streams that keep leases alive, opened while authentication is off (A2)", () => {
+describe("LeaseKeepAlive streams that were opened while authentication was off (A2)", () => {
   const served = new Served(1);
 
-  it("go on by their token when it is turned on, and end without one", async () => {
+  it("continue when it is enabled if they carry a token, and fail otherwise", async () => {
     const { client } = served;
     const login = { name: "root", password: "secret" };
     await client.call(Auth.UserAdd, login);

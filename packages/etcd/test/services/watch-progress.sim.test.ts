@@ -27,6 +27,7 @@ describe("etcd's Watch service at a member that lags", () => {
       const second = await put();
       expect(await create()).to.equal(second);
 
+      // The watch id -1 marks the response to a progress request.
       const mark = await stream.next();
       expect([mark?.watch_id, mark?.header?.revision]).to.deep.equal([-1, second]);
     }));

@@ -3,7 +3,7 @@ import { EVENT_TYPE, FILTER_TYPE, KV, Watch } from "@raftkv/etcd";
 import type { Init, WatchCreateRequest, WatchResponse } from "@raftkv/etcd";
 import { Served, bytes, prefix } from "../support/served.js";
 
-const told = ({ events }: WatchResponse): string[] =>
+const eventsOf = ({ events }: WatchResponse): string[] =>
   events.map(({ kv, prev_kv, type }) => {
     const before = prev_kv === null ? "" : ` was ${String(prev_kv.value)}`;
     return `${type === EVENT_TYPE.PUT ? "put" : "delete"} ${String(kv?.key)}${before}`;
@@ -22,10 +22,11 @@ describe("etcd's Watch service", () => {
     return { stream, next, create };
   }
 
-  it("gives free ids, takes chosen ones, and goes on behind a watch that it refuses", async () => {
+  it("assigns free ids, accepts chosen ones, and keeps the stream open after refusing a watch", async () => {
     const { create, next, stream } = open();
     const key = bytes("id");
     const answers = [];
+    // The id 0 asks the server to assign one.
     for (const watch_id of [1, 0, 0, 2n ** 62n, 1]) answers.push(await create({ key, watch_id }));
     answers.push(await create({ key, range_end: bytes("a") }));
     expect(answers.map((one) => [one.watch_id, one.cancel_reason])).to.deep.equal([
@@ -43,7 +44,7 @@ describe("etcd's Watch service", () => {
     expect((await next()).watch_id).to.equal(2n ** 62n);
   });
 
-  it("filters, tells what was there before, and waits for a start revision that is still to come", async () => {
+  it("applies filters, returns prev_kv, and waits for a future start_revision", async () => {
     const { create, next } = open();
     const revision = await served.put("f/a", "1");
     await create({
@@ -56,16 +57,16 @@ describe("etcd's Watch service", () => {
     await served.client.call(KV.DeleteRange, { key: bytes("f/a") });
     await served.put("f/b", "1");
     await served.put("f/b", "2");
-    expect([told(await next()), told(await next())]).to.deep.equal([["put f/b"], ["put f/b was 1"]]);
+    expect([eventsOf(await next()), eventsOf(await next())]).to.deep.equal([["put f/b"], ["put f/b was 1"]]);
   });
 
-  it("starts at the compacted revision, and names it to a watch from before", async () => {
+  it("starts at the compacted revision, and cancels an earlier watch with compact_revision", async () => {
     await served.put("c");
     const revision = (await served.client.call(KV.DeleteRange, { key: bytes("c") })).header?.revision ?? 0;
     await served.client.call(KV.Compact, { revision });
     const { create, next } = open();
     await create({ key: bytes("c"), start_revision: revision });
-    expect(told(await next())).to.deep.equal(["delete c"]);
+    expect(eventsOf(await next())).to.deep.equal(["delete c"]);
     expect(await create({ key: bytes("c"), start_revision: revision - 1 })).to.include({ created: true });
     expect(await next()).to.include({ watch_id: 1, canceled: true, compact_revision: revision });
   });
@@ -84,7 +85,7 @@ describe("etcd's Watch service", () => {
   });
 
   it("sends nothing else between the fragments of a response (E2)", async () => {
-    // The revision is more than a stream may have unread, so its watches are held up in the middle of it.
+    // The revision's events exceed the stream's limit of unread bytes, so sending pauses in the middle of them.
     for (let at = 0; at < 12; at += 1) await served.put(`wide/${at}`, "x".repeat(200_000));
     const { create, next, stream } = open();
     await create({ ...prefix("wide/"), prev_kv: true, fragment: true });
@@ -96,7 +97,7 @@ describe("etcd's Watch service", () => {
     expect(created).to.be.oneOf([0, 12]);
   });
 
-  it("sends history in one response, also what the store gives in several reads", async () => {
+  it("sends past events in one response even if the store needs several reads for them", async () => {
     const start_revision = await served.put("old/first");
     for (let at = 0; at < 4; at += 1) await served.put(`old/${at}`, "x".repeat(200_000));
     // The last read finds nothing for the watch.
@@ -106,7 +107,7 @@ describe("etcd's Watch service", () => {
     expect((await next()).events).to.have.length(5);
   });
 
-  it("answers a request for progress behind all events of all watches of the stream (E2)", async () => {
+  it("answers a progress request only after the events of all watches of the stream (E2)", async () => {
     const start_revision = await served.put("p/first");
     await served.putAll(Array.from({ length: 1_500 }, (_, at) => [`p/${at}`, "v"]));
     const latest = await served.put("elsewhere");
@@ -120,7 +121,7 @@ describe("etcd's Watch service", () => {
     expect([events, response.header?.revision]).to.deep.equal([1_501, latest]);
   });
 
-  it("tells no progress that would take a watch back before its start (E2)", async () => {
+  it("reports no progress at a revision before a watch's start (E2)", async () => {
     const { create, next, stream } = open();
     const revision = await served.put("later");
     await create({ key: bytes("later"), start_revision: revision + 1, progress_notify: true });

@@ -51,7 +51,7 @@ export class Served {
     return header?.revision ?? 0;
   }
 
-  /** Puts them at one revision for each hundred. */
+  /** Puts the pairs in transactions of 100. */
   async putAll(pairs: readonly (readonly [string, string])[]): Promise<void> {
     for (let at = 0; at < pairs.length; at += 100) {
       const success = pairs
@@ -69,7 +69,7 @@ export function simulatedClient(cluster: SimulatedCluster, name: string): GrpcCl
   return new (etcdOf(cluster).GrpcClient)(`http://${cluster.endpoint(name)}`);
 }
 
-/** As `CODE: TEXT`. */
+/** Returns a call's gRPC status as "CODE: MESSAGE", which is "0: it succeeded" for a success. */
 export async function failureOf(call: Promise<unknown>): Promise<string> {
   const status: Status = await call.then(
     () => ({ code: 0, message: "it succeeded" }),

@@ -1,3 +1,5 @@
+// A message that exceeds HTTP/2's flow-control window costs an extra round trip. After a connection's first long
+// message, the node widens its windows if memory allows. The tests count round trips in simulated time.
 import { expect } from "chai";
 import type * as Etcd from "@raftkv/etcd";
 import { pause, simulate } from "@raftkv/kit/sim";
@@ -7,9 +9,9 @@ const TRIP_MS = 40;
 const MIB = 1024 * 1024;
 const LONG_BYTES = 100_000;
 /** This node has memory for one connection with wide windows. */
-const ONE_PERMIT = { nodes: 1, settings: { maxPartialBytes: "16MiB" } };
+const ONE_WIDE_CONNECTION = { nodes: 1, settings: { maxPartialBytes: "16MiB" } };
 
-/** Puts a round trip between all machines, and connects a client to the leader. */
+/** Sets a round-trip time of `TRIP_MS` between all machines, and connects a client to the leader. */
 async function farClient(cluster: SimulatedCluster) {
   const { GrpcClient, KV } = cluster.product.etcd as typeof Etcd;
   const { network } = cluster.world;
@@ -28,6 +30,7 @@ async function farClient(cluster: SimulatedCluster) {
     await client.call(KV.Put, { key: Buffer.from("key"), value: Buffer.alloc(bytes) });
     return (cluster.world.nowMs - fromMs) / TRIP_MS;
   };
+  /** Returns [2, 1] if the first put has widened the windows, and [2, 2] if they stay narrow. */
   const twoLongPuts = async (): Promise<number[]> =>
     [await put(LONG_BYTES), await put(LONG_BYTES)].map(Math.floor);
   await put(1);
@@ -36,14 +39,14 @@ async function farClient(cluster: SimulatedCluster) {
 
 describe("etcd's API over long links", () => {
   it("takes a megabyte in one round trip after the connection's first long message", () =>
-    simulate(ONE_PERMIT, async (cluster) => {
+    simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const { put } = await farClient(cluster);
       expect(Math.floor(await put(LONG_BYTES))).to.equal(2);
       for (let left = 5; left > 0; left -= 1) expect(Math.floor(await put(1e6))).to.equal(1);
     }));
 
   it("gives wide windows to few connections, and passes on those of a closed or idle one (E5)", () =>
-    simulate(ONE_PERMIT, async (cluster) => {
+    simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const [first, second, third] = [
         await farClient(cluster),
         await farClient(cluster),
@@ -59,7 +62,7 @@ describe("etcd's API over long links", () => {
     }));
 
   it("narrows the windows for a burst that exceeds the node's memory, and completes it (E5)", () =>
-    simulate(ONE_PERMIT, async (cluster) => {
+    simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const { put, twoLongPuts } = await farClient(cluster);
       expect(await twoLongPuts()).to.deep.equal([2, 1]);
       await Promise.all(Array.from({ length: 28 }, () => put(1e6)));
@@ -67,7 +70,7 @@ describe("etcd's API over long links", () => {
       expect((await twoLongPuts())[1]).to.equal(1);
     }));
 
-  it("answers 256 putters after one round trip to the leader and one to a follower", () =>
+  it("answers 256 concurrent writers after one round trip to the leader and one to a follower", () =>
     simulate({}, async (cluster) => {
       const { put } = await farClient(cluster);
       const putter = async (_: unknown, at: number): Promise<number> => {

@@ -19,10 +19,10 @@ import { ServedNode } from "./support/served-node.js";
 const pem = (name: string): string =>
   fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
 
-describe("one address for all protocols (E6)", () => {
+describe("the client port, which serves all protocols (E6)", () => {
   let node: ServedNode;
 
-  it("tells HTTP/2 from HTTP/1.1 when their first bytes come one by one", async () => {
+  it("distinguishes HTTP/2 from HTTP/1.1 when the first bytes arrive one by one", async () => {
     node = await ServedNode.start();
     const grpc = new RawClient(node.address, Buffer.alloc(0));
     const plain = connectTcp({ ...node.address, noDelay: true });
@@ -58,7 +58,7 @@ describe("one address for all protocols (E6)", () => {
     }
   });
 
-  it("cuts those who stop within the preface, before their settings, within a body, or answer no ping", async () => {
+  it("disconnects clients that stall in the preface, before SETTINGS or in a body, or ignore pings", async () => {
     node = await ServedNode.start({ handshakeTimeoutMs: 300, clientSilenceMs: 500 });
     const body = Buffer.from("POST /v3/kv/put HTTP/1.1\r\nhost: n1\r\ncontent-length: 9\r\n\r\n{");
     const clients = [HELLO.subarray(0, 9), HELLO.subarray(0, 24), body, HELLO].map(
@@ -67,11 +67,12 @@ describe("one address for all protocols (E6)", () => {
     await until("all are cut", () => clients.every(({ socket }) => socket.destroyed));
   });
 
-  it("cuts a client that reads nothing, although it is not silent", async () => {
+  it("disconnects a client that keeps sending but reads nothing", async () => {
     node = await ServedNode.start({ clientSilenceMs: 500 });
+    // These frames open the flow-control windows wide, so that only the socket limits what the node sends.
     const wide = [frame(FRAME.settings, 0, 0, "00047fffffff"), frame(FRAME.windowUpdate, 0, 0, "70000000")];
     let socket: Socket | null = null;
-    // The node may take a client for silent before its call has come, if this process stands still just then.
+    // If this process pauses, the node may drop the client as silent before its call arrives, so the client reconnects.
     await until("a call came", () => {
       if (socket?.destroyed !== false && node.open.length === 0)
         ({ socket } = new RawClient(
@@ -90,7 +91,7 @@ describe("one address for all protocols (E6)", () => {
     deaf?.destroy();
   });
 
-  it("keeps a stream of the gateway whose body outlasts the time for a handshake", async () => {
+  it("keeps a JSON gateway stream open whose body takes longer than handshakeTimeoutMs", async () => {
     node = await ServedNode.start({ handshakeTimeoutMs: 200 });
     // The node may cut a connection before its first request, if this process stands still just then.
     let asked: ClientRequest;
@@ -103,12 +104,13 @@ describe("one address for all protocols (E6)", () => {
       asked.write("{}");
       [response] = await once(asked, "response").catch(() => [null]);
     } while (response?.statusCode !== 200);
+    // The node drops this stalled connection once the handshake timeout has passed.
     await new RawClient(node.address, Buffer.from("GET /")).closed;
     asked.end('{"ID":2}');
     expect(await text(response)).to.equal('{"result":{}}\n{"result":{"ID":"2"}}\n');
   });
 
-  it("wants the certificates of clients of either version of HTTP", async () => {
+  it("requires a client certificate over both versions of HTTP", async () => {
     const files = { certFile: pem("server"), keyFile: pem("server-key"), trustedCaFile: pem("ca") };
     node = await ServedNode.start({ ...files, clientCertAuth: "true" });
     const ca = readFileSync(pem("ca"));

@@ -1,3 +1,6 @@
+// The node runs the stub services of support/served-node.ts. Put echoes its request as `prev_kv`. Range echoes
+// `sort_order` as the revision, `limit` as the count, and as the value either the metadata that its key names or
+// `range_end`. DeleteRange fails with its key as the message. The test itself answers Snapshot.
 import { once } from "node:events";
 import { request } from "node:http";
 import type { ClientRequest, IncomingMessage, OutgoingHttpHeaders } from "node:http";
@@ -24,7 +27,7 @@ describe("the JSON gateway", () => {
     return `${response.statusCode} ${await text(response)}`;
   }
 
-  it("writes original names, base64 and 64-bit numbers as strings, and leaves zeros out", async () => {
+  it("writes protobuf field names, base64 and 64-bit numbers as strings, and omits zero values", async () => {
     expect(await ask("/v3/kv/put", '{"key":"YQ==","value":"","lease":9223372036854775807}')).to.equal(
       '200 {"prev_kv":{"key":"YQ==","lease":"9223372036854775807"}}',
     );
@@ -41,7 +44,7 @@ describe("the JSON gateway", () => {
       expect(await ask("/v3/kv/range", body), body).to.equal(answer);
   });
 
-  it("refuses what is no request, and names the cause", async () => {
+  it("refuses a malformed request, and names the cause", async () => {
     const causes = {
       '{"key":"a b"}': "but must be base64",
       '{"limit":1.5}': "limit is 1.5, but must be a whole number",
@@ -77,7 +80,7 @@ describe("the JSON gateway", () => {
     expect(await put(5_000_000)).to.match(/^429 .*larger than max \(5000012 vs. 4194304\)/);
   });
 
-  it("refuses web pages", async () => {
+  it("refuses a browser's request, which has an Origin header", async () => {
     expect(await ask("/v3/kv/put", "{}", { origin: "null" })).to.match(/^403 .*web pages/);
   });
 
@@ -88,7 +91,7 @@ describe("the JSON gateway", () => {
     expect(await ask("/v3/kv/range", named("hasleader"), headers)).to.contain(btoa("true"));
   });
 
-  it("streams in both directions, a line for each message, beside the limit of pages", async () => {
+  it("streams in both directions, one line for each message, without counting for maxHttpRequests", async () => {
     const asked = begin("/v3/lease/keepalive");
     asked.write('{"ID":1}{"ID":');
     const response = await responseTo(asked);
@@ -110,7 +113,7 @@ describe("the JSON gateway", () => {
     );
   });
 
-  it("holds a stream back while its client does not read, and cancels it when the client leaves", async () => {
+  it("applies backpressure while the client does not read, and cancels the call when it leaves", async () => {
     const asked = begin("/v3/maintenance/snapshot").end();
     const call = await node.nextOpen();
     let hasDrained = false;
@@ -122,7 +125,7 @@ describe("the JSON gateway", () => {
     await until("it is canceled", () => node.canceled.has(call));
   });
 
-  it("adds etcd's verdict to /health, whose status stays the node's own", async () => {
+  it("adds etcd's health fields to /health, without changing the node's own status", async () => {
     expect(await ask("/health")).to.equal('200 {"status":"ok","health":"true","reason":""}\n');
     node.unhealthy = "RAFT NO LEADER";
     expect(await ask("/health")).to.equal('200 {"status":"ok","health":"false","reason":"RAFT NO LEADER"}\n');

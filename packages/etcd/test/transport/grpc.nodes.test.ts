@@ -1,3 +1,8 @@
+// The node runs the stub services of support/served-node.ts. Put echoes its request as `prev_kv`, Range returns the
+// metadata that its key names, and DeleteRange throws. Compact and Snapshot stay open for the test (`nextOpen`).
+//
+// gRPC status codes: 4 DEADLINE_EXCEEDED, 5 NOT_FOUND, 8 RESOURCE_EXHAUSTED, 12 UNIMPLEMENTED, 13 INTERNAL, 14
+// UNAVAILABLE.
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { connect } from "node:http2";
@@ -11,7 +16,7 @@ import { ServedNode } from "./support/served-node.js";
 
 const key = Buffer.from("key");
 
-describe("gRPC, called by node:http2", () => {
+describe("the gRPC server, called by node:http2", () => {
   let node: ServedNode;
   let session: ClientHttp2Session;
   before(async () => {
@@ -31,7 +36,7 @@ describe("gRPC, called by node:http2", () => {
     );
   });
 
-  it("takes long messages by turns, so that together they may pass the limit of unfinished bytes", async () => {
+  it("receives long messages in turn, so that their total may exceed maxPartialBytes", async () => {
     const value = randomBytes(400_000);
     const outcomes = await Promise.all(
       Array.from({ length: 32 }, () => call(session, KV.Put, { key, value })),
@@ -39,7 +44,7 @@ describe("gRPC, called by node:http2", () => {
     expect(outcomes.filter(({ responses }) => responses[0]?.prev_kv?.value.equals(value))).to.have.length(32);
   });
 
-  it("hands over metadata that needs CONTINUATION, after the client has given up its table of headers", async () => {
+  it("delivers metadata that needs CONTINUATION frames, with a header table size of 0", async () => {
     await once(session, "connect");
     session.settings({ headerTableSize: 0 });
     await once(session, "localSettings");
@@ -48,7 +53,7 @@ describe("gRPC, called by node:http2", () => {
     expect(responses[0]?.kvs[0]?.value.toString()).to.equal(token);
   });
 
-  it("gives a status its text, whatever characters that has", async () => {
+  it("preserves any character in a status message", async () => {
     const message = " 100% näher\n☃ ";
     expect(await call(session, KV.DeleteRange, { key: Buffer.from(message) })).to.include({
       code: 5,
@@ -74,12 +79,13 @@ describe("gRPC, called by node:http2", () => {
 
   it("refuses a message that is too large by its length alone, in etcd's words", async () => {
     const stream = begin(session, KV.Put);
+    // This is only a message's prefix, which announces 2 MiB and one byte.
     stream.write(Buffer.of(0, 0, 0x20, 0, 1));
     const message = "grpc: received message larger than max (2097153 vs. 2097152)";
     expect(await outcomeOf(stream, KV.Put)).to.include({ code: 8, message });
   });
 
-  it("refuses bodies that are not one message, a method that it has not, and a malformed timeout", async () => {
+  it("refuses a body that is not exactly one message, an unknown method and a malformed timeout", async () => {
     const put = prefixed(encode(PutRequest, { key }));
     for (const body of [
       Buffer.alloc(0),
@@ -98,7 +104,7 @@ describe("gRPC, called by node:http2", () => {
     expect(node.canceled.has(node.duplex.pop())).to.equal(true);
   });
 
-  it("tells a handler when the client cancels, and when it leaves", async () => {
+  it("notifies a handler when the client cancels the call, and when it disconnects", async () => {
     const stream = begin(session, KV.Compact).end(prefixed(Buffer.alloc(0)));
     const first = await node.nextOpen();
     void call(session, KV.Compact, {});
@@ -113,7 +119,7 @@ describe("gRPC, called by node:http2", () => {
     expect(sawCanceled).to.equal(true);
   });
 
-  it("holds a stream back while its client does not read, and loses nothing", async () => {
+  it("applies backpressure while the client does not read, and loses nothing", async () => {
     const stream = begin(session, Maintenance.Snapshot).end(prefixed(Buffer.alloc(0)));
     const served = await node.nextOpen();
     let sent = 0;
@@ -128,7 +134,7 @@ describe("gRPC, called by node:http2", () => {
     );
   });
 
-  it("carries a stream in both directions, and hands nothing over while it is paused", async () => {
+  it("streams in both directions, and delivers no request while the call is paused", async () => {
     const { LeaseKeepAlive } = Lease;
     const stream = begin(session, LeaseKeepAlive);
     const outcome = outcomeOf(stream, LeaseKeepAlive);
@@ -142,7 +148,7 @@ describe("gRPC, called by node:http2", () => {
     expect((await outcome).responses.map(({ ID }) => ID).join()).to.equal(ids.join());
   });
 
-  it("answers pings, and hands nothing over, while the connection is full", async () => {
+  it("answers pings, but delivers no request, while the connection is marked as full", async () => {
     void call(session, KV.Compact, {});
     const { connection } = await node.nextOpen();
     connection.setFull(true);
@@ -153,7 +159,7 @@ describe("gRPC, called by node:http2", () => {
     expect((await node.nextOpen()).connection).to.equal(connection);
   });
 
-  it("says GOAWAY at a stop, and ends streams with a status that sends clients elsewhere", async () => {
+  it("sends GOAWAY when the node stops, and ends streams with UNAVAILABLE", async () => {
     const outcome = call(session, Maintenance.Snapshot, {});
     await node.nextOpen();
     const [[code]] = await Promise.all([once(session, "goaway"), node.nodes.stop("n1")]);

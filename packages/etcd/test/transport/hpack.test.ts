@@ -12,7 +12,7 @@ function decoded(decoder: HeaderDecoder, block: Buffer): Record<string, string> 
   return Object.fromEntries(decoder.decode(block, 0, block.length).map(({ name, value }) => [name, value]));
 }
 
-/** One end of a connection, which keeps what is written to it. */
+/** Returns a fake socket that collects its output in `written`. */
 function wire(written: Buffer[]): Duplex {
   const write = (chunk: Buffer, _: unknown, done: () => void): void => {
     written.push(Buffer.from(chunk));
@@ -29,6 +29,7 @@ async function blocksOf(requests: readonly Record<string, string>[]): Promise<Bu
     peerMaxConcurrentStreams: 1_000,
   });
   for (const headers of requests) session.request(headers).on("error", () => undefined);
+  // Frames follow the 24-byte preface. Each has a 9-byte header, which begins with a 3-byte length and the type.
   const blocks = (): Buffer[] => {
     const found: Buffer[] = [];
     for (
@@ -44,9 +45,10 @@ async function blocksOf(requests: readonly Record<string, string>[]): Promise<Bu
   return blocks();
 }
 
-describe("header compression, held against node:http2 (RFC 7541)", () => {
-  it("has the Huffman code of every byte that a header may hold, and evicts what node:http2 evicts", async () => {
-    // The short codes around a byte make the Huffman form the shorter one. Earlier values come again, from the table or anew.
+describe("HPACK decoding, compared with node:http2 (RFC 7541)", () => {
+  it("decodes the Huffman code of every legal byte, and evicts table entries as node:http2 does", async () => {
+    // "a" has a short code, so padding with it makes node:http2 choose Huffman coding. The header `again` repeats an
+    // earlier value, which is either still in the dynamic table or has been evicted.
     const bytes = Array.from({ length: 256 }, (_, byte) => byte).filter(
       (byte) => ![0, 10, 13].includes(byte),
     );
@@ -59,11 +61,13 @@ describe("header compression, held against node:http2 (RFC 7541)", () => {
     }
   });
 
-  it("has the static table", async () => {
-    // A request may have only these entries; node:http2 shows the others in its own requests, above, or refuses them.
+  it("has the same static table as node:http2", async () => {
+    // A node:http2 server decodes a request that refers to each entry by its index. Headers that a request may not have
+    // are left out, and only four pseudo-headers are sent.
     const entries = STATIC_TABLE.map((field, at) => ({ ...field, index: at + 1 })).filter(
       ({ name, isAllowed }) => isAllowed && !name.startsWith(":"),
     );
+    // `0x80 | index` is a whole entry. `0x40 | index, 1, 0x30` is an entry's name with the literal value "0".
     const block = entries.flatMap(({ index, value }) =>
       value === "" ? [0x40 | index, 1, 0x30] : [0x80 | index],
     );
@@ -91,7 +95,7 @@ describe("header compression, held against node:http2 (RFC 7541)", () => {
     expect(STATIC_TABLE).to.have.length(61);
   });
 
-  it("refuses what is no block of headers", () => {
+  it("refuses a malformed header block, and names the cause", () => {
     const blocks = {
       "80": "no entry 0",
       be: "no entry 62",

@@ -1,3 +1,5 @@
+// The tests send raw frames, with payloads in hex, to the stub services of support/served-node.ts.
+// HTTP/2 error codes: 3 FLOW_CONTROL_ERROR, 7 REFUSED_STREAM, 8 CANCEL, 11 ENHANCE_YOUR_CALM.
 import { KV, Lease, Maintenance } from "@raftkv/etcd";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
@@ -5,11 +7,13 @@ import { FLAG, FRAME, RawClient, emptyCall, frame, headers } from "./support/raw
 import { ServedNode } from "./support/served-node.js";
 
 const MIB = 1024 * 1024;
+/** Returns a SETTINGS frame that sets the initial window of every stream. */
 const streamWindow = (hex: string): Buffer => frame(FRAME.settings, 0, 0, `0004${hex}`);
+/** Joins the frames that `make` returns for the first `count` client stream ids: 1, 3, 5 and so on. */
 const times = (count: number, make: (id: number) => Buffer): Buffer =>
   Buffer.concat(Array.from({ length: count }, (_, at) => make(2 * at + 1)));
 
-describe("what a client of HTTP/2 may take of a node (C7, E5)", () => {
+describe("the HTTP/2 server under its limits (C7, E5)", () => {
   let node: ServedNode;
   const clients: RawClient[] = [];
   const connect = (): RawClient => clients[clients.push(new RawClient(node.address)) - 1] as RawClient;
@@ -39,12 +43,13 @@ describe("what a client of HTTP/2 may take of a node (C7, E5)", () => {
   });
   after(() => node.nodes.close());
 
-  it("refuses streams beyond the limit of a connection, and beyond that of all for those that have many", async () => {
+  it("refuses streams over a connection's limit, and over the node's if the connection has many", async () => {
     const [first, second] = [connect(), connect()];
     await first.exchange(times(101, (id) => headers(id, Lease.LeaseKeepAlive)));
     expect(first.of(FRAME.reset).map(({ id, payload }) => [id, payload.readUInt32BE()])).to.deep.equal([
       [201, 7],
     ]);
+    // A connection may have 64 calls even when the node is over its limit, so only the 65th is refused.
     await second.exchange(times(65, (id) => headers(id, Lease.LeaseKeepAlive)));
     const refused = second.of(FRAME.headers).filter(({ payload }) => payload.includes("too many requests"));
     expect(refused.map(({ id }) => id)).to.deep.equal([129]);
@@ -76,7 +81,7 @@ describe("what a client of HTTP/2 may take of a node (C7, E5)", () => {
     expect(client.of(FRAME.goAway)).to.deep.equal([]);
   });
 
-  it("ends a connection for headers that are too long, as they come or as they unfold", async () => {
+  it("ends a connection whose headers are too long, before or after decompression", async () => {
     const tooLong = "11 the headers of a request are longer than 2048 bytes";
     const piece = frame(FRAME.continuation, 0, 1, Buffer.alloc(1_100));
     expect(await connect().endedBy(frame(FRAME.headers, 0, 1), piece, piece)).to.equal(tooLong);
@@ -85,7 +90,7 @@ describe("what a client of HTTP/2 may take of a node (C7, E5)", () => {
     );
   });
 
-  it("resets a stream that sends more than its window, but not before the client knows that window", async () => {
+  it("resets a stream that exceeds its window, but only once the client has acknowledged SETTINGS", async () => {
     const client = connect();
     const overdraw = (id: number): Buffer[] => {
       node.duplex.length = 0;
@@ -109,6 +114,7 @@ describe("what a client of HTTP/2 may take of a node (C7, E5)", () => {
       return client.of(FRAME.data).reduce((sum, { payload }) => sum + payload.length, 0);
     };
     await client.exchange(streamWindow("0000000a"), emptyCall(1, Maintenance.Snapshot));
+    // With its framing, this reply has 100,000 bytes. The stream's window is 10, and the connection's 65,535.
     (await node.nextOpen()).reply({ blob: Buffer.alloc(99_991) });
     expect(await sent()).to.equal(10);
     expect(await sent(streamWindow("00000000"), frame(FRAME.windowUpdate, 0, 1, "0000000f"))).to.equal(15);
@@ -118,7 +124,7 @@ describe("what a client of HTTP/2 may take of a node (C7, E5)", () => {
     expect(client.of(FRAME.headers).map(({ flags }) => flags & FLAG.endStream)).to.deep.equal([0, 1]);
   });
 
-  it("hands no request over while finished replies lie unread", async () => {
+  it("delivers no further request while a large reply is unread", async () => {
     const client = connect();
     await client.exchange(emptyCall(1, Maintenance.Snapshot));
     (await node.nextOpen()).reply({ blob: Buffer.alloc(2 * MIB) });
@@ -128,7 +134,7 @@ describe("what a client of HTTP/2 may take of a node (C7, E5)", () => {
     expect((await node.nextOpen()).connection.unsentBytes).to.be.below(MIB);
   });
 
-  it("cuts the client that has most unread, and the one that has most of unfinished messages", async () => {
+  it("disconnects the client with the most unread bytes, and the one with the most partial messages", async () => {
     const reader = connect();
     await reader.exchange(emptyCall(1, Maintenance.Snapshot));
     (await node.nextOpen()).send({ blob: Buffer.alloc(9 * MIB) });

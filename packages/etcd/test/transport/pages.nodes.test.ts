@@ -1,3 +1,4 @@
+// A "page" is one of the node's own HTTP endpoints, such as /metrics or /livez.
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { get } from "node:http";
@@ -27,13 +28,17 @@ const TLS = {
   trustedCaFile: pem("ca"),
   clientCertAuth: "true",
 };
-const STRANGER = { ca: readFileSync(pem("ca")) };
-const KNOWN = { ...STRANGER, cert: readFileSync(pem("client")), key: readFileSync(pem("client-key")) };
+const WITHOUT_CERTIFICATE = { ca: readFileSync(pem("ca")) };
+const WITH_CERTIFICATE = {
+  ...WITHOUT_CERTIFICATE,
+  cert: readFileSync(pem("client")),
+  key: readFileSync(pem("client-key")),
+};
 const [SETTINGS, GOAWAY] = [4, 7];
 const base64 = (value: string | Buffer): string => Buffer.from(value).toString("base64");
 
 /** Offers both protocols, as curl, kubelet and Traefik do. */
-async function offerBoth(cluster: LocalNodes, tls: object = KNOWN): Promise<TLSSocket> {
+async function offerBoth(cluster: LocalNodes, tls: object = WITH_CERTIFICATE): Promise<TLSSocket> {
   const socket = connectTls({
     ...cluster.option("n1").listenClient,
     ...tls,
@@ -64,7 +69,7 @@ async function ask(
   return `${String(headers[":status"])} ${await text(stream)}`;
 }
 
-describe("a node that wants client certificates, and clients that offer both versions of HTTP (E6)", () => {
+describe("a node with mutual TLS, whose clients offer both HTTP/2 and HTTP/1.1 (E6)", () => {
   let cluster: LocalNodes;
   let plain: string;
   const probe = async (path: string): Promise<string> => {
@@ -83,7 +88,7 @@ describe("a node that wants client certificates, and clients that offer both ver
     until("no client is left", async () => (await metricOf(plain, "raftkv_client_connections")) === 0),
   );
 
-  it("serves gRPC, JSON and pages over one connection, and its own client beside it", async () => {
+  it("serves gRPC, JSON and pages over one connection, and a native client on the same port", async () => {
     const session = await sessionOf(cluster);
     const value = base64(Buffer.alloc(600_000, "v"));
     expect(await ask(session, "/v3/kv/put", JSON.stringify({ key: base64("large"), value }))).to.match(
@@ -99,7 +104,9 @@ describe("a node that wants client certificates, and clients that offer both ver
     expect(await ask(session, "/health", undefined, { ":method": "HEAD" })).to.equal("200 ");
     const snapshot = await buffer(session.request({ ":path": "/v1/snapshot" }));
     expect(snapshot.length).to.be.above(1_000);
-    const client = closeWithTest(await connectClient({ endpoints: [cluster.endpoint("n1")], tls: KNOWN }));
+    const client = closeWithTest(
+      await connectClient({ endpoints: [cluster.endpoint("n1")], tls: WITH_CERTIFICATE }),
+    );
     expect(await client.get("large")).to.not.equal(null);
   });
 
@@ -112,8 +119,8 @@ describe("a node that wants client certificates, and clients that offer both ver
       await ask(session, "/nothing"),
       await ask(session, "/v3/kv/put"),
       await ask(session, "/v3/kv/put", "{"),
-      await ask(await sessionOf(cluster, STRANGER), "/metrics"),
-      await ask(await sessionOf(cluster, STRANGER), "/v3/kv/range", '{"key":"YQ=="}'),
+      await ask(await sessionOf(cluster, WITHOUT_CERTIFICATE), "/metrics"),
+      await ask(await sessionOf(cluster, WITHOUT_CERTIFICATE), "/v3/kv/range", '{"key":"YQ=="}'),
     ];
     expect(answers.map((answer) => answer.slice(0, 3)).join(" ")).to.equal("403 403 404 404 405 400 403 403");
   });
@@ -141,7 +148,7 @@ describe("a node that wants client certificates, and clients that offer both ver
     await until("the watches have ended", async () => (await metricOf(plain, "raftkv_watches")) === 0);
   });
 
-  it("refuses JSON with two members of a oneof, wherever they stand", async () => {
+  it("refuses JSON that sets two members of a oneof, at any depth", async () => {
     const session = await sessionOf(cluster);
     const key = base64("key");
     const requests = [
@@ -166,11 +173,12 @@ describe("a node that wants client certificates, and clients that offer both ver
     expect(await text(socket)).to.match(/^HTTP\/1.1 200 /);
   });
 
-  it("says that it took no request when the last place went during a handshake", async () => {
+  it("sends GOAWAY with last stream 0 if maxConnections is reached during the handshake", async () => {
     const socket = await offerBoth(cluster);
     for (let clients = 0; clients < 4; clients += 1) await ask(await sessionOf(cluster), "/livez");
     socket.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     const frames = await buffer(socket);
+    // A frame's header has 9 bytes, with the type at offset 3. The SETTINGS frame has no payload.
     const [first, second, lastStream] = [frames[3], frames[12], frames.readUInt32BE(18)];
     expect({ first, second, lastStream }).to.deep.equal({ first: SETTINGS, second: GOAWAY, lastStream: 0 });
   });
@@ -260,7 +268,7 @@ describe("a node that has begun a planned stop", () => {
   });
 });
 
-describe("--listen-metrics at a node with users and closed metrics", () => {
+describe("--listen-metrics at a node whose metrics require a login", () => {
   it("answers the same to a right password, a wrong one and none (C9)", async () => {
     const plain = `127.0.0.1:${String((await freePorts(1))[0])}`;
     const settings = { listenMetrics: plain, statusAccess: "login", passwordCost: 2 };

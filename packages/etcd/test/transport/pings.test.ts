@@ -1,9 +1,11 @@
+// The second argument of `answer` is the number of DATA frames sent so far. If it has grown, the ping follows a
+// response, and its acknowledgement is delayed so that it can share a write with later frames.
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
 import type { FrameWriter } from "../../dist/http2/frame-writer.js";
 import { PingAnswers } from "../../dist/http2/ping-answers.js";
 
-describe("the answer to a ping", () => {
+describe("PingAnswers", () => {
   let sent: string[];
   let pings: PingAnswers;
 
@@ -14,12 +16,12 @@ describe("the answer to a ping", () => {
     pings = new PingAnswers({ frame } as FrameWriter);
   });
 
-  it("leaves at once unless a response came before the ping", () => {
+  it("acknowledges a ping at once if no response came before it", () => {
     pings.answer(Buffer.from("a"), 0);
     expect(sent).to.deep.equal(["a"]);
   });
 
-  it("waits behind a response, and leaves once with the next frames", () => {
+  it("delays the acknowledgement after a response, and sends it once on release()", () => {
     pings.answer(Buffer.from("a"), 1);
     expect(sent).to.deep.equal([]);
     pings.release();
@@ -28,13 +30,13 @@ describe("the answer to a ping", () => {
     expect(sent).to.deep.equal(["a", "b"]);
   });
 
-  it("is neither lost nor overtaken when another ping comes", () => {
+  it("sends a delayed acknowledgement first when another ping arrives", () => {
     pings.answer(Buffer.from("a"), 1);
     pings.answer(Buffer.from("b"), 2);
     expect(sent).to.deep.equal(["a", "b"]);
   });
 
-  it("leaves by itself when nothing follows, each time", async () => {
+  it("sends a delayed acknowledgement by a timer if nothing else is sent", async () => {
     for (const dataFrames of [1, 2]) {
       pings.answer(Buffer.from("a"), dataFrames);
       await until("the ping is answered", () => sent.length === dataFrames);

@@ -60,7 +60,7 @@ describe("protobuf", () => {
     expect(kvs.map(({ value, version }) => value.equals(kv.value) && version)).to.deep.equal([3, 3]);
   });
 
-  it("refuses what is cut short or of the wrong wire type", () => {
+  it("refuses truncated input and wrong wire types", () => {
     for (const bad of ["0a 05 61", "18 80", "08 01", "00", "7f", "79 01", "18 ffffffffffffffffffff01"])
       expect(() => decode(PutRequest, hex(bad)), bad).to.throw(WireError);
   });

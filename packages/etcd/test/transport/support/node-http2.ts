@@ -13,6 +13,7 @@ export interface Outcome<Response> {
   readonly responses: Response[];
 }
 
+/** Adds gRPC's message prefix: the compression flag and a 4-byte length. */
 export function prefixed(bytes: Buffer, flag = 0): Buffer {
   const prefix = Buffer.of(flag, 0, 0, 0, 0);
   prefix.writeUInt32BE(bytes.length, 1);
@@ -45,7 +46,7 @@ export async function outcomeOf<Response>(
   return { code: Number(headers["grpc-status"]), message, responses };
 }
 
-/** A `Buffer` is sent as the whole body. */
+/** Makes a call and reads its outcome. A `Buffer` as the request is sent unchanged as the whole body. */
 export function call<Request, Response>(
   session: ClientHttp2Session,
   method: Method<Request, Response>,

@@ -13,7 +13,7 @@ export interface RawFrame {
   readonly payload: Buffer;
 }
 
-/** A text is the payload in hex. */
+/** Builds an HTTP/2 frame. A string payload is in hex. */
 export function frame(type: number, flags: number, id: number, payload: Buffer | string = ""): Buffer {
   const bytes = typeof payload === "string" ? Buffer.from(payload, "hex") : payload;
   const head = Buffer.of(0, 0, 0, type, flags, 0, 0, 0, 0);

@@ -15,14 +15,14 @@ import { planCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import type { Service, RawNodeOptions } from "@raftkv/node";
 
-/** A node whose door leads to services that only show what the transport did. */
+/** A real node whose etcd services are stubs that echo or record their requests, for tests of the transport. */
 export class ServedNode {
   readonly nodes: LocalNodes;
   /** The calls of Compact and Snapshot, which the test answers. */
   readonly open: Call<SnapshotResponse>[] = [];
   /** The calls of LeaseKeepAlive. */
   readonly duplex: Call<unknown>[] = [];
-  /** The ids that those were given. */
+  /** The lease ids that the LeaseKeepAlive calls have received. */
   readonly keptAlive: unknown[] = [];
   readonly canceled = new Set<unknown>();
   readonly bugs: string[] = [];
