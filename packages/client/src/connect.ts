@@ -19,7 +19,7 @@ export function connect(options: GivenConnectOptions): Promise<Client> {
   return connectOnly(options, () => null);
 }
 
-/** Connects like `connect`, for a caller that knows its cluster by other means than an id. */
+/** Connects like `connect`, but uses a node of an unknown cluster only if `whyForeign` returns null for its welcome. */
 export async function connectOnly(
   options: GivenConnectOptions,
   whyForeign: Settings["whyForeign"],
@@ -34,12 +34,12 @@ export async function connectOnly(
   try {
     await new Promise<void>((resolve, reject) => {
       const startedAt = performance.now();
-      let lastCall: Timer | undefined;
-      let lastLook: Immediate | undefined;
+      let othersTimer: Timer | undefined;
+      let finalRead: Immediate | undefined;
       const end = (): void => {
         clearTimeout(timer);
-        clearTimeout(lastCall);
-        clearImmediate(lastLook);
+        clearTimeout(othersTimer);
+        clearImmediate(finalRead);
         signal?.removeEventListener("abort", onAbort);
         onChange = () => {};
       };
@@ -51,7 +51,7 @@ export async function connectOnly(
       // This runs when the wait for the other endpoints is over. If this process was stalled, their replies may have
       // arrived in time but still be unread, so `succeed` is delayed by one event-loop turn.
       const afterReading = (): void => {
-        lastLook = setImmediate(succeed);
+        finalRead = setImmediate(succeed);
       };
       const fail = (error: unknown): void => {
         end();
@@ -64,6 +64,7 @@ export async function connectOnly(
       const onAbort = (): void => fail(signal?.reason);
       signal?.addEventListener("abort", onAbort, { once: true });
       onChange = () => {
+        // `finder.limits` is null until the first node has completed its handshake.
         const refusal =
           finder.limits === null
             ? (finder.refusalOfAll ?? channel.logins?.failure ?? null)
@@ -73,7 +74,7 @@ export async function connectOnly(
         else if (finder.hasHeardAll) succeed();
         // Wait for the other endpoints at least as long as the first one took, in case the machine or network is slow.
         else
-          lastCall ??= setTimeout(
+          othersTimer ??= setTimeout(
             afterReading,
             Math.max(settings.headStartMs, performance.now() - startedAt),
           );

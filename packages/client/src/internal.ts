@@ -1,4 +1,4 @@
-// What raftkv's other packages need from the client. Nothing here is promised to programs.
+// The exports that only raftkv's other packages use. They are not part of the public API.
 export { expiringKeysAt } from "./kv/expiring-keys.js";
 export { parsePosition, resumeOf } from "./consumer/position.js";
 export { KeyValue } from "./model/key-value.js";

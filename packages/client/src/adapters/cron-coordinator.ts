@@ -3,7 +3,10 @@ import { compare, put } from "../model/operations.js";
 import { checkArguments, toTtlSeconds } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 
-/** A claim must outlast the difference between the copies' clocks, or a copy with a late clock would repeat the run. */
+/**
+ * Each instance ("copy") of a service tries to create one key for a run, and the copy that succeeds has claimed the
+ * run. The key must outlast the difference between the copies' clocks, or a late copy would repeat the run.
+ */
 const CLAIM_MS_MIN = 15 * 60_000;
 
 /** node-cron's `RunCoordinator`. It has no `onComplete`, because a claim must stay after its run has finished. */

@@ -4,7 +4,10 @@ import { checkArguments } from "./common.js";
 import type { AdapterOptions } from "./common.js";
 import { RateLimitStore } from "./rate-limit-store.js";
 
-/** A function may compute any number of window lengths, so a limiter remembers only this many. */
+/**
+ * A limiter keeps one `RateLimitStore` for each window length. A function may compute any number of lengths, so this is
+ * the limit.
+ */
 const WINDOW_LENGTHS_MAX = 100;
 
 /** These options of @fastify/rate-limit affect the store. */
@@ -55,7 +58,7 @@ export function fastifyRateLimitStore(
       }
       isRegistered = true;
       this.#scope = scopeOf(limiter);
-      // A ban depends on the number of refused requests.
+      // A ban depends on the number of refused requests, so with `ban` every hit is counted in the cluster.
       this.#limit = (limiter.ban ?? -1) < 0 ? limiter.max : null;
     }
 
@@ -93,7 +96,9 @@ export function fastifyRateLimitStore(
   };
 }
 
-/** Names a limiter in a way on which all copies agree, whatever the order in which they declare their routes. */
+/**
+ * Returns a name for a limiter on which all instances of a service agree, in whatever order they declare their routes.
+ */
 function scopeOf({ groupId, max, routeInfo }: Limiter): string {
   if (routeInfo === undefined) return "global\n";
   if (groupId !== undefined) return `group ${groupId}\n`;

@@ -102,8 +102,11 @@ function report(work: Promise<unknown>, listener?: (error: unknown, result?: unk
 }
 
 /**
- * A request may finish after its session has ended on another copy. Each write of a session object that came from the
- * store therefore requires that the key it came from still exists. Only a new session object can create a key.
+ * Stores each session as one JSON value with a TTL.
+ *
+ * A request may finish after another instance ("copy") of the service has ended its session. Each write of a session
+ * object that came from the store therefore requires that its key still exists. Only a new session object can create a
+ * key.
  */
 class Sessions {
   readonly #client: Client;
@@ -152,7 +155,10 @@ class Sessions {
     if (stored !== null) this.#setOrigin(session, stored, lifetimeMs);
   }
 
-  /** The cluster compares the start of the value, so the parallel requests of one session do not conflict. */
+  /**
+   * Saves a session if the stored one has this generation. The stored JSON begins with the generation, and two compares
+   * test for that prefix. Comparing revisions instead would make parallel requests of one session conflict.
+   */
   async compareAndSet(id: string, generation: string, session: SessionData): Promise<void> {
     const key = this.#keyOf(id);
     const write = put(key, encode(session), { ttlSeconds: toTtlSeconds(this.#lifetimeMsOf(session)) });
@@ -169,7 +175,7 @@ class Sessions {
       const kv = results[0]?.kind === "get" ? results[0].kv : null;
       if (kv === null || (decode(kv)[METADATA]?.generation ?? id) !== generation)
         throw Object.assign(new Error("the session has ended, or has been regenerated"), { code: "ENOENT" });
-      // An earlier release of raftkv or of the library has stored this session, with another start.
+      // The generation matches, but an earlier release of raftkv or of the library has stored it elsewhere in the JSON.
       conditions = [compare(key).modRevision.equals(kv.modRevision)];
     }
   }

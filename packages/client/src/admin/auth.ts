@@ -148,13 +148,13 @@ export class Auth {
 
   /** Lists all roles. Their ranges contain full keys, even on a namespaced client. */
   async roles(options: RequestOptions = NO_OPTIONS): Promise<readonly RoleInfo[]> {
-    return (await this.#query("roles", { kind: "roles" }, options)).roles.map(ownRole);
+    return (await this.#query("roles", { kind: "roles" }, options)).roles.map(copyRole);
   }
 
   /** @throws {RaftKvError} ROLE_NOT_FOUND. */
   async role(name: string, options: RequestOptions = NO_OPTIONS): Promise<RoleInfo> {
     const { roles } = await this.#query("role", { kind: "role", name: toName("role", name) }, options);
-    return ownRole(first(roles));
+    return copyRole(first(roles));
   }
 
   #rangeOf(keys: Bytes | Range): KeyRange {
@@ -188,6 +188,6 @@ function first<T>([found]: readonly T[]): T {
   return found;
 }
 
-function ownRole({ name, permissions }: RoleInfo): RoleInfo {
+function copyRole({ name, permissions }: RoleInfo): RoleInfo {
   return { name, permissions: permissions.map(({ access, range }) => ({ access, range: ownRange(range) })) };
 }

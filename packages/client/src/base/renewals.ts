@@ -1,18 +1,23 @@
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 
-/** The key under which a lease has its `Renewals`. It is a symbol so that it is no part of the promised interface. */
+/** The key of a `Lease`'s `Renewals`. A symbol keeps the property out of the public API. */
 export const RENEWALS = Symbol("renewals");
 
-/** A timer that is late by more than this share of the TTL has had a part in the loss of the lease. */
+/** If a timer was late by more than this fraction of the TTL, a lost lease is blamed on a blocked event loop. */
 const BLOCKED_SHARE = 0.1;
 
-/** The renewals of one lease, and the means to put them before code that may block the event loop. */
+/**
+ * Tracks the keep-alives ("renewals") of one lease: when the next is due, and which are unanswered.
+ *
+ * Timers do not fire while the application blocks the event loop. Code that calls the application's handlers therefore
+ * uses `keepUp` or `pace` to send the due renewals between two handlers.
+ */
 export class Renewals {
   /** The `performance.now()` time at which the next renewal is due. */
   dueAtMs = 0;
-  /** The longest delay of a timer of the lease since its renewals last were all answered. */
+  /** The most that a timer of this lease has been late since all its renewals were last answered. */
   lateMs = 0;
-  /** Sends all due renewals of the client. It belongs before and after code that may block the event loop. */
+  /** Sends the due renewals of all the client's leases. Call it before and after code that may block the event loop. */
   readonly keepUp: () => void;
   readonly #ttlMs: number;
   /** The times at which the unanswered renewals were sent. */
@@ -28,7 +33,7 @@ export class Renewals {
     return this.#unanswered.length > 0;
   }
 
-  /** The end of the message about the lease's loss. It is empty unless a blocked event loop is the likely cause. */
+  /** A suffix for the message of a lost lease. It is empty unless a blocked event loop is the likely cause. */
   get hint(): string {
     if (this.lateMs <= this.#ttlMs * BLOCKED_SHARE) return "";
     return `; the event loop was blocked for at least ${Math.floor(this.lateMs)} ms: block it for less than half of ttlSeconds, or raise ttlSeconds`;
@@ -39,14 +44,20 @@ export class Renewals {
     return (this.#unanswered.at(-1) ?? -Infinity) + this.#ttlMs - performance.now();
   }
 
-  /** Whether the unanswered renewals continue a lease that ends at `untilMs` without a gap, and for `marginMs` more. */
+  /**
+   * Returns whether the lease, which is confirmed only until `untilMs`, would last at least `marginMs` from now if its
+   * unanswered renewals have arrived. A renewal counts only if it was sent before the lease would have expired.
+   */
   mayHaveSaved(untilMs: number, marginMs: number): boolean {
     let endMs = untilMs;
     for (const sentAt of this.#unanswered) if (sentAt < endMs) endMs = Math.max(endMs, sentAt + this.#ttlMs);
     return endMs > performance.now() + marginMs;
   }
 
-  /** Resolves in a callback of its own, right after `keepUp`, so that the times of blocking callers do not add up. */
+  /**
+   * Yields to the event loop, sends the due renewals, and resolves. Each caller resumes in a separate callback, so
+   * renewals can be sent between two callers that both block.
+   */
   pace(): Promise<void> {
     return new Promise((resolve) => setImmediate(() => resolve(this.keepUp())));
   }
@@ -62,6 +73,7 @@ export class Renewals {
     this.dueAtMs = sentAt + this.#ttlMs / 3;
   }
 
+  /** Records that the oldest unanswered renewal has succeeded or failed. */
   ended(isRenewed: boolean): void {
     this.#unanswered.shift();
     if (!isRenewed) return;

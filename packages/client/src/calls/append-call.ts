@@ -78,8 +78,8 @@ class PartsCall extends TxnCall implements RecordsCall {
   #timestamps: readonly number[] = [];
 
   constructor(target: AppendTarget, parts: readonly Part[]) {
-    const behind = { ...target, matchSeq: null };
-    const then = parts.map((part, at) => appendOp(at === 0 ? target : behind, part));
+    const withoutMatchSeq = { ...target, matchSeq: null };
+    const then = parts.map((part, at) => appendOp(at === 0 ? target : withoutMatchSeq, part));
     super({ txn: { compares: [], then, else: [] }, then: [], else: [] });
     this.#parts = parts;
   }

@@ -1,3 +1,5 @@
+// The requests behind `history`, `revisionAt` and the undo methods. All need protocol version 5. Filtering the history,
+// and undoing several changes of one key (a "run"), need version 6.
 import { Op, historyRequest, revisionAtRequest, undoCheckRequest, undoRequest } from "@raftkv/protocol";
 import type { HistoryQuery, KeyRange, Undo, UndoQuery } from "@raftkv/protocol";
 import { rangeFault } from "./call.js";

@@ -115,7 +115,7 @@ export function timeToLiveCall(key: Uint8Array): Call {
   };
 }
 
-/** A prefix of null asks for the clients. */
+/** Requests the space used under a prefix. With a null prefix, it requests each client's load instead. */
 export function usageCall(prefix: Uint8Array | null, exact: boolean): Call {
   const result = (reply: Answer): unknown => (reply.op === Op.usage ? reply.report : undefined);
   return {

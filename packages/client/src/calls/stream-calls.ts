@@ -76,6 +76,7 @@ export function expiryListCall(after: Uint8Array | null): Call {
   return new ReplyCall(Op.expiryList, "write", NO_KEY, (id, ms) => expiryListRequest(id, ms, after));
 }
 
+/** Lists the keys of a range that had a TTL at `revision`. On the wire, `true` stands for a range without an end. */
 export function pastExpiryCall(range: KeyRange, revision: number): Call {
   const call = new ReplyCall(Op.expiryList, "write", NO_KEY, (id, ms) => [
     ...expiryListRequest(id, ms, null),

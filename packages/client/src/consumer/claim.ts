@@ -44,6 +44,7 @@ export class Claim {
     this.#options = options;
   }
 
+  /** Whether this copy has a live lease, or is allowed to work without one after a failed grant. */
   get mayWork(): boolean {
     return this.#lease === null ? performance.now() < this.#unclaimedUntilMs : this.#lease.remainingMs > 0;
   }
@@ -90,7 +91,9 @@ export class Claim {
     return null;
   }
 
-  /** Lets renewals and their replies through, if the handlers of one batch have kept the event loop for a while. */
+  /**
+   * Yields to the event loop at most every `PACE_MS`, so that a long batch of handlers does not delay lease renewals.
+   */
   async pace(): Promise<void> {
     if (performance.now() < this.#paceAtMs) return;
     await this.#lease?.[RENEWALS].pace();

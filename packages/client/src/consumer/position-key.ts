@@ -114,18 +114,20 @@ export class PositionKey {
 
   /** Returns the stored position if it belongs to this stream, and otherwise the start of this stream. */
   async #resolveIn(stream: StreamInfo, stored: StoredPosition): Promise<Position> {
-    const namesStream = stored.isOriginal && stored.stream !== null;
-    if (namesStream && stored.stream === stream.id) return stored;
-    const knowsRecord = stored.timestampMs !== null;
-    if (namesStream && !knowsRecord) return atFirst(stream);
-    if (knowsRecord && stream.next < stored.next)
+    // A position can identify its stream in two ways: by the stream's id, which is valid only if a consumer of this
+    // cluster wrote it, and by the timestamp and digest of the last consumed record.
+    const hasStreamId = stored.isOriginal && stored.stream !== null;
+    if (hasStreamId && stored.stream === stream.id) return stored;
+    const hasLastRecord = stored.timestampMs !== null;
+    if (hasStreamId && !hasLastRecord) return atFirst(stream);
+    if (hasLastRecord && stream.next < stored.next)
       return this.#restart(stream, stored, stream.lastTimestampMs);
     const record = await this.#recordBefore(stream, stored.next);
     // The record before the position would show whether this is the same stream, but it has been trimmed. The stream
     // thus starts at or after the position, so no record is skipped, whether the consumer restarts or keeps its
     // position.
-    if (record === null) return namesStream ? atFirst(stream) : { ...stored, stream: stream.id };
-    if (knowsRecord && !(await this.#isLastConsumed(record, stored)))
+    if (record === null) return hasStreamId ? atFirst(stream) : { ...stored, stream: stream.id };
+    if (hasLastRecord && !(await this.#isLastConsumed(record, stored)))
       return this.#restart(stream, stored, record.timestampMs);
     return { ...positionAfter(record, stream.id), fromTimestampMs: stored.fromTimestampMs };
   }

@@ -46,6 +46,10 @@ export function digestOf({ body, headers }: StreamRecord): string {
   return hash.digest("base64url").slice(0, DIGEST_LENGTH);
 }
 
+/**
+ * Encodes a position that replaces the entry `old`. The `stamp` field predicts the key's create revision and version
+ * after this write, by which `parsePosition` distinguishes the original from a copy.
+ */
 export function textOf(position: Position, worker: number, old: KeyValue | null): string {
   const stamp = stampOf(old?.createRevision ?? 0, (old?.version ?? 0) + 1);
   return `${headOf(position)}"worker":${worker},"stamp":"${stamp}"}`;

@@ -169,6 +169,7 @@ export class Appender {
     return this.close();
   }
 
+  /** Whether the current code was called from one of this appender's callbacks. */
   get #isInside(): boolean {
     const store = running.getStore();
     return store !== undefined && store.appender === this && !store.isOver;

@@ -13,7 +13,7 @@ export interface ExpiringKey {
 
 type Submit = (call: Call, options: RequestOptions) => Promise<unknown>;
 
-/** The key of the client's method that sends a call. A symbol keeps that method out of the promised API. */
+/** The key of the client's method that sends a call. A symbol keeps that method out of the public API. */
 export const SUBMIT = Symbol("submit");
 
 /**

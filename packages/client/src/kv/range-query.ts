@@ -87,6 +87,7 @@ export class RangeReader {
     const signal = toSignal(options.signal);
     let revision = toCount("revision", options.revision, 0);
     const skipsStreams = options.skipStreams === true;
+    // `left` is the number of keys still wanted, and `rest` the unread part of the range. A limit of 0 means none.
     let left = selection.limit;
     let rest: KeyRange | null = range;
     while (rest !== null) {
@@ -103,6 +104,7 @@ export class RangeReader {
         ? { ...found, entries: found.entries.filter(({ key }) => !isChunkKey(key)) }
         : found;
       const { lastKey } = page;
+      // A stream stores its records in consecutive keys, its chunks. If the page ends among them, skip the others.
       const isInStream = skipsStreams && lastKey !== null && isChunkKey(lastKey);
       const edge: Uint8Array | null = isInStream ? outermostChunk(lastKey, selection.order) : lastKey;
       rest = page.more && edge !== null ? remainingRange(edge, rest, selection.order) : null;

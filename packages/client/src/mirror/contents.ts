@@ -56,7 +56,7 @@ export class Contents<Value> {
 
   /** Applies all writes, which have distinct keys, or none of them. @throws {RaftKvError} TOO_LARGE. */
   apply(writes: readonly Write[]): Applied<Value> {
-    const real = writes
+    const effective = writes
       .filter(({ key }) => !isChunkKey(key))
       .map(({ key, bytes }) => ({
         key,
@@ -66,11 +66,12 @@ export class Contents<Value> {
       }))
       .filter(({ name, stored }) => stored !== this.#stored.get(name));
     let total = this.#bytes;
-    for (const { name, stored } of real) total += sizeOf(name, stored) - sizeOf(name, this.#stored.get(name));
+    for (const { name, stored } of effective)
+      total += sizeOf(name, stored) - sizeOf(name, this.#stored.get(name));
     this.checkSize(total);
     this.#bytes = total;
     const applied: Applied<Value> = { changes: [], invalid: [] };
-    for (const write of real) {
+    for (const write of effective) {
       if (write.stored === undefined) this.#stored.delete(write.name);
       else this.#stored.set(write.name, write.stored);
       this.#decode(write, applied);

@@ -37,7 +37,7 @@ export interface MirrorOptions<Value = string> extends RequestOptions {
   readonly maxBytes?: number;
 }
 
-interface Surroundings {
+interface MirrorContext {
   readonly client: KeyValueClient & RecipeClient;
   /** Aborted when the client closes. */
   readonly closed: AbortSignal;
@@ -54,7 +54,10 @@ const MIRROR_OPTIONS = new OptionNames<MirrorOptions<unknown>>({
 const MAX_BYTES = 64 * 1024 * 1024;
 const BACKOFF_MS = { first: 10, last: 1_000 };
 
-/** A copy of a range in memory, which always equals that range at `revision`. */
+/**
+ * A copy of a range in memory, which always equals that range at `revision`. The mirror reads the range once and then
+ * applies the events of a watch. If compaction overtakes the watch, it reads the range again.
+ */
 export class Mirror<Value = string> implements Iterable<[key: string, value: Value]> {
   readonly #client: KeyValueClient & RecipeClient;
   readonly #timeoutMs: number;
@@ -73,7 +76,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
   #hasFailed = false;
 
   private constructor(
-    { client, closed, timeoutMs }: Surroundings,
+    { client, closed, timeoutMs }: MirrorContext,
     keys: Range<string>,
     options: MirrorOptions<Value>,
   ) {
@@ -90,7 +93,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
 
   /** @internal Use `client.mirror`. */
   static async open<Value>(
-    around: Surroundings,
+    around: MirrorContext,
     keys: Range<string>,
     options: MirrorOptions<Value>,
   ): Promise<Mirror<Value>> {
@@ -250,6 +253,10 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     for (const wake of this.#waiting) wake();
   }
 
+  /**
+   * The watch reports only changes within the range, so it may never deliver `target`. This method therefore asks
+   * whether the range has changed. If so, it waits for the watch, and otherwise it advances the revision itself.
+   */
   async #reach(target: number, options: Required<RequestOptions>): Promise<void> {
     while (this.#revision < target) {
       this.signal.throwIfAborted();

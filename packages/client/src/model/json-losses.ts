@@ -1,4 +1,4 @@
-// JSON.stringify empties or changes some values without a word. Programs may rely on that, so they are only warned.
+// JSON.stringify silently empties or changes some values. Programs may rely on that, so this only causes a warning.
 
 /** Each kind is reported once in a process, so that a busy program is not flooded. */
 const reported = new Set<string>();
@@ -12,7 +12,7 @@ export function warnOfLosses(value: unknown, field: string | number | null = nul
     return;
   }
   if (value === null) return;
-  if (hasOwnForm(value)) {
+  if (hasToJson(value)) {
     if (Buffer.isBuffer(value)) warn("a Buffer", field, "an object with a list of numbers");
     else if (value instanceof Date && Number.isNaN(value.getTime())) warn("an invalid Date", field, "null");
   } else if (Array.isArray(value)) {
@@ -22,11 +22,14 @@ export function warnOfLosses(value: unknown, field: string | number | null = nul
   }
 }
 
-function hasOwnForm(value: object): boolean {
+function hasToJson(value: object): boolean {
   return typeof (value as { readonly toJSON?: unknown }).toJSON === "function";
 }
 
-/** Returns whether the contents of a class's instance are its fields, and warns if they are not. */
+/**
+ * Returns whether JSON preserves an instance of a class by writing its fields. Otherwise it warns, unless the instance
+ * is a boxed primitive.
+ */
 function keepsContents(value: object, field: string | number | null): boolean {
   const tag = Object.prototype.toString.call(value).slice("[object ".length, -1);
   if (tag === "String" || tag === "Number" || tag === "Boolean") return false;

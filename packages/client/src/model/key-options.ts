@@ -1,3 +1,4 @@
+// The options of the single-key methods. Each `OptionNames` checks a call's options for misspelled names at run time.
 import { INCREMENT_NAMES, PUT_NAMES } from "./operations.js";
 import type { IncrementFields, PutFields, TouchFields } from "./operations.js";
 import { OptionNames } from "../options/option-names.js";

@@ -1,3 +1,4 @@
+// Converts the keys and ranges that callers pass into byte ranges, and detects misplaced or misspelled fields in them.
 import { prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange } from "@raftkv/protocol";
 import { misspeltOption, nearestName } from "@raftkv/protocol/options";
@@ -69,6 +70,7 @@ function strayBound(range: Range): "start" | "end" | null {
   return end === null || isOwnEnd || isWithin(whole, end) ? null : "end";
 }
 
+/** Checks the option names of the method named `call`, and the fields of its range. */
 export function checkKeysAndOptions<Options extends object>(
   call: string,
   keys: Bytes | Range,
@@ -100,7 +102,8 @@ export function checkRangeFields(keys: Bytes | Range): void {
 }
 
 /**
- * Rejects whatever a deletion or a grant would have to ignore, and so reach more keys than the caller meant.
+ * Rejects a deletion or a grant with a restriction that the call does not support, such as `limit`. Ignoring the
+ * restriction would affect more keys than the caller meant.
  * @param verb what the call does to the keys, for the message.
  */
 export function refuseWiderRange(call: string, verb: string, keys: Bytes | Range, options: object): void {

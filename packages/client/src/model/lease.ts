@@ -177,8 +177,9 @@ export class Lease {
     }
     const [renewals, untilMs] = [this[RENEWALS], this.#untilMs];
     renewals.lateMs = Math.max(renewals.lateMs, -this.#untilLostMs);
-    // After the event loop was blocked, timers fire before the sockets are read, where the reply may be waiting.
-    // If one was, the program may have blocked again since, and the reply to a later renewal gets the same chance.
+    // After a blocked event loop, timers fire before sockets are read, so a renewal's reply may still be unread. The
+    // check is therefore repeated after the next read. If that read extends the lease, the program may have blocked
+    // again since, so the reply to a later renewal gets the same chance.
     if (!hasReadReplies && renewals.mayHaveSaved(untilMs, this.#marginMs))
       return void setImmediate(() => this.#expire(this.#untilMs === untilMs));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;

@@ -14,6 +14,10 @@ const SHARED_BYTES = 16 * 1024;
 const KEYS = Buffer.allocUnsafeSlow(SHARED_BYTES);
 const KEYS_VIEW = new DataView(KEYS.buffer);
 
+/**
+ * Builds the entries of a range reply. `numbers` has `COLUMNS` numbers for each entry: the start and end offsets in
+ * `frame` of its key (0, 1) and value (2, 3), then createRevision, modRevision, version and lease (4 to 7).
+ */
 export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asText: boolean): KeyValue[] {
   const entries: KeyValue[] = [];
   const view = new DataView(frame.buffer, frame.byteOffset, frame.length);

@@ -76,7 +76,7 @@ export function toStreamName(given: Bytes): Uint8Array {
   const name = toBytes("stream's name", given);
   if (name.length === 0 || name.includes(0))
     throw invalid("a stream's name must not be empty or contain a zero byte");
-  return Buffer.from(short("the stream's name", name, STREAM_NAME_BYTES_MAX));
+  return Buffer.from(requireWithinLimit("the stream's name", name, STREAM_NAME_BYTES_MAX));
 }
 
 /** Rejects an empty token, which would count as no token and bypass the fence. */
@@ -86,7 +86,7 @@ export function toFence(token: string | undefined): Uint8Array {
     throw invalid(
       `the fence is ${token === "" ? "empty" : typeof token}: a text is expected, as String(lock.token)`,
     );
-  return short("the fence", toBytes("fence", token), FENCE_BYTES_MAX);
+  return requireWithinLimit("the fence", toBytes("fence", token), FENCE_BYTES_MAX);
 }
 
 export function toMatchSeq(matchSeq: number | undefined): number | null {
@@ -123,7 +123,7 @@ function toByteCount(given: number | string): number {
   throw invalid(`keepBytes is "${given}": a number of bytes is expected, as in 1000, 500MB or 1GiB`);
 }
 
-function short(what: string, bytes: Uint8Array, limit: number): Uint8Array {
+function requireWithinLimit(what: string, bytes: Uint8Array, limit: number): Uint8Array {
   if (bytes.length <= limit) return bytes;
   throw new RaftKvError("TOO_LARGE", `${what} has ${bytes.length} bytes, the cluster takes ${limit}`, {
     limit,

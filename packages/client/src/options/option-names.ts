@@ -22,7 +22,9 @@ const BOOLEANS = [...SWITCHES, "anyKey", "keepTtl", "onlyIfExists", "skipStreams
 const SAFEGUARDS = ["keepTtl", "witness", "learner"];
 const MEANT_AS_TRUE: readonly unknown[] = [1, "1", "true", "yes"];
 
-/** The size limit of `#ownFields`. Field names may come from a program's data, so their number is unbounded. */
+/**
+ * The size limit of the cache `#ownFields`. Field names may come from a program's data, so their number is unbounded.
+ */
 const OWN_FIELDS_MAX = 100;
 
 export const RANGE_FIELDS = ["prefix", "start", "end"];
@@ -33,15 +35,22 @@ interface Leniency {
   readonly ignores?: readonly string[];
   /** Whether the method may be a callback of `map` or an event emitter, and so get an index or name as options. */
   readonly mayBeCallback?: boolean;
-  /** Options that an earlier release lacked. Its programs may have fields that resemble them, so a near miss only warns. */
+  /**
+   * Options that an earlier release lacked. Older programs may pass unrelated fields with similar names, so an apparent
+   * misspelling of these only causes a warning.
+   */
   readonly recent?: readonly string[];
-  /** Whether every unknown field is refused. Only a call that no earlier release had can do that. */
+  /** Whether every unknown field is refused. Only new calls may set this, because it would break existing programs. */
   readonly isStrict?: boolean;
-  /** Advice for fields whose nearest option does not do what their author is likely to want. */
+  /** Maps a field's name to advice that replaces "did you mean", where the most similar option would mislead. */
   readonly hints?: ReadonlyMap<string, string>;
 }
 
-/** Rejects misspelled options and warns about unknown ones, which plain JavaScript would otherwise ignore silently. */
+/**
+ * Checks the options of one call, whose mistakes plain JavaScript would ignore silently. An unknown field is rejected
+ * if it misspells an option, or if ignoring it would do harm. Any other is taken for the program's "own" field, such as
+ * a trace id in a shared object, and only causes a warning.
+ */
 export class OptionNames<Options extends object> {
   readonly names: readonly string[];
   /** Maps each accepted option name to whether its value is checked to be a boolean. */

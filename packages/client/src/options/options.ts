@@ -124,7 +124,7 @@ export interface Settings {
   readonly credentials: Credentials | null;
   readonly timeoutMs: number;
   readonly clusterId: string | null;
-  /** Returns why a node must not be used for now, or null. It is asked unless the node is of the client's cluster. */
+  /** Returns why a node must not be used for now, or null. It is not called for a node with the client's cluster id. */
   readonly whyForeign: (welcome: Welcome) => string | null;
   readonly onMixedClusters: (reason: RaftKvError) => void;
   readonly clientName: string;

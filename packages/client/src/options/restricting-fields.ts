@@ -6,7 +6,7 @@ interface Restriction {
   readonly calls: readonly string[];
   /** Matches a field's name in lower case, without dashes and underscores. */
   readonly names: RegExp;
-  /** If the caller also gives one of these options, the field is the program's own. */
+  /** If the caller also gives one of these options, the field is taken for the program's own data and tolerated. */
   readonly unless?: readonly string[];
   readonly advice: string;
 }
@@ -56,20 +56,20 @@ function isSet(name: string, value: unknown): boolean {
   return value !== 0 || !/^(?:m(?:in|ax)\w+R|r)evision$/.test(name);
 }
 
-function plain(name: string): string {
+function normalized(name: string): string {
   return name.toLowerCase().replaceAll(/[-_]/g, "");
 }
 
 /** Returns why `call` must not ignore the field `name` of `given`, or null if it may. */
 export function whyNotIgnored(call: string, given: object, name: string): string | null {
-  const found = RESTRICTIONS.find(({ calls, names }) => calls.includes(call) && names.test(plain(name)));
+  const found = RESTRICTIONS.find(({ calls, names }) => calls.includes(call) && names.test(normalized(name)));
   if (found === undefined || !isSet(name, Reflect.get(given, name))) return null;
   return found.unless?.some((option) => isSet(option, Reflect.get(given, option))) === true
     ? null
     : found.advice;
 }
 
-/** Checks whether the field `name` of `given` asks for only a part of what the call's argument names. */
+/** Returns whether the field `name` of `given` tries to limit the call to a part of its range or queue. */
 export function selectsPart(given: object, name: string): boolean {
-  return SELECTING.test(plain(name)) && isSet(name, Reflect.get(given, name));
+  return SELECTING.test(normalized(name)) && isSet(name, Reflect.get(given, name));
 }

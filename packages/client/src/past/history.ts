@@ -4,8 +4,8 @@ import type { HistoryPage, HistoryQuery, RevisionSummary } from "@raftkv/protoco
 export const KEYS_SHOWN = 10;
 
 /**
- * Reads a range's history page by page, and keeps the newest `limit` revisions. The pages divide the keys, so one
- * revision may appear in several.
+ * Reads a range's history, and returns a summary of each of the newest `limit` revisions. Each page covers a part of
+ * the key range, so the summaries of one revision from several pages are merged.
  */
 export async function readHistory(
   read: (query: HistoryQuery) => Promise<HistoryPage>,
@@ -21,6 +21,7 @@ export async function readHistory(
     revisions = [...merged.values()].sort((a, b) => b.revision - a.revision).slice(0, first.limit);
     hasFolded ||= page.hasFolded === true;
     if (page.next === null) return { floor: page.floor, revisions, ...(hasFolded && { hasFolded }) };
+    // Once `limit` revisions are known, later pages need not report older ones.
     const fromRevision = revisions[first.limit - 1]?.revision ?? first.fromRevision;
     query = {
       ...first,

@@ -1,4 +1,6 @@
-// The client's calls about the past. They add and strip a namespace's prefix themselves, because they need whole keys.
+// Implements the client's `history`, `revisionAt` and three ways to take changes back: `undo` for one revision,
+// `undelete` for deletions, and `revert` for all changes of a period. These functions need full keys, so they add and
+// strip a namespace's prefix themselves.
 import { DEFAULT_LIMITS, HISTORY_REVISIONS_MAX, RaftKvError, isSingleKey } from "@raftkv/protocol";
 import type {
   Author,
@@ -54,7 +56,7 @@ const PREVIEW_BYTES_MAX = 16 * 1024 * 1024;
 /** An entry holds one revision's changes to the requested keys. */
 export interface HistoryEntry<K extends Bytes = Bytes> {
   readonly revision: number;
-  /** It is null, like the author, for a change from before every member ran 0.4.0. */
+  /** The time is null, like the author, for a change that was made before every member ran 0.4.0. */
   readonly time: Date | null;
   /** True while a majority of the members has not agreed on the time, such as just after a restart. */
   readonly isTimeApproximate: boolean;
@@ -77,7 +79,7 @@ export interface HistoryResult<K extends Bytes = Bytes> {
 }
 
 export interface RevertResult<K extends Bytes = Bytes> extends UndoResult<K> {
-  /** A dry run lists the first keys with the values that they have and would get. Null stands for no key. */
+  /** In a dry run, the first keys with their current and restored values. Null means that the key does not exist. */
   readonly preview: readonly {
     readonly key: K;
     readonly from: Uint8Array | null;
@@ -92,7 +94,7 @@ export interface PastContext {
   readonly namespace: Namespace | null;
 }
 
-/** The command lists the skipped keys from `result`, and from `rest` those that a partial undo would revert. */
+/** Carries details for the CLI: `result` has the skipped keys, and `rest` those that a partial undo would revert. */
 class UndoConflictError extends RaftKvError {
   readonly result: UndoResult;
   readonly rest: readonly Bytes[];
@@ -131,7 +133,7 @@ export async function history(
   options: HistoryOptions,
 ): Promise<HistoryResult> {
   checkKeysAndOptions("history", keys, HISTORY_OPTIONS, options);
-  const { asText, range } = wholeRange(context, keys);
+  const { asText, range } = prefixedRange(context, keys);
   const limit = toCount("limit", options.limit, DEFAULT_LIMIT);
   if (limit === 0 || limit >= HISTORY_REVISIONS_MAX)
     throw invalid(`limit is ${limit}: 1 to ${HISTORY_REVISIONS_MAX - 1} are allowed`);
@@ -144,14 +146,16 @@ export async function history(
   const { floor, revisions, ...folded } = await readHistory(
     (query) => {
       if (filter.by !== null) return read({ ...query, filter });
-      return filter.isFolded ? read({ ...query, filter }).catch(ifOld(() => read(query))) : read(query);
+      return filter.isFolded
+        ? read({ ...query, filter }).catch(onNotUpgraded(() => read(query)))
+        : read(query);
     },
     { range, fromRevision, toRevision, limit: limit + 1, isDeleted },
   );
   const entries = revisions.slice(0, limit).map(({ timeMs, ...entry }) => ({
     ...entry,
     time: timeMs === null ? null : new Date(timeMs),
-    keys: entry.keys.map((key) => ownKey(context, key, asText)),
+    keys: entry.keys.map((key) => unprefixedKey(context, key, asText)),
   }));
   const isComplete =
     (since === null || !lacksChanges(since)) && floor <= Math.max(FIRST_REVISION, fromRevision - 1);
@@ -169,7 +173,7 @@ export async function undo(
   const { keys = { prefix: "" } } = options;
   checkKeysAndOptions("undo", keys, UNDO_OPTIONS, NO_OPTIONS);
   refuseWiderRange("undo", "reverts", keys, {});
-  const { range } = wholeRange(context, keys);
+  const { range } = prefixedRange(context, keys);
   const query = { range, revision, fromRevision: 0, toRevision: 0, by: null, runs: { keepsUndos: false } };
   return (await takeBack(context, query, false, options)).result;
 }
@@ -182,7 +186,7 @@ export async function undelete(
   refuseOthers("undelete", UNDELETE_OPTIONS, options);
   checkKeysAndOptions("undelete", keys, UNDELETE_OPTIONS, options);
   refuseWiderRange("undelete", "restores", keys, {});
-  const { asText, range } = wholeRange(context, keys);
+  const { asText, range } = prefixedRange(context, keys);
   if (options.since === undefined && !isSingleKey(range))
     throw invalid('undelete() of a range needs "since", or every deletion in the history would be reverted');
   const query = { range, revision: 0, by: authorOf(options), ...(await spanOf(context, options)) };
@@ -199,7 +203,7 @@ export async function revert(
   refuseOthers("revert", REVERT_OPTIONS, options);
   checkKeysAndOptions("revert", keys, REVERT_OPTIONS, options);
   refuseWiderRange("revert", "reverts", keys, {});
-  const { asText, range } = wholeRange(context, keys);
+  const { asText, range } = prefixedRange(context, keys);
   const [first, last] = [
     toCount("fromRevision", options.fromRevision, 0),
     toCount("toRevision", options.toRevision, 0),
@@ -226,9 +230,9 @@ export async function revert(
   const preview = [];
   let bytes = 0;
   for (const change of rest.slice(0, PREVIEW_KEYS_MAX)) {
-    const key = ownKey(context, change.key, asText);
+    const key = unprefixedKey(context, change.key, asText);
     const read = (revision: number) =>
-      valueAt(ownKey(context, change.key, false), { ...requestOptionsOf(options), revision });
+      valueAt(unprefixedKey(context, change.key, false), { ...requestOptionsOf(options), revision });
     const [from, to] = await Promise.all([
       read(change.last ?? change.revision),
       change.verdict === "expired" ? null : read(change.revision - 1),
@@ -244,14 +248,15 @@ function authorOf({ by }: { readonly by?: string }): string | null {
   return by === undefined ? null : toText("by", by);
 }
 
-/** Returns an error handler that asks a node of 0.4.0 in the way that it knows. */
-function ifOld<Page>(ask: () => Promise<Page>): (error: unknown) => Promise<Page> {
+/** Returns an error handler that falls back to `ask`, a simpler request, if the node is too old (0.4.0). */
+function onNotUpgraded<Page>(ask: () => Promise<Page>): (error: unknown) => Promise<Page> {
   return (error) => {
     if (error instanceof RaftKvError && error.code === "NOT_UPGRADED") return ask();
     throw error;
   };
 }
 
+/** Converts `since` and `until` into revisions, where 0 means no bound. `since` is moved back by `earlierMs`. */
 async function spanOf(
   context: PastContext,
   options: UndeleteOptions,
@@ -267,6 +272,7 @@ async function spanOf(
   return { fromRevision: first === null ? 0 : first.revision + 1, toRevision: last?.revision ?? 0 };
 }
 
+/** Runs an undo, undelete or revert. Throws UNDO_CONFLICT if skipped keys have stopped it. */
 async function takeBack(
   context: PastContext,
   query: UndoQuery,
@@ -279,21 +285,25 @@ async function takeBack(
   const source: UndoSource = {
     check(page) {
       const { runs: _, ...plain } = page;
-      return page.revision === 0 ? check(page) : check(page).catch(ifOld(() => check(plain)));
+      return page.revision === 0 ? check(page) : check(page).catch(onNotUpgraded(() => check(plain)));
     },
     write: (step) => context.submit(undoCall(step), options) as Promise<UndoOutcome>,
     limits: () => context.limits() ?? DEFAULT_LIMITS,
   };
   const { rest, ...whole } = await runUndo(source, query, { isPartial, isDryRun, onProgress });
-  const skipped = whole.skipped.map(({ key, reason }) => ({ key: ownKey(context, key, asText), reason }));
-  const result = { ...whole, keys: whole.keys.map((key) => ownKey(context, key, asText)), skipped };
+  const skipped = whole.skipped.map(({ key, reason }) => ({
+    key: unprefixedKey(context, key, asText),
+    reason,
+  }));
+  const result = { ...whole, keys: whole.keys.map((key) => unprefixedKey(context, key, asText)), skipped };
   if (isPartial || isDryRun || !hasConflict(query, skipped)) return { rest, result };
   throw new UndoConflictError(
     result,
-    rest.map(({ key }) => ownKey(context, key, asText)),
+    rest.map(({ key }) => unprefixedKey(context, key, asText)),
   );
 }
 
+/** Asks the cluster for the last revision up to a time. `name` is the option's name for error messages. */
 function momentOf(
   { submit }: PastContext,
   name: string,
@@ -304,11 +314,15 @@ function momentOf(
   return submit(revisionAtCall(Math.max(0, toTimeMs(name, time) - earlierMs)), options) as Promise<Moment>;
 }
 
-/** A time before the cluster's first change is too early to read at, but no change since then is missing. */
+/**
+ * Returns whether changes after this time may be missing from the history. A time before the cluster's first change is
+ * also "too early", but nothing after it is missing.
+ */
 export function lacksChanges({ isTooEarly, revision }: Moment): boolean {
   return isTooEarly && revision > FIRST_REVISION;
 }
 
+/** Returns the COMPACTED error for a time before the history begins. */
 export function tooEarly({ nextMs, revision }: Moment, marginMs = 0): RaftKvError {
   const begins =
     nextMs === null
@@ -318,11 +332,11 @@ export function tooEarly({ nextMs, revision }: Moment, marginMs = 0): RaftKvErro
   return new RaftKvError("COMPACTED", begins + older, { floor: revision + 1 });
 }
 
-function wholeRange({ namespace }: PastContext, keys: Bytes | Range): ReturnType<typeof toKeyRange> {
+function prefixedRange({ namespace }: PastContext, keys: Bytes | Range): ReturnType<typeof toKeyRange> {
   const { asText, range } = toKeyRange(keys);
   return { asText, range: namespace?.range(range) ?? ownRange(range) };
 }
 
-function ownKey({ namespace }: PastContext, key: Uint8Array, asText: boolean): Bytes {
+function unprefixedKey({ namespace }: PastContext, key: Uint8Array, asText: boolean): Bytes {
   return keyFromReply(key.subarray(namespace?.prefix.length ?? 0), asText);
 }

@@ -1,3 +1,6 @@
+// The procedure that `undo` (one revision), `undelete` (deletions) and `revert` (all changes of a period) share. The
+// cluster gives each selected key a verdict: "restore" if the change can be taken back, "done" if the key is already in
+// the wanted state, or else the reason to skip the key.
 import type {
   CheckedChange,
   Limits,
@@ -42,11 +45,15 @@ export interface UndoRun extends UndoResult<Uint8Array> {
   readonly rest: readonly CheckedChange[];
 }
 
-/** A revert is meant to leave later changes, queues and streams alone. Any other skipped key keeps its bad value. */
+/**
+ * Returns whether a skipped key is a conflict for `revert`. Skipping keys that changed later, queues and streams is
+ * intended. Any other skipped key would keep the value that the caller wants to remove.
+ */
 export function stopsRevert({ reason }: { readonly reason: SkipReason }): boolean {
   return reason !== "changed" && reason !== "queue" && reason !== "stream";
 }
 
+/** Only a query of `revert` names no single revision and allows `runs`, which are several changes of one key. */
 function isRevert({ revision, runs }: UndoQuery): boolean {
   return revision === 0 && runs !== undefined;
 }
@@ -65,7 +72,7 @@ export interface UndoProgress {
   readonly done: number;
 }
 
-/** The way to the cluster, which differs between the client and the console. */
+/** Sends the requests of an undo. The client and the console each have an implementation. */
 export interface UndoSource {
   check(query: UndoQuery): Promise<UndoPage>;
   write(undo: Undo): Promise<UndoOutcome>;
@@ -103,7 +110,7 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
     for (const change of changes) {
       const { key, verdict } = change;
       const isOfQueue = QUEUE_KEY.test(asBuffer(key).toString("latin1"));
-      // A job that came and went is no key that a revert finds in order.
+      // A revert does not count the keys of a job that was added and finished within the period as unchanged keys.
       if (verdict === "done" && isOfQueue && isRevert(query)) continue;
       checked += 1;
       if (verdict === "done") unchanged += 1;
@@ -123,6 +130,7 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
       if (verdict === "done") unchanged += 1;
       else if (verdict !== "restore") skipped.push({ key, reason: verdict });
     }
+    // Unless the step is partial, the cluster has written none of its keys if it has skipped one.
     const possible = changes.filter((_, at) => verdicts[at] === "restore");
     if (!isPartial && skipped.length > 0) cancelled.push(...possible);
     else if (possible.length > 0) {
@@ -144,6 +152,7 @@ async function* pages(source: UndoSource, first: UndoQuery): AsyncGenerator<Undo
   }
 }
 
+/** Splits the changes into groups that each fit in one command. */
 function* steps(
   changes: readonly CheckedChange[],
   limits: ReturnType<UndoSource["limits"]>,

@@ -141,7 +141,7 @@ export class ForwardReader {
         if (event.kv === null) isDeleted ||= seqOf(event) >= this.#lastChunk;
         // If the newest chunk was deleted, the stream may have been deleted and recreated. A later chunk is then not
         // trusted, even if it starts at the expected sequence number.
-        else if (isDeleted || !this.#add(page, shared(event.kv))) return "gap";
+        else if (isDeleted || !this.#add(page, decodeOnce(event.kv))) return "gap";
       }
     }
     return isDeleted ? "deletion" : null;
@@ -173,7 +173,7 @@ export class ForwardReader {
   }
 }
 
-function shared(kv: KeyValue): readonly StreamRecord[] {
+function decodeOnce(kv: KeyValue): readonly StreamRecord[] {
   let records = decoded.get(kv);
   if (records === undefined) decoded.set(kv, (records = recordsOf(seqOf(kv), kv.value)));
   return records;

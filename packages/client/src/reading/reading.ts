@@ -83,6 +83,7 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
 
 const ENDED = new RaftKvError("CLOSED", "the reading was closed");
 
+/** Applies a read's `limit`, `maxBytes` and end time to its pages. */
 class Bounds {
   readonly #plan: ReadPlan;
   readonly #hasAny: boolean;

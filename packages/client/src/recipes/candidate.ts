@@ -12,6 +12,7 @@ import { OutageWarning } from "../base/outage-warning.js";
 import { whenAborted } from "../base/when-aborted.js";
 import { AT_LEADER } from "../calls/range-call.js";
 
+/** Options for a read at the leader that skips the round in which a majority confirms its leadership. */
 const UNCONFIRMED = { consistency: "serializable", [AT_LEADER]: true } as const;
 const TTL_SECONDS = 10;
 /** How long a departing candidate waits for its lease to be revoked. Revocation continues in the background. */
@@ -212,7 +213,8 @@ async function withCandidate<T>(
   const candidate = new Candidate(client, candidacy, cancellation.signal);
   try {
     const place = await attempt(candidate);
-    // The last reply may have waited for its turn while the caller gave up, and nobody would release this place.
+    // The caller may have aborted between the last reply's arrival and its delivery. Nobody would then release the
+    // entry.
     if (place !== null) cancellation.signal.throwIfAborted();
     return place;
   } catch (error) {

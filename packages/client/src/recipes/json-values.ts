@@ -133,7 +133,8 @@ export class JsonValues<Input = unknown, Output = Input> {
     const { after, limit = PAGE_LIMIT, prefix = "", ...rest } = options;
     if (!Number.isSafeInteger(limit) || limit < 1)
       throw invalid(`limit is ${JSON.stringify(limit)}: a whole number from 1 is expected`);
-    // Only an ascending page without a prefix can end on the empty name. Elsewhere an empty cursor means none.
+    // An empty `after` usually asks for the first page. In an ascending listing without a prefix it is a real cursor,
+    // because such a page can end with the empty name.
     const isFirst = after === "" ? prefix !== "" || rest.order === "descending" : (after ?? null) === null;
     const last = isFirst ? null : this.#prefix + toText("cursor", after);
     const bound = last === null ? {} : rest.order === "descending" ? { end: last } : { start: `${last}\0` };

@@ -96,7 +96,10 @@ export class KeyTurns {
     }
   }
 
-  /** Notes the versions that a run has read, and returns whether another run has seen a later one of any key. */
+  /**
+   * Records the versions that a transaction has read. Returns true if another one has read a newer version of one of
+   * those keys.
+   */
   noteReads(prefix: string, reads: ReadonlyMap<string, { readonly modRevision: number } | null>): boolean {
     let isOutdated = false;
     for (const [name, kv] of reads) {

@@ -57,7 +57,10 @@ export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
 /** The number of times that a read may be retried at a newer revision because its revision was compacted. */
 const RENEWALS_MAX = 3;
 
-/** One run of a transaction's body. */
+/**
+ * One run of a transaction's body. It reads at one revision and buffers the writes, which `commit` applies if the keys
+ * that were read are unchanged. A key's "name" is its bytes as a Latin-1 string, which can index a Map.
+ */
 export class Attempt implements Stm {
   /** The prefix of the client's namespace, as Latin-1. */
   readonly namespace: string;
@@ -175,6 +178,7 @@ export class Attempt implements Stm {
 
   enqueue(job: JobOperation): void {
     const { id, op } = Object(job) as Partial<JobOperation>;
+    // A job operation is a nested transaction whose first compare tests the key that makes the job unique.
     const key = typeof id === "string" && op?.kind === "txn" ? op.compares[0]?.range.start : undefined;
     if (key === undefined) throw invalid("tx.enqueue() takes the result of queue.job()");
     const name = this.#nameOf(key);

@@ -1,3 +1,6 @@
+// The retry loop of `client.stm`. A "run" is one execution of a transaction's body. After a conflict, a transaction
+// queues behind this client's other transactions on the same keys, and its place in that queue is its "turn" (see
+// `KeyTurns`). A run "gives way" if it does not commit now because another transaction should commit first.
 import { RaftKvError } from "@raftkv/protocol";
 import { clearTimeout, performance, setTimeout } from "@raftkv/protocol/timers";
 import { invalid } from "../base/invalid.js";
@@ -9,12 +12,7 @@ import type { RecipeClient } from "./recipe-client.js";
 import { Attempt } from "./stm-attempt.js";
 import type { AttemptBody } from "./stm-attempt.js";
 
-/**
- * A "run" is one execution of a transaction's body. After a conflict, a transaction queues behind this client's other
- * transactions on the same keys, and its place in that queue is its "turn" (see `KeyTurns`).
- *
- * Each read gets at least this timeout, so that a run that has passed the deadline can still finish.
- */
+/** Each read gets at least this timeout, so that a run that has passed the deadline can still finish. */
 const READ_MS_MIN = 100;
 /** The minimum timeout of a commit, because a commit that times out has an unknown outcome (C1). */
 const COMMIT_MS_MIN = 1_000;
@@ -24,6 +22,7 @@ const TURN_MS_MIN = 100;
 const OVERDUE_FACTOR = 4;
 /** Each conflict multiplies the maximum backoff by this factor, which quickly spreads out even 100 clients. */
 const PAUSE_GROWTH = 4;
+/** The maximum backoff, as a multiple of the last run's duration. */
 const PAUSE_RUNS_MAX = 64;
 /**
  * A backoff is capped so that it does not outlast the contention. The cap is `ms`, or `runs` times the duration of the
@@ -56,8 +55,9 @@ interface TransactOptions {
   /** Starts the timeout again at the first conflict, for a body that has no time limit. */
   readonly isTimedFromConflict?: boolean;
   /**
-   * Commits a run in place of `Attempt.commit`, for a caller that adds conditions and writes of its own. Such a run is
-   * never discarded in favour of other transactions (C21). If they should come first, the caller gets `giveWay`.
+   * Replaces `Attempt.commit`, for a queue's worker, which adds conditions and writes of its own. A job's handler must
+   * not run again merely to let other transactions go first (C21). If the run should give way, `giveWay` is set, and
+   * the function can call it to wait for the run's turn before it commits.
    */
   readonly commit?: (attempt: Attempt, result: unknown, giveWay: (() => Deferral) | null) => Promise<boolean>;
 }
@@ -196,6 +196,7 @@ class RetryLoop {
     return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
   }
 
+  /** Queues a finished run for its turn instead of discarding it. `end` stops the wait early. */
   #defer(attempt: Attempt): Deferral {
     const { prefix, turns } = this.#context;
     const [turn, sinceMs] = [(this.#turn ??= turns.join(attempt.keys(prefix))), performance.now()];

@@ -19,9 +19,13 @@ import type { Session, SessionTransport } from "./session.js";
 import { Timed, Timeouts } from "./timeouts.js";
 import { whenAborted } from "../base/when-aborted.js";
 
-/** The client itself acts on these replies, and must have done so before its next timer or frame. */
+/**
+ * Replies to these operations bypass `Resumptions`, because the client itself must act on them before its next timer or
+ * frame.
+ */
 const OWN_OPS: ReadonlySet<Op> = new Set([Op.leaseKeepAlive, Op.sessionOpen, Op.sessionKeepAlive, Op.watch]);
 
+/** A request that is waiting for its retry. */
 class Delay extends Timed {
   readonly request: PendingRequest;
   constructor(request: PendingRequest) {
@@ -128,7 +132,8 @@ export class Dispatcher implements SessionTransport {
         this.#refused(request, reply, connection);
         continue;
       }
-      // A login that failed during an election is repeated at the next refusal, which `whoami` never gets.
+      // `whoami` has found the connection without a user, as after a login that failed during an election. Other
+      // requests trigger a new login by being refused, but `whoami` is never refused, so the login is repeated here.
       if (reply.op === Op.login && reply.enabled && reply.user === null && this.#logins !== null) {
         connection.inFlight.delete(request.id);
         request.connection = null;
@@ -318,6 +323,7 @@ export class Dispatcher implements SessionTransport {
     else request.reject(error);
   }
 
+  /** Returns whether the caller is resumed through `Resumptions`, which sends lease renewals between callers. */
   #isPaced({ call }: PendingRequest): boolean {
     return this.resumptions.isNeeded && !OWN_OPS.has(call.op);
   }

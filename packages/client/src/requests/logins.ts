@@ -15,7 +15,11 @@ const RETRY_MS = { first: 50, last: 1_000 };
 const TICKET_WAIT_MS = 1_000;
 /** Bounds on the delay before a ticket is renewed, whatever TTL the node reports (C6). */
 const RENEW_MS = { soonest: 50, latest: 3_600_000 };
-/** From this protocol version on, a node drops the certificate's user as soon as another user's login begins (A5). */
+/**
+ * A connection with a client certificate starts out as the certificate's user. From this protocol version on, a node
+ * drops ("disowns") that user as soon as a login for another user begins. An older node keeps it if the login fails, so
+ * the client closes such a connection rather than act as the wrong user (A5).
+ */
 const VERSION_OF_DISOWNING = 5;
 
 export interface LoginsOwner {
@@ -38,7 +42,7 @@ export class Logins {
   readonly #owner: LoginsOwner;
   /** The login in progress on each connection. Concurrent callers share it. */
   readonly #inProgress = new Map<Connection, Promise<RaftKvError | null>>();
-  /** The connections whose node has heard that their certificate does not count. */
+  /** The connections whose node has already dropped the certificate's user. */
   readonly #disowned = new WeakSet<Connection>();
   readonly #timers = new Set<Timer>();
   #ticket: string | null = null;
@@ -101,6 +105,7 @@ export class Logins {
     return this.#owner.hasTls === true && (welcome?.version ?? Infinity) < VERSION_OF_DISOWNING;
   }
 
+  /** Returns whether the node may treat the connection as a user other than the configured one. */
   async #mayBeAnother(connection: Connection): Promise<boolean> {
     const reply = await this.#ask(connection, { kind: "connection" }).catch(() => null);
     // A certificate that names nobody now may name a user once the node has applied more of its log.
@@ -118,7 +123,8 @@ export class Logins {
     const logInWith = (password: Uint8Array): Promise<LoginReply> =>
       this.#ask(connection, { kind: "password", name: this.#credentials.user, password });
     const byPassword = this.#credentials.password().then(logInWith, async (error: unknown) => {
-      // A node that hears of no login takes the connection for its certificate's user, who may be another (A5).
+      // The password is unavailable. Without any login, the node would keep the certificate's user, who may be a
+      // different one. A login with an empty password fails, and makes the node drop that user (A5).
       if (this.#owner.hasTls === true && !this.#disowned.has(connection))
         await logInWith(new Uint8Array()).catch(({ code }: RaftKvError) => {
           if (code === "LOGIN_FAILED") this.#disowned.add(connection);

@@ -1,3 +1,4 @@
+// Builds the errors of failed requests. A write that may have been applied always gets OUTCOME_UNKNOWN (C1).
 import { RaftKvError } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
 import type { LeaderFinder } from "../transport/leader-finder.js";

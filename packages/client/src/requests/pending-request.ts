@@ -70,7 +70,7 @@ export class PendingRequest extends Timed {
     return !this.call.isWrite || this.call.isIdempotent || this.session !== null;
   }
 
-  /** Returns whether a reply to a copy that is sent at this time may well come too late. */
+  /** Returns whether a retry that is sent at the time `at` risks being answered only after the deadline. */
   isNearDeadline(at: number): boolean {
     return this.dueAt - at < Math.min(LAST_TRY_MS, this.timeoutMs / 4);
   }

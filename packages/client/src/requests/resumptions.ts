@@ -1,20 +1,26 @@
 import { performance, setImmediate } from "@raftkv/protocol/timers";
 
-/** After callers have run for this long, the event loop gets a turn. TLS needs one between two writes. */
+/**
+ * After resuming callers for this long, the rest wait for the next event-loop turn. A TLS socket needs a turn between
+ * two writes, so further renewals could not be sent otherwise.
+ */
 const TURN_MS = 20;
 
 /**
- * Resumes the callers of a client that holds leases one by one, and sends the due renewals between them. One frame
- * answers many callers, and if it resumed them together, the times for which they block would add up (C15).
+ * Settles the promises of answered requests one at a time, and sends the due lease renewals in between.
+ *
+ * One frame can answer many requests, and each caller may block the event loop when it resumes. If they all resumed
+ * together, their blocking times would add up and a lease could expire (C15).
  */
 export class Resumptions {
   /** Sends the renewals that are due. It is null while the client holds no lease. */
   keepUp: (() => void) | null = null;
   readonly #waiting: (() => void)[] = [];
   #turnEndMs = 0;
+  /** Whether this turn's `TURN_MS` is used up, so that no caller resumes until the next turn. */
   #isResting = false;
 
-  /** Without a lease, a caller waits only so as not to overtake an earlier one. */
+  /** Whether callers must be resumed through `add`: the client holds a lease, or earlier callers are still queued. */
   get isNeeded(): boolean {
     return this.keepUp !== null || this.#waiting.length > 0;
   }

@@ -26,7 +26,10 @@ interface Link<Ticket> extends Entry<Ticket> {
   next: Link<Ticket> | null;
 }
 
-/** A writer's queue of unsent appends. It is a linked list, because a program may queue a million of them. */
+/**
+ * A writer's queue of unsent appends. It is a linked list, because a program may queue a million of them. A `Ticket` is
+ * the writer's handle for reporting the outcome of one append.
+ */
 export class Unsent<Ticket> {
   #head: Link<Ticket> | null = null;
   #last: Link<Ticket> | null = null;

@@ -54,6 +54,7 @@ const BATCH_BYTES = 256 * 1024;
 const BATCH_PARTS_MAX = 128;
 const ACCEPTED = Promise.resolve();
 
+/** The callbacks of one `append` call. */
 interface Ticket {
   readonly report: WriterCallback;
   /** Resolves the promise of an append that had to wait for room. */

@@ -223,6 +223,7 @@ export class ConnectionPool {
     if (connection.answers > 0 && !connection.isRelayed) this.endpoints.succeeded(connection.address);
   }
 
+  /** Sets the timer for the next time at which a dial is due or a node's pause ends. */
   #wakeUp(leader: Connection | null, relayAt: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;

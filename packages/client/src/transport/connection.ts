@@ -152,7 +152,7 @@ export class Connection {
     return this.askAgainAt === 0;
   }
 
-  /** Whether this side has a certificate. It is taken to have one if the runtime cannot tell. */
+  /** Whether the client has a TLS certificate on this connection. It is true if the runtime cannot tell. */
   get hasCertificate(): boolean {
     const own = (this.#stream as Partial<TLSSocket> | null)?.getCertificate?.();
     return !own || "raw" in own;
@@ -174,6 +174,7 @@ export class Connection {
     const bytes = requestBytes(wire);
     const weight = requestWeight(wire);
     const { call, session } = request;
+    // A frame has one session header. Plain reads fit in any frame, but a request with another session needs a new one.
     const hasFixedSession = call.isWrite || call.isOutsideSessions === true || session !== null;
     const frameSession = hasFixedSession ? session : undefined;
     const isOther =

@@ -211,7 +211,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     return this.#pool.close();
   }
 
-  /** Forgets the leader if `lost` was the last way to it. */
+  /** Forgets the leader if `lost` was the last connection or dial that could reach it. */
   #doubtLeader(lost: Connection): void {
     const leader = this.#leader;
     if (leader === null) return;
@@ -235,6 +235,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     connection.fail(new RaftKvError("UNAVAILABLE", "its cluster has just formed"));
   }
 
+  /** Adopts a leader hint from `source`, unless it is stale. A new term also moves requests off the other nodes. */
   #learn(hint: LeaderHint | null, source: Connection): void {
     if (hint === null || hint.term < this.#leaderTerm) return;
     source.isSuperseded = false;

@@ -76,6 +76,7 @@ export class RelayPlanner {
     return { address, said: `${said}, and as a relay: ${this.#lastFailure.said}` };
   }
 
+  /** Plans a relay while the client has no connection to the leader. Returns null if none would help now. */
   #nextRelay(hint: LeaderHint | null, all: readonly Connection[]): PlannedDial | null {
     this.#missingSince ??= performance.now();
     const open = all.filter((one) => one.isOpen);
