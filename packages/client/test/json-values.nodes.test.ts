@@ -68,7 +68,7 @@ describe("client.json()", () => {
     );
   });
 
-  it("shares its parser with KeyValue.json(), which accepts a byte order mark and a final CRLF", async () => {
+  it("KeyValue.json() accepts a byte order mark and a final CRLF", async () => {
     await real.client.put("saved", "\uFEFF[1]\r\n");
     expect((await real.client.get("saved"))?.json()).to.deep.equal([1]);
   });
