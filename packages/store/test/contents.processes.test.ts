@@ -13,10 +13,10 @@ import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog }
 import { Random, withSeeds } from "./support/random.js";
 import { RecordingDisk, dumpRecords } from "./support/recording-disk.js";
 
-describe("The contents", () => {
+describe("Store's contents", () => {
   afterEach(removeDirectories);
 
-  it("S3: are the model's after any mixture of batches, reads, checkpoints and openings", async () => {
+  it("S3: match the model after any mix of batches, reads, checkpoints and restarts", async () => {
     await withSeeds(byTier(1, 6), async (random) => {
       const directory = await makeDirectory();
       const operations = randomLog(random, 400);
@@ -46,7 +46,7 @@ describe("The contents", () => {
     });
   });
 
-  it("F1: are the same records however the log is split into batches, with whatever cache", async () => {
+  it("F1: are the same records for any batching of the log and any cache size", async () => {
     const random = new Random(7);
     const operations = randomLog(random, 500);
     const dumps: Map<string, Buffer>[] = [];
@@ -62,7 +62,7 @@ describe("The contents", () => {
     expectEqual(dumps[2], dumps[0]);
   });
 
-  it("hash the same at any revision, while writes go on, whatever LevelDB's layout", async () => {
+  it("hash as the model does at old and current revisions, also during writes", async () => {
     const random = new Random(11);
     const operations = randomLog(random, 600);
     const model = modelOf(operations);
@@ -108,7 +108,7 @@ describe("The contents", () => {
     expect(revision).to.equal(store.revision);
   });
 
-  it("take bounded memory: of latest versions, flushed or not, and of changes that LevelDB has not got", async () => {
+  it("stay within the memory limits for cached values and for unwritten changes", async () => {
     const options = { cacheBytes: 2_000_000, unwrittenBytesMax: 500_000, memtableBytesMax: 300_000 };
     const store = await openWithGroup(await makeDirectory(), options);
     const value = Buffer.alloc(1_000);
@@ -131,7 +131,7 @@ describe("The contents", () => {
     await store.close();
   });
 
-  it("S3: survive kill -9 at any moment, from the checkpoint on", async () => {
+  it("S3: match the model at the checkpoint after a SIGKILL at a random moment", async () => {
     const directory = await makeDirectory({ disk: true });
     const seed = 5;
     const operations = randomLog(new Random(seed), 4_000);
@@ -166,7 +166,7 @@ describe("The contents", () => {
     expect(undone, "changes undone over all rounds").to.be.above(0);
   });
 
-  it("are not opened twice at once: the second is refused with the reason", async () => {
+  it("Store.open fails with STORE_OPEN_FAILED if the directory is already open", async () => {
     const directory = await makeDirectory();
     const store = await Store.open(directory);
     await store.applyMutations([]);
@@ -176,7 +176,7 @@ describe("The contents", () => {
     await store.close();
   });
 
-  it("are not opened with a size that is none", async () => {
+  it("Store.open fails with INVALID_ARGUMENT for a negative, fractional or NaN size", async () => {
     const directory = await makeDirectory();
     for (const cacheBytes of [-1, 0.5, Number.NaN]) {
       const error = await Store.open(directory, { cacheBytes }).catch((reason: unknown) => reason);

@@ -10,7 +10,7 @@ const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 const PUT = { kind: "put", key: bytes("k"), value: bytes("v") } as const;
 const MODES: readonly FsmSyncMode[] = ["sync", "nosync"];
 
-/** The `sync` option of each batch that reached LevelDB, barriers of checkpoints aside. */
+/** Returns the `sync` option of each batch that was written, except for the dummy writes that follow a flush. */
 function syncOptions(disk: RecordingDisk): boolean[] {
   const options: boolean[] = [];
   for (const event of disk.events) {
@@ -21,7 +21,7 @@ function syncOptions(disk: RecordingDisk): boolean[] {
   return options;
 }
 
-describe("The two ways to write (S6)", () => {
+describe("Store's direct writes and writes from the Raft log (S6)", () => {
   afterEach(removeDirectories);
 
   for (const mode of MODES) {
@@ -30,7 +30,7 @@ describe("The two ways to write (S6)", () => {
       const store = await Store.open(await makeDirectory(), { mode }, disk);
       await store.applyMutations([PUT]);
       await store.applyMutations([{ kind: "delete", key: bytes("k") }]);
-      // Each with its change, then with its latest versions.
+      // Each of the two writes makes one batch for its changes and one for its latest versions.
       expect(syncOptions(disk)).to.deep.equal([true, true, true, true]);
       await store.close();
     });
@@ -51,7 +51,7 @@ describe("The two ways to write (S6)", () => {
       await store.applyMutations(["k", "ka", "l"].map((key) => ({ ...PUT, key: bytes(key) })));
       expect(await store.deletePrefixAt(bytes("k"))).to.deep.equal({ revision: 2, deleted: 2 });
       expect(await store.deletePrefixAt(bytes("k"))).to.deep.equal({ revision: 2, deleted: 0 });
-      // Each with its change, then with its latest versions.
+      // Each of the two writes that changed keys makes one batch for its changes and one for its latest versions.
       expect(syncOptions(disk)).to.deep.equal([true, true, true, true]);
       expect(store.checkpointed?.revision).to.equal(2);
       expect([store.get(bytes("ka")), store.get(bytes("l"))?.modRevision]).to.deep.equal([null, 1]);
@@ -91,7 +91,7 @@ describe("The two ways to write (S6)", () => {
     });
   }
 
-  it("both ways leave the same contents, and a direct write takes exactly one revision", async () => {
+  it("a direct write uses exactly one revision, and leaves the same contents as a log entry", async () => {
     const direct = await Store.open(await makeDirectory());
     expect(await direct.applyMutations([PUT, { ...PUT, key: bytes("l") }])).to.deep.equal({ revision: 1 });
     expect(await direct.applyMutations([{ kind: "delete", key: bytes("missing") }])).to.deep.equal({

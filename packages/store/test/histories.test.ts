@@ -1,3 +1,5 @@
+// A property test. A history is a random log, random store options, and a schedule of steps such as crashes.
+
 import { expect } from "chai";
 import {
   array,
@@ -33,17 +35,17 @@ import type { KeyOperation, Model, Operation } from "./support/model.js";
 import { Random } from "./support/random.js";
 import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js";
 
-/** More of them: RAFTKV_TEST_HISTORIES=3000 npm test -- packages/store/test/histories.test.ts --timeout 0 */
+/** To run more: RAFTKV_TEST_HISTORIES=3000 npm test -- packages/store/test/histories.test.ts --timeout 0 */
 const HISTORIES = Number(process.env["RAFTKV_TEST_HISTORIES"] ?? byTier(4, 15));
 
 type Step =
-  /** So many entries of the log as one batch. */
+  /** Applies the next `entries` entries of the log as one batch. */
   | { readonly kind: "apply"; readonly entries: number }
-  /** The same, written ahead, with a checkpoint that is asked for meanwhile. */
+  /** Applies them with `writeAhead`, while a checkpoint is requested. */
   | { readonly kind: "apply ahead"; readonly entries: number }
   | { readonly kind: "checkpoint" | "checkpoint that the log does not cover" | "collect" | "read" | "yield" }
   | { readonly kind: "close" | "kill" }
-  /** Takes LevelDB's unsynced batches, which of them follows from `seed`. */
+  /** Drops some of LevelDB's unsynced batches, chosen by `seed`. */
   | { readonly kind: "power loss"; readonly seed: number };
 
 const key = constantFrom(...KEYS.slice(0, 12));
@@ -108,13 +110,13 @@ const history = record({
 });
 type History = typeof history extends Arbitrary<infer Value> ? Value : never;
 
-describe("Any history of a store", () => {
+describe("Store in a random history", () => {
   afterEach(removeDirectories);
 
-  it("S3: has the model's contents at every step, and the same hash when it is opened at D and given (D, N] again", async () => {
+  it("S3: matches the model throughout, and has the same hash after a rollback and replay", async () => {
     await assert(
-      asyncProperty(history, async (lived) => {
-        await new Life(lived, await makeDirectory()).run();
+      asyncProperty(history, async (generated) => {
+        await new HistoryRun(generated, await makeDirectory()).run();
         await removeDirectories();
       }),
       { numRuns: HISTORIES, seed: seed() },
@@ -122,19 +124,19 @@ describe("Any history of a store", () => {
   });
 });
 
-/** A store's way through a history, from one directory to the next at each power loss. */
-class Life {
+/** Runs one history against a store. After each power loss, the surviving data is copied to a new directory. */
+class HistoryRun {
   readonly #history: History;
   readonly #model: Model;
   readonly #root: string;
   readonly #random = new Random(1);
-  #lives = 0;
+  #powerLosses = 0;
   #directory: string;
   #disk = new RecordingDisk();
 
-  constructor(lived: History, root: string) {
-    this.#history = lived;
-    this.#model = modelOf(lived.operations);
+  constructor(generated: History, root: string) {
+    this.#history = generated;
+    this.#model = modelOf(generated.operations);
     this.#root = root;
     this.#directory = join(root, "0", "1");
   }
@@ -195,14 +197,14 @@ class Life {
 
   async #losePower(store: Store, random: Random): Promise<Store> {
     const { events } = this.#disk;
-    // Mostly what just happened is what is torn.
+    // Usually the power fails within the last few disk events.
     const length = random.chance(0.7)
       ? Math.max(0, events.length - random.below(6))
       : random.below(events.length + 1);
     const remains = this.#disk.powerLoss(length, this.#directory, random);
     await store.close();
-    this.#lives += 1;
-    this.#directory = join(this.#root, `${this.#lives}`, "1");
+    this.#powerLosses += 1;
+    this.#directory = join(this.#root, `${this.#powerLosses}`, "1");
     await layOut(remains, this.#directory);
     this.#disk = new RecordingDisk(remains);
     return this.#open();

@@ -10,7 +10,7 @@ import { RecordingDisk } from "./support/recording-disk.js";
 const KEY_BYTES = 60_000;
 const KEYS = 40;
 
-/** Keys that are alike but for their ends. */
+/** Returns keys that differ only in their last byte. */
 function longKeys(): Buffer[] {
   return Array.from({ length: KEYS }, (_, i) =>
     Buffer.concat([Buffer.alloc(KEY_BYTES, 97), Buffer.from([i])]),
@@ -21,10 +21,10 @@ function put(store: Store, keys: readonly Buffer[]): Promise<unknown> {
   return store.applyMutations(keys.map((key) => ({ kind: "put", key, value: Buffer.alloc(10) })));
 }
 
-describe("Large keys", () => {
+describe("Store with keys of 60,000 bytes", () => {
   afterEach(removeDirectories);
 
-  it("C7: a return to the checkpoint takes them in by some mebibytes at a time", async () => {
+  it("C7: the rollback to the checkpoint limits each batch to about 8 MiB of keys", async () => {
     const directory = join(await makeDirectory(), "1");
     const store = await openWithGroup(directory);
     await store.checkpoint(durableNow);
@@ -51,7 +51,7 @@ describe("Large keys", () => {
     await opened.close();
   });
 
-  it("S10: a stream that met an error in reading never goes on behind it", async () => {
+  it("S10: a snapshot stream keeps failing after a read error, instead of skipping records", async () => {
     let failAt = Number.POSITIVE_INFINITY;
     let reads = 0;
     const disk: StoreDisk = {

@@ -14,7 +14,7 @@ async function flushesWith(options: Partial<StoreOptions>): Promise<number> {
   return disk.events.filter((event) => event.kind === "written" && event.batch.revision !== undefined).length;
 }
 
-describe("The size of the memtable", () => {
+describe("The memtable size option", () => {
   afterEach(removeDirectories);
 
   for (const name of ["memtableBytesMax", "unsettledBytesMax"]) {
@@ -23,7 +23,7 @@ describe("The size of the memtable", () => {
       expect(await flushesWith({ [name]: 100_000 })).to.equal(0);
     });
 
-    it(`is refused as ${name} when it is no whole number`, () => {
+    it(`is rejected if ${name} is negative, fractional or NaN`, () => {
       for (const size of [-1, 0.5, Number.NaN]) {
         expect(() => storeOptions({ [name]: size }))
           .to.throw(`${name} is ${size}`)
@@ -32,7 +32,7 @@ describe("The size of the memtable", () => {
     });
   }
 
-  it("goes by memtableBytesMax when its deprecated alias is given too", () => {
+  it("comes from memtableBytesMax if its deprecated alias is given too", () => {
     expect(storeOptions({ memtableBytesMax: 0, unsettledBytesMax: 7 }).memtableBytesMax).to.equal(0);
   });
 });

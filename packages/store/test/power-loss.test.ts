@@ -23,12 +23,13 @@ import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js"
 import type { Remains } from "./support/recording-disk.js";
 
 const LOG_LENGTH = 300;
+/** The number of consecutive power losses in the random test. */
 const LIVES = 4;
 
-describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () => {
+describe("Store after a power loss that drops any of LevelDB's unsynced batches (S1, S3)", () => {
   afterEach(removeDirectories);
 
-  it("S1: of three versions after D only the last is there: it alone tells what the key was", async () => {
+  it("S1: rolls a key back even if only the last of three later versions survives", async () => {
     const operations = ["1", "2", "3", "4"].map((value) => put("a", value));
     const root = await makeDirectory();
     const disk = new RecordingDisk();
@@ -45,13 +46,15 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () 
     await opened.close();
   });
 
+  // Three versions of "a" are written while a checkpoint is in progress, and only the last survives. That version alone
+  // must be enough to restore the key's state at the checkpoint.
   for (const [was, before] of [
     ["changed since the checkpoint before", [put("a", "1"), put("a", "2")]],
     ["unchanged since the checkpoint before", [put("a", "1"), put("b", "2")]],
     ["deleted", [put("a", "1"), { kind: "delete", key: Buffer.from("a") }]],
     ["never put", [put("b", "1"), put("b", "2")]],
   ] as const) {
-    it(`S1: of three versions written while D is made only the last is there: it tells that the key was ${was}`, async () => {
+    it(`S1: rolls back a key that was ${was}, from a write during the checkpoint`, async () => {
       const operations = [...before, put("a", "3"), put("a", "4"), put("a", "5")];
       const root = await makeDirectory();
       const disk = new RecordingDisk();
@@ -72,8 +75,8 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () 
   }
 
   for (const discarded of [[10], [40, 25], [3, 60, 30]]) {
-    it(`S3: brings back nothing of stores that were killed before their first checkpoint, at ${discarded.join(" and ")} entries`, async () => {
-      // Each entry is a revision, so whatever is left of a discarded store lies behind the checkpoint at 1.
+    it(`S3: revives no store killed before its first checkpoint, at entry ${discarded.join(" and ")}`, async () => {
+      // Each entry uses a revision, so any remains of a discarded store would be newer than the checkpoint at 1.
       const operations = Array.from({ length: 60 }, (_, i): Operation => ({
         kind: "put",
         key: Buffer.from(`key-${i % 7}`),
@@ -102,7 +105,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () 
     });
   }
 
-  it("S3: every opening is at D exactly, and the log behind D leads to what a store that never stopped has", async () => {
+  it("S3: always opens at its checkpoint, and after the replay equals a store that never stopped", async () => {
     let undone = 0;
     let returnedTo = 0;
     const reached = () => ({
@@ -131,7 +134,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () 
         undone += store.undoneChanges;
         returnedTo += store.applied.index > 0 ? 1 : 0;
         await expectContents(store, model, random);
-        await live(store, operations, random);
+        await applyWithCheckpoints(store, operations, random);
         await store.close();
         remains = disk.powerLoss(random.below(disk.events.length + 1), directory, random);
       }
@@ -139,7 +142,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () 
     });
   });
 
-  it("S3: after a return nothing is left of what was undone", async () => {
+  it("S3: has exactly the checkpoint's records after a rollback", async () => {
     await withSeeds(byTier(1, 5), async (random) => {
       const directory = join(await makeDirectory(), "1");
       const operations = randomLog(random, LOG_LENGTH);
@@ -161,7 +164,7 @@ describe("A power loss that takes any unsynced batches of LevelDB (S1, S3)", () 
     });
   });
 
-  it("S3: a return that is broken off again and again comes to the same end", async () => {
+  it("S3: reaches the same state if the rollback is interrupted repeatedly", async () => {
     await withSeeds(byTier(1, 4), async (random) => {
       const root = await makeDirectory();
       const operations = randomLog(random, LOG_LENGTH);
@@ -210,7 +213,11 @@ function withLastOfThree({ events }: RecordingDisk): Remains {
 }
 
 /** Applies entries in random batches, with checkpoints that begin and end among them. */
-async function live(store: Store, operations: readonly Operation[], random: Random): Promise<void> {
+async function applyWithCheckpoints(
+  store: Store,
+  operations: readonly Operation[],
+  random: Random,
+): Promise<void> {
   const end = Math.min(operations.length, store.applied.index + random.below(150));
   let checkpoint: Promise<unknown> = Promise.resolve();
   let release = (): void => undefined;
@@ -231,7 +238,7 @@ async function live(store: Store, operations: readonly Operation[], random: Rand
   await checkpoint;
 }
 
-/** Replays to the end and collects everything: what is there then is what must be, to the record. */
+/** Replays the rest of the log, collects all garbage, and asserts that exactly the expected records remain. */
 async function expectSameRecords(
   root: string,
   remains: Remains,

@@ -20,6 +20,7 @@ import {
 import { Random } from "./support/random.js";
 import { RecordingDisk, dumpRecords, layOut } from "./support/recording-disk.js";
 
+/** A stamp is a change's time and author. The log has LENGTH entries, of which the first PLAIN have no stamps. */
 const [PLAIN, LENGTH] = [40, 100];
 const CHUNK_FORMAT_AT = 12;
 
@@ -57,7 +58,7 @@ describe("A store that begins to stamp its changes", () => {
     await removeDirectories();
   });
 
-  it("S16: has format 6 until then, and format 7 from just before the first stamp on, without a copy", async () => {
+  it("S16: switches from format 6 to 7 in allowStamps, without copying its data", async () => {
     const before = await readdir(directory);
     expect(await formatIn(directory)).to.equal(6);
     await store.allowStamps();
@@ -73,7 +74,7 @@ describe("A store that begins to stamp its changes", () => {
     await expectContents(store, model, random);
   });
 
-  it("S16: keeps format 7 when a checkpoint was under way", async () => {
+  it("S16: keeps format 7 if a checkpoint was in progress during allowStamps", async () => {
     let release = (): void => undefined;
     const durable = new Promise<void>((resolve) => (release = resolve));
     const made = store.checkpoint(() => durable);
@@ -84,11 +85,12 @@ describe("A store that begins to stamp its changes", () => {
     expect(await formatIn(directory)).to.equal(7);
   });
 
-  it("S16: has no stamp beside a checkpoint of format 6, whenever the power fails", async () => {
+  it("S16: never has a stamp with a checkpoint of format 6, whenever the power fails", async () => {
     const from = disk.events.length;
     await applyTo(store, operations, LENGTH);
     await whenWritten(store);
     await store.close();
+    // Each outcome is the checkpoint's format, and whether any change has a stamp.
     const seen = new Set<string>();
     for (let events = from; events <= disk.events.length; events++) {
       const after = join(root, `after-${events}`, "1");

@@ -24,6 +24,7 @@ async function entry(store: Store, changes: readonly [string, string | null][]):
   await store.applyMutationsRaft(batch);
 }
 
+/** Returns `[value, createRevision, modRevision, version]`, or null if the key does not exist. */
 function read(store: Store, key: string, revision?: number): unknown {
   const found = store.get(bytes(key), revision === undefined ? {} : { revision });
   if (found === null) return null;
@@ -31,7 +32,7 @@ function read(store: Store, key: string, revision?: number): unknown {
   return [Buffer.from(value).toString("latin1"), createRevision, modRevision, version];
 }
 
-describe("The store", () => {
+describe("Store", () => {
   let directory: string;
   let store: Store;
   beforeEach(async () => {
@@ -43,7 +44,7 @@ describe("The store", () => {
     await removeDirectories();
   });
 
-  it("counts create, modify and version as etcd does, anew after a delete", async () => {
+  it("counts createRevision, modRevision and version as etcd does, restarting after a delete", async () => {
     await entry(store, [["k", "1"]]);
     await entry(store, [["other", "x"]]);
     await entry(store, [["k", "2"]]);
@@ -55,7 +56,7 @@ describe("The store", () => {
     expect(store.revision).to.equal(5);
   });
 
-  it("F2: an entry without a change moves the applied index and no revision, also a delete of what is not there", async () => {
+  it("F2: an empty entry, or a delete of a missing key, advances the index but not the revision", async () => {
     await entry(store, [["k", "1"]]);
     await entry(store, []);
     await entry(store, [["missing", null]]);
@@ -103,7 +104,7 @@ describe("The store", () => {
     }
   });
 
-  it("reads keys as they stood at any revision, written to LevelDB or not", async () => {
+  it("reads a key at any revision, before and after LevelDB has its changes", async () => {
     for (let i = 1; i <= 200; i++) await entry(store, [["k", i % 10 === 0 ? null : `v${i}`]]);
     expect(store.unwrittenBytes, "bytes that LevelDB has not got").to.be.above(0);
     const expectAll = (): void => {
@@ -129,7 +130,7 @@ describe("The store", () => {
     expect(error).to.be.instanceOf(FutureRevisionError);
   });
 
-  it("stores a large value once, and finds it at once, later and after opening", async () => {
+  it("reads a large value right after its put, after reopening, and at an old revision", async () => {
     const large = "x".repeat(100_000);
     await entry(store, [["k", large]]);
     expect(read(store, "k")).to.deep.equal([large, 1, 1, 1]);
@@ -142,7 +143,7 @@ describe("The store", () => {
     expect(read(store, "k", 1)).to.deep.equal([large, 1, 1, 1]);
   });
 
-  it("finds what was read once in memory, an empty value too", async () => {
+  it("serves a key's second read from memory, for values of any size including 0", async () => {
     const directory = await makeDirectory();
     const before = await openWithGroup(directory);
     const batch = before.beginBatch();
@@ -172,7 +173,7 @@ describe("The store", () => {
     await store.close();
   });
 
-  it("keeps no bytes of a caller and hands out none of its own", async () => {
+  it("copies the caller's buffers, and returns copies of its own", async () => {
     const key = bytes("key");
     const value = bytes("value");
     const batch = store.beginBatch();
@@ -193,7 +194,7 @@ describe("The store", () => {
     expect([store.revision, read(store, "k")]).to.deep.equal([0, null]);
   });
 
-  it("S6: entries are refused while no group is attached, and a second group always", async () => {
+  it("S6: beginBatch throws without a group, and attachGroup throws for a second group", async () => {
     const other = await Store.open(await makeDirectory());
     expect(() => other.beginBatch()).to.throw(InvariantViolation);
     const group = { smallState: () => new Map<string, Uint8Array>() };
@@ -202,7 +203,7 @@ describe("The store", () => {
     await other.close();
   });
 
-  it("takes entries in order only, each once, with terms that never go back", async () => {
+  it("beginEntry throws for a repeated or skipped index, and for a lower term", async () => {
     await entry(store, [["k", "1"]]);
     for (const [index, term] of [
       [1, 1],

@@ -11,7 +11,8 @@ import { Random } from "../support/random.js";
 import { SMALL_BLOCKS, flipLog } from "./flips.js";
 import type { Flip, FlipTask, Outcome } from "./flips.js";
 
-// This runs as a process of its own, because damage can make LevelDB abort.
+// The child process of flipped-bits.processes.test.ts. For each `Flip` message, it flips that bit in a copy of the
+// store, reads everything, and replies with the outcome. It is a separate process, because damage can abort LevelDB.
 
 async function flipBit(directory: string, { file, bit }: Flip): Promise<void> {
   // The opening may have merged the table into another one.
@@ -44,7 +45,7 @@ async function readAllChanges(store: Store, model: Model): Promise<void> {
   );
 }
 
-/** Each of the reads gets its turn to be the first, since the store serves nothing after it found damage. */
+/** Runs every kind of read, starting with a random one, since the store serves nothing after it has found damage. */
 async function readEverything(store: Store, model: Model, random: Random): Promise<void> {
   const reads: (() => unknown)[] = [
     () => readAllVersions(store, model),

@@ -14,13 +14,16 @@ import { editRecords } from "../support/raw-records.js";
 import { CHECKPOINTED, SMALL_BLOCKS, flipLog, placesIn } from "./flips.js";
 import type { Flip, FlipTask, Outcome, Place } from "./flips.js";
 
-/** Flips in each kind of structure. With this variable the test also prints what became of them. */
-const ASKED = process.env["RAFTKV_TEST_FLIPS"];
-const FLIPS = Number(ASKED ?? 1);
+/** The number of bits to flip in each kind of on-disk structure. If it is set, the test also prints the outcomes. */
+const FLIPS_SETTING = process.env["RAFTKV_TEST_FLIPS"];
+const FLIPS = Number(FLIPS_SETTING ?? 1);
 /** The default seed is fixed, so that a new failure points to a code change. Longer runs draw a new seed. */
-const SEED = ASKED === undefined ? 1_726_278_062 : drawnSeed();
+const SEED = FLIPS_SETTING === undefined ? 1_726_278_062 : drawnSeed();
 
-/** Makes a store with collected history, and with changes behind its checkpoint in the tables and in LevelDB's log. */
+/**
+ * Creates the undamaged store, and returns the byte ranges of each kind of structure in its files. The store has
+ * collected history. Unless `whileOpen`, it also has changes after its checkpoint, in the tables and in LevelDB's log.
+ */
 async function makeOriginal({
   original,
   directory,
@@ -32,7 +35,7 @@ async function makeOriginal({
   await applyTo(store, operations, CHECKPOINTED);
   await store.checkpoint(durableNow);
   await whenCollected(store);
-  // The return to the checkpoint rewrites tables, so a store that is to be hit while it is open needs none.
+  // A rollback rewrites tables and would move the byte ranges, so a store that is damaged while open must need none.
   if (whileOpen) await store.checkpoint(durableNow);
   else {
     await applyTo(store, operations, CHECKPOINTED + 30);
@@ -47,6 +50,10 @@ async function makeOriginal({
   return placesIn(original, records);
 }
 
+/**
+ * Runs flips in a child process (flip-victim.ts), which fails if a read differs from the model. If LevelDB aborts that
+ * process, `verifyStoreFiles` must find the damage.
+ */
 class Victim {
   readonly #task: FlipTask;
   #child: ChildProcess | null = null;
@@ -80,12 +87,12 @@ class Victim {
   }
 }
 
-describe("One flipped bit in a store", () => {
+describe("Store with one flipped bit on disk", () => {
   afterEach(removeDirectories);
 
   for (const whileOpen of byTier([false], [false, true])) {
     const when = whileOpen ? "while it is open" : "before it opens";
-    it(`S11, S13: ${when} never gives a wrong value, a missing key or a skipped change`, async () => {
+    it(`S11, S13: a flip ${when} never causes a wrong value, a missing key or a skipped change`, async () => {
       await withFixedSeed(SEED, async (random, seed) => {
         const root = await makeDirectory();
         const task = { original: join(root, "original"), directory: join(root, "copy"), seed, whileOpen };
@@ -108,7 +115,8 @@ describe("One flipped bit in a store", () => {
               const outcome = await victim.outcomeOf({ file, bit: 8 * from + random.below(8 * (to - from)) });
               outcomes[outcome] = (outcomes[outcome] ?? 0) + 1;
             }
-            if (ASKED !== undefined) process.stdout.write(`${when}, ${kind}: ${JSON.stringify(outcomes)}\n`);
+            if (FLIPS_SETTING !== undefined)
+              process.stdout.write(`${when}, ${kind}: ${JSON.stringify(outcomes)}\n`);
           }
         } finally {
           await victim.stop();

@@ -1,3 +1,5 @@
+// The fixtures that flipped-bits.processes.test.ts shares with its child process, flip-victim.ts.
+
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { levelTableBlocks } from "@raftkv/store";
@@ -35,10 +37,13 @@ export interface Place {
 export const SMALL_BLOCKS = { blockBytes: 1_024, blockCacheBytes: 0, cacheBytes: 0, headerBytesMax: 0 };
 /** The entries of `flipLog` up to this one are in the checkpoint. */
 export const CHECKPOINTED = 161;
-/** Before a value stand its key's last bytes, LevelDB's sequence number and type (8), and often three lengths. */
+/** The bytes before a value hold the end of its key, LevelDB's sequence number and type (8), and often 3 lengths. */
 const KEY_BYTES = 20;
 
-/** Whatever the seed, it leaves packs, notes, single changes, and marks of both kinds. Its end compacts all. */
+/**
+ * Returns a log that, for any seed, leaves every kind of LevelDB record (see `kindOf`). Its last entry compacts all but
+ * the last ten revisions.
+ */
 export function flipLog(seed: number): Operation[] {
   const random = new Random(seed);
   const changes = (count: number): Operation[] =>

@@ -28,7 +28,11 @@ const put = (key: string, lease = 0): KeyOperation => ({
 const ALL = { maxChanges: Infinity, maxBytes: Infinity };
 const LEASE = 7;
 
-/** The floor is 3. Revision 4 has three changes, whose order is not that of their keys; 8 to 15 are a pack. */
+/**
+ * The log of the store that each test damages a copy of. The compaction floor is 3. Revision 4 has three changes, which
+ * are not in key order. Revisions 8 to 15 form a pack: one LevelDB record, stored under revision 8 and the empty key.
+ * The last revision is 16.
+ */
 const LOG: Operation[] = [
   put("old"),
   put("replaced"),
@@ -39,6 +43,7 @@ const LOG: Operation[] = [
   ...Array.from({ length: 11 }, (_, i) => put(`key-${i + 6}`)),
 ];
 
+/** Returns the `StoreCorruptError` that `read` must throw. */
 async function damageOf(read: () => unknown): Promise<StoreCorruptError> {
   try {
     await read();
@@ -61,7 +66,7 @@ async function send(
   return writer.finish(change);
 }
 
-describe("A store with a damaged or missing record", () => {
+describe("Store with a damaged or missing record", () => {
   let original = "";
   const opened: Store[] = [];
   before(async () => {
@@ -89,13 +94,18 @@ describe("A store with a damaged or missing record", () => {
     return store;
   }
 
-  async function without(key: Buffer, directory?: string, options?: Partial<StoreOptions>): Promise<Store> {
+  /** Deletes one LevelDB record, by default in a fresh copy of the store, and opens the store. */
+  async function openWithout(
+    key: Buffer,
+    directory?: string,
+    options?: Partial<StoreOptions>,
+  ): Promise<Store> {
     const target = directory ?? (await copy());
     await editRecords(target, (_, batch) => batch.del(key));
     return open(target, options);
   }
 
-  it("S11: does not serve a value that lies under another key, and names key and revision", async () => {
+  it("S11: get rejects a record that was copied from another key, and names key and revision", async () => {
     const directory = await copy();
     await editRecords(directory, (records, batch) => {
       const [, ofB = MARK] = records.find(([key]) => key.equals(changeKey(4, bytes("b")))) ?? [];
@@ -107,7 +117,8 @@ describe("A store with a damaged or missing record", () => {
     expect(damage.message).to.include('the change of the key "a" at revision 4 with its checksum');
   });
 
-  it("S13: lists no changes past one that is missing, whichever of its revision it is", async () => {
+  it("S13: changes fails at a missing change, and names the affected revisions", async () => {
+    // Each row has the deleted record's revision and key, and the last revision that the record covers.
     const missing = [
       [4, "a", 4],
       [4, "b", 4],
@@ -116,12 +127,12 @@ describe("A store with a damaged or missing record", () => {
       [16, "key-16", 16],
     ] as const;
     for (const [from, key, to] of missing) {
-      const store = await without(changeKey(from, bytes(key)));
+      const store = await openWithout(changeKey(from, bytes(key)));
       expect((await damageOf(() => store.changes(4, ALL))).revisions).to.deep.equal({ from, to });
     }
   });
 
-  it("S13: ends no snapshot that lacks a record which a read could need", async () => {
+  it("S13: verify fails if any record that a read could need is missing", async () => {
     const missing = [
       changeKey(1, bytes("old")),
       changeKey(2, bytes("replaced")),
@@ -133,12 +144,12 @@ describe("A store with a damaged or missing record", () => {
       attachedKey(LEASE, bytes("leased")),
     ];
     for (const key of missing) {
-      const store = await without(key);
+      const store = await openWithout(key);
       expect(await damageOf(() => store.verify())).to.equal(store.damage);
     }
   });
 
-  it("S11: ends no snapshot that has a record with a wrong checksum, whatever its kind", async () => {
+  it("S11: verify fails on a wrong checksum in any kind of record", async () => {
     const keys = [
       attachedKey(LEASE, bytes("leased")),
       changeKey(4, bytes("a")),
@@ -153,7 +164,7 @@ describe("A store with a damaged or missing record", () => {
     }
   });
 
-  it("S13: ends no snapshot with a latest version that is malformed, or newer than the store", async () => {
+  it("S13: verify fails on a latest version that is malformed or newer than the store", async () => {
     const ofRevision100 = Buffer.from("0064006401000000", "hex");
     for (const record of [Buffer.from([0xff]), ofRevision100]) {
       const directory = await copy();
@@ -167,25 +178,26 @@ describe("A store with a damaged or missing record", () => {
     }
   });
 
-  it("S13: gives no keys of a lease that are fewer than the group counts", async () => {
+  it("S13: loadLease and keysOfLease fail if they find fewer keys than the group has counted", async () => {
     const mark = attachedKey(LEASE, bytes("leased"));
-    const [one, other] = [await without(mark), await without(mark)];
+    const [one, other] = [await openWithout(mark), await openWithout(mark)];
     expect((await damageOf(() => one.loadLease(LEASE))).message).to.include("1 keys of lease 7");
     await damageOf(() => other.keysOfLease(LEASE, { maxKeys: 10, maxBytes: 1_000 }));
   });
 
-  it("S13: gives no hash while a key lacks the mark of its due time, unless the mark is on its way", async () => {
+  it("S13: hash fails if an expiring key has no lease index record, unless that is still queued", async () => {
+    // Lease ids just above 2^51 encode a key's own expiry time.
     const [directory, due] = [await copy(), 2 ** 51 + 1];
     const before = await open(directory);
     await applyTo(before, [...LOG, put("due", due)], LOG.length + 1);
     await before.hash();
     await before.close({ checkpoint: durableNow });
-    const store = await without(attachedKey(due, bytes("due")), directory);
+    const store = await openWithout(attachedKey(due, bytes("due")), directory);
     expect((await damageOf(() => store.hash())).keys).to.deep.equal([bytes("due")]);
   });
 
-  /** Its tables have the latest version of `key` at revision 17, behind the checkpoint. */
-  async function behindCheckpoint(key: string): Promise<string> {
+  /** Returns a closed store whose sorted tables have `key` at revision 17, which is after the checkpoint. */
+  async function flushedAfterCheckpoint(key: string): Promise<string> {
     const directory = await copy();
     const store = await openWithGroup(directory);
     await applyTo(store, [...LOG, put(key)], LOG.length + 1);
@@ -194,28 +206,28 @@ describe("A store with a damaged or missing record", () => {
     return directory;
   }
 
-  it("S13: does not take a missing change below the floor for a deletion when it returns to its checkpoint", async () => {
-    const directory = await behindCheckpoint("old");
-    const damage = await damageOf(() => without(changeKey(1, bytes("old")), directory));
+  it("S13: the rollback does not mistake a missing change below the floor for a deletion", async () => {
+    const directory = await flushedAfterCheckpoint("old");
+    const damage = await damageOf(() => openWithout(changeKey(1, bytes("old")), directory));
     expect(damage.keys).to.deep.equal([bytes("old")]);
   });
 
-  it("S13: builds nothing on a latest version that the return could not undo", async () => {
-    const directory = await behindCheckpoint("old");
-    const loading = await without(changeKey(17, bytes("old")), directory);
+  it("S13: ranges and puts reject a latest version that the rollback could not undo", async () => {
+    const directory = await flushedAfterCheckpoint("old");
+    const loading = await openWithout(changeKey(17, bytes("old")), directory);
     await damageOf(() => loading.rangeForEntry({ range: { start: bytes("old"), end: null } }));
     await loading.close();
     const store = await open(directory);
     store.fail(await damageOf(() => applyTo(store, [...LOG, put("old")], LOG.length + 1)));
   });
 
-  it("S14: says so once, in place of a failure, and serves nothing from then on", async () => {
-    const told: unknown[] = [];
+  it("S14: calls onDamage once instead of onFailure, and rejects every later call", async () => {
+    const reported: unknown[] = [];
     const options = {
-      onDamage: (error: unknown) => void told.push(error),
-      onFailure: () => void told.push("failure"),
+      onDamage: (error: unknown) => void reported.push(error),
+      onFailure: () => void reported.push("failure"),
     };
-    const store = await without(changeKey(1, bytes("old")), undefined, options);
+    const store = await openWithout(changeKey(1, bytes("old")), undefined, options);
     expect(store.get(bytes("a"))).to.include({ modRevision: 4 });
     const damage = await damageOf(() => store.get(bytes("old")));
     for (const use of [
@@ -225,10 +237,10 @@ describe("A store with a damaged or missing record", () => {
       () => store.checkpoint(durableNow),
     ])
       expect(await damageOf(use)).to.equal(damage);
-    expect(told).to.deep.equal([damage]);
+    expect(reported).to.deep.equal([damage]);
   });
 
-  it("S14: gives way to a snapshot, even if its checkpoint cannot be read", async () => {
+  it("S14: can be replaced by a snapshot, even if its checkpoint file is unreadable", async () => {
     const directory = await copy();
     await writeFile(join(directory, "checkpoint"), "damaged");
     const { index, term } = await send(await open(await copy()), directory);
@@ -238,7 +250,7 @@ describe("A store with a damaged or missing record", () => {
     await (await open(directory)).verify();
   });
 
-  it("S13: notices the same after it came as a snapshot, but not in revisions that a restore skipped", async () => {
+  it("S13: detects a missing change after a restore, but accepts the revisions that it skipped", async () => {
     const directory = join(await makeDirectory(), "1");
     await send(await open(await copy()), directory, (head) => ({ ...head, revision: 1_000 }));
     await installSnapshot(directory);
@@ -248,11 +260,11 @@ describe("A store with a damaged or missing record", () => {
     expect((await restored.changes(4, ALL)).changes).to.have.length(16);
     await restored.verify();
     await restored.close();
-    const store = await without(changeKey(4, bytes("a")), directory);
+    const store = await openWithout(changeKey(4, bytes("a")), directory);
     await damageOf(() => store.changes(4, ALL));
   });
 
-  it("S13: is not one whose direct write changed no key, also after the next opening", async () => {
+  it("S13: does not take a direct write that changed no key for damage, even after reopening", async () => {
     const directory = await makeDirectory();
     const before = await Store.open(directory);
     await before.applyMutations([]);
@@ -265,7 +277,7 @@ describe("A store with a damaged or missing record", () => {
     ]);
   });
 
-  it("is found without LevelDB where a table is damaged or gone, and a table that LevelDB never finished is none", async () => {
+  it("verifyStoreFiles finds a damaged or missing LevelDB table, and ignores an unfinished one", async () => {
     const directory = await copy();
     const location = await locationOf(directory);
     const file = join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? "");

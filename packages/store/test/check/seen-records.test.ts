@@ -7,6 +7,7 @@ import { nodeFileSystem } from "../../dist/disk/file-system.js";
 import type { FileSystem } from "../../dist/disk/file-system.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 
+/** More (number, key) pairs than `SeenRecords` keeps in memory, so that it spills the rest to a temporary file. */
 const PAIRS = 650_000;
 const KEY = Buffer.alloc(4);
 
@@ -57,10 +58,10 @@ async function audited(
   }
 }
 
-describe("The records that the audit of a large store has seen", () => {
+describe("SeenRecords", () => {
   after(removeDirectories);
 
-  it("S13, S15: go to a file without a name, and a missing one is found wherever it belongs", async () => {
+  it("S13, S15: spills to an unlinked file, and finds a missing pair, whether early or late", async () => {
     for (const lost of [null, 7, PAIRS - 7]) {
       const disk = diskThat({});
       expect(await audited(disk, lost)).to.equal(lost);
@@ -68,25 +69,25 @@ describe("The records that the audit of a large store has seen", () => {
     }
   });
 
-  it("S13: are compared in steps, between which the sender can show that it is alive", async () => {
+  it("S13: compare yields between steps, so that a snapshot's sender can show that it is alive", async () => {
     let steps = 0;
     await audited(diskThat({}), null, () => (steps += 1));
     expect(steps).to.be.above(3);
   });
 
-  it("S15: need no notes if the disk is full from the start", async () => {
+  it("S15: defers no comparison if the disk is full from the start", async () => {
     let steps = 0;
     expect(await audited(diskThat({ freeBytes: 1_000 }), null, () => (steps += 1))).to.equal(null);
     expect(steps).to.equal(0);
   });
 
-  it("S13: stay in memory if the disk is nearly full, or a write fails", async () => {
+  it("S13: still finds a missing pair if the disk is nearly full or a write fails", async () => {
     const [full, failing] = [diskThat({ freeBytes: 1_000 }), diskThat({ failsAt: 1 })];
     expect([await audited(full, PAIRS), await audited(failing, PAIRS)]).to.deep.equal([PAIRS, PAIRS]);
     expect([full.written.length, failing.written.length]).to.deep.equal([0, 2]);
   });
 
-  it("S14: are not taken for damage of the store if their file returns other bytes", async () => {
+  it("S14: does not report a corrupt temporary file as damage of the store", async () => {
     const openFile: FileSystem["openFile"] = async (path) => {
       const file = await nodeFileSystem.openFile(path);
       const read = (target: Buffer): Promise<void> => Promise.resolve(void target.fill(1));

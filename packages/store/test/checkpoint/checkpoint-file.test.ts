@@ -23,10 +23,10 @@ const CHECKPOINT = {
   ]),
 };
 
-describe("The D file", () => {
+describe("The checkpoint file", () => {
   afterEach(removeDirectories);
 
-  it("is read as it was written, its state in the order of its names", async () => {
+  it("decodes to what was encoded, and lists the pieces of the state by name", async () => {
     const bytes = await encodeCheckpoint(CHECKPOINT);
     expect(decodeCheckpoint(bytes, "checkpoint")).to.deep.equal(CHECKPOINT);
     expect(bytes.toString("latin1").split("\n")[1]).to.equal(
@@ -34,7 +34,7 @@ describe("The D file", () => {
     );
   });
 
-  it("S2: is refused after any one of its bits flipped, and when it was cut anywhere", async () => {
+  it("S2: is rejected if any one bit is flipped, or if it is truncated anywhere", async () => {
     const bytes = await encodeCheckpoint(CHECKPOINT);
     for (let bit = 0; bit < 8 * bytes.length; bit++) {
       const flipped = Buffer.from(bytes);
@@ -48,7 +48,7 @@ describe("The D file", () => {
     }
   });
 
-  it("a newer format is refused, naming both; an older one is read, and is that of a snapshot's head", async () => {
+  it("is rejected with UNKNOWN_FORMAT if its format is too new, and is read if it is older", async () => {
     const text = (await encodeCheckpoint(CHECKPOINT)).toString("latin1");
     const newer = await encodeCheckpoint(CHECKPOINT, 8);
     const older = await encodeCheckpoint(CHECKPOINT, SNAPSHOT_HEAD_FORMAT);
@@ -65,7 +65,7 @@ describe("The D file", () => {
       .with.property("code", "UNKNOWN_FORMAT");
   });
 
-  it("damaged, keeps the store from opening and from being discarded; names file, expected and found", async () => {
+  it("makes Store.open fail if it is damaged, naming file and checksum, and no data is discarded", async () => {
     const directory = await makeDirectory();
     const store = await Store.open(directory);
     await store.applyMutations([{ kind: "put", key: Buffer.from("k"), value: Buffer.from("v") }]);
@@ -86,7 +86,7 @@ describe("The D file", () => {
     await again.close();
   });
 
-  it("S3: without it the store is discarded and begun anew, under a number of its own", async () => {
+  it("S3: makes the store start empty in a new generation if it is missing", async () => {
     const directory = await makeDirectory();
     const store = await Store.open(directory);
     await store.applyMutations([{ kind: "put", key: Buffer.from("k"), value: Buffer.from("v") }]);
@@ -99,7 +99,7 @@ describe("The D file", () => {
     await again.close();
   });
 
-  it("that names a LevelDB which is not there is corruption", async () => {
+  it("makes Store.open throw StoreCorruptError if the LevelDB that it names is missing", async () => {
     const directory = await makeDirectory();
     const store = await Store.open(directory);
     await store.applyMutations([]);

@@ -18,6 +18,7 @@ import {
 } from "../support/log.js";
 import { Random } from "../support/random.js";
 
+/** The disk operations of one checkpoint, as `FailingDisk` names them. The store's directory is called `1`. */
 const STEPS = [
   "flush",
   "batch sync: true",
@@ -39,7 +40,7 @@ function gate(): { promise: Promise<void>; open: () => void; fail: (error: Error
   return { promise, open, fail };
 }
 
-describe("A checkpoint", () => {
+describe("Store.checkpoint", () => {
   const random = new Random(1);
   const operations = randomLog(random, 200);
   const model = modelOf(operations);
@@ -48,6 +49,7 @@ describe("A checkpoint", () => {
   let store: Store;
   let failures: StoreFailedError[];
 
+  // Each test starts with a store that has applied 50 of the 200 entries and has a checkpoint there.
   beforeEach(async () => {
     directory = join(await makeDirectory(), "1");
     disk = new FailingDisk();
@@ -68,7 +70,7 @@ describe("A checkpoint", () => {
     expect((await opened.hash()).hash).to.equal(model.hash(model.revisionAt[index] ?? -1));
   };
 
-  it("S2: flushes the changes, writes something synced, syncs their directory, then adds the latest versions, and only then replaces the D file", async () => {
+  it("S2: makes the changes durable, then the latest versions, and replaces the file last", async () => {
     await applyTo(store, operations, 100);
     await whenWritten(store);
     disk.reset(Number.POSITIVE_INFINITY, false);
@@ -77,14 +79,14 @@ describe("A checkpoint", () => {
     expect(store.checkpointed).to.include({ index: 100, term: 1, revision: model.revisionAt[100] });
   });
 
-  it("S2: broken off at any step, leads to the old or the new one, whole, and the store serves nothing more", async () => {
+  it("S2: fails the store if any step fails, and leaves either the old or the new checkpoint", async () => {
     for (const late of [false, true]) {
       for (let failAt = 0; failAt < STEPS.length; failAt++) {
         const what = `${STEPS[failAt]}${late ? ", failing after its effect" : ""}`;
         const path = join(await makeDirectory(), "1");
-        const told: StoreFailedError[] = [];
+        const reported: StoreFailedError[] = [];
         const failing = new FailingDisk();
-        const victim = await openWithGroup(path, { onFailure: (error) => told.push(error) }, failing);
+        const victim = await openWithGroup(path, { onFailure: (error) => reported.push(error) }, failing);
         await applyInSplits(victim, operations, 50, random);
         await victim.checkpoint(durableNow);
         await whenCollected(victim);
@@ -93,11 +95,12 @@ describe("A checkpoint", () => {
         failing.reset(failAt, late);
         const error = await victim.checkpoint(durableNow).catch((reason: unknown) => reason);
         expect(error, what).to.be.instanceOf(StoreFailedError).with.property("code", "STORE_FAILED");
-        expect(told, what).to.deep.equal([error]);
+        expect(reported, what).to.deep.equal([error]);
         expect(() => victim.get(Buffer.from("a")), what).to.throw(StoreFailedError);
         expect(() => victim.beginBatch(), what).to.throw(StoreFailedError);
         await victim.close();
 
+        // The new checkpoint, at entry 100, is in place only if the rename took effect.
         const opened = await openWithGroup(path);
         await expectAt(
           opened,
@@ -110,7 +113,7 @@ describe("A checkpoint", () => {
     }
   });
 
-  it("S2: is recorded only when the node's own log is durable up to it, and is of the moment it was sampled", async () => {
+  it("S2: waits until the Raft log is durable, and records the state at which it started", async () => {
     await applyTo(store, operations, 100);
     const durable = gate();
     const asked: number[] = [];
@@ -130,7 +133,7 @@ describe("A checkpoint", () => {
     await expectAt(store, 100);
   });
 
-  it("S2: that the log cannot cover is given up, the one before stays, and the store goes on", async () => {
+  it("S2: keeps the previous checkpoint and the store running if the log cannot become durable", async () => {
     await applyTo(store, operations, 100);
     const error = new Error("the log failed");
     expect(await store.checkpoint(() => Promise.reject(error)).catch((reason: unknown) => reason)).to.equal(
@@ -150,7 +153,7 @@ describe("A checkpoint", () => {
     expect(failures).to.deep.equal([]);
   });
 
-  it("comes one after the other, and costs nothing when nothing was applied since", async () => {
+  it("runs concurrent calls in order, and writes nothing if nothing was applied since the last", async () => {
     await applyTo(store, operations, 60);
     const first = gate();
     const both = [store.checkpoint(() => first.promise)];
@@ -164,7 +167,7 @@ describe("A checkpoint", () => {
     expect(disk.steps).to.deep.equal([]);
   });
 
-  it("S3: a clean close makes one, so that opening has nothing to undo", async () => {
+  it("S3: runs during a clean close, so that the next open has nothing to undo", async () => {
     await applyInSplits(store, operations, 130, random);
     await store.close({ checkpoint: durableNow });
     store = await openWithGroup(directory);
@@ -180,7 +183,7 @@ describe("A checkpoint", () => {
     await expectAt(store, 130);
   });
 
-  it("S3: is returned to step by step, and the opening tells of the keys that were looked up", async () => {
+  it("S3: the rollback to a checkpoint reports the keys that it looks up to onOpening", async () => {
     await store.close();
     store = await openWithGroup(join(directory, "told"));
     const putAll = async (): Promise<void> => {
@@ -194,13 +197,13 @@ describe("A checkpoint", () => {
     await putAll();
     await whenWritten(store);
     await store.close();
-    let told = 0;
-    const onOpening = (records: number): void => void (told += records);
+    let reported = 0;
+    const onOpening = (records: number): void => void (reported += records);
     store = await openWithGroup(join(directory, "told"), { onOpening });
-    expect([store.undoneChanges, told]).to.deep.equal([1_000, 1_000]);
+    expect([store.undoneChanges, reported]).to.deep.equal([1_000, 1_000]);
   });
 
-  it("W11: is believed at opening only once its name is durable, and LevelDB's new names are before any write", async () => {
+  it("W11: open syncs the checkpoint's directory first, and LevelDB's before any write", async () => {
     await applyInSplits(store, operations, 60, random);
     await store.close();
     disk.reset(Number.POSITIVE_INFINITY, false);
@@ -208,7 +211,7 @@ describe("A checkpoint", () => {
     expect(disk.steps).to.deep.equal(["sync 1", "open store-1", "sync store-1", "batch sync: false"]);
   });
 
-  it("S3: has the small state of its moment, and an opening returns to that", async () => {
+  it("S3: records the small state at which it started, and the next open restores that state", async () => {
     await store.close();
     store = await openWithGroup(join(directory, "fresh"));
     await applyTo(store, operations, 1);
@@ -226,7 +229,7 @@ describe("A checkpoint", () => {
     expect(store.state("other")).to.equal(null);
   });
 
-  it("S9: a write that fails in the background makes the store fail, and tells it once", async () => {
+  it("S9: a failed background write fails the store, and calls onFailure once", async () => {
     await whenWritten(store);
     disk.reset(0, false);
     await applyTo(store, operations, 51);
@@ -242,7 +245,7 @@ describe("A checkpoint", () => {
     await expectAt(store, 50);
   });
 
-  it("S9: a write that fails while a checkpoint is made ends that, and the store can be closed", async () => {
+  it("S9: rejects if a concurrent write fails, and the store can still be closed", async () => {
     const failing = new FailingDisk();
     const asked = gate();
     const flushed = gate();
@@ -256,8 +259,8 @@ describe("A checkpoint", () => {
     };
     const { openDatabase, fileSystem } = failing;
     const slow = { openDatabase, fileSystem: { ...fileSystem, syncDirectory } };
-    const told: StoreFailedError[] = [];
-    const onFailure = (error: StoreFailedError): unknown => told.push(error);
+    const reported: StoreFailedError[] = [];
+    const onFailure = (error: StoreFailedError): unknown => reported.push(error);
     const own = await openWithGroup(await makeDirectory(), { onFailure }, slow);
     await applyTo(own, operations, 1);
     isHeld = true;
@@ -265,13 +268,13 @@ describe("A checkpoint", () => {
     await asked.promise;
     failing.reset(0, false);
     await applyTo(own, operations, 2);
-    await until("the failure is told", () => told.length > 0);
+    await until("the failure is told", () => reported.length > 0);
     flushed.open();
-    expect(await made).to.equal(told[0]);
+    expect(await made).to.equal(reported[0]);
     await own.close();
   });
 
-  it("S9: a synced write that fails rejects what waited for it", async () => {
+  it("S9: a failed write in sync mode rejects every batch that waits for it", async () => {
     const failing = new FailingDisk();
     const synced = await openWithGroup(await makeDirectory(), { mode: "sync" }, failing);
     failing.reset(0, false);

@@ -14,16 +14,19 @@ const put = (key: string, lease = 0): Operation => ({
 const remove = (key: string): Operation => ({ kind: "delete", key: Buffer.from(key) });
 const compact: Operation = { kind: "compact", behind: 0 };
 
-/** The entries up to the checkpoint, and those behind it, which have one change each. */
+/**
+ * Each case has the entries up to the checkpoint (`kept`), and the later entries that the rollback must undo, with one
+ * change each (`undone`). Compacted history is garbage-collected between the two.
+ */
 const LOGS: readonly (readonly [title: string, kept: Operation[], undone: Operation[]])[] = [
-  ["S4: needs no collected deletion at the floor", [put("a"), remove("a"), compact], [put("a")]],
+  ["S4: undoes a put after a deletion at the floor", [put("a"), remove("a"), compact], [put("a")]],
   [
-    "S4: needs no collected deletion below the floor",
+    "S4: undoes puts after a deletion that was collected below the floor",
     [put("a"), remove("a"), put("b"), compact],
     [put("a"), put("a"), put("b")],
   ],
   [
-    "S4: tells a collected deletion from one above the floor",
+    "S4: distinguishes a collected deletion from one above the floor",
     [put("a"), put("b"), remove("a"), compact, remove("b")],
     [put("b"), put("a"), remove("a")],
   ],
@@ -34,12 +37,12 @@ const LOGS: readonly (readonly [title: string, kept: Operation[], undone: Operat
   ],
 ];
 
-// The return takes another way once latest versions from behind the checkpoint were flushed.
+// The rollback takes a different path if versions newer than the checkpoint were flushed to the sorted tables.
 for (const [tables, options] of [
-  ["as they were", {}],
-  ["with later versions", { memtableBytesMax: 0 }],
+  ["unchanged", {}],
+  ["ahead of the checkpoint", { memtableBytesMax: 0 }],
 ] as const) {
-  describe(`A return to the checkpoint that finds the tables ${tables}`, () => {
+  describe(`returnToCheckpoint, when the sorted tables are ${tables}`, () => {
     afterEach(removeDirectories);
 
     for (const [title, kept, undone] of LOGS) {
@@ -50,7 +53,7 @@ for (const [tables, options] of [
         await applyTo(store, operations, kept.length);
         await store.checkpoint(durableNow);
         await whenCollected(store);
-        // Memory still knows of a collected deletion, so the key's next change names it as its base.
+        // A collected deletion is still in memory, so the key's next change names it as the version to roll back to.
         await applyTo(store, operations, operations.length);
         await whenWritten(store);
         await store.close();

@@ -19,7 +19,7 @@ import { EXISTING, editRecords, locationOf, recordsOf } from "../support/raw-rec
 
 const NO_LIMIT = { maxChanges: Infinity, maxBytes: Infinity };
 
-/** Turns a store into what an older format had: no checksums, no counts, and marks that are empty. */
+/** Rewrites a closed store in an older format: without checksums, without `FOLLOWED` flags, and with empty marks. */
 async function makeFormat(directory: string, format: number): Promise<void> {
   await editRecords(directory, (records, batch) => {
     for (const [key, sealed] of records) {
@@ -49,14 +49,14 @@ async function moveLatest(location: string, format: number): Promise<void> {
   await rm(latestPath(location), { recursive: true });
 }
 
-describe("A store of an earlier format", () => {
+describe("Store.open on a store of an older format", () => {
   const random = new Random(3);
   const operations = randomLog(random, 200);
   const model = modelOf(operations);
   const hashAt = (index: number): string => model.hash(model.revisionAt[index] ?? -1);
   afterEach(removeDirectories);
 
-  /** At the checkpoint of entry 120, with history collected before it and changes behind it. */
+  /** Creates a store with a checkpoint at entry 120, collected history before it, and changes to undo after it. */
   async function storeOf(format: number): Promise<string> {
     const directory = join(await makeDirectory(), "1");
     const store = await openWithGroup(directory, { memtableBytesMax: 5_000 });
@@ -70,11 +70,11 @@ describe("A store of an earlier format", () => {
   }
 
   for (const format of [1, 2, 3, 5]) {
-    it(`S3: of format ${format} opens at D exactly with all of its history, and has today's format then`, async () => {
+    it(`S3: converts format ${format} to format 6, at the checkpoint and with all history`, async () => {
       const directory = await storeOf(format);
-      let told = 0;
-      const store = await openWithGroup(directory, { onOpening: (records) => void (told += records) });
-      expect(told, "the records that were gone through").to.be.greaterThan(0);
+      let reported = 0;
+      const store = await openWithGroup(directory, { onOpening: (records) => void (reported += records) });
+      expect(reported, "the records that were gone through").to.be.greaterThan(0);
       expect([store.applied.index, store.undoneChanges > 0]).to.deep.equal([120, true]);
       expect((await store.hash()).hash).to.equal(hashAt(120));
       const { compactionFloor: floor, revision: last } = store;
@@ -93,7 +93,7 @@ describe("A store of an earlier format", () => {
     });
   }
 
-  it("S13: keeps its revisions without a change", async () => {
+  it("S13: does not take the revisions that raiseRevision skipped for missing changes", async () => {
     const directory = join(await makeDirectory(), "1");
     const before = await openWithGroup(directory);
     const batch = before.beginBatch();
@@ -111,7 +111,7 @@ describe("A store of an earlier format", () => {
     await store.close();
   });
 
-  it("S13: takes revisions by hand as the release did, with a change or without", async () => {
+  it("S13: takeRevision uses one revision, with or without a change, as in earlier releases", async () => {
     const store = await openWithGroup(join(await makeDirectory(), "1"));
     const batch = store.beginBatch();
     for (let index = 1; index <= 4; index++) {
@@ -125,8 +125,9 @@ describe("A store of an earlier format", () => {
     await store.close();
   });
 
-  it("S3: that fails at any step of its conversion is the old one or the new one, whole", async () => {
+  it("S3: leaves the complete old or new store if any step of the conversion fails", async () => {
     const original = await storeOf(5);
+    // Each round fails one step later, until the checkpoint of the new format is in place.
     for (let failAt = 0, format = "5"; format === "5"; failAt++) {
       const directory = join(await makeDirectory(), "1");
       await cp(original, directory, { recursive: true });
@@ -148,7 +149,7 @@ describe("A store of an earlier format", () => {
     }
   });
 
-  it("is left as it is when the disk has no room for its copy, and the error says so", async () => {
+  it("fails with STORE_OPEN_FAILED and changes nothing if the disk has no room for the copy", async () => {
     const directory = await storeOf(5);
     const full = { ...REAL_DISK, fileSystem: { ...nodeFileSystem, freeBytes: () => Promise.resolve(100) } };
     const error: unknown = await openWithGroup(directory, {}, full).catch((reason: unknown) => reason);
@@ -158,7 +159,7 @@ describe("A store of an earlier format", () => {
     expect(await readFile(join(directory, "checkpoint"), "latin1")).to.match(/^raftkv-checkpoint 5 /);
   });
 
-  it("S11: gets no checksums over bytes that are damaged already", async () => {
+  it("S11: fails with STORE_CORRUPT instead of adding checksums to damaged data", async () => {
     const directory = await storeOf(5);
     const location = await locationOf(directory);
     const file = join(location, (await readdir(location)).find((name) => name.endsWith(".ldb")) ?? "");

@@ -5,6 +5,7 @@ import { revisionOfChange } from "../../dist/record/record-keys.js";
 
 /** Each change takes a kibibyte. */
 const CHANGE_BYTES = 1024;
+/** Writing this many changes between two checkpoints makes the store count as busy. */
 const BUSY = 20_000;
 
 const database = {
@@ -12,8 +13,12 @@ const database = {
     CHANGE_BYTES * (revisionOfChange(end) - revisionOfChange(start)),
 } as unknown as Database;
 
-describe("When history is collected", () => {
-  function begun(
+describe("CollectionDue", () => {
+  /**
+   * Starts at `revision`. `put(count)` writes that many revisions and then a checkpoint. `quiet` resolves when the
+   * store has become idle. `due.isDue(from, to)` says whether to garbage-collect the revisions (from, to] now.
+   */
+  function setUp(
     revision: number,
     quietMs?: number,
   ): { due: CollectionDue; put: (count: number) => void; quiet: Promise<void> } {
@@ -33,16 +38,16 @@ describe("When history is collected", () => {
     return { due, put, quiet };
   }
 
-  it("S8: is at once while little is written, however much there is, also behind an opening", async () => {
-    const { due, put } = begun(1_000_000);
+  it("S8: collects even a small part of the history after opening, or while little is written", async () => {
+    const { due, put } = setUp(1_000_000);
     expect(await due.isDue(999_000, 999_100)).to.equal(true);
     put(100);
     expect(await due.isDue(999_000, 999_100)).to.equal(true);
     due.stop();
   });
 
-  it("S8: is put off while much is written, until it takes as much room as all other history", async () => {
-    const { due, put } = begun(0);
+  it("S8: defers collection on a busy store until half of the history can be collected", async () => {
+    const { due, put } = setUp(0);
     put(BUSY);
     put(BUSY);
     expect(await due.isDue(0, BUSY - 1)).to.equal(false);
@@ -52,8 +57,8 @@ describe("When history is collected", () => {
     due.stop();
   });
 
-  it("S8: is not put off for good when nothing more is written", async () => {
-    const { due, put, quiet } = begun(0, 1);
+  it("S8: stops deferring once the store is idle, and defers again when it is busy", async () => {
+    const { due, put, quiet } = setUp(0, 1);
     put(BUSY);
     expect(due.writtenPerMs).to.be.above(0);
     await quiet;

@@ -1,8 +1,12 @@
 import { expect } from "chai";
 import { CollectionPace } from "../../dist/collection/collection-pace.js";
 
-/** One revision is written in a millisecond, unless a test says otherwise. */
-function begun(revisions: number, settings: { writtenPerMs?: number; changesPerRevision?: number } = {}) {
+/**
+ * Begins a garbage collection of `revisions` revisions, with a fake sleep. By default, clients write one revision per
+ * millisecond. Merges are scheduled at 2.3 times that rate, so the schedule allows 100 ms for 230 changes. A test lets
+ * time pass by raising `position.revision`.
+ */
+function setUp(revisions: number, settings: { writtenPerMs?: number; changesPerRevision?: number } = {}) {
   const position = { revision: 1 };
   const slept: number[] = [];
   let stopsAfter = Infinity;
@@ -14,7 +18,7 @@ function begun(revisions: number, settings: { writtenPerMs?: number; changesPerR
     sleep: async (ms) => void slept.push(ms),
   });
   pace.begin(revisions);
-  /** How long it rests behind a merge of so many changes that took 20 ms: at least 40, and 200 at most. */
+  /** Returns the pause in ms after a merge of `changes` changes that took 20 ms. It is between 40 and 200. */
   const merged = async (changes: number): Promise<number> => {
     const before = slept.length;
     await pace.restAfterMerge(changes, 20);
@@ -24,43 +28,43 @@ function begun(revisions: number, settings: { writtenPerMs?: number; changesPerR
   return { pace, position, slept, merged, stopAfter };
 }
 
-describe("The pace of the collection", () => {
-  it("C5: rests as long as it is ahead of its time", async () => {
-    const { merged, position } = begun(10_000);
+describe("CollectionPace", () => {
+  it("C5: pauses for as long as the collector is ahead of schedule", async () => {
+    const { merged, position } = setUp(10_000);
     expect(await merged(230)).to.equal(100);
     position.revision += 100;
     expect(await merged(230)).to.equal(100);
   });
 
-  it("makes good what is late: it rests as little as it may until it is ahead again", async () => {
-    const { merged, position } = begun(10_000);
+  it("takes only the minimum pause while the collector is behind schedule", async () => {
+    const { merged, position } = setUp(10_000);
     position.revision += 150;
     expect(await merged(230)).to.equal(40);
     expect(await merged(230)).to.equal(50);
   });
 
-  it("is late when five sixths of what it began with were written, however much is left to do", async () => {
-    const { merged, position } = begun(600);
+  it("is behind schedule once clients have written 5/6 as many revisions as it has to collect", async () => {
+    const { merged, position } = setUp(600);
     expect(await merged(1_000_000)).to.equal(200);
     position.revision += 500;
     expect(await merged(1_000_000)).to.equal(40);
   });
 
-  it("does not take the changes of one revision for as many revisions", async () => {
-    expect(await begun(10_000, { changesPerRevision: 2 }).merged(230)).to.equal(50);
+  it("halves the pause if each revision has two changes", async () => {
+    expect(await setUp(10_000, { changesPerRevision: 2 }).merged(230)).to.equal(50);
   });
 
-  it("has ten minutes for what piled up", async () => {
-    expect(await begun(10 * 600_000).merged(2_300)).to.equal(100);
+  it("schedules a large backlog to be collected within ten minutes", async () => {
+    expect(await setUp(10 * 600_000).merged(2_300)).to.equal(100);
   });
 
-  it("is done soon where little is written, or nothing", async () => {
-    expect(await begun(10_000, { writtenPerMs: 1e-3 }).merged(2_300)).to.equal(200);
-    expect(await begun(10_000, { writtenPerMs: 0 }).merged(2_300)).to.equal(40);
+  it("caps the pause if little is written, and takes the minimum if nothing is", async () => {
+    expect(await setUp(10_000, { writtenPerMs: 1e-3 }).merged(2_300)).to.equal(200);
+    expect(await setUp(10_000, { writtenPerMs: 0 }).merged(2_300)).to.equal(40);
   });
 
-  it("rests behind many changes, and ends when the store closes", async () => {
-    const { pace, slept, stopAfter } = begun(10_000);
+  it("pauses after 512 scanned changes, and cuts a pause short when the store closes", async () => {
+    const { pace, slept, stopAfter } = setUp(10_000);
     pace.passed(511);
     await pace.rest();
     expect(slept).to.deep.equal([]);

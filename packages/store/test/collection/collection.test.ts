@@ -1,3 +1,7 @@
+// The collector removes the history below the compaction floor, one window of revisions at a time, and then frees the
+// disk space with a merge (a manual LevelDB compaction). A pack is one LevelDB record with the changes of eight
+// revisions. A note is a record that lists the versions which a series of packs replaces.
+
 import { expect } from "chai";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -44,10 +48,10 @@ function tableBytesIn(directory: string): number {
   return bytesSum;
 }
 
-describe("The collection of compacted history", () => {
+describe("Collector", () => {
   afterEach(removeDirectories);
 
-  it("S8: leaves exactly what reads at and above the floor need, whatever the size of a step", async () => {
+  it("S8: keeps exactly the records that reads from the floor on need, for any step size", async () => {
     await withSeeds(byTier(1, 5), async (random) => {
       const directory = await makeDirectory();
       const operations = randomLog(random, 200);
@@ -56,7 +60,7 @@ describe("The collection of compacted history", () => {
         collectedPerStep: random.pick([5, 20, 40_000]),
         cacheBytes: random.pick([0, 10_000, 1_000_000]),
         headerBytesMax: random.pick([0, 3_000, 1_000_000]),
-        // With tables of no size what was removed is merged after each step.
+        // With a table size of 0, even the smallest removal is worth a merge.
         tableBytes: random.pick([0, 100, 1_000_000]),
       };
       const store = await openWithGroup(directory, options);
@@ -75,7 +79,7 @@ describe("The collection of compacted history", () => {
     });
   });
 
-  it("S8: keeps the deletions of the floor's own revision for a watch, until the floor rises", async () => {
+  it("S8: keeps the deletions at the floor itself for watches, until the floor rises", async () => {
     const directory = await makeDirectory();
     const both: Operation = {
       kind: "txn",
@@ -95,7 +99,7 @@ describe("The collection of compacted history", () => {
     }
   });
 
-  it("S4: goes by the floor in the D file, not by one that a return takes back", async () => {
+  it("S4: uses the checkpoint's floor, not a newer one that a rollback would undo", async () => {
     const directory = await makeDirectory();
     const operations = [put("a"), put("a"), put("a"), compact];
     let store = await openWithGroup(directory);
@@ -110,7 +114,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  it("S4: a return to D finds what it needs, also a deletion that was collected before the put behind it was undone", async () => {
+  it("S4: lets a rollback undo a put whose preceding deletion has been collected", async () => {
     for (const cacheBytes of [0, 1_000_000]) {
       const directory = await makeDirectory();
       const operations = [put("a"), put("a"), remove("a"), put("b"), compact, put("a"), put("a")];
@@ -132,7 +136,7 @@ describe("The collection of compacted history", () => {
     }
   });
 
-  it("S4: a put while the deletion before it is being collected stays", async () => {
+  it("S4: keeps a put that arrives while the key's earlier deletion is being collected", async () => {
     await withSeeds(byTier(1, 4), async (random) => {
       const directory = await makeDirectory();
       const keys = Array.from({ length: 40 }, (_, i) => `key-${i}`);
@@ -163,12 +167,12 @@ describe("The collection of compacted history", () => {
     });
   });
 
-  it("S8: that is cut off by a power loss between any two steps goes on and leaves nothing behind", async () => {
+  it("S8: resumes after a power loss between any two steps, and leaks no record", async () => {
     let steps = 0;
     const reached = () => ({ "more than 25 steps": steps > 25 });
     await withSeedsUntil(byTier(1, 6), reached, async (random) => {
       const root = await makeDirectory();
-      // Single puts and deletes behind one another lie in packs.
+      // Consecutive single puts and deletes are stored in packs.
       const single = (): Operation => (random.chance(0.9) ? put : remove)(`key-${random.below(6)}`);
       const isPacked = random.chance(0.5);
       const operations = [
@@ -199,7 +203,7 @@ describe("The collection of compacted history", () => {
     });
   });
 
-  it("S8: removes a pack as a whole where nothing is left of it, and keeps what is left of others", async () => {
+  it("S8: removes a fully obsolete pack as one record, and keeps the live changes of others", async () => {
     const directory = await makeDirectory();
     const operations: Operation[] = [put("once")];
     for (let i = 0; i < 4_000; i++) operations.push(put(`key-${i % 30}`));
@@ -209,6 +213,7 @@ describe("The collection of compacted history", () => {
     await applyTo(store, operations, operations.length);
     const begin = disk.events.length;
     await collectAndClose(store);
+    // The 4,000 puts fill about 500 packs. The keys of changes and packs start with 0x48 ("H").
     const removals = disk.events
       .slice(begin)
       .flatMap((event) => (event.kind === "write" ? event.batch.operations : []))
@@ -217,7 +222,7 @@ describe("The collection of compacted history", () => {
     expectRecords(await dumpRecords(directory), modelOf(operations));
   });
 
-  it("S8: puts what it removes into tables of its own, which LevelDB merges with nothing newer", async () => {
+  it("S8: flushes before and after each batch of removals, so that it gets its own table", async () => {
     const directory = await makeDirectory();
     const operations = [put("a"), put("b"), put("a"), remove("b"), compact];
     const disk = new RecordingDisk();
@@ -238,7 +243,7 @@ describe("The collection of compacted history", () => {
     for (const at of removals) expect([steps[at - 1], steps[at + 1]]).to.deep.equal(["flush", "flush"]);
   });
 
-  it("S8: looks once more into a pack that goes on behind the last revision of a window which is full there", async () => {
+  it("S8: rereads a pack that extends beyond the end of a full window", async () => {
     const directory = await makeDirectory();
     const puts = (prefix: string, from: number, to: number): Operation[] =>
       Array.from({ length: to - from }, (_, i) => put(`${prefix}-${from + i}`));
@@ -259,7 +264,7 @@ describe("The collection of compacted history", () => {
     expectRecords(await dumpRecords(directory), modelOf(operations));
   });
 
-  it("S8: passes over revisions that a restore left out, however many", async () => {
+  it("S8: skips the revisions that a restore left out, however many", async () => {
     const directory = await makeDirectory();
     const before = await openWithGroup(directory);
     await applyTo(before, [put("a"), put("a")], 2);
@@ -276,7 +281,7 @@ describe("The collection of compacted history", () => {
     expect(changes.filter(isChange).map((key) => revisionOfChange(key) - revision)).to.deep.equal([2, 3]);
   });
 
-  it("S8: gives the room of what it removed back to the disk, while nothing else writes", async () => {
+  it("S8: frees the disk space of removed changes, even if nothing else is written", async () => {
     const directory = await makeDirectory();
     const value = Buffer.alloc(10_000, "v");
     const operations: Operation[] = [];
@@ -294,7 +299,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  itLong("S8: gives back the room of what was there before an opening, too", async () => {
+  itLong("S8: frees the disk space of changes written before the store was opened", async () => {
     const directory = await makeDirectory();
     const options = { tableBytes: 16 * 1024, writeBufferBytes: 64 * 1024 };
     const operations: Operation[] = [];
@@ -312,7 +317,7 @@ describe("The collection of compacted history", () => {
     }
   });
 
-  it("S8: gives back the room of what was removed beside a snapshot, when that is closed", async () => {
+  it("S8: frees disk space only after an open snapshot is closed", async () => {
     const directory = await makeDirectory();
     const options = { tableBytes: 16 * 1024, writeBufferBytes: 64 * 1024 };
     const value = Buffer.alloc(10_000, "v");
@@ -333,7 +338,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  it("W12: merges nothing without room for it, and asks for that again at the next checkpoint, not at each read", async () => {
+  it("W12: postpones a merge on a full disk, and retries at a checkpoint but not at each read", async () => {
     const directory = await makeDirectory();
     const room = { asked: 0, free: 0 };
     const freeBytes = (): Promise<number> => {
@@ -355,7 +360,7 @@ describe("The collection of compacted history", () => {
     operations.push(compact);
     await applyTo(store, operations, operations.length);
     await store.checkpoint(durableNow);
-    // It asks once for its pace, and once for the merge.
+    // The collector checks the free space once to choose its pace, and once before the merge.
     await until("it asks for room", () => room.asked > 1);
     for (let read = 0; read < 50; read++) {
       await store.range({ range: { start: bytes(""), end: null } });
@@ -369,7 +374,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  it("S8: gives back the room of what an earlier life removed, and could not merge any more", async () => {
+  it("S8: frees the space of changes that were removed but not merged before a restart", async () => {
     const directory = await makeDirectory();
     const options = { tableBytes: 16 * 1024, writeBufferBytes: 64 * 1024 };
     const fullDisk = {
@@ -392,7 +397,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  it("S8: goes on after an opening by itself", async () => {
+  it("S8: resumes by itself when the store is reopened", async () => {
     const directory = await makeDirectory();
     const keys = Array.from({ length: 20 }, (_, i) => `key-${i}`);
     const operations = [...keys.map(put), ...keys.map(put), compact];
@@ -407,7 +412,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  it("S8: waits for a read of an older revision, and goes on when that ends", async () => {
+  it("S8: stops at the revision of a running read, and resumes when the read ends", async () => {
     const operations = [put("a"), put("b"), put("a"), remove("b"), put("a"), compact];
     const model = modelOf(operations);
     const disk = new HeldDisk();
@@ -429,7 +434,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  it("S8: leaves what is held to be read in several steps, until it is released; nobody else reads it", async () => {
+  it("S8: keeps a revision that Store.hold pins, while other readers get COMPACTED", async () => {
     const operations = [put("a"), put("b"), put("a"), remove("b"), put("a"), compact];
     const store = await openWithGroup(await makeDirectory(), { cacheBytes: 0, headerBytesMax: 0 });
     await applyTo(store, operations, 5);
@@ -451,7 +456,7 @@ describe("The collection of compacted history", () => {
     await store.close();
   });
 
-  it("S5: what it removes goes before a put that comes later", async () => {
+  it("S5: writes a queued removal before a later put of the same key", async () => {
     const directory = await makeDirectory();
     const operations = [put("a"), remove("a"), compact, put("b"), put("a")];
     const disk = new HeldDisk();
@@ -463,7 +468,7 @@ describe("The collection of compacted history", () => {
       await applyTo(store, operations, 4);
       await until("a write is held", () => disk.writesHeld > 0);
     });
-    // The latest version: handed over, and not written. Both changes go behind it.
+    // The removal of the latest version of "a" is now queued but not written. The new put is queued after it.
     await until("a removal is handed over", () => disk.removals > 0);
     await applyTo(store, operations, 5);
     release();
@@ -471,7 +476,7 @@ describe("The collection of compacted history", () => {
     expectRecords(await dumpRecords(directory), modelOf(operations));
   });
 
-  it("S8: goes by notes, and reads little of a history in which most is useless", async () => {
+  it("S8: uses the notes, and so reads few packs of a mostly obsolete history", async () => {
     const directory = await makeDirectory();
     const changes = 20_000;
     const operations = Array.from({ length: changes }, (_, i) => put(`key-${(i * 7) % 31}`));
@@ -493,7 +498,7 @@ describe("The collection of compacted history", () => {
     ).to.deep.equal([]);
   });
 
-  it("S8: where a revision has several changes, removes the one that was made useless, wherever a window ends", async () => {
+  it("S8: removes only the obsolete changes of a transaction, wherever a window ends", async () => {
     for (const collectedPerStep of [60, 61, 62, 63, 64, 32_768]) {
       const directory = await makeDirectory();
       const both: Operation = { kind: "txn", operations: [put("a"), put("b")] as KeyOperation[] };
@@ -510,14 +515,14 @@ describe("The collection of compacted history", () => {
     }
   });
 
-  it("S8: waits while the store is busy, until there is as much of it as of other history, and no longer", async () => {
+  it("S8: waits on a busy store until half of the history can be collected", async () => {
     const disk = new RecordingDisk();
     const store = await openWithGroup(await makeDirectory(), {}, disk);
     const operations: Operation[] = [];
     // A store is busy from 8 MiB between two checkpoints on, and eight of these values still fit a pack.
     const busy = 11_000;
     const value = Buffer.alloc(900);
-    /** Many puts of few keys, and a floor so many revisions behind them. */
+    /** Applies `count` puts of 31 keys, compacts all but the last `behind` revisions, and writes a checkpoint. */
     const apply = async (count: number, behind: number): Promise<void> => {
       for (let i = 0; i < count; i++) operations.push({ kind: "put", key: bytes(`key-${i % 31}`), value });
       operations.push({ kind: "compact", behind });
@@ -537,13 +542,13 @@ describe("The collection of compacted history", () => {
     await apply(busy, busy - 1_000);
     await whenCollected(store);
     expect(store.collected).to.equal(busy + 1_000);
-    // Little is written: it goes at once.
+    // After only ten puts the store is no longer busy, so it collects at once.
     await apply(10, 10);
     await whenCollected(store);
     await store.close();
   });
 
-  it("S4: a put that is written while the deletion before it is looked up stays", async () => {
+  it("S4: keeps a put that is written while it looks up the key's earlier deletion", async () => {
     const directory = await makeDirectory();
     const operations = [put("a"), remove("a"), compact, put("a")];
     const disk = new HeldDisk();

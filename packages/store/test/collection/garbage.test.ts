@@ -1,16 +1,21 @@
+// `Garbage` divides the history into blocks, and counts the bytes that the collector has removed from each. `takeDue`
+// returns the next range of revisions that is worth a merge, which is a manual LevelDB compaction that frees the space.
+
 import { expect } from "chai";
 import { Garbage } from "../../dist/collection/garbage.js";
 
-/** Blocks are 800 bytes then: eight changes of 100. */
+/** A block is four tables, so here it has 800 bytes, or eight changes: revisions 1 to 8, 9 to 16, and so on. */
 const TABLE_BYTES = 200;
 const CHANGE_BYTES = 100;
 
-function passed(revisions: number): Garbage {
+/** Returns a `Garbage` that has scanned the revisions 1 to `revisions`, with one change each. */
+function scanned(revisions: number): Garbage {
   const garbage = new Garbage({ tableBytes: TABLE_BYTES });
   for (let revision = 1; revision <= revisions; revision++) garbage.passed(revision, CHANGE_BYTES);
   return garbage;
 }
 
+/** Removes the changes of the revisions [from, to). */
 function remove(garbage: Garbage, from: number, to: number): void {
   for (let revision = from; revision < to; revision++) garbage.removed(revision);
 }
@@ -21,9 +26,9 @@ function allDue(garbage: Garbage): unknown[] {
   return found;
 }
 
-describe("Garbage of the collection", () => {
-  it("S8: is due where half of the changes behind one another are removed, and not before", () => {
-    const garbage = passed(33);
+describe("Garbage", () => {
+  it("S8: offers a block for a merge once half of it is removed, and not before", () => {
+    const garbage = scanned(33);
     remove(garbage, 9, 12);
     expect(garbage.takeDue()).to.equal(null);
     garbage.removed(12);
@@ -31,16 +36,16 @@ describe("Garbage of the collection", () => {
     expect(garbage.takeDue()).to.equal(null);
   });
 
-  it("is not of what the collection may still come to: the last block waits until it is full", () => {
-    const garbage = passed(8);
+  it("does not offer the last block until the next block has begun", () => {
+    const garbage = scanned(8);
     remove(garbage, 1, 9);
     expect(garbage.takeDue()).to.equal(null);
     garbage.passed(9, CHANGE_BYTES);
     expect(garbage.takeDue()).to.include({ from: 1, to: 9, bytes: 800, records: 8 });
   });
 
-  it("C5: is not looked for again by each read that ends, while nothing changes", () => {
-    const garbage = passed(200_000);
+  it("C5: does not search the blocks again on each takeDue while nothing has changed", () => {
+    const garbage = scanned(200_000);
     let found = 0;
     for (let read = 0; read < 100_000; read++) found += garbage.takeDue() === null ? 0 : 1;
     expect(found).to.equal(0);
@@ -48,8 +53,8 @@ describe("Garbage of the collection", () => {
     expect(garbage.takeDue()).to.include({ from: 1, to: 9, bytes: 800, records: 8 });
   });
 
-  it("takes neighbours together, a bounded piece at a time, and leaves out what is mostly of use", () => {
-    const garbage = passed(8 * 12);
+  it("offers adjacent blocks together, two at most, and skips blocks that are mostly live", () => {
+    const garbage = scanned(8 * 12);
     remove(garbage, 1, 17);
     remove(garbage, 33, 8 * 11 + 1);
     expect(allDue(garbage)).to.deep.equal([
@@ -61,8 +66,8 @@ describe("Garbage of the collection", () => {
     ]);
   });
 
-  it("counts what a merge left as before: it is due again when half of that is removed, too", () => {
-    const garbage = passed(17);
+  it("offers a merged range again once half of its remaining changes are removed", () => {
+    const garbage = scanned(17);
     for (let revision = 1; revision <= 16; revision += 2) garbage.removed(revision);
     // Eight are left, the even ones.
     expect(garbage.takeDue()).to.include({ from: 1, to: 17, bytes: 1_600, records: 16 });
@@ -72,15 +77,15 @@ describe("Garbage of the collection", () => {
     expect(garbage.takeDue()).to.include({ from: 1, to: 17, bytes: 800, records: 8 });
   });
 
-  it("makes one block of what is left of several, so that their number follows the bytes", () => {
-    const garbage = passed(8 * 4 + 1);
+  it("joins the small remainders of merged blocks into one block", () => {
+    const garbage = scanned(8 * 4 + 1);
     remove(garbage, 1, 8);
     remove(garbage, 9, 16);
     expect(garbage.takeDue()).to.include({ from: 1, to: 17, bytes: 1_600, records: 16 });
     remove(garbage, 17, 24);
     remove(garbage, 25, 32);
     expect(garbage.takeDue()).to.include({ from: 17, to: 33, bytes: 1_600, records: 16 });
-    // Two are left of each, together.
+    // Each of the two merges has left two changes.
     for (const revision of [8, 16, 24, 32]) garbage.removed(revision);
     expect(garbage.takeDue(), "both remainders are one block").to.include({
       from: 1,
@@ -90,7 +95,7 @@ describe("Garbage of the collection", () => {
     });
   });
 
-  it("finds what is there at the opening by its size, and by a look what is removed of it and takes its room all the same", async () => {
+  it("survey estimates, from sizes and samples, the garbage from before the store was opened", async () => {
     const garbage = new Garbage({ tableBytes: TABLE_BYTES });
     const changesIn = (from: number, to: number, begin: number, end: number): number =>
       Math.max(0, Math.min(to, end) - Math.max(from, begin));
@@ -105,7 +110,7 @@ describe("Garbage of the collection", () => {
     });
     const expectDue = (begin: number, end: number): void => {
       const due = allDue(garbage) as { from: number; to: number; bytes: number }[];
-      // Less than half a block is not worth a merge, and at either end may be one of which half is removed.
+      // The total is approximate: under half a block is not merged, and a block at either end may be half live.
       expect(due.reduce((sum, { bytes }) => sum + bytes, 0)).to.be.within(
         60 * CHANGE_BYTES,
         68 * CHANGE_BYTES,
@@ -122,14 +127,14 @@ describe("Garbage of the collection", () => {
     expectDue(569, 629);
   });
 
-  it("tells how many changes a revision had, of those that came by", () => {
+  it("recordsPerRevision is the average number of changes in the scanned revisions", () => {
     const garbage = new Garbage({ tableBytes: TABLE_BYTES });
     expect(garbage.recordsPerRevision).to.equal(1);
     for (const revision of [7, 7, 7, 9]) garbage.passed(revision, CHANGE_BYTES);
     expect(garbage.recordsPerRevision).to.equal(2);
   });
 
-  it("of changes that it was never told of is none", () => {
+  it("ignores the removal of changes that it has never scanned", () => {
     const garbage = new Garbage({ tableBytes: TABLE_BYTES });
     garbage.removed(5);
     for (let revision = 10; revision < 27; revision++) garbage.passed(revision, CHANGE_BYTES);
@@ -137,10 +142,10 @@ describe("Garbage of the collection", () => {
     expect(garbage.takeDue()).to.equal(null);
   });
 
-  it("gives back all room in the end, in whatever order changes are removed", () => {
-    // Every revision from 1 on is removed once, in an order that strides over all: all room is given back in the end.
+  it("offers every revision in the end, even if changes are removed out of order", () => {
+    // 367 and 800 are coprime, so the loop removes each revision exactly once.
     const count = 800;
-    const garbage = passed(count + 1);
+    const garbage = scanned(count + 1);
     const merged = new Set<number>();
     for (let i = 0; i < count; i++) {
       garbage.removed(1 + ((i * 367) % count));

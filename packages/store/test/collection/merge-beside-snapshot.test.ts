@@ -7,7 +7,7 @@ import { applyTo, durableNow, openWithGroup } from "../support/log.js";
 import type { Operation } from "../support/model.js";
 import { RecordingDisk } from "../support/recording-disk.js";
 
-/** Counts what the collection does between its last removal and a merge. */
+/** Counts the collector's open scans, and its merges (manual LevelDB compactions, which free the disk space). */
 class CountingDisk extends RecordingDisk {
   openScans = 0;
   mergesBegun = 0;
@@ -38,6 +38,7 @@ class CountingDisk extends RecordingDisk {
 }
 
 const PUTS = 60;
+/** Overwrites two keys with large values and then compacts, which leaves enough garbage for a merge. */
 const OPERATIONS: readonly Operation[] = [
   ...Array.from({ length: PUTS }, (_, i): Operation => ({
     kind: "put",
@@ -47,10 +48,10 @@ const OPERATIONS: readonly Operation[] = [
   { kind: "compact", behind: 0 },
 ];
 
-describe("The merge of what the collection removed (S8)", () => {
+describe("Collector's merges (S8)", () => {
   afterEach(removeDirectories);
 
-  it("begins although every run of the collection is followed by another", async () => {
+  it("a merge begins even if new garbage arrives before each collection run ends", async () => {
     const disk = new CountingDisk();
     const store = await openWithGroup(
       await makeDirectory(),
@@ -73,9 +74,9 @@ describe("The merge of what the collection removed (S8)", () => {
   });
 
   for (const openedAt of [[PUTS], [1], [PUTS / 2, PUTS]]) {
-    it(`begins only when the snapshots at ${openedAt.join(" and ")} are closed`, async () => {
+    it(`a merge waits until the snapshots at index ${openedAt.join(" and ")} are closed`, async () => {
       const disk = new CountingDisk();
-      // With this answer at once, a merge that is due begins in the turn in which the collection closes its scan.
+      // This answers without I/O, so a due merge begins in the event-loop turn in which the collector closes its scan.
       const freeBytes = (): Promise<number> => Promise.resolve(Number.MAX_SAFE_INTEGER);
       const store = await openWithGroup(
         await makeDirectory(),

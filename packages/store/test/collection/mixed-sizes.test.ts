@@ -13,7 +13,7 @@ const put = (key: string, bytes: number): KeyOperation => ({
   value: Buffer.alloc(bytes),
 });
 
-describe("The collection, where large values lie between small keys that stay", () => {
+describe("Collector, when overwritten large values lie between small live keys", () => {
   afterEach(removeDirectories);
 
   for (const isOneRevision of [false, true])

@@ -1,3 +1,6 @@
+// A pack is one LevelDB record with the changes of eight consecutive revisions. `openDatabase` unpacks these records
+// for its reader, whereas `openLevel` shows them as they are stored.
+
 import { join } from "node:path";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
@@ -28,7 +31,7 @@ const OPTIONS = {
 const RANGE = { ...ALL_CHANGES, reverse: false, highWaterMarkBytes: 1 << 20 } as const;
 const ENTRIES = 20 * PACK_REVISIONS;
 
-/** Everything before the revision `to`, as the collection does. */
+/** Rewrites the packs below revision `to` and compacts their range in LevelDB, as the collector does. */
 async function merge(database: Database, to: number): Promise<void> {
   const { gte, lt } = changesIn(1, to);
   for await (const batch of database.repackedChanges(gte, lt, () => database.batch()))
@@ -48,7 +51,7 @@ async function changesOf(records: Records, perCall = 7): Promise<[Buffer, Buffer
 const shown = (changes: readonly [Buffer, Buffer][]): string[] =>
   changes.map((pair) => pair.map((bytes) => bytes.toString("hex")).join(" "));
 
-/** Each entry puts one of few keys; the last one compacts all but the latest versions. */
+/** Each entry puts one of 23 keys. A last entry compacts all but their latest versions. */
 const operations: Operation[] = Array.from({ length: ENTRIES }, (_, i) => ({
   kind: "put",
   key: Buffer.from(`key-${(i * 7) % 23}`),
@@ -56,10 +59,10 @@ const operations: Operation[] = Array.from({ length: ENTRIES }, (_, i) => ({
 }));
 operations.push({ kind: "compact", behind: 0 });
 
-describe("Changes in packs", () => {
+describe("Packs of changes", () => {
   afterEach(removeDirectories);
 
-  /** The LevelDB of a store that took all entries, and collected what the last one made useless. */
+  /** Applies all entries, garbage-collects the compacted history, and returns the location of the closed LevelDB. */
   async function collected(): Promise<string> {
     const directory = join(await makeDirectory(), "1");
     const store = await openWithGroup(directory);
@@ -71,7 +74,7 @@ describe("Changes in packs", () => {
     return join(directory, "store-1");
   }
 
-  it("S3, S8: are written anew without what was removed of them, and read the same before and after", async () => {
+  it("S3, S8: repacking drops the removed changes, and does not change the result of any read", async () => {
     const location = await collected();
     const database = await openDatabase(location, OPTIONS);
     const before = await changesOf(database);
@@ -88,7 +91,7 @@ describe("Changes in packs", () => {
     await level.close();
   });
 
-  it("S3: never have changes from before and behind a checkpoint", async () => {
+  it("S3: a pack never spans a checkpoint", async () => {
     const directory = join(await makeDirectory(), "1");
     const disk = new HeldDisk();
     const store = await openWithGroup(directory, {}, disk);
@@ -112,7 +115,7 @@ describe("Changes in packs", () => {
     await database.close();
   });
 
-  it("C5: never have a revision of several changes, which may be any number", async () => {
+  it("C5: a revision with several changes is never packed", async () => {
     const directory = join(await makeDirectory(), "1");
     const store = await openWithGroup(directory);
     const put = (name: string): KeyOperation => ({
@@ -132,7 +135,7 @@ describe("Changes in packs", () => {
 
   // A removal uses its change's key. For the empty key, that equals the pack's key at place 0 and its notes' at 1.
   for (const ref of [0, 1, PACK_REVISIONS - 1]) {
-    it(`S7: stay whole when a change of the empty key at place ${ref} among their revisions is collected`, async () => {
+    it(`S7: collecting a change of the empty key at offset ${ref} of a pack harms no other`, async () => {
       const directory = join(await makeDirectory(), "1");
       const last = 4 * PACK_REVISIONS;
       const entries = Array.from({ length: last }, (_, i): Operation => {
@@ -148,7 +151,7 @@ describe("Changes in packs", () => {
     });
   }
 
-  it("S10: come one by one as far as was read at once, so that large values are never all in memory", async () => {
+  it("S10: the iterator respects highWaterMarkBytes, so large values are never all in memory", async () => {
     const directory = join(await makeDirectory(), "1");
     const store = await openWithGroup(directory);
     const value = Buffer.alloc(100_000, 1);
@@ -170,7 +173,7 @@ describe("Changes in packs", () => {
     await database.close();
   });
 
-  it("S8: leave nothing of a deletion that was collected before the put behind it", async () => {
+  it("S8: a deletion that is collected before the key's next put leaves no record", async () => {
     const directory = join(await makeDirectory(), "1");
     const key = Buffer.from("a");
     const put: Operation = { kind: "put", key, value: Buffer.from("v") };
@@ -192,7 +195,7 @@ describe("Changes in packs", () => {
     await level.close();
   });
 
-  it("C6: tell that they are damaged", async () => {
+  it("C6: reading a truncated pack fails with STORE_CORRUPT", async () => {
     const location = await collected();
     const level = await openLevel(location, OPTIONS);
     const pack = (await changesOf(level)).find(([key, record]) => isPack(key, record));

@@ -10,6 +10,7 @@ import { storeOptions } from "../../dist/options.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { ALL } from "../support/tables.js";
 
+/** Opens a LevelDB (`bare`), whose methods a test may replace, and the `GatedLevel` around it (`level`). */
 async function open(): Promise<{
   bare: LevelDatabase;
   level: GatedLevel;
@@ -31,7 +32,7 @@ function put(level: LevelDatabase, key: string): Promise<void> {
 describe("GatedLevel", () => {
   after(removeDirectories);
 
-  it("S19: flushes although LevelDB skips every flush that meets a write", async () => {
+  it("S19: flush succeeds even if LevelDB skips every flush that overlaps a write", async () => {
     const { bare, files, level } = await open();
     const compactRange = bare.compactRange.bind(bare);
     const writes: Promise<void>[] = [];
@@ -42,6 +43,7 @@ describe("GatedLevel", () => {
       const write = made.write.bind(made);
       return Object.assign(made, { write: (options: { sync: boolean }) => ((begun += 1), write(options)) });
     };
+    // Each flush attempt starts a concurrent put, and does nothing if that put reaches LevelDB.
     bare.compactRange = async (start, end) => {
       const before = begun;
       writes.push(put(level, "beside"));
@@ -54,14 +56,14 @@ describe("GatedLevel", () => {
     expect(await Promise.all(writes)).to.have.length(2);
   });
 
-  it("S19: fails if LevelDB does not flush even when it is left alone", async () => {
+  it("S19: flush fails if LevelDB does not flush even without concurrent writes", async () => {
     const { bare, level } = await open();
     await put(level, "first");
     bare.compactRange = () => Promise.resolve();
     expect((await failure(level.flush())).message).to.match(/could not replace its log/);
   });
 
-  it("S20: keeps the calls that arrive during a reopening, and runs the reads before the writes", async () => {
+  it("S20: reopen queues the calls that arrive meanwhile, and runs reads before writes", async () => {
     const { bare, files, level } = await open();
     await put(level, "a");
     const filled = level.batch();
@@ -74,6 +76,7 @@ describe("GatedLevel", () => {
     };
     const [close, manifests] = [bare.close.bind(bare), files(/^MANIFEST/)];
     let during: unknown[] = [];
+    // These three reads and two writes arrive while LevelDB is closed. `getSync` uses the callback of `reopen`.
     bare.close = async () => {
       await (bare.close = close)();
       const a = Buffer.from("a");
@@ -85,7 +88,7 @@ describe("GatedLevel", () => {
     expect(files(/^MANIFEST/)).not.to.deep.equal(manifests);
   });
 
-  it("S15: frees the records that closed iterators have read, without a collection of those iterators", async () => {
+  it("S15: closing an iterator frees its records, without waiting for garbage collection", async () => {
     const { level } = await open();
     const batch = level.batch();
     batch.put(Buffer.from("a"), Buffer.alloc(1_000_000, 1));
@@ -99,7 +102,7 @@ describe("GatedLevel", () => {
     expect((process.memoryUsage.rss() - before) / iterators.length).to.be.below(600_000);
   });
 
-  it("S20: stays open while one of two iterators does", async () => {
+  it("S20: reopen does nothing while an iterator is open, even if another was closed twice", async () => {
     const { files, level } = await open();
     await put(level, "a");
     const [one, other, manifests] = [level.iterator(ALL), level.iterator(ALL), files(/^MANIFEST/)];

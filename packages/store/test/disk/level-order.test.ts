@@ -16,7 +16,7 @@ const puts: Operation[] = Array.from({ length: 2_000 }, (_, i) => ({
   value: Buffer.alloc(1_000, i),
 }));
 
-/** A store that stopped with all of `puts` in LevelDB, and a checkpoint of the first of them. */
+/** Returns a closed store that has all of `puts` in LevelDB, and a checkpoint after the first `DURABLE` of them. */
 async function directoryBeyondCheckpoint(): Promise<string> {
   const directory = join(await makeDirectory(), "1");
   const store = await openWithGroup(directory);
@@ -29,7 +29,7 @@ async function directoryBeyondCheckpoint(): Promise<string> {
 }
 
 /** Returns LevelDB's disk usage for the changes after the checkpoint, including deleted records. */
-async function bytesBehindCheckpoint(directory: string): Promise<number> {
+async function bytesAfterCheckpoint(directory: string): Promise<number> {
   const level = await openLevel(join(directory, "store-1"), { ...storeOptions({}), create: false });
   const { gte, lt } = changesAfter(DURABLE);
   const bytesThere = await level.approximateSize(gte, lt);
@@ -38,18 +38,18 @@ async function bytesBehindCheckpoint(directory: string): Promise<number> {
 }
 
 /** LevelDB 1.20 can order a deletion ahead of a later write of the same key, and drop the deletion when it compacts. */
-describe("A store over a LevelDB that mixes removals up", () => {
+describe("Store, given that LevelDB can misorder deletions", () => {
   afterEach(removeDirectories);
 
-  it("S3: leaves nothing of what a return removed, which the log writes again", async () => {
+  it("S3: compacts away a rollback's deletions, because the log will write those keys again", async () => {
     const directory = await directoryBeyondCheckpoint();
     const opened = await openWithGroup(directory);
     expect([opened.revision, opened.undoneChanges]).to.deep.equal([DURABLE, puts.length - DURABLE]);
     await opened.close();
-    expect(await bytesBehindCheckpoint(directory)).to.equal(0);
+    expect(await bytesAfterCheckpoint(directory)).to.equal(0);
   });
 
-  it("S3: leaves nothing of it where the process that returned was killed before the tables were merged", async () => {
+  it("S3: compacts them at the next open if the process was killed right after the rollback", async () => {
     const directory = await directoryBeyondCheckpoint();
     const killed: StoreDisk = {
       ...REAL_DISK,
@@ -63,10 +63,10 @@ describe("A store over a LevelDB that mixes removals up", () => {
     const opened = await openWithGroup(directory);
     expect([opened.revision, opened.undoneChanges]).to.deep.equal([DURABLE, 0]);
     await opened.close();
-    expect(await bytesBehindCheckpoint(directory)).to.equal(0);
+    expect(await bytesAfterCheckpoint(directory)).to.equal(0);
   });
 
-  it("F4: passes over a key under a lease that it was taken from", async () => {
+  it("F4: loadLease skips a stale lease index record", async () => {
     const directory = join(await makeDirectory(), "1");
     const store = await openWithGroup(directory);
     await applyTo(store, [{ kind: "put", key: bytes("a"), value: bytes("v"), lease: 5 }, ...puts], 2);

@@ -42,7 +42,8 @@ async function write(level: LevelDatabase, pairs: readonly Pair[]): Promise<void
   }
 }
 
-async function rest(iterator: DatabaseIterator, count = 50): Promise<string[]> {
+/** Reads the iterator to its end as `key=value` strings, and closes it. */
+async function readAll(iterator: DatabaseIterator, count = 50): Promise<string[]> {
   const all: string[] = [];
   try {
     for (let found = await iterator.nextv(count); found.length > 0; found = await iterator.nextv(count))
@@ -62,10 +63,10 @@ const tablesOf = ({ location }: LevelDatabase): string[] =>
     .sort()
     .map((name) => join(location, name));
 
-describe("A scan of LevelDB's files", () => {
+describe("scanLevel, which reads LevelDB's table files directly", () => {
   afterEach(removeDirectories);
 
-  it("S18: gives what LevelDB's iterator gives, after overwrites and deletions, while writes go on", () =>
+  it("S18: matches LevelDB's iterator after overwrites and deletions, and ignores later writes", () =>
     withSeeds(2, async (random) => {
       const level = await open();
       // Some keys are prefixes of others.
@@ -81,14 +82,15 @@ describe("A scan of LevelDB's files", () => {
       let direct = 0;
       for (let round = 0; round < 12; round += 1) {
         await write(level, changes(round));
-        const expected = await rest(level.iterator(RANGE));
+        const expected = await readAll(level.iterator(RANGE));
         const scan = await scanLevel(level, RANGE);
         await write(level, changes(-round));
         level.reads = 0;
-        expect(await rest(scan, random.pick([1, 7, 4_096]))).to.deep.equal(expected);
+        expect(await readAll(scan, random.pick([1, 7, 4_096]))).to.deep.equal(expected);
         if (level.reads === 0) direct += 1;
       }
-      // The iterator does not keep a table that was made just before the listing. A later compaction may remove it.
+      // Most scans need no fallback. Some do, because the iterator does not pin a table that was made just before the
+      // listing, and a later compaction may remove that table.
       expect(direct).to.be.above(6);
       await level.close();
     }));
@@ -103,17 +105,17 @@ describe("A scan of LevelDB's files", () => {
     }
     await level.compactRange(RANGE.gte, RANGE.lt);
     expect(tablesOf(level).length).to.be.above(5);
-    const found = await rest(await scanLevel(level, RANGE));
+    const found = await readAll(await scanLevel(level, RANGE));
     expect([found.map((one) => one.trim()), level.reads]).to.deep.equal([["k=5"], 0]);
     await level.close();
     await Promise.all(keeping.map((iterator) => iterator.close()));
   });
 
-  it("S18: is left to LevelDB if the flush has not happened", async () => {
+  it("S18: falls back to LevelDB's iterator if the flush has not happened", async () => {
     const level = await open();
     await write(level, ascending(10));
     level.compactRange = () => Promise.resolve();
-    expect(await rest(await scanLevel(level, RANGE))).to.have.length(10);
+    expect(await readAll(await scanLevel(level, RANGE))).to.have.length(10);
     await level.close();
   });
 
@@ -124,14 +126,14 @@ describe("A scan of LevelDB's files", () => {
     "a table is gone": { harm: (level) => rmSync(tablesOf(level).at(-1) ?? "") },
   };
   for (const [what, { harm, large, options }] of Object.entries(cases))
-    it(`S18: lets LevelDB go on where it has stopped if ${what}`, async () => {
+    it(`S18: continues with LevelDB's iterator if ${what}`, async () => {
       const level = await open(options);
       await write(level, [...ascending(3_000), ...(large === undefined ? [] : [large])]);
       const scan = await scanLevel(level, RANGE);
-      const expected = await rest(level.iterator(RANGE));
+      const expected = await readAll(level.iterator(RANGE));
       harm?.(level);
       level.reads = 0;
-      expect(await rest(scan)).to.deep.equal(expected);
+      expect(await readAll(scan)).to.deep.equal(expected);
       expect(level.reads).to.be.above(0);
       await level.close();
     });
@@ -144,7 +146,7 @@ describe("A scan of LevelDB's files", () => {
     const bytes = readFileSync(table);
     // The first entry of a block shares no bytes with an earlier key.
     writeFileSync(table, bytes.fill(0xff, 0, 4), { flag: "r+" });
-    const error = await rest(scan).catch((thrown: unknown) => thrown);
+    const error = await readAll(scan).catch((thrown: unknown) => thrown);
     expect(error).to.have.property("code", "LEVEL_CORRUPTION");
     await level.close();
   });

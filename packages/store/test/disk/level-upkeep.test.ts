@@ -23,7 +23,7 @@ const filesIn = (location: string, kind: RegExp): string[] =>
 describe("LevelUpkeep", () => {
   afterEach(removeDirectories);
 
-  it("S20: merges the tables that earlier checkpoints have left, and those of later ones", async () => {
+  it("S20: merges the small tables that checkpoints leave, including an earlier release's", async () => {
     const directory = await makeDirectory();
     const tables = (): number => filesIn(join(directory, "store-1"), /\.ldb$/).length;
     const puts = Array.from({ length: 800 }, (_, at): Operation => ({
@@ -66,7 +66,7 @@ describe("LevelUpkeep", () => {
     expect(filesIn(location, /\.ldb$/).length).to.be.at.most(2);
   });
 
-  it("S20: writes no longer keys when it rewrites its own tables again and again", async () => {
+  it("S20: does not lengthen the boundary keys when it rewrites a span repeatedly", async () => {
     const location = join(await makeDirectory(), "db");
     const database = await openDatabase(location, { ...storeOptions({}), create: true });
     const tables = new LevelTables(location);
@@ -103,6 +103,7 @@ describe("LevelUpkeep", () => {
             }
             await batch.write({ sync: false });
           }
+          // A large text log makes the next step reopen LevelDB, which replaces the manifest.
           writeFileSync(join(location, "LOG"), Buffer.alloc(MIB));
           const [manifest = ""] = filesIn(location, /^MANIFEST/);
           const step = { isDone: false };
@@ -130,18 +131,19 @@ describe("planTableMerges", () => {
       firstSequence: 0,
     }));
   const many = (count: number, bytes: number): number[] => Array.from({ length: count }, () => bytes);
+  /** Takes the table sizes of each sorted run, and returns the first and last table index of each planned merge. */
   const planned = (...runs: number[][]): number[][] =>
     planTableMerges(runs.map(run)).map(({ largest, smallest }) => [
       Number(smallest.toString()),
       Number(largest.toString()),
     ]);
 
-  it("S20: takes sixteen small neighbours, and leaves the large tables before them", () => {
+  it("S20: merges 16 adjacent small tables but not 15, and skips the large tables before them", () => {
     expect(planned([...many(20, 2 * MIB), ...many(15, 1_000)])).to.deep.equal([]);
     expect(planned([...many(20, 2 * MIB), ...many(16, 1_000)])).to.deep.equal([[20, 35]]);
   });
 
-  it("S20: bounds a merge by its bytes and by its tables", () => {
+  it("S20: limits both the bytes and the number of tables in one merge", () => {
     expect(planned(many(64, MIB / 4))).to.deep.equal([
       [0, 31],
       [32, 63],
@@ -149,7 +151,7 @@ describe("planTableMerges", () => {
     expect(planned(many(2_000, 100))).to.have.length(4);
   });
 
-  it("S20: leaves small tables that are spread over much deeper data", () => {
+  it("S20: skips small tables that overlap a lot of data in a deeper level", () => {
     expect(planned(many(100, 1_000), many(100, 2 * MIB))).to.deep.equal([]);
   });
 });

@@ -8,11 +8,11 @@ import { makeDirectory, removeDirectories } from "../support/directory.js";
 
 const NAMES = ["store-1", "store-2", "store-3"];
 
-describe("The data of several earlier stores (S10)", () => {
+describe("OldGenerations (S10)", () => {
   afterEach(removeDirectories);
 
   for (const stuck of [[], ["store-1"], ["store-1", "store-2"]]) {
-    it(`all goes, but for ${stuck.length} that cannot be removed, of which each is told`, async () => {
+    it(`removes the directories of replaced stores, and reports the ${stuck.length} that fail`, async () => {
       const root = await makeDirectory();
       const locations = NAMES.map((name) => join(root, name));
       for (const location of locations) {
@@ -23,16 +23,16 @@ describe("The data of several earlier stores (S10)", () => {
         const name = basename(dirname(path));
         return stuck.includes(name) ? Promise.reject(new Error(name)) : nodeFileSystem.remove(path);
       };
-      const told: string[] = [];
+      const reported: string[] = [];
       const old = new OldGenerations({
         locations,
         fileSystem: { ...nodeFileSystem, remove },
-        onNotRemoved: ({ message }) => void told.push(message),
+        onNotRemoved: ({ message }) => void reported.push(message),
       });
       await until("the others are gone", async () => (await readdir(root)).length === stuck.length);
       await old.stop();
       expect(await readdir(root)).to.have.members(stuck);
-      expect(told).to.deep.equal(stuck);
+      expect(reported).to.deep.equal(stuck);
     });
   }
 });

@@ -1,3 +1,6 @@
+// A pack is one LevelDB record with the changes of eight revisions. A note lists, for a series of packs, the revisions
+// that their changes supersede, so that the garbage collector need not read the packs.
+
 import { expect } from "chai";
 import { PACK_REVISIONS } from "../../dist/record/change-ref.js";
 import type { DatabaseBatch } from "../../dist/disk/database.js";
@@ -6,7 +9,7 @@ import { NotedPacks, PackNotes, UNNOTED, isNote } from "../../dist/disk/pack-not
 
 const PACK_BYTES = 2_400;
 
-/** Keeps what is put into it. */
+/** A fake batch that records its puts. */
 class Batch implements DatabaseBatch {
   readonly puts: [Buffer, Buffer][] = [];
   put(key: Buffer, value: Buffer): void {
@@ -19,7 +22,7 @@ class Batch implements DatabaseBatch {
   close = (): Promise<void> => Promise.resolve();
 }
 
-/** Each change makes the one three revisions before it useless, but for those of the first revisions. */
+/** Returns the revisions that the pack at `first` supersedes: for each change, `distance` earlier, or 0 for none. */
 function supersededFrom(first: number, distance = 3): Float64Array {
   return Float64Array.from({ length: PACK_REVISIONS }, (_, i) => Math.max(0, first + i - distance));
 }
@@ -29,8 +32,8 @@ function readBack(batch: Batch): NotedPacks[] {
   return batch.puts.map(([key, note]) => new NotedPacks(key, note, "here"));
 }
 
-describe("Notes of what packs make useless", () => {
-  it("are one record for any number of packs behind one another", () => {
+describe("PackNotes", () => {
+  it("writes one note for any number of consecutive packs", () => {
     const [notes, batch] = [new PackNotes(), new Batch()];
     const packs = 300;
     for (let i = 1; i <= packs; i++)
@@ -47,7 +50,7 @@ describe("Notes of what packs make useless", () => {
     }
   });
 
-  it("begin anew behind a gap, and a pack alone has none", () => {
+  it("starts a new note after a gap, and writes none for a single pack", () => {
     const [notes, batch] = [new PackNotes(), new Batch()];
     for (const pack of [1, 2, 4, 6, 7, 8])
       notes.add(batch, pack * PACK_REVISIONS, PACK_BYTES, supersededFrom(pack * PACK_REVISIONS));
@@ -60,7 +63,7 @@ describe("Notes of what packs make useless", () => {
     ]);
   });
 
-  it("tell of a pack that must be looked into: one with a deletion, or with a version that lies too far back", () => {
+  it("gives size 0 for a pack that must be read: one with a deletion, or with a distance over 32 bits", () => {
     const [notes, batch] = [new PackNotes(), new Batch()];
     const far = 2 ** 33;
     const deletion = supersededFrom(far);
@@ -73,7 +76,7 @@ describe("Notes of what packs make useless", () => {
     expect([0, 1, 2].map((i) => noted?.packBytes(i))).to.deep.equal([0, 0, PACK_BYTES]);
   });
 
-  it("C6: of another length are damaged, and that is told with the directory", () => {
+  it("C6: NotedPacks throws StoreCorruptError, naming the directory, for a note of a wrong length", () => {
     const [notes, batch] = [new PackNotes(), new Batch()];
     for (const pack of [1, 2]) notes.add(batch, pack * PACK_REVISIONS, PACK_BYTES, supersededFrom(0));
     notes.putInto(batch);

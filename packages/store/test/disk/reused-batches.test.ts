@@ -9,7 +9,7 @@ import { makeDirectory, removeDirectories } from "../support/directory.js";
 
 const key = (name: string): Buffer => Buffer.from(name);
 
-describe("batches of LevelDB that are filled again", () => {
+describe("ReusedBatches", () => {
   describe("with LevelDB", () => {
     let level: LevelDatabase;
 
@@ -22,7 +22,7 @@ describe("batches of LevelDB that are filled again", () => {
       await removeDirectories();
     });
 
-    it("writes what the second filling holds, and nothing of the first", async () => {
+    it("a reused batch writes nothing from its previous use", async () => {
       const first = level.batch();
       first.put(key("a"), key("1"));
       first.put(key("b"), key("1"));
@@ -40,11 +40,11 @@ describe("batches of LevelDB that are filled again", () => {
       expect(level.getSync(key("b"))?.toString()).to.equal("2");
     });
 
-    it("are those of LevelDB itself, which this version can use", () => {
+    it("openLevel enables the reuse with the installed version of LevelDB", () => {
       expect(Object.hasOwn(level, "batch")).to.equal(true);
     });
 
-    it("forgets what a batch held that was closed unwritten", async () => {
+    it("discards the contents of a batch that is closed without being written", async () => {
       const given = level.batch();
       given.put(key("a"), key("1"));
       await given.close();
@@ -56,7 +56,7 @@ describe("batches of LevelDB that are filled again", () => {
       expect(level.getSync(key("b"))?.toString()).to.equal("1");
     });
 
-    it("ends a write that is under way before it closes, and refuses one after that", async () => {
+    it("close waits for a running write, and a later write is rejected", async () => {
       const under = level.batch();
       under.put(key("a"), key("1"));
       const late = level.batch();
@@ -70,7 +70,7 @@ describe("batches of LevelDB that are filled again", () => {
     });
   });
 
-  describe("with batches that count", () => {
+  describe("with fake native batches", () => {
     let made: FakeBatch[];
     let batches: ReusedBatches;
 
@@ -84,7 +84,7 @@ describe("batches of LevelDB that are filled again", () => {
       batches = new ReusedBatches({ isOpen: () => true, batch });
     });
 
-    it("makes no more than are filled at one time", async () => {
+    it("creates only as many native batches as are in use at once", async () => {
       for (let i = 0; i < 10; i++) {
         const [one, other] = [batches.take(), batches.take()];
         one.put(key("a"), key("1"));
@@ -94,7 +94,7 @@ describe("batches of LevelDB that are filled again", () => {
       expect(made.length).to.equal(2);
     });
 
-    it("does not touch a batch that another may have by now", async () => {
+    it("put and close on a written batch do not affect the next user of its native batch", async () => {
       const one = batches.take();
       one.put(key("a"), key("1"));
       await one.write({ sync: false });
@@ -106,7 +106,7 @@ describe("batches of LevelDB that are filled again", () => {
       expect(made[0]?.held).to.deep.equal(["b"]);
     });
 
-    it("keeps no batch that failed, and none that has grown large", async () => {
+    it("does not reuse a batch that has failed or has grown large", async () => {
       const failed = batches.take();
       failed.put(key("a"), key("1"));
       (made[0] as FakeBatch).failure = new Error("the disk is gone");
@@ -117,18 +117,18 @@ describe("batches of LevelDB that are filled again", () => {
       large.put(key("a"), Buffer.alloc(2 * 1024 * 1024));
       await large.write({ sync: false });
       batches.take();
-      // The database holds on to them until they are closed.
+      // Both must be closed, because the database keeps a reference to every open batch.
       expect(made.map(({ isClosed }) => isClosed)).to.deep.equal([true, true, false]);
     });
 
-    it("keeps a few at most of those that were filled at one time", async () => {
+    it("keeps at most four spare batches", async () => {
       const taken = Array.from({ length: 12 }, () => batches.take());
       for (const batch of taken) batch.put(key("a"), key("1"));
       await Promise.all(taken.map((batch) => batch.write({ sync: false })));
       expect(made.filter(({ isClosed }) => !isClosed).length).to.equal(4);
     });
 
-    it("is not used where a batch takes what is put in another way", () => {
+    it("isReusable rejects a batch class that only inherits _put", () => {
       class Base {
         _put(): void {}
       }

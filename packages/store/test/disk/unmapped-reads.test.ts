@@ -11,6 +11,7 @@ import { EMPTY_RANGE, changeKey } from "../../dist/record/record-keys.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { withSeeds } from "../support/random.js";
 
+/** With `mappedBytesMax` 0, even the smallest history is read directly from the files. */
 const SMALL = { writeBufferBytes: 65_536, blockBytes: 1_024, blockCacheBytes: 8_192, mappedBytesMax: 0 };
 const OPTIONS = { ...storeOptions(SMALL), create: true };
 const REVISIONS = 3_000;
@@ -30,10 +31,10 @@ async function write(
   await batch.write({ sync: false });
 }
 
-describe("Changes that are read past LevelDB", () => {
+describe("UnmappedReads, which reads single changes directly from LevelDB's table files", () => {
   afterEach(removeDirectories);
 
-  it("S11: are those that LevelDB has, after overwrites and deletions, and none from a table that is cut short", () =>
+  it("S11: agrees with LevelDB after overwrites and deletions, and misses if a file is truncated", () =>
     withSeeds(1, async (random) => {
       const location = join(await makeDirectory(), "level");
       const level = new CheckedLevel(await openLevel(location, OPTIONS));
@@ -72,8 +73,9 @@ describe("Changes that are read past LevelDB", () => {
       await reads.forget();
     }));
 
-  it("S3: are not those that a rollback has undone", async () => {
+  it("S3: does not return a change that a rollback has undone", async () => {
     const database = await openDatabase(join(await makeDirectory(), "level"), OPTIONS);
+    // A rollback deletes changes and then calls `mergeChanges`. The log replay then writes the same keys again.
     const read = (): string | undefined => database.getSync(keyOf(1))?.toString();
     await write(database, [[1, "undone"]]);
     await database.flushChanges();

@@ -8,15 +8,15 @@ import { attachedKey } from "../../dist/record/record-keys.js";
 import { WriteQueue } from "../../dist/disk/write-queue.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
 
-describe("Several who wait for the way into LevelDB", () => {
+describe("WriteQueue, when several callers wait for a partly queued entry", () => {
   let database: Database;
   let queue: WriteQueue;
-  let told: string[];
+  let settled: string[];
 
   beforeEach(async () => {
     database = await openDatabase(await makeDirectory(), { ...storeOptions({}), create: true });
     queue = new WriteQueue(database, { revision: 0, unwrittenBytesMax: 1 << 20 });
-    told = [];
+    settled = [];
   });
   afterEach(async () => {
     await queue.close();
@@ -24,35 +24,36 @@ describe("Several who wait for the way into LevelDB", () => {
     await removeDirectories();
   });
 
-  function note(name: string, waiting: Promise<void>): void {
+  /** Adds `name` to `settled` when the promise settles, with the error's message if it rejects. */
+  function track(name: string, waiting: Promise<void>): void {
     waiting.then(
-      () => told.push(name),
-      (error: unknown) => told.push(`${name}: ${(error as Error).message}`),
+      () => settled.push(name),
+      (error: unknown) => settled.push(`${name}: ${(error as Error).message}`),
     );
   }
 
-  /** Begins an entry, for whose end a checkpoint and the collection wait with a barrier each, and somebody else without. */
+  /** Begins an entry, and lets three callers wait for its end: two in `barrier` and one in `handedOver`. */
   async function openEntry(): Promise<void> {
     queue.open();
     queue.attach(1, attachedKey(1, Buffer.from("a")));
-    note("checkpoint", queue.barrier());
-    note("collection", queue.barrier());
-    note("other", queue.handedOver());
+    track("checkpoint", queue.barrier());
+    track("collection", queue.barrier());
+    track("other", queue.handedOver());
     await nextTurn();
-    expect(told).to.deep.equal([]);
+    expect(settled).to.deep.equal([]);
   }
 
-  it("S5: all go on at the end of the entry that was open", async () => {
+  it("S5: resumes all of them when the entry is handed over", async () => {
     await openEntry();
     await queue.handOver(false);
-    await until("all are told", () => told.length === 3);
-    expect(told).to.have.members(["checkpoint", "collection", "other"]);
+    await until("all are told", () => settled.length === 3);
+    expect(settled).to.have.members(["checkpoint", "collection", "other"]);
   });
 
-  it("S9: are all told when the store fails in the middle of that entry", async () => {
+  it("S9: rejects the barriers and resolves handedOver if the store fails during the entry", async () => {
     await openEntry();
     queue.fail(new Error("no disk"));
-    await until("all are told", () => told.length === 3);
-    expect(told).to.have.members(["checkpoint: no disk", "collection: no disk", "other"]);
+    await until("all are told", () => settled.length === 3);
+    expect(settled).to.have.members(["checkpoint: no disk", "collection: no disk", "other"]);
   });
 });

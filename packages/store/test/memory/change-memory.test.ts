@@ -28,8 +28,8 @@ function filled(): TestMemtable {
   return memtable;
 }
 
-describe("Changes in memory", () => {
-  it("are found by revision and key, and listed from any revision on, as they were made", async () => {
+describe("ChangeMemory", () => {
+  it("find returns a change by key and revision, and since lists the changes in order", async () => {
     await withSeeds(20, (random) => {
       const memtable = new TestMemtable();
       const made: { readonly name: string; readonly revision: number; readonly value: Buffer }[] = [];
@@ -55,11 +55,12 @@ describe("Changes in memory", () => {
     });
   });
 
-  it("lie at places that are whole numbers to V8, also when they are found by their addresses", () => {
+  it("locate computes offsets that V8 stores as small integers, not as doubles", () => {
     const { changes, slots } = filled();
     expect(isWholeToV8(Number("7.5") - 0.5)).to.equal(false);
     const places: boolean[] = [];
-    // A field of a real one is floating-point from then on once any of them was, as after reading what is damaged.
+    // Check the argument, not a field. Once any `ChangeRef` has stored a double, as after reading damaged data, V8
+    // keeps that field as a double in all instances.
     class Place extends ChangeRef {
       override read(_bytes: Buffer, at: number): void {
         places.push(isWholeToV8(at));
@@ -69,7 +70,7 @@ describe("Changes in memory", () => {
     expect(places).to.deep.equal([true, true]);
   });
 
-  it("C5: are not gone through to find one, or the last ones", () => {
+  it("C5: find and since visit only a few of 20,000 changes", () => {
     const memtable = filled();
     const { changes } = memtable;
     const key = Buffer.from(`k${9_000 % 5_000}`);
@@ -77,7 +78,7 @@ describe("Changes in memory", () => {
     expect(lookedAt(memtable, () => [...changes.since(CHANGES - 2)])).to.be.below(30);
   });
 
-  it("C5, S10: get an immutable view for a snapshot without being gone through, once they are in order", () => {
+  it("C5, S10: an immutable view of sorted slots visits few changes, and ignores later puts", () => {
     const memtable = filled();
     memtable.slots.find(Buffer.from("k1"));
     const views: ImmutableMemtableView[] = [];
@@ -97,7 +98,7 @@ describe("Changes in memory", () => {
     ],
     ["snapshot", (memtable: TestMemtable) => new ImmutableMemtableView(memtable)],
   ] as const) {
-    it(`S10: are not written over while a ${who} goes through them, also when they are flushed meanwhile`, () => {
+    it(`S10: does not reuse memory that a ${who} still reads, even after a flush`, () => {
       const values = new ValueSlabs(1_000_000);
       const memtable = new TestMemtable(values);
       for (let i = 1; i <= 2_000; i++) memtable.put(`k${10_000 + i}`, i, Buffer.alloc(300, i));

@@ -13,11 +13,13 @@ const VALUE = Buffer.alloc(100, "v");
 const EVERYTHING = { start: Buffer.alloc(0), end: null };
 
 const plain = (number: number): Buffer => Buffer.from(`key-${number}`);
+/** Returns a key in the form of a stream's chunk, which the store avoids adding to its in-memory index. */
 const numbered = (number: number): Buffer => Buffer.from(`s\0${String(number).padStart(16, "0")}`);
 const keysFrom = (from: number, count: number, keyOf = plain): Buffer[] =>
   Array.from({ length: count }, (_, at) => keyOf(from + at));
 const indexBytes = async (store: Store): Promise<number> => (await store.sizes()).headerBytes;
 
+/** Applies one log entry with the changes that `write` makes. */
 async function entry(store: Store, write: (batch: MutationBatch) => unknown): Promise<void> {
   const batch = store.beginBatch();
   batch.beginEntry(store.applied.index + 1, 1);
@@ -30,7 +32,7 @@ const putAll = (store: Store, keys: readonly Buffer[], value = VALUE): Promise<v
 const deleteAll = (store: Store, keys: readonly Buffer[]): Promise<void> =>
   entry(store, (batch) => keys.map((key) => batch.delete(key)));
 
-describe("The store's memory", () => {
+describe("Store's in-memory key index and value cache", () => {
   let directory: string;
   let store: Store;
   const open = async (options = {}): Promise<void> => {
@@ -50,7 +52,7 @@ describe("The store's memory", () => {
     await removeDirectories();
   });
 
-  it("S15: starts with an index of 1 MiB, which 2,000 keys hardly enlarge", async () => {
+  it("S15: the index starts at 1 MiB, and hardly grows for 2,000 keys", async () => {
     await open();
     expect(await store.sizes()).to.include({ headerBytes: 2 ** 20, cachedBytes: 0 });
     await putAll(store, keysFrom(0, 2_000));
@@ -58,7 +60,7 @@ describe("The store's memory", () => {
   });
 
   for (const isCompacted of [false, true]) {
-    it(`S15: gives back the index of deleted keys, ${isCompacted ? "with" : "without"} compaction`, async () => {
+    it(`S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction`, async () => {
       await open({ headerBytesMax: 2 ** 20 });
       const empty = await indexBytes(store);
       for (let round = 0; round < 3; round++) {
@@ -79,7 +81,7 @@ describe("The store's memory", () => {
     });
   }
 
-  it("S15: does not grow when deleted keys are read after a restart", async () => {
+  it("S15: the index does not grow when deleted keys are read after a restart", async () => {
     const keys = keysFrom(0, 500);
     await open(ONE_PART);
     await putAll(store, keys);
@@ -90,7 +92,7 @@ describe("The store's memory", () => {
     expect(await indexBytes(store)).to.equal(empty);
   });
 
-  it("S15: keeps a deletion in the index until the tables have it", async () => {
+  it("S15: the index keeps a deletion until the sorted tables have it", async () => {
     const keys = keysFrom(0, 100);
     await open(ONE_PART);
     await putAll(store, keys);
@@ -101,7 +103,7 @@ describe("The store's memory", () => {
     for (const key of keys) expect(store.get(key)).to.equal(null);
   });
 
-  it("S15: does not index trimmed chunks, and sees their deletions although the chunks were loaded", async () => {
+  it("S15: deleting preloaded stream chunks takes effect without adding them to the index", async () => {
     await open(ONE_PART);
     const keys = keysFrom(0, 200, numbered);
     await putAll(store, keys);
@@ -115,9 +117,10 @@ describe("The store's memory", () => {
     for (const key of keys) expect(store.get(key)).to.equal(null);
   });
 
-  it("S15: evicts overwritten and deleted values at a flush, and keeps as many as are live", async () => {
+  it("S15: a flush shrinks the cache to about eight times the size of the live values", async () => {
     const [keys, value] = [keysFrom(0, 200), Buffer.alloc(4_000, "v")];
     const liveBytes = keys.length * value.length;
+    // The cache keeps headroom in proportion to the last flush, so only a small flush shrinks it fully.
     const flushLittle = async (): Promise<void> => {
       await store.checkpoint(durableNow);
       await putAll(store, [plain(-1)]);
@@ -134,7 +137,7 @@ describe("The store's memory", () => {
     expect(store.cachedBytes).to.be.below(liveBytes / 4);
   });
 
-  it("S15: shrinks without changing any read, now or at an old revision", async () => {
+  it("S15: shrinking changes no read, at the current or at an old revision", async () => {
     await withSeeds(2, async (random) => {
       directory = await makeDirectory();
       const options = { headerBytesMax: random.pick([3_000, 30_000]), memtableBytesMax: 8_000 };

@@ -1,3 +1,6 @@
+// `HeaderIndex` caches the header of each key's latest version. Each of its partitions is a `HeaderCache`, which is a
+// ring buffer with a hash table. A key may be evicted, but `lostRevision` must then be at least the key's revision.
+
 import { expect } from "chai";
 import { byTier, itLong } from "@raftkv/kit";
 import { HeaderCache } from "../../dist/memory/header-cache.js";
@@ -10,7 +13,7 @@ import type { Random } from "../support/random.js";
 import { withSeeds } from "../support/random.js";
 import { expectEqual } from "../support/equal.js";
 
-/** All of a version but its value and where that is. */
+/** A version without its value. */
 type Header = Omit<Version, "source" | "stampFrom" | "valueStart" | "valueEnd">;
 
 const NO_BYTES = Buffer.alloc(0);
@@ -74,17 +77,17 @@ function entryOf(version: Version): Entry {
   return entry;
 }
 
-/** Tells the index of a version whose value is nowhere in memory. */
-function tell(index: HeaderIndex, header: Header, newest = header.modRevision): void {
+/** Stores the header in the index, without a cached value. */
+function insert(index: HeaderIndex, header: Header, newest = header.modRevision): void {
   find(index, header.key);
   index.set(entryOf(versionOf(header)), newest);
 }
 
-function told(index: HeaderIndex, key: string): Version | null {
+function lookUp(index: HeaderIndex, key: string): Version | null {
   return find(index, key) ? index.version(key, NO_VALUES) : null;
 }
 
-/** That of the i-th of many keys of 16 bytes. */
+/** Returns a typical header for key number `i`, which has 16 bytes. */
 function usualHeader(i: number): Header {
   return {
     key: `key-${i}`.padEnd(16),
@@ -107,8 +110,8 @@ function headerOf({ source, stampFrom: _stampFrom, valueStart, valueEnd, ...head
   return header;
 }
 
-describe("Headers that are kept without their values", () => {
-  it("S3: are those of the latest version that was told of, or none, however often the ring was written over", async () => {
+describe("HeaderIndex and HeaderCache", () => {
+  it("S3: a lookup gives the key's last stored header or nothing, however often the ring wraps", async () => {
     await withSeeds(byTier(1, 6), (random) => {
       const index = new HeaderIndex(random.pick([0, 200, 1_000, 4_000, 17_000, 60_000, 1_000_000]), "a test");
       const keys = Array.from(
@@ -122,17 +125,17 @@ describe("Headers that are kept without their values", () => {
         const key = random.pick(keys);
         if (random.chance(0.5)) {
           const header = randomHeader(random, key);
-          tell(index, header);
+          insert(index, header);
           newestOf.set(key, header);
         }
         const asked = random.chance(0.5) ? key : random.pick(keys);
-        const found = told(index, asked);
+        const found = lookUp(index, asked);
         if (found !== null) expectEqual(headerOf(found), newestOf.get(asked));
       }
     });
   });
 
-  it("S3: are missed only where that is told: of keys that were pushed out, written over, or too long", async () => {
+  it("S3: lostRevision covers every key that was evicted, overwritten or too long", async () => {
     await withSeeds(byTier(1, 6), (random) => {
       const index = new HeaderIndex(random.pick([0, 1_000, 4_000, 17_000, 60_000]), "a test");
       const newestOf = new Map<string, number>();
@@ -140,7 +143,7 @@ describe("Headers that are kept without their values", () => {
       let missed = 0;
       for (let i = 1; i <= 3_000; i++) {
         const key = random.chance(long) ? "k".repeat(1_100) : random.below(300).toString(36);
-        tell(index, { ...usualHeader(0), key, modRevision: i });
+        insert(index, { ...usualHeader(0), key, modRevision: i });
         newestOf.set(key, i);
         const asked = random.chance(0.5) ? key : random.pick([...newestOf.keys()]);
         if (find(index, asked)) continue;
@@ -151,7 +154,7 @@ describe("Headers that are kept without their values", () => {
     });
   });
 
-  it("S3: tell of the oldest key of a hash that gave way to another one, while the ring has room", () => {
+  it("S3: a full hash bucket evicts its oldest key and raises lostRevision", () => {
     const cache = new HeaderCache(16 * 1024, "a test");
     const hash = 7;
     const isThere = (key: string): boolean => cache.find(Buffer.from(key), 0, key.length, hash);
@@ -167,19 +170,20 @@ describe("Headers that are kept without their values", () => {
     for (let i = 2; i <= count; i++) expect(isThere(`${i}`), `${i}`).to.equal(true);
   });
 
-  it("S3: tell of the first one when the ring is full to its last byte, whatever the length of the keys", () => {
+  it("S3: overwriting the ring's first entry raises lostRevision, for any key length", () => {
     for (let length = 3; length <= 160; length++) {
       const index = new HeaderIndex(16 * 1024, "a test");
       const first = "1".padStart(length, "k");
       for (let i = 1; i === 1 || find(index, first); i++)
-        tell(index, { ...usualHeader(0), key: `${i}`.padStart(length, "k"), modRevision: 2 ** 20 + i });
+        insert(index, { ...usualHeader(0), key: `${i}`.padStart(length, "k"), modRevision: 2 ** 20 + i });
       expect(index.lostRevision, `keys of ${length} bytes`).to.be.above(2 ** 20);
     }
   });
 
-  // An entry begins with the length of its key. Later keys that repeat this number look like the entry at whatever word it began.
+  // An entry begins with the length of its key. A later key that repeats this number therefore looks like the
+  // overwritten entry, at any word offset.
   for (const key of ["", "\x01", "\x02\x00"]) {
-    it(`S3: are not found in the bytes of later keys that look like the entry of a key of ${key.length} bytes`, () => {
+    it(`S3: an overwritten key of ${key.length} bytes is not found in later keys that mimic it`, () => {
       const cache = new HeaderCache(16 * 1024, "a test");
       const isThere = (name: string, hash: number): boolean =>
         cache.find(Buffer.from(name, "latin1"), 0, name.length, hash);
@@ -199,7 +203,7 @@ describe("Headers that are kept without their values", () => {
     });
   }
 
-  it("name the slab of a value however many there were", () => {
+  it("an entry stores slab numbers above 2^32", () => {
     const index = new HeaderIndex(2 ** 16, "a test");
     const version = versionOf(usualHeader(1));
     for (const slab of [1, 2 ** 32 - 1, 2 ** 32, 2 ** 40 + 7]) {
@@ -212,34 +216,34 @@ describe("Headers that are kept without their values", () => {
     }
   });
 
-  it("S3: go when a later one of the key finds no room", () => {
+  it("S3: a key's old header is dropped if its new header does not fit", () => {
     const index = new HeaderIndex(300, "a test");
     const header = { key: "k", modRevision: 1, sub: 0, createRevision: 1, version: 1, lease: 0, previous: 0 };
-    tell(index, { ...header, rank: 0, roots: [], bases: [] });
-    expect(told(index, "k")?.modRevision).to.equal(1);
+    insert(index, { ...header, rank: 0, roots: [], bases: [] });
+    expect(lookUp(index, "k")?.modRevision).to.equal(1);
     const roots = Array.from({ length: 100 }, () => 2 ** 40);
-    tell(index, { ...header, modRevision: 2, version: 2, rank: 0, roots, bases: [] });
-    expect(told(index, "k")).to.equal(null);
+    insert(index, { ...header, modRevision: 2, version: 2, rank: 0, roots, bases: [] });
+    expect(lookUp(index, "k")).to.equal(null);
   });
 
-  it("stay as long as there is room for them: 12,000 of keys of 16 bytes in a mebibyte, nearly all", () => {
+  it("1 MiB holds nearly all of 12,000 keys of 16 bytes", () => {
     const index = new HeaderIndex(2 ** 20, "a test");
     const headers = Array.from({ length: 12_000 }, (_, i) => usualHeader(i));
-    for (const header of headers) tell(index, header);
-    const kept = headers.filter(({ key }) => told(index, key) !== null);
+    for (const header of headers) insert(index, header);
+    const kept = headers.filter(({ key }) => lookUp(index, key) !== null);
     expect(kept.length).to.be.above(11_500);
   });
 
-  it("take memory as keys come, and nearly all stay while there is more", () => {
+  it("the index grows as keys are added, and keeps nearly all of them while below its limit", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
     const begun = index.bytes;
     expect(begun).to.be.at.most(2 ** 20);
-    for (let i = 0; i < 200_000; i++) tell(index, usualHeader(i));
+    for (let i = 0; i < 200_000; i++) insert(index, usualHeader(i));
     expect(index.bytes).to.be.above(1.2 * begun);
     expect(index.bytes / 200_000).to.be.below(150);
     let kept = 0;
     for (let i = 0; i < 200_000; i++) {
-      const found = told(index, usualHeader(i).key);
+      const found = lookUp(index, usualHeader(i).key);
       if (found === null) continue;
       kept += 1;
       if (found.modRevision !== usualHeader(i).modRevision) expect.fail(`key ${i} has another's header`);
@@ -247,38 +251,35 @@ describe("Headers that are kept without their values", () => {
     expect(kept).to.be.above(196_000);
   });
 
-  it("S15: stay, and so do later ones, when a key is longer than the whole ring of a new index", () => {
+  it("S15: no key is lost when an entry is larger than the whole ring of a new index", () => {
     const index = new HeaderIndex(30_000, "a test");
     const roots = Array.from({ length: 300 }, () => 2 ** 40);
     const long = { ...usualHeader(0), key: "k".repeat(1_024), roots };
     const headers = [long, ...Array.from({ length: 50 }, (_, i) => usualHeader(i))];
-    for (const header of headers) tell(index, header);
-    expect(headers.filter(({ key }) => told(index, key) === null)).to.deep.equal([]);
+    for (const header of headers) insert(index, header);
+    expect(headers.filter(({ key }) => lookUp(index, key) === null)).to.deep.equal([]);
   });
 
-  it("take no memory for keys that are too long to be kept", () => {
+  it("the index does not grow for keys that are too long to be cached", () => {
     const index = new HeaderIndex(64 * 1024 * 1024, "nowhere");
     const { bytes } = index;
     for (let i = 0; i < 500; i += 1) {
       const header = { ...usualHeader(i), key: `key-${i}`.padEnd(60_000) };
-      tell(index, header);
-      expect(told(index, header.key)).to.equal(null);
+      insert(index, header);
+      expect(lookUp(index, header.key)).to.equal(null);
     }
     expect(index.bytes).to.equal(bytes);
   });
 
-  itLong(
-    "take no more memory for keys that are put again and again, however their headers grow and shrink",
-    () => {
-      const index = new HeaderIndex(2 ** 30, "a test");
-      const numbers = Array.from({ length: 20 }, () => 2 ** 30);
-      const roots = (count: number): number[] => numbers.slice(0, 2 * count);
-      for (let round = 0; round < 20; round++)
-        for (let i = 0; i < 20_000; i++)
-          tell(index, { ...usualHeader(i), roots: roots((round * 7 + i) % 10) });
-      expect(index.bytes).to.be.below(1.4 * 2 ** 23);
-      for (let i = 0; i < 20_000; i += 100)
-        expect(told(index, usualHeader(i).key)?.roots).to.have.length(2 * ((19 * 7 + i) % 10));
-    },
-  );
+  itLong("the index stays bounded when the same keys are overwritten with headers of varying size", () => {
+    const index = new HeaderIndex(2 ** 30, "a test");
+    const numbers = Array.from({ length: 20 }, () => 2 ** 30);
+    const roots = (count: number): number[] => numbers.slice(0, 2 * count);
+    for (let round = 0; round < 20; round++)
+      for (let i = 0; i < 20_000; i++)
+        insert(index, { ...usualHeader(i), roots: roots((round * 7 + i) % 10) });
+    expect(index.bytes).to.be.below(1.4 * 2 ** 23);
+    for (let i = 0; i < 20_000; i += 100)
+      expect(lookUp(index, usualHeader(i).key)?.roots).to.have.length(2 * ((19 * 7 + i) % 10));
+  });
 });

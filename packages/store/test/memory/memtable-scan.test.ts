@@ -7,7 +7,7 @@ import { withSeeds } from "../support/random.js";
 
 const FIRST_KEY = Buffer.alloc(0);
 
-/** A memtable that tells how often it was asked where a version lies. */
+/** A memtable that counts the calls to `changes.locate` in `taken`. */
 class CountingMemtable extends TestMemtable {
   taken = 0;
 
@@ -26,8 +26,8 @@ function nameAt({ bytes, keyFrom, headerFrom }: ChangeRef): string {
   return bytes.toString("latin1", keyFrom, headerFrom);
 }
 
-describe("A scan of the memtables", () => {
-  it("S8: has each key that was there, once and in order, at its version of then or a later one, whatever is put meanwhile", async () => {
+describe("MemtableScan", () => {
+  it("S8: yields every initial key once and in order, never outdated, despite concurrent puts", async () => {
     await withSeeds(40, (random) => {
       const nameOf = (): string => `k${random.below(400)}`;
       const order: Order = random.pick(["ascending", "descending"]);
@@ -42,7 +42,7 @@ describe("A scan of the memtables", () => {
       for (const { byName } of [immutable, active])
         for (const [name, { modRevision }] of byName) if (isIn(name)) expected.set(name, modRevision);
       const begun = revision;
-      // Another source that the scan is merged with, of its beginning: the records in LevelDB.
+      // These keys stand for the sorted tables, with which a real range merges the scan. They count as revision 0.
       const records = [...new Set(flushed.filter(isIn))].sort();
       if (order === "descending") records.reverse();
 
@@ -63,6 +63,7 @@ describe("A scan of the memtables", () => {
         const found = inMemory === next && ref !== null ? ref.modRevision : 0;
         if (found > 0) scan.pass();
         const before = expected.get(next);
+        // The version must be the one that the key had when the scan began, or one that was put since.
         expect(found, next).to.satisfy((at: number) => at === before || at > begun);
         came.push(next);
         for (let i = random.below(4); i > 0; i--) active.put(nameOf(), (revision += 1));
@@ -74,7 +75,7 @@ describe("A scan of the memtables", () => {
     });
   });
 
-  it("C5: looks up a few more than are taken, however many there are", () => {
+  it("C5: looks up only a few more versions than the caller consumes", () => {
     for (const order of ["ascending", "descending"] as const) {
       const memtables = [new CountingMemtable(), new CountingMemtable()];
       for (const memtable of memtables) for (let i = 0; i < 20_000; i++) memtable.put(`k${i}`, i + 1);

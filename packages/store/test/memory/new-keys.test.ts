@@ -1,3 +1,6 @@
+// `putNew` is a faster put for a key of which the store has no record (`isBlank`). If the key is "numbered", like the
+// chunks of a stream, it also bypasses the in-memory key index.
+
 import { expect } from "chai";
 import type { MutationBatch, Store } from "@raftkv/store";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
@@ -23,7 +26,7 @@ function putNew(batch: MutationBatch, key: Uint8Array, value: Uint8Array): void 
 const isBlank = (store: Store, key: Uint8Array): Promise<boolean> =>
   store.isBlank({ start: key, end: Buffer.concat([key, Buffer.of(0)]) });
 
-/** Applies what the store lacks of the log. Each put of a blank key is that of a new one. */
+/** Applies the rest of the log, using `putNew` wherever the key is blank. */
 async function catchUp(store: Store, log: readonly KeyOperation[]): Promise<void> {
   for (const change of log.slice(store.applied.index)) {
     const isNew = await isBlank(store, change.key);
@@ -35,10 +38,10 @@ async function catchUp(store: Store, log: readonly KeyOperation[]): Promise<void
   }
 }
 
-describe("Keys that are put as new ones", () => {
+describe("MutationBatch.putNew", () => {
   afterEach(removeDirectories);
 
-  it("S3: are read, replaced, deleted and put again like others, before and after a flush and a restart", async () => {
+  it("S3: writes keys that can be read, replaced and deleted, across flushes and restarts", async () => {
     const [a, b, c, d, plain] = [numbered(0), numbered(1), numbered(2), numbered(3), Buffer.from("plain")];
     const gone = (key: Buffer): KeyOperation => ({ kind: "delete", key });
     const steps: (KeyOperation[] | "flush" | "restart")[] = [
@@ -48,7 +51,7 @@ describe("Keys that are put as new ones", () => {
       [putOf(d, "d1"), gone(c), gone(a), putOf(a, "a3")],
       "flush",
       "restart",
-      // Only the tables know of these two deletions now.
+      // The deletions of `b` and `c` are now only in the sorted tables.
       [putOf(b, "b2"), putOf(c, "c2"), putOf(numbered(4), "e1"), gone(numbered(4)), gone(d)],
       "restart",
       "flush",
@@ -64,7 +67,7 @@ describe("Keys that are put as new ones", () => {
             await store.close();
             store = await openWithGroup(directory);
           } else log.push(...step);
-          // A read would fill the index, which the step behind a restart is to find empty.
+          // Skip the reads, which would fill the index. The step after the restart must find it empty.
           if (step === "restart" && store.applied.index === log.length) continue;
           await catchUp(store, log);
           const model = modelOf(log);
@@ -79,7 +82,7 @@ describe("Keys that are put as new ones", () => {
   });
 
   for (const isFlushed of [false, true]) {
-    it(`S3: count where the index still has a collected deletion, ${isFlushed ? "after" : "before"} a flush`, async () => {
+    it(`S3: overrides a collected deletion in the index, ${isFlushed ? "after" : "before"} a flush`, async () => {
       const [read, replaced] = [numbered(0), numbered(1)];
       const store = await openWithGroup(await makeDirectory());
       const entry = async (write: (batch: MutationBatch) => void): Promise<void> => {
@@ -105,9 +108,9 @@ describe("Keys that are put as new ones", () => {
     });
   }
 
-  it("take no room in the index if they are numbered", async () => {
+  it("does not add numbered keys to the index", async () => {
     const keys = Array.from({ length: 500 }, (_, at) => numbered(at));
-    // Such an index has one part, which would grow after 200 keys.
+    // An index with this limit has one partition, which would grow after 200 keys.
     const store = await openWithGroup(await makeDirectory(), { headerBytesMax: 30_000 });
     try {
       const { headerBytes } = await store.sizes();

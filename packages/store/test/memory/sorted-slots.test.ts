@@ -6,7 +6,7 @@ import type { Random } from "../support/random.js";
 
 const bytesOf = (name: string): Buffer => Buffer.from(name, "latin1");
 
-/** Names that share much, or little, or are the beginning of each other. */
+/** Returns a generator of keys, which may share long prefixes or be prefixes of each other. */
 function namesOf(random: Random): () => string {
   const letters = random.pick([[0, 1, 97, 255], [0], [97, 98]]);
   const prefix = "p".repeat(random.pick([0, 3, 300]));
@@ -18,8 +18,8 @@ function namesOf(random: Random): () => string {
   };
 }
 
-describe("Slots in the order of their keys", () => {
-  it("S7: come in byte order whatever the order in which they came, in any range, in both directions, each at its latest change", async () => {
+describe("SortedSlots", () => {
+  it("S7: lists each key's latest change in byte order, for any range and in both directions", async () => {
     await withSeeds(byTier(5, 20), (random) => {
       const memtable = new TestMemtable();
       const { byName, changes, slots } = memtable;

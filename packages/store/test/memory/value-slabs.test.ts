@@ -3,7 +3,7 @@ import { byTier } from "@raftkv/kit";
 import { ValueSlabs } from "../../dist/memory/value-slabs.js";
 import { withSeeds } from "../support/random.js";
 
-/** Writes a value as a put does, behind a header. Returns where it is. */
+/** Writes a value as a put does, after a header of 10 bytes. Returns its location. */
 function write(slabs: ValueSlabs, value: Buffer): { slab: number; start: number } {
   const { slab, used } = slabs.reserve(10 + value.length);
   const start = used + 10;
@@ -11,8 +11,8 @@ function write(slabs: ValueSlabs, value: Buffer): { slab: number; start: number 
   return { slab: slabs.take(slab, start + value.length), start };
 }
 
-describe("Values in memory", () => {
-  it("S3: stay as they were put, or are gone, whatever else is written and read", async () => {
+describe("ValueSlabs", () => {
+  it("S3: returns a value unchanged or not at all, and never overwrites a view that it gave out", async () => {
     await withSeeds(byTier(5, 20), (random) => {
       const bytesMax = random.pick([0, 100_000, 300_000, 2_000_000]);
       const slabs = new ValueSlabs(bytesMax);
@@ -39,7 +39,7 @@ describe("Values in memory", () => {
     });
   });
 
-  it("take memory once, not again for each value: what nobody saw and nobody holds is filled again", () => {
+  it("reuses evicted slabs, except for one that is still referenced", () => {
     const slabs = new ValueSlabs(1_000_000);
     const memory = new Set<Buffer>();
     const held = slabs.reserve(1_000).slab;
@@ -53,7 +53,7 @@ describe("Values in memory", () => {
     expect(memory.size).to.be.below(20);
   });
 
-  it("take memory once for large values too, also when their size changes", () => {
+  it("reuses the slabs of large values too, even when their size changes", () => {
     const slabs = new ValueSlabs(1_000_000);
     for (const bytes of [26_000, 100_000, 9_000]) {
       const memory = new Set<Buffer>();
@@ -67,16 +67,17 @@ describe("Values in memory", () => {
     }
   });
 
-  it("are old in the older half, and a single slab is not: what is read in it again would be copied each time", () => {
+  it("isOld is true for the older half of the slabs, and never for the only slab", () => {
     const slabs = new ValueSlabs(300_000);
     const numbers = Array.from({ length: 4 }, () => slabs.copy(Buffer.alloc(70_000), 0, 70_000).slab);
     expect(numbers.map((number) => slabs.isOld(number))).to.deep.equal([true, true, false, false]);
+    // Readers copy values out of old slabs. If the only slab counted as old, every read would copy.
     const single = new ValueSlabs(0);
     for (let i = 0; i < 3; i++)
       expect(single.isOld(single.copy(Buffer.alloc(70_000), 0, 70_000).slab)).to.equal(false);
   });
 
-  it("C7: what is written lies together, however much is read in between and however few bytes there are", () => {
+  it("C7: keeps written values in one slab, apart from the values read in between", () => {
     for (const bytesMax of [0, 1_000_000]) {
       const slabs = new ValueSlabs(bytesMax);
       const written = new Set<Buffer | undefined>();

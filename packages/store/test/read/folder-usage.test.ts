@@ -6,7 +6,7 @@ import { durableNow, openWithGroup } from "../support/log.js";
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
 const VALUE = Buffer.alloc(100);
 
-describe("The usage by folder", () => {
+describe("Store.usage", () => {
   let directory: string;
   let store: Store;
 
@@ -38,7 +38,7 @@ describe("The usage by folder", () => {
     await removeDirectories();
   });
 
-  it("tells live versions from replaced and deleted ones, under the prefix only", async () => {
+  it("counts live and old versions separately by folder, under the prefix only", async () => {
     const keys = ["a/x/1", "a/x/1", "a/x/y/2", "a/\xff/1", "a/z", "b/x/1", `a/${"n".repeat(300)}/`];
     await apply(keys.length, (batch, at) => batch.put(bytes(keys[at] ?? ""), VALUE));
     await apply(1, (batch) => batch.delete(bytes("a/\xff/1")));
@@ -80,7 +80,7 @@ describe("The usage by folder", () => {
     }
   });
 
-  it("finds the folders that grow late and slowly among more folders than it keeps", async () => {
+  it("finds large folders that grow late and slowly, among more folders than it can track", async () => {
     await apply(6_000, (batch, at) => batch.put(bytes(`early${at}/`), Buffer.alloc(1_000 + (at >> 2))));
     await apply(60_000, (batch, at) =>
       batch.put(bytes(at % 1_000 < 20 ? `late${at % 1_000}/${at}` : `${at}/`), VALUE),
@@ -94,7 +94,7 @@ describe("The usage by folder", () => {
     expect(folders.length).to.be.at.most(1_000);
   });
 
-  it("lets the event loop turn after a few hundred changes (C5)", async () => {
+  it("yields to the event loop every few hundred changes (C5)", async () => {
     await apply(20_000, (batch, at) => batch.put(bytes(`a/${at}`), VALUE));
     await reopen();
     const loop = { turns: 0, isOver: false };
@@ -104,7 +104,7 @@ describe("The usage by folder", () => {
     expect(loop.turns).to.be.above(20_000 / 500);
   });
 
-  it("stops when nobody waits for it any more (C7)", async () => {
+  it("stops early when isWanted returns false (C7)", async () => {
     await apply(5_000, (batch, at) => batch.put(bytes(`a/${at}`), VALUE));
     let asked = 0;
     expect((await usage("", Infinity, () => asked++ < 3)).total.keys).to.be.within(1, 1_000);

@@ -13,7 +13,7 @@ const atOnce = (): Promise<void> => Promise.resolve();
 type Limits = Omit<KeysPart, "start">;
 type Part = HashedPart & { readonly start: Uint8Array };
 
-/** One part after the other, of a store that is made of the log in its own way. */
+/** Applies the log to a new store, with random batching and cache sizes, and hashes its keys part by part. */
 async function hashedParts(log: readonly Operation[], limits: Limits, random: Random): Promise<Part[]> {
   const cacheBytes = random.pick([0, 1_000_000]);
   const store = await openWithGroup(await makeDirectory(), { cacheBytes, headerBytesMax: cacheBytes });
@@ -26,7 +26,7 @@ async function hashedParts(log: readonly Operation[], limits: Limits, random: Ra
   return parts;
 }
 
-/** Where parts begin that end with the key that fills them. */
+/** Returns the first key of each part, in hex. A part ends with the key that reaches one of the limits. */
 function expectedStarts(log: readonly Operation[], { bytesMax, keysMax }: Limits): string[] {
   const starts = [""];
   let [keys, bytes] = [0, 0];
@@ -41,10 +41,10 @@ function expectedStarts(log: readonly Operation[], { bytesMax, keysMax }: Limits
   return starts;
 }
 
-describe("The hashes of parts of the keys (promise 4)", () => {
+describe("Store.hashSlowly, with which replicas compare their keys part by part", () => {
   afterEach(removeDirectories);
 
-  it("cover every key, but only the values whose turn it is", async () => {
+  it("hashes every key, but a value only if its revision modulo values.of is values.turn", async () => {
     const hashes = async (key: string, value: string): Promise<string[]> => {
       const store = await openWithGroup(await makeDirectory());
       await applyTo(store, [{ kind: "put", key: Buffer.from(key), value: Buffer.from(value), lease: 0 }], 1);
@@ -59,7 +59,7 @@ describe("The hashes of parts of the keys (promise 4)", () => {
     expect(differs(await hashes("other", "right"))).to.deep.equal([true, true, true]);
   });
 
-  it("each begin where the one before ended, are the same however a store came to them, and tell where two differ", async () => {
+  it("gives consecutive parts, which differ between two stores only where a value differs", async () => {
     await withSeeds(byTier(1, 6), async (random) => {
       const log = randomLog(random, 300);
       const ending = (value: string): Operation[] => [
@@ -81,7 +81,8 @@ describe("The hashes of parts of the keys (promise 4)", () => {
     });
   });
 
-  it("tell whether the next one begins with the same key: who lacks that, or all that follow, would compare them with nobody", async () => {
+  // Otherwise a replica that lacks that key, or all later keys, would never have them compared.
+  it("includes the first key of the next part in a part's hash", async () => {
     const hashes = new Set<string | undefined>();
     for (const keys of ["ab", "abd", "abdc"]) {
       const log = keys.split("").map((key): Operation => ({
@@ -95,7 +96,7 @@ describe("The hashes of parts of the keys (promise 4)", () => {
     expect(hashes.size).to.equal(3);
   });
 
-  it("are that of the contents where one part has all keys", async () => {
+  it("gives the hash of the whole contents if one part covers all keys", async () => {
     const log = randomLog(new Random(31), 300);
     const store = await openWithGroup(await makeDirectory());
     await applyTo(store, log, log.length);

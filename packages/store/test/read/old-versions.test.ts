@@ -26,7 +26,7 @@ const CASES: readonly (readonly [what: string, share: number, entry: Entry])[] =
   ],
 ];
 
-describe("The estimated share of old versions", () => {
+describe("Store.oldVersionsShare", () => {
   let directory: string;
   let store: Store;
 

@@ -6,7 +6,7 @@ import { makeDirectory, removeDirectories } from "../support/directory.js";
 import { applyTo, openWithGroup, whenWritten } from "../support/log.js";
 import type { Operation } from "../support/model.js";
 
-describe("The search for a time", () => {
+describe("Past.firstChangeFrom", () => {
   const real = Reflect.get(GatedLevel.prototype, "iterator");
   afterEach(() => {
     GatedLevel.prototype.iterator = real;

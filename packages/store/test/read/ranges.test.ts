@@ -27,10 +27,10 @@ const codeOf = async (promise: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error as { code?: unknown }).code,
   );
 
-describe("Reads of more than a key", () => {
+describe("Store's range reads, leases and change listener", () => {
   afterEach(removeDirectories);
 
-  it("S8: a range stands still at its revision while writes go on and the floor passes it", async () => {
+  it("S8: a range stays at its revision while writes go on and the floor passes it", async () => {
     await withSeeds(byTier(2, 8), async (random) => {
       const operations = randomLog(random, 600);
       const store = await openWithGroup(await makeDirectory(), {
@@ -60,7 +60,7 @@ describe("Reads of more than a key", () => {
     });
   });
 
-  it("S8: keys and ranges that are read one after the other are of one revision, whatever is written and compacted meanwhile", async () => {
+  it("S8: reads through Store.hold see one revision, despite later writes and compactions", async () => {
     await withSeeds(byTier(2, 8), async (random) => {
       const operations = randomLog(random, 600);
       const store = await openWithGroup(await makeDirectory(), {
@@ -88,7 +88,7 @@ describe("Reads of more than a key", () => {
     });
   });
 
-  itLong("S8: what is put while a range is read is not in it, and is the latest behind it", async () => {
+  itLong("S8: a put during a range is not in its result, but later reads see it", async () => {
     const keys = Array.from({ length: 1_000 }, (_, i) => bytes(`k${1_000 + i}`));
     const valued = (text: string): Buffer => Buffer.alloc(TEST_INLINE_BYTES_MAX + 1, text);
     const [oldValue, newValue] = [valued("old"), valued("new")];
@@ -118,9 +118,9 @@ describe("Reads of more than a key", () => {
     }
   });
 
-  it("C7: what a range found keeps little more alive than it is, however few of the keys that were read matched", async () => {
+  it("C7: a range with few matches does not keep its read buffers alive", async () => {
     const store = await openWithGroup(await makeDirectory(), { memtableBytesMax: 0 });
-    // Their revisions are in another order than they are, so that few of each block match.
+    // The keys are put in scattered order, so only a few keys of each table block match.
     const puts = Array.from({ length: 50_000 }, (_, i) => {
       const key = bytes(`key-${100_000 + ((i * 7_919) % 50_000)}`);
       return { kind: "put", key, value: key, lease: 0 } as const;
@@ -135,7 +135,7 @@ describe("Reads of more than a key", () => {
     await store.close();
   });
 
-  it("C5: what was read for an entry is not looked up again by it, whatever the cache holds, and is forgotten behind it", async () => {
+  it("C5: keys preloaded for an entry need no lookup during it, and are released after it", async () => {
     let lookups = 0;
     const openDatabase: StoreDisk["openDatabase"] = async (...args) => {
       const database = await REAL_DISK.openDatabase(...args);
@@ -184,7 +184,7 @@ describe("Reads of more than a key", () => {
     expect(lookups).to.equal(0);
     await store.applyMutationsRaft(batch);
     await whenWritten(store);
-    // Written over since, what was held would be wrong now; other puts take its place in the cache.
+    // The preloaded version is outdated now. Once other puts have evicted the key, a get must read the disk.
     await othersTakeTheCache();
     lookups = 0;
     expect(store.get(bytes("k1"))).to.equal(null);
@@ -192,7 +192,7 @@ describe("Reads of more than a key", () => {
     await store.close();
   });
 
-  it("S7: a prefix is the range of the keys that begin with it, whatever its bytes", () => {
+  it("S7: prefixRange handles trailing 0xff bytes and the empty prefix", () => {
     const ends = ["a", "a\xff", "\xff\xff", ""].map((prefix) => prefixRange(bytes(prefix)).end);
     expect(ends.map((end) => end && Buffer.from(end).toString("latin1"))).to.deep.equal([
       "b",
@@ -202,7 +202,7 @@ describe("Reads of more than a key", () => {
     ]);
   });
 
-  it("S8: a read of a revision that is compacted or not there yet says so, with the floor", async () => {
+  it("S8: reads fail with COMPACTED below the floor, and with FUTURE_REVISION above the revision", async () => {
     const store = await openWithGroup(await makeDirectory());
     await applyTo(store, [...randomLog(new Random(3), 100), { kind: "compact", behind: 10 }], 101);
     const { revision, compactionFloor: floor } = store;
@@ -222,7 +222,7 @@ describe("Reads of more than a key", () => {
     await store.close();
   });
 
-  it("a range that is being read when the store closes is refused with CLOSED", async () => {
+  it("a range finishes or fails with CLOSED if the store closes, and later ranges fail", async () => {
     const store = await openWithGroup(await makeDirectory());
     await applyTo(store, randomLog(new Random(4), 300), 300);
     const reading = codeOf(store.range({ range: ALL }));
@@ -231,7 +231,7 @@ describe("Reads of more than a key", () => {
     expect(await codeOf(store.range({ range: ALL }))).to.equal("CLOSED");
   });
 
-  it("C5: a small limit where few match takes no turn for every key or two", async () => {
+  it("C5: a range with a small limit and few matches needs few event-loop turns", async () => {
     const store = await openWithGroup(await makeDirectory());
     const batch = store.beginBatch();
     for (let index = 1; index <= 2_000; index += 1) {
@@ -254,7 +254,7 @@ describe("Reads of more than a key", () => {
     await store.close();
   });
 
-  it("C7: a range ends where nobody waits for it any more, and tells no count then", async () => {
+  it("C7: a range stops when isWanted returns false, and gives cancelledAt but no count", async () => {
     const store = await openWithGroup(await makeDirectory());
     const puts = Array.from({ length: 2_000 }, (_, i) => {
       const key = bytes(`k${10_000 + i}`);
@@ -275,7 +275,7 @@ describe("Reads of more than a key", () => {
     await store.close();
   });
 
-  it("C5: one small range after the other does not hold the event loop, though all of it is in memory", async () => {
+  it("C5: consecutive small ranges yield to the event loop, even if all data is in memory", async () => {
     const store = await openWithGroup(await makeDirectory());
     const puts = Array.from({ length: 200 }, (_, i) => {
       const key = bytes(`k${1_000 + i}`);
@@ -291,7 +291,7 @@ describe("Reads of more than a key", () => {
     await store.close();
   });
 
-  it("a batch reads what was written before in it", async () => {
+  it("a batch reads its own earlier writes", async () => {
     const store = await openWithGroup(await makeDirectory());
     const batch = store.beginBatch();
     batch.beginEntry(1, 1);
@@ -313,7 +313,7 @@ describe("Reads of more than a key", () => {
     await store.close();
   });
 
-  it("C5: the keys of a lease are found without a name for each change that LevelDB has not got", async () => {
+  it("C5: loadLease does not make a string of every key in the write queue", async () => {
     const store = await openWithGroup(await makeDirectory());
     const leases = new Map([
       [10, 5],
@@ -335,7 +335,7 @@ describe("Reads of more than a key", () => {
       return toString.apply(this, args);
     };
     Reflect.set(Buffer.prototype, "toString", counted);
-    // They are looked for in the turn of the call.
+    // `loadLease` searches the write queue synchronously, so the spy can be removed at once.
     const loading = store.loadLease(5);
     Reflect.set(Buffer.prototype, "toString", toString);
     expect((await loading).map(({ key }) => Buffer.from(key).toString())).to.deep.equal(["key-10"]);
@@ -344,25 +344,25 @@ describe("Reads of more than a key", () => {
   });
 
   for (const mode of ["sync", "nosync"] as const) {
-    it(`in the mode ${mode}, what each batch changed is told in order, all of it, and only while somebody listens`, async () => {
+    it(`in ${mode} mode, onChanges gets every change in order, from when it is set`, async () => {
       const random = new Random(21);
       const operations = randomLog(random, 300);
       const store = await openWithGroup(await makeDirectory(), { mode });
-      const told: Change[] = [];
+      const reported: Change[] = [];
       await applyInSplits(store, operations, 100, random);
       const from = store.revision;
       store.onChanges = (changes) => {
         expect(changes).to.have.length.above(0);
-        told.push(...changes.map((change) => ({ ...change, value: Buffer.from(change.value) })));
+        reported.push(...changes.map((change) => ({ ...change, value: Buffer.from(change.value) })));
       };
       await applyInSplits(store, operations, 300, random);
-      expect(told).to.deep.equal(modelOf(operations).changes.filter(({ revision }) => revision > from));
+      expect(reported).to.deep.equal(modelOf(operations).changes.filter(({ revision }) => revision > from));
       store.onChanges = null;
       await store.close();
     });
   }
 
-  it("hash contents and small state as of one moment, the same after an opening and a replay", async () => {
+  it("hashState captures one applied index, and gives the same hash after a restart and replay", async () => {
     const directory = await makeDirectory();
     const random = new Random(22);
     const operations = randomLog(random, 300);
@@ -382,6 +382,7 @@ describe("Reads of more than a key", () => {
     const { revision, contents } = hashes[0] as Awaited<ReturnType<Store["hashState"]>>;
     expect(hashes[0]).to.include({ appliedIndex: 200 });
     expect(contents).to.equal(modelOf(operations).hash(revision));
+    // A no-op entry changes only the small state, which in these tests is the applied index.
     await applyTo(store, operations, 151);
     const [before, after] = [await store.hashState(), operations[151]];
     await applyTo(store, [...operations.slice(0, 151), { kind: "noop" }], 152);

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { isTimeLeft, scanTurn } from "../../dist/read/scan-turns.js";
 import { nextTurn } from "../../dist/bytes/turns.js";
 
-describe("scans that go on at one time (C5)", () => {
+describe("scanTurn and isTimeLeft (C5)", () => {
   const now = performance.now.bind(performance);
   let clockMs = 1_000;
   beforeEach(() => {
@@ -12,17 +12,17 @@ describe("scans that go on at one time (C5)", () => {
     performance.now = now;
   });
 
-  /** As a scan does: asks before each step, which takes half a millisecond, and goes on behind a promise. */
-  async function scan(steps: number, onStep: () => void, isFirst = false): Promise<void> {
+  /** Simulates a scan. It checks the time budget before each step, and a step advances the fake clock by 0.5 ms. */
+  async function scan(steps: number, onStep: () => void, hasPriority = false): Promise<void> {
     for (let step = 0; step < steps; step += 1) {
-      if (!isTimeLeft()) await scanTurn(isFirst);
+      if (!isTimeLeft()) await scanTurn(hasPriority);
       clockMs += 0.5;
       onStep();
       await Promise.resolve();
     }
   }
 
-  it("share 2 ms of each turn of the event loop, and all get on", async () => {
+  it("concurrent scans share 2 ms of each event-loop turn, and progress evenly", async () => {
     const stepsOf = Array.from({ length: 20 }, () => 0);
     const all = { areDone: false };
     const scans = Promise.all(
@@ -40,13 +40,13 @@ describe("scans that go on at one time (C5)", () => {
     }
     await scans;
     expect(stepsOf).to.deep.equal(Array.from({ length: 20 }, () => 30));
-    // Between two looks of this test there may be the end of one turn and the beginning of the next.
+    // One interval that this test measures may include the budgets of two turns.
     expect(longestMs).to.be.at.most(4.5);
     expect(turns).to.be.at.least((20 * 30 * 0.5) / 4.5);
     expect(mostApart, "one that was ahead").to.be.at.most(8);
   });
 
-  it("for an entry wait for no other: everything that is written waits for them", async () => {
+  it("a scan with priority, as for a log entry, goes ahead of the waiting scans", async () => {
     let done = 0;
     const readers = Promise.all(Array.from({ length: 20 }, () => scan(30, () => (done += 1))));
     await nextTurn();
@@ -56,7 +56,7 @@ describe("scans that go on at one time (C5)", () => {
     await readers;
   });
 
-  it("do not wait where there is time", async () => {
+  it("a scan does not wait while the turn has time left", async () => {
     await nextTurn();
     let turns = 0;
     const count = setImmediate(() => (turns += 1));

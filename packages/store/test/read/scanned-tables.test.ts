@@ -1,3 +1,6 @@
+// The sorted tables normally omit values above 64 bytes, so a range must fetch those from LevelDB. After enough such
+// wasted work, the store merges its tables into one and copies ("inlines") the scanned values into it.
+
 import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -14,7 +17,7 @@ const KEYS = 2_000;
 const ALL = { start: Buffer.alloc(0), end: null };
 
 const keyOf = (number: number): Buffer => Buffer.from(`key ${String(number).padStart(5, "0")}`);
-/** Every hundredth is too large to stand in a table. */
+/** Every hundredth value is too large to be inlined. */
 const valueOf = (number: number, round: number): Buffer =>
   Buffer.alloc(number % 100 === 0 ? 2_000 : 100 + (number % 50), `<${number}/${round}>`);
 
@@ -37,7 +40,7 @@ class Filled {
     return filled;
   }
 
-  /** Round 0 deletes. */
+  /** Puts this round's value for each chosen key. Round 0 deletes the chosen keys instead. */
   async write(round: number, isChosen: (number: number) => boolean): Promise<void> {
     const batch = this.store.beginBatch();
     for (let number = 0; number < KEYS; number += 1) {
@@ -87,7 +90,7 @@ class Filled {
   }
 }
 
-describe("Tables that ranges read", () => {
+describe("Ranges over the sorted tables", () => {
   let filled: Filled;
   beforeEach(async () => {
     filled = await Filled.open();
@@ -97,7 +100,7 @@ describe("Tables that ranges read", () => {
     await removeDirectories();
   });
 
-  it("S8: become one with the small values of the scanned keys in it, and give the same before and after", async () => {
+  it("S8: repeated ranges trigger a merge that inlines their small values and changes no read", async () => {
     const before = { revision: filled.store.revision, entries: filled.expected() };
     await filled.write(2, (number) => number % 2 === 0);
     await filled.write(0, (number) => number % 7 === 0);
@@ -129,13 +132,13 @@ describe("Tables that ranges read", () => {
     expectEqual(filled.store.get(keyOf(2))?.value, valueOf(2, 2));
   });
 
-  it("take in values up to `scanValueBytesMax`", async () => {
+  it("the merge inlines values only up to scanValueBytesMax", async () => {
     await filled.reopen({ scanValueBytesMax: 120 });
     const table = await filled.scanUntilInlined({}, valueOf(20, 1));
     expect(table.includes(valueOf(21, 1))).to.equal(false);
   });
 
-  it("are worth a merge after `scanStepsPerEntry` wasted steps for each entry", () => {
+  it("ScanWaste asks for the merge after scanStepsPerEntry wasted steps per entry", () => {
     const waste = new ScanWaste(5);
     const half = { entries: 50_000 } as TableSize;
     waste.passed(499_999);
@@ -144,14 +147,14 @@ describe("Tables that ranges read", () => {
     expect(waste.isWorthMerging([half, half])).to.equal(true);
   });
 
-  it("C7: a range that gives little of what it reads does not keep all of that", async () => {
+  it("C7: a keysOnly range does not keep the blocks with inlined values in memory", async () => {
     await filled.scanUntilInlined({}, valueOf(1_999, 1));
     const { entries } = await filled.store.rangeList({ range: ALL, keysOnly: true });
     const kept = [...new Set(entries.sources)].reduce((sum, source) => sum + source.length, 0);
     expect(kept).to.be.below(3 * KEYS * keyOf(0).length);
   });
 
-  it("a page ends at the entry that exceeds its bytes, wherever that stands among those looked up together", async () => {
+  it("a range ends before the entry that exceeds maxBytes, at any position in a lookup group", async () => {
     const expected = filled.expected();
     let maxBytes = 0;
     for (const [at, [key, value]] of expected.slice(0, 70).entries()) {
@@ -162,7 +165,7 @@ describe("Tables that ranges read", () => {
     }
   });
 
-  it("S8: after a start, a range caches the values that it reads, but none that was replaced meanwhile", async () => {
+  it("S8: after a restart, a range caches its values, except those replaced meanwhile", async () => {
     await filled.reopen();
     const expected = filled.expected();
     const reading = filled.found();

@@ -9,7 +9,7 @@ import type { Operation } from "../support/model.js";
 
 const range = { start: Buffer.alloc(0), end: null };
 const REVISIONS = 9;
-/** Each revision makes an earlier version of one of two keys useless, and the last entry compacts all of them. */
+/** Overwrites two keys in turn, and then compacts the whole history. */
 const OPERATIONS: readonly Operation[] = [
   ...Array.from({ length: REVISIONS }, (_, i): Operation => ({
     kind: "put",
@@ -20,14 +20,14 @@ const OPERATIONS: readonly Operation[] = [
 ];
 const model = modelOf(OPERATIONS);
 
-/** Every order of the items. */
+/** Returns all permutations of the items. */
 function orders<Item>(items: readonly Item[]): Item[][] {
   if (items.length === 0) return [[]];
   return items.flatMap((item, at) => orders(items.toSpliced(at, 1)).map((rest) => [item].concat(rest)));
 }
 
-describe("What several readers hold (S8)", () => {
-  it("is the lowest of their revisions, in whatever order they come and go", () => {
+describe("RevisionPins (S8)", () => {
+  it("lowest is the minimum pinned revision, for any order of pins and releases", () => {
     for (const revisions of orders([2, 4, 4, 6])) {
       for (const leaving of orders([0, 1, 2, 3])) {
         const pins = new RevisionPins();
@@ -36,7 +36,7 @@ describe("What several readers hold (S8)", () => {
           const held = leaving.slice(step).map((one) => revisions[one] ?? 0);
           expect(pins.lowest, `${held.join()} of ${revisions.join()}`).to.equal(Math.min(...held));
           releases[at]?.();
-          // A second call must not let go of another reader's hold.
+          // A second call must not release another reader's pin.
           releases[at]?.();
         }
         expect(pins.lowest).to.equal(Infinity);
@@ -44,7 +44,7 @@ describe("What several readers hold (S8)", () => {
     }
   });
 
-  it("counts as a snapshot until the last of several is closed", () => {
+  it("hasSnapshot stays true until the last of several snapshots is closed", () => {
     const pins = new RevisionPins();
     const closes = [pins.snapshotOpened(), pins.snapshotOpened(), pins.snapshotOpened()];
     const seen: boolean[] = [];
@@ -54,13 +54,13 @@ describe("What several readers hold (S8)", () => {
   });
 });
 
-describe("The collection of history beside several readers (S8)", () => {
+describe("The garbage collector, when readers have pinned revisions (S8)", () => {
   let disk: HeldDisk;
   let store: Store;
 
   beforeEach(async () => {
     disk = new HeldDisk();
-    // Without caches every old version is read where the collection removes it.
+    // Without caches, old versions are read from LevelDB, so a premature removal would show.
     store = await openWithGroup(await makeDirectory(), { cacheBytes: 0, headerBytesMax: 0 }, disk);
     await applyTo(store, OPERATIONS, REVISIONS);
     await store.checkpoint(durableNow);
@@ -75,7 +75,7 @@ describe("The collection of history beside several readers (S8)", () => {
     await store.checkpoint(durableNow);
   }
 
-  /** The collection takes so small a history in one step, so one that goes too far is never seen at `revision`. */
+  /** This small history is collected in one step, so a collector that overshoots is never seen at `revision`. */
   async function expectCollected(revision: number): Promise<void> {
     await until(`history is collected up to ${revision}`, () => store.collected >= revision);
     expect(store.collected).to.equal(revision);
@@ -87,7 +87,7 @@ describe("The collection of history beside several readers (S8)", () => {
     { revisions: [1, 3, 6], ended: 1 },
     { revisions: [3, 3, 7], ended: 1 },
   ]) {
-    it(`stops at the oldest of readers at ${revisions.join(", ")} when ${ended} of them ended before, and follows as they go`, async () => {
+    it(`stops at each of the pins ${revisions.join(", ")} in turn, with ${ended} released beforehand`, async () => {
       const holds = revisions.map((revision) => store.hold(revision));
       for (const held of holds.splice(0, ended)) held.release();
       await compact();
@@ -101,7 +101,7 @@ describe("The collection of history beside several readers (S8)", () => {
     });
   }
 
-  it("waits for a page that is being read, although the hold that it came from is released", async () => {
+  it("waits for a running range, even if the pin that it was started from is released", async () => {
     const held = store.hold(2);
     const nextStep = disk.holdScans();
     const page = held.range({ range });

@@ -37,7 +37,7 @@ function search(
   return { found: at, steps };
 }
 
-describe("The way from a version to an older one", () => {
+describe("stepBack, applied repeatedly", () => {
   it("ends at the newest version at or below the revision, from every version to every revision", () => {
     const count = 80;
     const versions = chain(count);

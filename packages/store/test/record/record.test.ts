@@ -74,7 +74,7 @@ describe("A version's record", () => {
     expect(encode(version, Buffer.alloc(0)).toString("hex")).to.equal("04ad0200ac0202ac02000100ac026407");
   });
 
-  it("of the latest version is that of the change, or says that its value is only there", () => {
+  it("encodeLatest gives the change's bytes, but omits a value above the inline limit", () => {
     const change = encode({ ...FIRST, roots: [0, 5], bases: [1, 2] }, Buffer.from("value"));
     const version = decodeRecord("k", change, "dir");
     expect(encodeLatest(version, 5)).to.deep.equal(change);
@@ -84,8 +84,9 @@ describe("A version's record", () => {
     expect([modRevision, roots, bases, valueStart]).to.deep.equal([300, [0, 5], [1, 2], -1]);
   });
 
-  it("S9: bytes that are none are refused, naming the directory and the key", () => {
+  it("S9: decodeRecord rejects malformed bytes, naming the directory and the key", () => {
     const whole = encode({ ...FIRST, roots: [0, 5], bases: [1, 2] }, Buffer.alloc(0));
+    // Each is truncated, or has flags in its first byte that are invalid or do not match the rest.
     const damaged = [Buffer.alloc(0), Buffer.from([0x10]), Buffer.from([0x0c]), whole.subarray(0, 5)];
     damaged.push(
       whole.subarray(0, whole.length - 1),

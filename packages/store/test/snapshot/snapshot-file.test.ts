@@ -20,7 +20,7 @@ const ABOUT = { clusterId: "c1", node: "n1", version: "0.1.0", savedAt: "2026-01
 interface Saved {
   readonly path: string;
   readonly bytes: Buffer;
-  /** Where each chunk begins, and behind the last one the length of the file. */
+  /** The offset of each chunk, followed by the length of the file. */
   readonly starts: readonly number[];
 }
 
@@ -57,10 +57,10 @@ function damageOf(bytes: Buffer, random: Random): SnapshotFileError {
   throw new Error("the damage was not noticed");
 }
 
-describe("A saved snapshot (S10)", () => {
+describe("A snapshot file (S10)", () => {
   afterEach(removeDirectories);
 
-  it("may end with the zeros and the digest that etcdctl demands, if they are whole", async () => {
+  it("may end with the padding and digest that etcdctl requires, but only if they are intact", async () => {
     await withSeeds(1, async (random) => {
       const root = await makeDirectory();
       const store = await openWithGroup(join(root, "source"));
@@ -82,7 +82,7 @@ describe("A saved snapshot (S10)", () => {
     });
   });
 
-  it("has the hashes that the store had, whatever was put, deleted, compacted or collected", async () => {
+  it("gives the store's hashes in inspectSnapshot, after random puts, deletes and compactions", async () => {
     await withSeeds(5, async (random) => {
       const root = await makeDirectory();
       const store = await openWithGroup(join(root, "source"), {
@@ -106,7 +106,7 @@ describe("A saved snapshot (S10)", () => {
     });
   });
 
-  it("tells where it is damaged: bytes that changed, an end that is missing, chunks that are gone, doubled or exchanged", async () => {
+  it("is rejected, with the location, for a bit flip, a truncation, or a lost, repeated or moved chunk", async () => {
     await withSeeds(2, async (random) => {
       const root = await makeDirectory();
       const store = await openWithGroup(join(root, "source"));
@@ -133,7 +133,8 @@ describe("A saved snapshot (S10)", () => {
         expect(error.expected).to.not.equal(error.found);
       };
 
-      // Every byte of the file's head and of the first and last headers, and many others.
+      // Flip a bit in each byte of the file's head and first chunk header, in each field of the later chunk headers,
+      // and in random bytes.
       const places = [
         ...Array.from({ length: (starts[0] ?? 0) + 20 }, (_, at) => at),
         ...starts.slice(1, -1).flatMap((start) => [0, 4, 8, 9, 10, 12, 13, 16].map((field) => start + field)),

@@ -13,8 +13,10 @@ import { applyInSplits, applyTo, durableNow, modelOf, openWithGroup, randomLog }
 import { untilOldRemoved } from "../support/old-generations.js";
 import { Random } from "../support/random.js";
 
+/** The log indexes of the old store's checkpoint and of the snapshot. */
 const OLD = 40;
 const NEW = 90;
+/** The disk operations of receiving a snapshot and of installing it, as `FailingDisk` names them. */
 const RECEIVING = [
   "open store-2",
   "batch sync: false",
@@ -34,6 +36,7 @@ describe("Installing a snapshot (S10)", () => {
   const random = new Random(11);
   const operations = randomLog(random, 200);
   const model = modelOf(operations);
+  // The Raft log's base is its last compacted entry. Setting it to the snapshot's index commits the installation.
   const base: LogBegin = { index: NEW, term: 1 };
   let chunks: Buffer[];
   let target: string;
@@ -84,7 +87,7 @@ describe("Installing a snapshot (S10)", () => {
     expect(names, what).to.have.length(2).and.to.include("checkpoint");
   }
 
-  it("makes the data durable, then says that it is whole, and is one rename", async () => {
+  it("makes the data durable, then writes checkpoint.incoming, and installs with one rename", async () => {
     await (await oldStore()).close();
     const disk = new FailingDisk();
     await receive(disk);
@@ -95,7 +98,7 @@ describe("Installing a snapshot (S10)", () => {
     await expectAfterStart(NEW, base, "installed");
   });
 
-  itLong("broken off at any step of receiving, the old store is what the next start finds", async () => {
+  itLong("leaves the old store in place if any step of receiving fails", async () => {
     for (const late of [false, true]) {
       for (let failAt = 1; failAt < RECEIVING.length; failAt += 1) {
         const what = `${RECEIVING[failAt]}${late ? ", failing after its effect" : ""}`;
@@ -104,7 +107,7 @@ describe("Installing a snapshot (S10)", () => {
         disk.reset(failAt, late);
         const error = await receive(disk).catch((reason: unknown) => reason);
         expect(error, what).to.be.instanceOf(Error);
-        // The live store goes on as if nothing had been, and the log was never given a base.
+        // The live store is unaffected, and the log never got the snapshot's base.
         expect(live.applied.index, what).to.equal(OLD + 10);
         await applyTo(live, operations, OLD + 12);
         await live.close();
@@ -114,7 +117,7 @@ describe("Installing a snapshot (S10)", () => {
     }
   });
 
-  it("with the base in the log and the rename not done, or not durable, the next start completes it", async () => {
+  it("is completed at the next start if the log has the base but the rename failed", async () => {
     for (const late of [false, true]) {
       for (let failAt = 0; failAt < INSTALLING.length; failAt += 1) {
         const what = `${INSTALLING[failAt]}${late ? ", failing after its effect" : ""}`;
@@ -130,7 +133,7 @@ describe("Installing a snapshot (S10)", () => {
     }
   });
 
-  it("completing it can be broken off as well, again and again", async () => {
+  it("is completed even if settleSnapshot fails repeatedly", async () => {
     await (await oldStore()).close();
     await receive();
     for (const late of [false, true]) {
@@ -143,7 +146,7 @@ describe("Installing a snapshot (S10)", () => {
     await expectAfterStart(NEW, base, "after many tries");
   });
 
-  it("is discarded when the log has no base beyond D, or one of another snapshot", async () => {
+  it("is abandoned unless the log's base has the snapshot's index and term", async () => {
     const others: (LogBegin | null)[] = [
       null,
       { index: 0, term: 0 },
@@ -158,14 +161,14 @@ describe("Installing a snapshot (S10)", () => {
     }
   });
 
-  it("is left as it is by an opening that does not ask the log", async () => {
+  it("stays pending if the store is opened without settleSnapshot", async () => {
     await (await oldStore()).close();
     await receive();
     await (await openWithGroup(target)).close();
     await expectAfterStart(NEW, base, "opened before the log was asked");
   });
 
-  it("that the log went past is discarded without a trace, and the next one takes another generation", async () => {
+  it("discardSnapshot leaves no files, and concurrent receivers use separate generations", async () => {
     const live = await oldStore();
     await receive();
     await discardSnapshot(target);
@@ -181,7 +184,7 @@ describe("Installing a snapshot (S10)", () => {
     await expectAfterStart(NEW, base, "the second");
   });
 
-  /** The real disk, but for what removes the data of the old store: told of by its path within the directory. */
+  /** Returns a real disk that awaits `remove`, with the relative path, before it removes a file of the old store. */
   function diskWithRemoval(remove: (path: string) => Promise<void>): StoreDisk {
     const fileSystem = {
       ...nodeFileSystem,
@@ -194,7 +197,7 @@ describe("Installing a snapshot (S10)", () => {
     return { ...REAL_DISK, fileSystem };
   }
 
-  it("serves while the data of before is being removed; a close leaves the rest of that to the next opening", async () => {
+  it("serves while the old store is being removed, and resumes the removal after a restart", async () => {
     await (await oldStore()).close();
     await receive();
     await installSnapshot(target);
@@ -219,18 +222,18 @@ describe("Installing a snapshot (S10)", () => {
     await expectAfterStart(NEW, base, "closed in the middle of the removal");
   });
 
-  it("serves although the data of before cannot be removed, and says so", async () => {
+  it("serves even if the old store cannot be removed, and calls onNotRemoved", async () => {
     await (await oldStore()).close();
     await receive();
     await installSnapshot(target);
-    const told: string[] = [];
+    const reported: string[] = [];
     const disk = diskWithRemoval(() => Promise.reject(new Error("the disk says no")));
-    const onNotRemoved = ({ message }: Error): unknown => told.push(message);
+    const onNotRemoved = ({ message }: Error): unknown => reported.push(message);
     const store = await openWithGroup(target, { onNotRemoved }, disk);
-    await until("it is told", () => told.length > 0);
+    await until("it is told", () => reported.length > 0);
     await applyInSplits(store, operations, NEW + 10, random);
     await store.close();
-    expect(told).to.deep.equal(["the disk says no"]);
+    expect(reported).to.deep.equal(["the disk says no"]);
     await expectAfterStart(NEW, base, "after a removal that failed");
   });
 });

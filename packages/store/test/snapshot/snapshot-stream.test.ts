@@ -29,6 +29,7 @@ function bodiesOf(records: ReadonlyMap<string, Buffer>): Buffer[] {
   let bytes = Infinity;
   for (const [hex, stored] of records) {
     const [key, value, lengths] = [Buffer.from(hex, "hex"), Buffer.from(stored), Buffer.alloc(8)];
+    // Changes (keys that start with "H") are sent without their FOLLOWED flag.
     if (key[0] === 0x48) value[0] = (value[0] ?? 0) & ~0x20;
     lengths.writeUInt32LE(key.length, 0);
     lengths.writeUInt32LE(value.length, 4);
@@ -42,7 +43,7 @@ function bodiesOf(records: ReadonlyMap<string, Buffer>): Buffer[] {
   return bodies.map((body) => Buffer.concat(body));
 }
 
-async function takeIn(directory: string, chunks: readonly Buffer[]): Promise<void> {
+async function receiveAndInstall(directory: string, chunks: readonly Buffer[]): Promise<void> {
   const writer = await receiveSnapshot(directory);
   for (const chunk of chunks) await writer.add(chunk);
   await writer.finish();
@@ -52,7 +53,7 @@ async function takeIn(directory: string, chunks: readonly Buffer[]): Promise<voi
 describe("A snapshot stream (S10)", () => {
   afterEach(removeDirectories);
 
-  it("has the bytes that the format prescribes, whether a version is in the tables, in memory or in both", async () => {
+  it("has the documented bytes, whether a version is in the tables, in memory or in both", async () => {
     await withSeeds(byTier(2, 8), async (random) => {
       const directory = join(await makeDirectory(), "source");
       const large = (key: string, bytes: number): Operation => ({
@@ -95,7 +96,7 @@ describe("A snapshot stream (S10)", () => {
     });
   });
 
-  it("S18: holds no entry that is applied while LevelDB is flushed for it", async () => {
+  it("S18: includes no entry that is applied while LevelDB is being flushed for it", async () => {
     const operations = randomLog(new Random(1), 200).filter(({ kind }) => kind === "put");
     const source = await openWithGroup(join(await makeDirectory(), "source"), { mode: "sync" });
     await applyTo(source, operations, 20);
@@ -108,7 +109,7 @@ describe("A snapshot stream (S10)", () => {
     await source.close();
   });
 
-  it("is of one applied index while writes go on, and what takes it in is equal at that index and goes on from it", async () => {
+  it("captures one applied index during writes, from which the receiver can apply the log", async () => {
     await withSeeds(byTier(1, 6), async (random) => {
       const root = await makeDirectory();
       const operations = randomLog(random, 600);
@@ -135,11 +136,12 @@ describe("A snapshot stream (S10)", () => {
       await applying;
       await reader.close();
 
+      // Install the snapshot over an older store, and then apply the rest of the log to both stores.
       const target = join(root, "target");
       const before = await openWithGroup(target);
       await applyInSplits(before, operations, 20, random);
       await before.close({ checkpoint: durableNow });
-      await takeIn(target, chunks);
+      await receiveAndInstall(target, chunks);
       const installed = await openWithGroup(target);
       expect(installed.applied).to.deep.equal({ index, term: 1 });
       expect(installed.undoneChanges).to.equal(0);
@@ -156,7 +158,7 @@ describe("A snapshot stream (S10)", () => {
     });
   });
 
-  it("stays of its own index beside others, which are opened with it or later and closed before it", async () => {
+  it("keeps its own index while other snapshots are opened and closed", async () => {
     await withSeeds(1, async (random) => {
       const root = await makeDirectory();
       const operations = randomLog(random, 150);
@@ -170,7 +172,7 @@ describe("A snapshot stream (S10)", () => {
         await applyInSplits(source, operations, 130 + 10 * at, random);
         await source.checkpoint(durableNow);
         const target = join(root, `target-${at}`);
-        await takeIn(target, await chunksOf(reader));
+        await receiveAndInstall(target, await chunksOf(reader));
         await reader.close();
         const installed = await openWithGroup(target);
         const index = reader === later ? 100 : 50;
@@ -182,7 +184,7 @@ describe("A snapshot stream (S10)", () => {
     });
   });
 
-  it("carries the small state, and a store without a change or an entry is one as well", async () => {
+  it("carries the small state in bounded chunks, and works for an empty store", async () => {
     const root = await makeDirectory();
     const source = await Store.open(join(root, "source"));
     const empty = await chunksOf(await source.openSnapshot());
@@ -194,8 +196,8 @@ describe("A snapshot stream (S10)", () => {
     ]);
     const chunks = await chunksOf(await source.openSnapshot());
     await source.close();
-    await takeIn(join(root, "empty"), empty);
-    await takeIn(join(root, "target"), chunks);
+    await receiveAndInstall(join(root, "empty"), empty);
+    await receiveAndInstall(join(root, "target"), chunks);
     const [nothing, target] = [await Store.open(join(root, "empty")), await Store.open(join(root, "target"))];
     expect(nothing.applied.index).to.equal(0);
     expect(target.revision).to.equal(1);
@@ -206,7 +208,7 @@ describe("A snapshot stream (S10)", () => {
     await target.close();
   });
 
-  it("leaves the same records behind as the store has that it is of", async () => {
+  it("gives the receiver exactly the sender's records", async () => {
     const root = await makeDirectory();
     const random = new Random(3);
     const operations = randomLog(random, 300);
@@ -214,11 +216,12 @@ describe("A snapshot stream (S10)", () => {
     await applyInSplits(source, operations, 300, random);
     const chunks = await chunksOf(await source.openSnapshot());
     await source.close({ checkpoint: durableNow });
-    await takeIn(join(root, "target"), chunks);
+    await receiveAndInstall(join(root, "target"), chunks);
     expect(await dumpRecords(join(root, "target"))).to.deep.equal(await dumpRecords(join(root, "source")));
   });
 
-  it("S8: tells how far history was collected: nothing of that is removed once more, which would leave marks for good", async () => {
+  // A repeated removal would leave removal marks in LevelDB forever.
+  it("S8: carries the collector's progress, so that the receiver removes nothing again", async () => {
     const root = await makeDirectory();
     const operations: Operation[] = [];
     for (let i = 0; i < 200; i++)
@@ -232,7 +235,7 @@ describe("A snapshot stream (S10)", () => {
     const chunks = await chunksOf(reader);
     await reader.close();
     await source.close();
-    await takeIn(join(root, "target"), chunks);
+    await receiveAndInstall(join(root, "target"), chunks);
     const disk = new RecordingDisk();
     const target = await openWithGroup(join(root, "target"), {}, disk);
     await whenCollected(target);
@@ -240,7 +243,7 @@ describe("A snapshot stream (S10)", () => {
     expect(disk.removals).to.equal(0);
   });
 
-  describe("taken in", () => {
+  describe("during a transfer", () => {
     let root: string;
     let source: Store;
     let chunks: Buffer[];
@@ -273,7 +276,7 @@ describe("A snapshot stream (S10)", () => {
       expect((error as Error).message).to.match(words);
     }
 
-    it("a chunk with any byte damaged is refused", async () => {
+    it("the writer rejects a chunk that has a flipped bit or is truncated", async () => {
       const random = new Random(7);
       for (const chunk of chunks.slice(0, -1)) {
         for (let i = 0; i < 20; i += 1) {
@@ -287,7 +290,7 @@ describe("A snapshot stream (S10)", () => {
       }
     });
 
-    it("a chunk that is left out, comes twice or comes early is refused, and the right one is still taken", async () => {
+    it("the writer rejects a repeated or early chunk, and still accepts the right one", async () => {
       await refused(chunks[1], /expected chunk 0, found chunk 1/);
       for (const [number, chunk] of chunks.entries()) {
         if (number > 0) await refused(chunks[number - 1], new RegExp(`expected chunk ${number}, found`));
@@ -298,7 +301,7 @@ describe("A snapshot stream (S10)", () => {
       expect(writer.complete).to.equal(true);
     });
 
-    it("chunks of another stream in the place of its own are found out at the end: the checksum is of the whole", async () => {
+    it("the final checksum reveals a chunk that came from another stream", async () => {
       await applyTo(
         source,
         [
@@ -314,7 +317,7 @@ describe("A snapshot stream (S10)", () => {
       expect(writer.complete).to.equal(false);
     });
 
-    it("records out of order, of an unknown kind, or a head that is none are refused", async () => {
+    it("the writer rejects an invalid or misplaced head, and unknown, truncated or unordered records", async () => {
       await refused(encodeChunk("records", 0, Buffer.alloc(0)), /expected the head first, and nowhere else/);
       await writer.add(encodeChunk("head", 0, Buffer.from("nothing")));
       await refused(encodeChunk("records", 1, Buffer.alloc(0)), /expected the head of a checkpoint/);
@@ -337,7 +340,7 @@ describe("A snapshot stream (S10)", () => {
       );
     });
 
-    it("resumes at any chunk that was not released, from the same reader", async () => {
+    it("the reader can repeat any chunk that has not been released", async () => {
       const reader = await source.openSnapshot();
       for (let number = 0; number < chunks.length; number += 1) {
         await reader.chunk(Math.min(number + 2, chunks.length - 1));
@@ -351,7 +354,7 @@ describe("A snapshot stream (S10)", () => {
       await reader.close();
     });
 
-    it("ends with an error when its store is closed meanwhile", async () => {
+    it("the reader fails if its store is closed", async () => {
       const reader = await source.openSnapshot();
       await reader.chunk(0);
       await source.close();

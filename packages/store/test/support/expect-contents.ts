@@ -6,7 +6,10 @@ import type { Model } from "./model.js";
 import type { Random } from "./random.js";
 import { expectEqual } from "./equal.js";
 
-/** Everything that can be read of a store, as the model has it at the applied index; at older revisions by chance. */
+/**
+ * Asserts that every kind of read gives what the model has at the store's applied index. Older revisions and ranges are
+ * sampled at random.
+ */
 export async function expectContents(store: Store, model: Model, random: Random): Promise<void> {
   const revision = model.revisionAt[store.applied.index] ?? -1;
   const floor = model.floorAt[store.applied.index] ?? -1;
@@ -28,7 +31,7 @@ export async function expectContents(store: Store, model: Model, random: Random)
 
 const ALL: KeyRange = { start: Buffer.alloc(0), end: null };
 
-/** A random query, and what the model has for it. */
+/** Runs a random range query and compares its result with the model's. */
 async function expectRange(store: Store, model: Model, random: Random): Promise<void> {
   const { revision, compactionFloor } = store;
   const bound = (): number => random.below(revision + 2);
@@ -56,7 +59,7 @@ async function expectRange(store: Store, model: Model, random: Random): Promise<
   expectEqual(result, expected, JSON.stringify(query));
 }
 
-/** As many as the limits allow, at least one. */
+/** Returns the first entries that fit the query's `limit` and `maxBytes`. The first entry always fits. */
 function cut(matching: readonly KeyValue[], query: RangeQuery): KeyValue[] {
   const entries: KeyValue[] = [];
   let bytes = 0;
@@ -105,7 +108,7 @@ async function expectLeases(store: Store, model: Model): Promise<void> {
   }
 }
 
-/** The list of changes from somewhere above the floor on, in pieces. */
+/** Pages through `changes` from a random revision above the floor, and compares the result with the model's. */
 async function expectChanges(store: Store, model: Model, random: Random): Promise<void> {
   const { revision, compactionFloor } = store;
   const from = compactionFloor + 1 + random.below(revision - compactionFloor + 1);

@@ -35,6 +35,7 @@ export function expectRecords(records: ReadonlyMap<string, Buffer>, model: Model
   for (const [key, record] of records) expectEqual(factsOf(key, record), expected.get(key), key);
 }
 
+/** Decodes the fields that are equal on all replicas. `key` is in hex, and the key of a change starts with 48 ("H"). */
 function factsOf(key: string, record: Buffer): unknown {
   if (isMark(record)) return null;
   const { modRevision, sub, version, lease, createRevision, valueStart } = decodeRecord("", record, "");
@@ -42,12 +43,12 @@ function factsOf(key: string, record: Buffer): unknown {
   return key.startsWith("48") ? { ...facts, value: record.toString("latin1", valueStart) } : facts;
 }
 
-/** Resolves when everything is collected that the floor in the D file makes useless. */
+/** Resolves when the garbage collector has reached the compaction floor of the last checkpoint. */
 export async function whenCollected(store: Store): Promise<void> {
   await until("history is collected", () => store.collected >= (store.checkpointed?.floor ?? 0));
 }
 
-/** Brings a store to an end at which nothing is left to collect, and closes it. */
+/** Writes a checkpoint, waits until all compacted history is collected, and closes the store. */
 export async function collectAndClose(store: Store): Promise<void> {
   await store.checkpoint(durableNow);
   await whenCollected(store);

@@ -6,13 +6,13 @@ import type { FileSystem } from "../../dist/disk/file-system.js";
 import type { StoreDisk } from "../../dist/options.js";
 
 /**
- * A real disk that breaks off at a step once it is told to: the step `failAt` (from 0) and every one behind it fails,
- * either before it takes effect or, `late`, after it did.
+ * A real disk with fault injection. Each write, rename, sync or flush is a step, numbered from 0. Step `failAt` and all
+ * later steps fail without taking effect. With `late`, step `failAt` takes effect before it fails.
  */
 export class FailingDisk implements StoreDisk {
   failAt = Number.POSITIVE_INFINITY;
   late = false;
-  /** The steps that were asked for since `reset`, in order. */
+  /** The names of the steps attempted since `reset`, in order. */
   steps: string[] = [];
   readonly #open = new Set<Database>();
 
@@ -66,7 +66,7 @@ export class FailingDisk implements StoreDisk {
       latest: (range) => database.latest(range),
       storedChanges: (range) => database.storedChanges(range),
       approximateSize: (start, end) => database.approximateSize(start, end),
-      // LevelDB keeps the errors of a flush to itself, so this one does not fail either: it does nothing.
+      // LevelDB does not report the error of a flush, so the injected error is swallowed too.
       flushChanges: () => this.#step("flush", () => database.flushChanges()).catch(() => undefined),
       flushLatest: () => this.#step("flush latest", () => database.flushLatest()),
       get latestRevision() {

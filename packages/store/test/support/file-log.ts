@@ -13,7 +13,7 @@ export type FileEvent =
   | { readonly kind: "remove"; readonly name: string }
   | { readonly kind: "syncDirectory" };
 
-/** The real disk, with everything that reaches it written down; it breaks off at the event `failAt` and fails from then on. */
+/** A real file system that records its operations. Operation number `failAt` and all later ones fail. */
 export class FileLog {
   readonly events: FileEvent[] = [];
   failAt = Number.POSITIVE_INFINITY;
@@ -87,7 +87,7 @@ export class FileLog {
       const file = written.get(number) ?? { bytes: Buffer.alloc(0), synced: 0 };
       const more = Math.floor(random.below(file.bytes.length - file.synced + 1));
       const bytes = Buffer.from(file.bytes.subarray(0, file.synced + more));
-      // Room that the file system gave, and never filled.
+      // The file system may have extended the file without writing the data, which leaves zeros.
       if (random.chance(0.5)) bytes.fill(0, file.synced);
       left.set(name, bytes);
     }

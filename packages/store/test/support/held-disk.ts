@@ -3,18 +3,21 @@ import { RecordingDisk } from "./recording-disk.js";
 
 const FIRST_LATEST = latestKey(Buffer.alloc(0));
 
-/** A disk that can be told to hold full scans of the latest versions, multi-key lookups, or writes. */
+/**
+ * A disk that can pause full scans of the latest versions, multi-key lookups, or writes. Each `hold…` method pauses one
+ * kind of call, and returns a function that resumes it.
+ */
 export class HeldDisk extends RecordingDisk {
   #scans: Promise<void> = Promise.resolve();
   #writes: Promise<void> = Promise.resolve();
   #lookups: Promise<void> = Promise.resolve();
-  /** Lookups that were asked for. */
+  /** The number of `getMany` calls so far. */
   lookups = 0;
-  /** Writes that came to a halt. */
+  /** The number of writes that have been paused. */
   writesHeld = 0;
   #holdsWrites = false;
 
-  /** Returns what lets them go on. */
+  /** Pauses the scans that start at the first key. */
   holdScans(): () => void {
     let release = (): void => undefined;
     this.#scans = new Promise((resolve) => (release = resolve));

@@ -1,3 +1,5 @@
+// Generates Raft logs of store operations, and applies them to a store as the state machine would.
+
 import { Store } from "@raftkv/store";
 import type { AttachedGroup, MutationBatch, StoreOptions } from "@raftkv/store";
 import { until } from "@raftkv/kit";
@@ -26,7 +28,10 @@ export const KEYS: readonly Buffer[] = [
 ];
 export const LEASES: readonly number[] = [1, 2, 255, 256, 2 ** 32, 2 ** 53 - 2];
 
-/** Entries behind one another that have a change each, of no empty key, or have not: the former can be packed. */
+/**
+ * A random log consists of stretches of this many entries. In about half of the stretches, each entry changes a single
+ * non-empty key, so that the store can combine the changes into packs.
+ */
 const STRETCH = 40;
 
 /** A log of random operations: entry i is `operations[i - 1]`. */
@@ -45,7 +50,7 @@ export function randomLog(random: Random, length: number): Operation[] {
   return operations;
 }
 
-/** Gives the entries after the first `plain` ones stamps, whose numbers have every length. */
+/** Adds a stamp to each entry after the first `plain` ones. The stamps' numbers give varints of various lengths. */
 export function stamped(operations: readonly Operation[], plain: number): Operation[] {
   const number = (at: number): number => [0, 1, 127, 128, 2 ** 21, 2 ** 47][at % 6] ?? 0;
   return operations.map((operation, at) =>
@@ -75,7 +80,7 @@ function randomTransaction(random: Random, i: number): KeyOperation[] {
   return [...changes.values()];
 }
 
-/** Mostly small; some empty, some at and around the size up to which a value is stored twice. */
+/** Returns a value that is usually small, and sometimes empty or close to `TEST_INLINE_BYTES_MAX` in size. */
 function randomValue(random: Random, i: number): Buffer {
   const length = random.pick([0, 1, 10, 10, 10, 30, 63, 64, 65, 200]);
   return Buffer.alloc(length, `v${i}.`);
@@ -89,7 +94,7 @@ export function modelOf(operations: readonly Operation[]): Model {
   return model;
 }
 
-/** Applies the entries behind the store's applied index, up to `to` included, as one batch of term 1. */
+/** Applies the entries after the store's applied index, up to and including `to`, as one batch of term 1. */
 export async function applyTo(store: Store, operations: readonly Operation[], to: number): Promise<void> {
   if (needsStamps(store, operations, to)) await store.allowStamps();
   const batch = store.beginBatch();
@@ -103,7 +108,7 @@ export async function applyTo(store: Store, operations: readonly Operation[], to
   await store.applyMutationsRaft(batch);
 }
 
-/** The same in a batch for each, and with a turn of the event loop behind each change, which is written ahead. */
+/** Like `applyTo`, but each entry is its own batch and uses `writeAhead`, with an event-loop turn after each change. */
 export async function applyAhead(store: Store, operations: readonly Operation[], to: number): Promise<void> {
   for (let index = store.applied.index + 1; index <= to; index++) {
     const operation = operations[index - 1];
@@ -146,7 +151,7 @@ export function applyChange(batch: MutationBatch, change: KeyOperation): void {
   else batch.delete(change.key);
 }
 
-/** The same in batches of random sizes. */
+/** Like `applyTo`, but in batches of random sizes. */
 export async function applyInSplits(
   store: Store,
   operations: readonly Operation[],
@@ -158,7 +163,7 @@ export async function applyInSplits(
   }
 }
 
-/** With a group whose small state is the applied index, as a byte string under the name `index`. */
+/** Opens a store and attaches a stub group, whose small state is the applied index under the name `index`. */
 export async function openWithGroup(
   directory: string,
   options?: Partial<StoreOptions>,
@@ -173,6 +178,7 @@ export async function openWithGroup(
   return store;
 }
 
+/** A `WhenDurable` for a Raft log that is always durable. */
 export const durableNow = (): Promise<void> => Promise.resolve();
 
 /** Resolves when LevelDB has everything. */

@@ -9,7 +9,7 @@ export type Operation = { readonly stamp?: Stamp } & (
   | KeyOperation
   /** Several changes at one revision. */
   | { readonly kind: "txn"; readonly operations: readonly KeyOperation[] }
-  /** Raises the floor to so many revisions before the current one, where that is a rise. */
+  /** Raises the compaction floor to `behind` revisions before the current one. It never lowers the floor. */
   | { readonly kind: "compact"; readonly behind: number }
   | { readonly kind: "noop" }
 );
@@ -31,7 +31,7 @@ export class Model {
   readonly changes: Change[] = [];
   /** The stamps of the revisions that have one. */
   readonly stamps = new Map<number, Stamp>();
-  /** The revision after each entry; [0] before the first. The same for the floor. */
+  /** The revision and the floor after each entry, by log index. Index 0 is the empty store. */
   readonly revisionAt: number[] = [0];
   readonly floorAt: number[] = [0];
 

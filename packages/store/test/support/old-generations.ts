@@ -1,7 +1,7 @@
 import { readdir } from "node:fs/promises";
 import { until } from "@raftkv/kit";
 
-/** The data of earlier stores is removed while the one that took their place is in use. */
+/** Waits until the open store has removed, in the background, the `store-N` directories that it replaced. */
 export async function untilOldRemoved(directory: string): Promise<void> {
   await until("one store is left", async () => {
     const names = await readdir(directory);

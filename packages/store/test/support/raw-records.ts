@@ -4,6 +4,7 @@ import { openLevel } from "../../dist/disk/database.js";
 import type { DatabaseBatch, Records } from "../../dist/disk/database.js";
 import { storeOptions } from "../../dist/options.js";
 
+/** The options for opening a LevelDB that already exists. */
 export const EXISTING = { ...storeOptions({}), create: false };
 
 /** The directory of the only generation of a store. */

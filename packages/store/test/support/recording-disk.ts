@@ -19,7 +19,7 @@ import type { EntrySource } from "../../dist/tables/entries.js";
 import type { Random } from "./random.js";
 
 export interface RecordedBatch {
-  /** The name of the LevelDB that it went to, as `store-2`: a store that is opened without a D file begins another one. */
+  /** The LevelDB that got the batch, such as `store-2`. A store that opens without a checkpoint starts a new one. */
   readonly database: string;
   readonly operations: { readonly key: Buffer; readonly value: Buffer | null }[];
   sync: boolean;
@@ -49,20 +49,20 @@ export interface Remains {
   readonly checkpoint: Buffer | null;
 }
 
-/** The real disk and the real LevelDB, with everything that reaches them written down. */
+/** A real disk with a real LevelDB. It records every write, so that `powerLoss` can simulate a crash at any point. */
 export class RecordingDisk implements StoreDisk {
   readonly events: DiskEvent[] = [];
-  /** Records that batches remove, written or not. */
+  /** The number of removals that were added to batches, whether or not those were written. */
   removals = 0;
-  /** Records of changes that were read where LevelDB has them. */
+  /** The number of records read through `storedChanges`. */
   changesRead = 0;
-  /** How often it was asked what a part of them takes. */
+  /** The number of calls to `approximateSize`. */
   sizesAsked = 0;
   readonly #remains: Remains;
 
   /**
-   * `remains` is what is there when recording starts: durable by then, as LevelDB makes its logs into tables. Without a D
-   * file the opening discards all of it.
+   * `remains` is the data on disk when recording starts. It counts as durable, because LevelDB turns its logs into
+   * tables when it opens. Without a checkpoint file, the store discards all of it.
    */
   constructor(remains: Remains = { batches: [], checkpoint: null }) {
     this.#remains = remains.checkpoint === null ? { batches: [], checkpoint: null } : remains;
@@ -135,7 +135,7 @@ export class RecordingDisk implements StoreDisk {
     this.events.push({ kind: "flushed", flush });
   }
 
-  /** A table is there as a whole or not at all, as a batch. */
+  /** Records a new table as one batch, since a table too survives either completely or not at all. */
   async #addLatest(
     database: string,
     entries: EntrySource,
@@ -198,7 +198,7 @@ export class RecordingDisk implements StoreDisk {
     const before = this.events.slice(0, length);
     const safe = new Set<RecordedBatch>();
     for (const latest of [true, false]) {
-      // The collection and a checkpoint flush beside each other, and the one that began later may end first.
+      // The collector and a checkpoint may flush concurrently, and the flush that began later may end first.
       const begun = before.map((event) =>
         event.kind === "flushed" && event.flush.latest === latest ? before.indexOf(event.flush) : 0,
       );
@@ -222,7 +222,7 @@ export class RecordingDisk implements StoreDisk {
       }
     }
     for (const bytes of unsynced) if (random.chance(0.5)) checkpoint = bytes;
-    // Without a D file the last LevelDB stands for all of them, since the opening discards whatever it finds.
+    // Without a checkpoint file the store discards every LevelDB that it finds, so keeping the last one is enough.
     const live = checkpoint === null ? batches.at(-1)?.database : databaseOf(checkpoint);
     return { batches: batches.filter(({ database }) => database === live), checkpoint };
   }
@@ -232,7 +232,10 @@ function databaseOf(checkpoint: Buffer): string {
   return `store-${decodeCheckpoint(checkpoint, "").generation}`;
 }
 
-/** See `barrierKey`: neither packs nor notes have such keys, and no test here removes a change of the empty key. */
+/**
+ * Returns true for the key of the dummy deletion that follows a flush (see `barrierKey`). Neither packs nor notes have
+ * such keys, and no test here removes a change of the empty key.
+ */
 export function isBarrier(key: Buffer): boolean {
   return isChange(key) && key.length === CHANGE_PREFIX_BYTES && revisionOfChange(key) % PACK_REVISIONS >= 2;
 }
@@ -241,7 +244,7 @@ function isLatest({ operations: [first] }: RecordedBatch): boolean {
   return first !== undefined && isLatestKey(first.key);
 }
 
-/** Puts what a power loss left into a directory, as LevelDB and the D file would be found there. */
+/** Creates a store directory with the database and the checkpoint file that survived a power loss. */
 export async function layOut(remains: Remains, directory: string): Promise<void> {
   await mkdir(directory, { recursive: true });
   const location = join(directory, remains.checkpoint === null ? "store-1" : databaseOf(remains.checkpoint));

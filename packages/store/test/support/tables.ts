@@ -2,14 +2,14 @@ import type { Records } from "../../dist/disk/database.js";
 import type { Random } from "./random.js";
 import { expectEqual } from "./equal.js";
 
-/** Behind every key that these tests use. */
+/** This key sorts after every key that these tests use. */
 export const END = Buffer.from([0xff, 0xff, 0xff]);
 export const ALL = { gte: Buffer.alloc(0), lt: END, reverse: false, highWaterMarkBytes: 1 << 20 } as const;
 
 /** Records by their keys in hex. */
 export type TablesModel = Map<string, Buffer>;
 
-/** Some with bytes that are first and last in order, some that begin with others. */
+/** Returns a key that may contain very low or very high bytes, and may be a prefix of another key. */
 export function randomKey(random: Random): Buffer {
   const head = Array.from({ length: random.below(3) }, () => random.pick([0, 1, 0x61, 0xfe]));
   return Buffer.concat([Buffer.from(head), Buffer.from(random.chance(0.9) ? `${random.below(150)}` : "")]);
@@ -21,7 +21,7 @@ export function randomValue(random: Random): Buffer {
   return Buffer.alloc(length, random.below(256));
 }
 
-/** One batch, written to both. */
+/** Writes one random batch to both `records` and `model`. */
 export async function writeRandom(
   records: Records,
   model: TablesModel,
@@ -85,7 +85,7 @@ function expectListed(found: [string, Buffer][], expected: [string, Buffer][]): 
   if (!isSame(found, expected)) expectEqual(found, expected);
 }
 
-/** Everything that can be read is as the model has it. */
+/** Asserts that a full scan, random ranges and random lookups all match the model. */
 export async function expectSame(records: Records, model: TablesModel, random: Random): Promise<void> {
   const all = sorted(model);
   expectListed(await readAll(records, random), all);

@@ -1,3 +1,5 @@
+// A gap is a key range in which the sorted tables have only deleted keys. Scans jump over the gaps that are known.
+
 import { byTier, until } from "@raftkv/kit";
 import { expect } from "chai";
 import type { Database } from "../../dist/disk/database.js";
@@ -16,6 +18,7 @@ const EVERY_KEY = { start: Buffer.alloc(0), end: null };
 const keyOf = (at: number): Buffer =>
   Buffer.from(`lock/${String(at >> 1).padStart(30, "0")}${at % 2 === 0 ? "" : "\0"}`);
 
+/** Returns a transaction that puts or deletes `count` consecutive keys. */
 function change(kind: "put" | "delete", from: number, count: number): Operation {
   return {
     kind: "txn",
@@ -50,7 +53,7 @@ class CountingDisk implements StoreDisk {
     return this.#steps;
   }
 
-  /** This looks at one entry only, and so finds no gap by itself. */
+  /** Returns true if one known gap covers all keys. It reads at most one entry, so it cannot discover a gap itself. */
   async isOneGap(): Promise<boolean> {
     const scan = (this.database as Database).latest({
       ...ALL_LATEST,
@@ -67,7 +70,7 @@ class CountingDisk implements StoreDisk {
 describe("A range over deleted keys", () => {
   afterEach(removeDirectories);
 
-  it("S21: steps over few of them, from the first read on, after a restart, and between new keys", async () => {
+  it("S21: visits few of them, even on the first read, after a restart, and between new keys", async () => {
     const [directory, disk] = [await makeDirectory(), new CountingDisk()];
     const log = [
       change("put", 0, 20_000),
@@ -91,7 +94,7 @@ describe("A range over deleted keys", () => {
     await store.close();
   });
 
-  it("S21: has the deletions in memory flushed once ranges keep stepping over them", async () => {
+  it("S21: triggers a flush if it keeps visiting deletions in the memtable", async () => {
     const disk = new CountingDisk();
     const store = await openWithGroup(await makeDirectory(), {}, disk);
     await applyTo(store, [change("put", 0, 5_000), change("delete", 0, 5_000)], 2);
@@ -100,7 +103,7 @@ describe("A range over deleted keys", () => {
     await store.close();
   });
 
-  it("S21: agrees with the model at every revision, beside flushes, merges and the collection", () =>
+  it("S21: matches the model at any revision, during flushes, merges and garbage collection", () =>
     withSeeds(byTier(2, 6), async (random) => {
       const store = await openWithGroup(await makeDirectory());
       const [model, log, running] = [new Model(), [] as Operation[], [] as Promise<unknown>[]];

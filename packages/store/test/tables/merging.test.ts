@@ -1,3 +1,6 @@
+// Each synced batch becomes a table, numbered from 1. Eight tables of similar size trigger a merge, so `9.table` is the
+// output of the first merge in tests that start with eight flushes.
+
 import { readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -17,7 +20,7 @@ function open(location: string, create: boolean, fileSystem = nodeFileSystem): P
   return SortedTables.open(location, { create, writeBufferBytes: 64 * 1024 * 1024 }, fileSystem);
 }
 
-/** One table of so many keys. */
+/** Writes `keys` consecutive keys as one new table, and adds them to the model. */
 async function flushTable(
   tables: SortedTables,
   model: TablesModel,
@@ -49,10 +52,10 @@ function failureOf(promise: Promise<unknown>): Promise<unknown> {
   );
 }
 
-describe("Merging tables", () => {
+describe("SortedTables, merges and files", () => {
   afterEach(removeDirectories);
 
-  it("C7: keys that came and went leave nothing behind, though many others stay", async () => {
+  it("C7: many removals trigger a merge that drops them, even if most keys stay", async () => {
     const location = await makeDirectory();
     const tables = await open(location, true);
     const model: TablesModel = new Map();
@@ -70,7 +73,7 @@ describe("Merging tables", () => {
     expect(await readFile(join(location, "manifest"), "latin1")).to.contain('"entries":25000,"removals":0');
   });
 
-  it("C7: long keys that begin alike do not fill the index, which is in memory", async () => {
+  it("C7: long keys with a common prefix keep the in-memory index under a tenth of the table", async () => {
     const location = await makeDirectory();
     const tables = await open(location, true);
     const model: TablesModel = new Map();
@@ -83,13 +86,14 @@ describe("Merging tables", () => {
     await batch.write({ sync: true });
     const [name = ""] = await tableNames(location);
     const bytes = await readFile(join(location, name));
+    // The index length is at offset 24 of the 48-byte footer.
     const indexBytes = bytes.readUInt32LE(bytes.length - 48 + 24);
     expect(indexBytes).to.be.below(bytes.length / 10);
     await expectSame(tables, model, new Random(1));
     await tables.close();
   });
 
-  it("S3: keys are found where long ones that begin alike and short ones follow each other", async () => {
+  it("S3: keys are found when long keys with a common prefix alternate with short keys", async () => {
     const location = await makeDirectory();
     const tables = await open(location, true);
     const alike = ["0", "1", "2"].map((end) => `La${"a".repeat(100_000)}${end}`);
@@ -106,7 +110,7 @@ describe("Merging tables", () => {
     "C5: small tables are merged while a large merge is under way, and writers do not wait for its end",
     async () => {
       const location = await makeDirectory();
-      /** Each write of the large merge waits for a flush, so it lasts as long as this needs, on whatever machine. */
+      /** Each write of the large merge waits for a flush, so the merge outlasts the flushes on any machine. */
       const large = { writes: 0, flushes: 0, mayEnd: false, hasEnded: false };
       const fileSystem: FileSystem = {
         ...nodeFileSystem,
@@ -164,7 +168,7 @@ describe("Merging tables", () => {
     await tables.close();
   });
 
-  it("S9: a merge that failed is told by the next write, and nothing is lost", async () => {
+  it("S9: the next write reports a failed merge, and no data is lost", async () => {
     const location = await makeDirectory();
     const merge = { failures: 0 };
     const fileSystem: FileSystem = {
@@ -193,7 +197,7 @@ describe("Merging tables", () => {
     await again.close();
   });
 
-  it("W12: a merge takes no more than half of the room that is left, and is made when there is more", async () => {
+  it("W12: a merge that needs over half of the free space waits until there is more", async () => {
     const location = await makeDirectory();
     let free = 1_000;
     const fileSystem: FileSystem = { ...nodeFileSystem, freeBytes: () => Promise.resolve(free) };
@@ -209,12 +213,13 @@ describe("Merging tables", () => {
   });
 
   for (const oldestKeys of [200, 2_000])
-    it(`W15: removals free space without room for a merge, beside an oldest table of ${oldestKeys} keys`, async () => {
+    it(`W15: pruning frees space without room for a merge (oldest table: ${oldestKeys} keys)`, async () => {
       const location = await makeDirectory();
       const fileSystem: FileSystem = { ...nodeFileSystem, freeBytes: () => Promise.resolve(50_000) };
       const model: TablesModel = new Map();
       const tables = await open(location, true, fileSystem);
-      // The larger one is too large to be copied, so the removals of its keys must stay.
+      // Pruning copies each table without its outdated entries. The table of 2,000 keys is too large to be copied, so
+      // the removals of its keys must stay.
       await flushTable(tables, model, { keys: oldestKeys, valueBytes: 100, fill: 9 });
       for (let i = 1; i <= 4; i++)
         await flushTable(tables, model, { keys: 200, valueBytes: 100, fill: i, from: 150 * i });
@@ -266,7 +271,7 @@ describe("Merging tables", () => {
     await tables.close();
   });
 
-  it("S2: a table and its name are synced before the manifest is written, and the manifest and its name before it counts", async () => {
+  it("S2: a flush syncs the table and its directory, and then replaces the manifest durably", async () => {
     const location = await makeDirectory();
     const log = new FileLog();
     const tables = await open(location, true, log.fileSystem);
@@ -287,7 +292,7 @@ describe("Merging tables", () => {
     await tables.close();
   });
 
-  it("S3: what is being flushed is read, and what came behind it before that", async () => {
+  it("S3: reads see the buffer that is being flushed, and later writes take precedence", async () => {
     const location = await makeDirectory();
     const model: TablesModel = new Map();
     const tables = await open(location, true);
@@ -296,7 +301,7 @@ describe("Merging tables", () => {
     batch.put(key, Buffer.from("first"));
     batch.put(other, Buffer.from("other"));
     const flushed = batch.write({ sync: true });
-    // A turn later it is no longer in what is filled.
+    // After these microtasks the flush has begun, and new writes go to a new buffer.
     await Promise.resolve();
     await Promise.resolve();
     const late = tables.batch();
@@ -314,7 +319,7 @@ describe("Merging tables", () => {
     await tables.close();
   });
 
-  it("C6, S10: a scan that met damage never goes on behind it", async () => {
+  it("C6, S10: a scan keeps failing after a damaged block, instead of skipping it", async () => {
     const location = await makeDirectory();
     const model: TablesModel = new Map();
     const tables = await open(location, true);
@@ -334,7 +339,7 @@ describe("Merging tables", () => {
     await tables.close();
   });
 
-  it("C6: a table that the manifest names and is not there is told, with its file", async () => {
+  it("C6: open throws StoreCorruptError, naming the file, if a listed table is missing", async () => {
     const location = await makeDirectory();
     const tables = await open(location, true);
     await flushTable(tables, new Map(), { keys: 5, valueBytes: 9, fill: 1 });
@@ -354,12 +359,12 @@ describe("Merging tables", () => {
     for (const scan of scans) {
       expect(await scan.nextv(1_000)).to.have.length(100);
       await scan.close();
-      // A second call must not let go of the table for another scan.
+      // A second call must not release another scan's reference to the table.
       await scan.close();
     }
   });
 
-  it("S9: nothing is read or written once they are closed, except by a scan that was begun", async () => {
+  it("S9: after close, reads and writes throw, but a scan that has begun can finish", async () => {
     const location = await makeDirectory();
     const model: TablesModel = new Map();
     const tables = await open(location, true);
@@ -382,7 +387,7 @@ describe("Merging tables", () => {
     await scan.close();
   });
 
-  it("long keys stand in a table once, and in its index with what tells them apart", async () => {
+  it("a table stores a long key once, with only a distinguishing prefix in its index", async () => {
     const location = await makeDirectory();
     const tables = await open(location, true);
     const model: TablesModel = new Map();

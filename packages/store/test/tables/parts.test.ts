@@ -16,7 +16,7 @@ function hashOf(text: string): number {
 }
 
 describe("The parts of sorted tables", () => {
-  it("S7: keys compare as bytes, one that begins with another behind it", async () => {
+  it("S7: compareKeys orders keys as Buffer.compare does", async () => {
     await withSeeds(8, (random) => {
       for (let i = 0; i < 500; i++) {
         // Keys with a long common prefix take a different comparison path.
@@ -31,7 +31,7 @@ describe("The parts of sorted tables", () => {
     });
   });
 
-  it("a filter knows every key that was added, also when it was folded, and few others", async () => {
+  it("a folded BloomFilter has every added key, and few false positives", async () => {
     const filter = BloomFilter.for(100_000);
     for (let i = 0; i < 10_000; i++) filter.add(hashOf(`key-${i}`));
     const folded = await filter.folded(10_000);
@@ -44,7 +44,7 @@ describe("The parts of sorted tables", () => {
     expect(others).to.be.below(300);
   });
 
-  it("C5: what a large table brings is gone over in many turns of the event loop", async () => {
+  it("C5: checksumming and folding a large filter yield to the event loop", async () => {
     let turns = 0;
     const count = (): void => {
       turns += 1;
@@ -64,7 +64,7 @@ describe("The parts of sorted tables", () => {
     expect([folded.bytes.length, folded.mayHave(hashOf("key"))]).to.deep.equal([64, true]);
   });
 
-  it("a list has the last of what came for a key, and a view of it what was there", async () => {
+  it("EntryList keeps each key's last entry, and addAll does not extend an earlier view", async () => {
     await withSeeds(8, (random) => {
       const model = new Map<string, Buffer | null>();
       const all = new EntryList();
@@ -88,7 +88,7 @@ describe("The parts of sorted tables", () => {
     });
   });
 
-  it("lengths of every size are read as they were written", () => {
+  it("EntryOffsets decodes lengths of every size, and detects a truncated entry", () => {
     for (const bytes of [0, 1, 126, 127, 128, 16_383, 16_384, 3_000_000]) {
       const list = new EntryList();
       list.put(Buffer.alloc(bytes, 1), Buffer.alloc(bytes, 2));
@@ -104,7 +104,8 @@ describe("The parts of sorted tables", () => {
     }
   });
 
-  it("eight neighbours of one tier are merged, with what is smaller between them, and nothing newer or older", () => {
+  it("planMerge picks eight tables of one tier, or adjacent small ones older than a larger one", () => {
+    // Tables are listed newest first. The tiers end at 4, 32, 256 MiB and so on. A plan is the indexes [from, to).
     const sizes = (...mebibytes: number[]): { bytes: number; entries: number }[] =>
       mebibytes.map((size) => ({ bytes: size * MIB, entries: 1 }));
     expect(planMerge([])).to.equal(null);
@@ -117,7 +118,7 @@ describe("The parts of sorted tables", () => {
     expect(planMerge(sizes(...Array<number>(9).fill(3_000)))).to.deep.equal({ from: 0, to: 9 });
   });
 
-  it("there are never many tables for long, and few bytes are written again, whatever sizes are flushed", () => {
+  it("planMerge keeps under 64 tables and rewrites data under ten times, for various flush sizes", () => {
     const random = new Random(1);
     const flushes: ((i: number) => number)[] = [
       () => 0.05,

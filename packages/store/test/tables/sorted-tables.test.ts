@@ -23,7 +23,7 @@ async function tableNames(location: string): Promise<string[]> {
   return (await readdir(location)).filter((name) => name.endsWith(".table"));
 }
 
-/** A few tables and what is in them; closed. */
+/** Writes five random tables, closes them, and returns their contents. */
 async function someTables(location: string, random: Random): Promise<TablesModel> {
   const model: TablesModel = new Map();
   const tables = await open(location, true);
@@ -32,10 +32,10 @@ async function someTables(location: string, random: Random): Promise<TablesModel
   return model;
 }
 
-describe("Sorted tables", () => {
+describe("SortedTables", () => {
   afterEach(removeDirectories);
 
-  it("S3, S7: have what was written last, whatever was flushed, merged, and opened again", async () => {
+  it("S3, S7: returns each key's last write, across flushes, merges and restarts", async () => {
     await withSeeds(byTier(1, 5), async (random) => {
       const location = await makeDirectory();
       let flushed: TablesModel = new Map();
@@ -59,7 +59,7 @@ describe("Sorted tables", () => {
     });
   });
 
-  it("C5: a table that is added as a whole is as one that was flushed, above it, and written a few hundred KiB at a time", async () => {
+  it("C5: add overrides earlier writes, and writes its table in pieces under 256 KiB", async () => {
     const random = new Random(1);
     const log = new FileLog();
     const tables = await open(await makeDirectory(), true, log.fileSystem);
@@ -81,7 +81,7 @@ describe("Sorted tables", () => {
     await tables.close();
   });
 
-  it("a scan and a look-up are of the moment at which they began, whatever is flushed and merged meanwhile", async () => {
+  it("iterator and getMany see the state at their start, despite later flushes and merges", async () => {
     await withSeeds(byTier(1, 3), async (random) => {
       const model: TablesModel = new Map();
       const tables = await open(await makeDirectory(), true);
@@ -108,7 +108,7 @@ describe("Sorted tables", () => {
     });
   });
 
-  it("are merged as they become many, and their files go", async () => {
+  it("merges tables as they accumulate, and deletes the merged files", async () => {
     const location = await makeDirectory();
     const random = new Random(1);
     const model: TablesModel = new Map();
@@ -119,7 +119,7 @@ describe("Sorted tables", () => {
     await tables.close();
   });
 
-  it("forget a removed key where no older table can have it", async () => {
+  it("drops a removal in a merge that includes the oldest table", async () => {
     const location = await makeDirectory();
     const tables = await open(location, true);
     const key = Buffer.from("gone");
@@ -135,7 +135,7 @@ describe("Sorted tables", () => {
     await tables.close();
   });
 
-  it("S1: lose with the power what was not flushed, and never a part of what was", async () => {
+  it("S1: keeps every completed flush after a power loss, and never a partial one", async () => {
     await withSeeds(byTier(1, 2), async (random) => {
       const log = new FileLog();
       const model: TablesModel = new Map();
@@ -166,7 +166,7 @@ describe("Sorted tables", () => {
     });
   });
 
-  it("S9: take nothing more once a step failed, and lose nothing that was flushed", async () => {
+  it("S9: rejects all writes after a disk error, and loses nothing that was flushed", async () => {
     const random = new Random(5);
     for (let failAt = 0; failAt < 40; failAt++) {
       const location = await makeDirectory();
@@ -193,14 +193,14 @@ describe("Sorted tables", () => {
       await tables.close();
       const opened = await open(location, false);
       const found = await readAll(opened, random);
-      // The flush that failed may have come as far as it had to.
+      // The failed flush may already have taken effect.
       const possible = [flushed, model].map((content) => isSame(sorted(content), found));
       expect(possible, `${failAt}`).to.include(true);
       await opened.close();
     }
   });
 
-  it("C6: tell every flipped bit and every missing byte of a table, with its file", async () => {
+  it("C6: detects a flipped bit or a truncation in a table, and names the file", async () => {
     const location = await makeDirectory();
     const random = new Random(7);
     await someTables(location, random);
@@ -230,13 +230,13 @@ describe("Sorted tables", () => {
       await expectDamage(whole.subarray(0, length), `${length} bytes`);
   });
 
-  it("C6: tell a damaged manifest, and one that is not there, and refuse a newer one", async () => {
+  it("C6: rejects a manifest that is damaged, of an unknown format, or missing", async () => {
     const location = await makeDirectory();
     const random = new Random(8);
     await someTables(location, random);
     const path = join(location, "manifest");
     const whole = await readFile(path);
-    // One of each byte.
+    // A step of 9 bits hits almost every byte, each at a different bit.
     for (let bit = 0; bit < 8 * whole.length; bit += 9) {
       const flipped = Buffer.from(whole);
       flipped[bit >> 3] = (flipped[bit >> 3] ?? 0) ^ (1 << (bit & 7));
