@@ -155,6 +155,7 @@ export class MutationBatch {
     position.floor = floor;
   }
 
+  /** Sets whether `takeChanges` reports the changes from now on. */
   noteChanges(noted: boolean): void {
     this.#notedFrom = noted ? this.revision : null;
   }

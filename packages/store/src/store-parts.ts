@@ -11,6 +11,7 @@ import { Memtables } from "./memory/memtable.js";
 import { ValueSlabs } from "./memory/value-slabs.js";
 import { WriteQueue } from "./disk/write-queue.js";
 
+/** The components that the store's read and write paths share. */
 export interface StoreParts {
   readonly database: Database;
   readonly queue: WriteQueue;

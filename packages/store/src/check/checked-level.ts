@@ -98,7 +98,7 @@ export class CheckedLevel implements LevelDatabase {
   }
 }
 
-/** Returns a stored value without its checksum, or null if that does not match. */
+/** Returns a stored value without its checksum, or null if the checksum does not match. */
 export function unsealed(key: Buffer, stored: Buffer): Buffer | null {
   const length = stored.length - CHECKSUM_BYTES;
   if (length <= 0) return null;
@@ -113,6 +113,7 @@ function crcOfKey(key: Buffer): number {
   return ~crc >>> 0;
 }
 
+/** A batch that seals each value that is put, which means appending the checksum. */
 class SealingBatch implements DatabaseBatch {
   readonly #batch: DatabaseBatch;
 

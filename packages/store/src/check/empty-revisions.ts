@@ -21,6 +21,7 @@ export class EmptyRevisions {
     else this.#spans.push([first, last]);
   }
 
+  /** Removes the highest revision, which has turned out to have a change. */
   dropLast(): void {
     const [first, last] = this.#spans.pop() ?? [0, 0];
     this.add(first, last - 1);

@@ -32,12 +32,12 @@ export class Fingerprints {
   }
 }
 
-/** Never returns 0, which marks a free slot. */
+/** Hashes a pair to 32 bits. It never returns 0, which marks a free slot. */
 export function fingerprint(number: number, key: Buffer): number {
   return hashKey(key, 0, key.length) ^ Math.imul(number >>> 0, 0x9e3779b1) || 1;
 }
 
-/** The fingerprint takes part, so that the keys of one lease or one transaction are spread too. */
+/** Chooses a pair's partition. Using the fingerprint spreads the keys that share one lease or one revision. */
 export function partOf(number: number, print: number): number {
   return ((number % PARTS) + (print >>> 8)) % PARTS;
 }

@@ -101,7 +101,7 @@ export class LevelManifest {
       const length = reader.next();
       return edit.subarray(reader.at, (reader.at += length));
     };
-    // A key gets memory of its own, since a view would keep a whole pool of buffers alive (J).
+    // A key gets memory of its own, since a view would keep a whole pool of buffers alive.
     const key = (): Buffer => Buffer.from(new Uint8Array(string().subarray(0, -KEY_SUFFIX_BYTES)).buffer);
     for (reader.open(edit, 0); reader.at < edit.length;) {
       const tag = reader.next();

@@ -4,19 +4,22 @@ import type { SpillFile, Spilled } from "./spill-file.js";
 
 /** This many pairs stay in memory, where they take 4 MiB. */
 const IN_MEMORY_MAX = 500_000;
-/** The later pairs are put aside in runs of about this many. Sorting one takes about a millisecond (C5). */
+/** Notes are written to the file in runs of about this many. Sorting a run takes about a millisecond (C5). */
 const RUN_NOTES = 65_536;
-/** The last comparison holds one group of parts in memory at a time. */
+/** Notes are divided into this many groups by hash. `compare` has only one group in memory at a time. */
 const GROUPS = 32;
-/** One step of that comparison reads this many pieces of the file. */
+/** One step of `compare` reads this many pieces of the file. A piece is one group's share of one run. */
 const PIECES_PER_STEP = 32;
-/** A note has the fingerprint, and then the number, which is negative if the pair is wanted and not seen. */
+/** A note is a pair's fingerprint (int32) and its number (float64). The number is negated for a deferred lookup. */
 const NUMBER_AT = 4;
 const NOTE_BYTES = 12;
 
 /**
- * The (number, key) pairs that an audit has seen. A small set answers at once. A large one notes its further pairs and
- * the open questions in a file, and answers at the end, so that its memory is a small fraction of a byte per pair.
+ * The set of records that `RecordsAudit` has seen, as (number, key) pairs. The number is a revision or a lease id.
+ *
+ * The first IN_MEMORY_MAX pairs are kept in memory, where `mayHave` finds them at once. After that, each further pair
+ * and each lookup that misses is logged as a "note" in a temporary file. `compare` replays the notes at the end, to
+ * answer those deferred lookups. A large set thus needs only a small fraction of a byte of memory per pair.
  */
 export class SeenRecords {
   readonly #file: SpillFile;
@@ -38,7 +41,7 @@ export class SeenRecords {
     return this.#prints.length >= RUN_NOTES;
   }
 
-  /** The number of a pair that `mayHave` let pass although it had not been added. It is final after `compare`. */
+  /** The number of a pair whose deferred lookup failed, or null. It is final after `compare`. */
   get missing(): number | null {
     return this.#missing;
   }
@@ -49,7 +52,7 @@ export class SeenRecords {
     else this.#note(print, number);
   }
 
-  /** Returns false if the pair is missing. If it returns true, `missing` has the last word. */
+  /** Returns false if the pair is missing. Returns true if the pair is present, or if the lookup was deferred. */
   mayHave(number: number, key: Buffer): boolean {
     const print = fingerprint(number, key);
     if (this.#inMemory.has(partOf(number, print), print)) return true;
@@ -58,6 +61,7 @@ export class SeenRecords {
     return true;
   }
 
+  /** Sorts the buffered notes by group, and appends them to the file. */
   async spill(): Promise<void> {
     const [prints, numbers] = [this.#prints, this.#numbers];
     if (prints.length === 0) return;
@@ -78,7 +82,7 @@ export class SeenRecords {
       offsets[group] = offset + NOTE_BYTES;
     });
     if (this.#groups[0]?.length === 0 && !(await this.#file.hasRoom())) {
-      // Notes that stay in memory would take several times as much of it as the set does.
+      // The disk is full from the start. Keep all pairs in the set, which needs several times less memory than notes.
       this.#inMemoryMax = Infinity;
       this.#missing = replay(bytes, this.#inMemory);
       return;
@@ -87,7 +91,7 @@ export class SeenRecords {
     pieces.forEach((piece, group) => this.#groups[group]?.push(piece));
   }
 
-  /** Answers the open questions, and yields after each step of that work. */
+  /** Answers the deferred lookups, and yields after each step of that work. */
   async *compare(): AsyncGenerator<void, void, void> {
     await this.spill();
     let pieces = 0;
@@ -109,6 +113,7 @@ export class SeenRecords {
   }
 }
 
+/** Adds the noted pairs to `seen`, in order. Returns the number of the first deferred lookup that fails, or null. */
 function replay(notes: Buffer, seen: Fingerprints): number | null {
   const view = new DataView(notes.buffer, notes.byteOffset, notes.length);
   for (let at = 0; at < notes.length; at += NOTE_BYTES) {

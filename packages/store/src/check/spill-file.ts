@@ -6,12 +6,12 @@ import type { FileSystem, ReadableFile, WritableFile } from "../disk/file-system
 /** The file leaves this much of the disk to the log and the store (W12). */
 const SPARE_BYTES = 512 * 1024 * 1024;
 
-/** Returns bytes that were put aside. @throws if the file cannot be read, or returns other bytes. */
+/** Reads back one piece that was spilled. @throws if the file cannot be read, or returns other bytes. */
 export type Spilled = () => Promise<Buffer>;
 
 /**
- * A temporary file that holds bytes in place of memory. It loses its name at once, so that a crash leaves no bytes
- * behind. The bytes stay in memory if the disk has no room, because a full disk must not prevent a backup (S13).
+ * A temporary file for data that would take too much memory. It is unlinked at once, so that a crash leaves nothing
+ * behind. The data stays in memory if the disk has no room, because a full disk must not prevent a backup (S13).
  */
 export class SpillFile {
   readonly #fileSystem: FileSystem;
@@ -32,7 +32,7 @@ export class SpillFile {
     );
   }
 
-  /** Puts `bytes` aside as pieces that end at the offsets `ends`. Calls must not overlap. */
+  /** Stores `bytes` as pieces that end at the offsets `ends`, and returns a reader for each. Calls must not overlap. */
   async add(bytes: Buffer, ends: readonly number[]): Promise<Spilled[]> {
     const at = this.#bytes;
     const file = await this.#append(bytes);
@@ -80,7 +80,7 @@ function inFile(file: ReadableFile, at: number, length: number, crc: number): Sp
   return async () => {
     const piece = Buffer.allocUnsafeSlow(length);
     await file.read(piece, at);
-    // This must not pass for damage of the store, which would be replaced for nothing.
+    // This is not a StoreCorruptError, because that would cause an intact store to be replaced.
     if (crc32(piece) !== crc) throw new Error("the audit's temporary file was not read back as written");
     return piece;
   };

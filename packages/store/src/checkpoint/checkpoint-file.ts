@@ -13,7 +13,10 @@ import { nextTurn } from "../bytes/turns.js";
  * a second LevelDB. Later formats added sorted tables (3), packs (4), pack notes (5) and record checksums (6).
  */
 export const CHECKPOINT_FORMAT = 6;
-/** Changes may have stamps. A store takes this format only when it needs it, and is not copied for it (S16). */
+/**
+ * In this format, changes may have stamps (their time and author). A store switches to it just before its first stamp,
+ * by rewriting only the checkpoint (S16).
+ */
 const STAMPED_FORMAT = 7;
 /** A snapshot begins with a checkpoint file of format 1, whatever the format of the store. */
 export const SNAPSHOT_HEAD_FORMAT = 1;

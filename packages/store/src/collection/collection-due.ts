@@ -7,7 +7,7 @@ import { clearTimeout, performance, setTimeout, type Timer } from "../bytes/time
 const BUSY_BYTES = 8 * 1024 * 1024;
 /** The store counts as idle after this long without a checkpoint. */
 const QUIET_MS = 60_000;
-/** A store that takes no checkpoint looks at what earlier runs have left this long after it has opened. */
+/** `onQuiet` is called this long after opening, unless a checkpoint comes first, so that old garbage is found. */
 const START_MS = 5_000;
 
 export interface CollectionDueOptions {

@@ -55,6 +55,7 @@ export class CollectionPace {
     this.#options = options;
   }
 
+  /** Starts the schedule for collecting this many revisions. */
   begin(revisions: number): void {
     const { position, writtenPerMs } = this.#options;
     // Convert the time limit to a number of new revisions. An idle store would get 0, so it has no time limit.
@@ -65,10 +66,12 @@ export class CollectionPace {
     this.#sinceMs = performance.now();
   }
 
+  /** Counts changes that the collector has processed since its last pause. */
   passed(changes: number): void {
     this.#done += changes;
   }
 
+  /** True if it is time to call `rest`. */
   get isDue(): boolean {
     return this.#done >= CHANGES_PER_TURN;
   }

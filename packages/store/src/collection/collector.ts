@@ -125,6 +125,11 @@ export class Collector {
     return Math.min(recorded()?.floor ?? 0, pins.lowest, this.#isDeferred ? this.#goal : Infinity);
   }
 
+  /**
+   * Works until nothing is due. In order of priority, an iteration merges a range, measures a range (`#probe`), or does
+   * LevelDB's upkeep and collects the next window. The first two wait until the run has reached `#goal`, except that
+   * merges do not wait when the disk is nearly full.
+   */
   async #run(): Promise<void> {
     try {
       if (!this.#surveyed) await this.#survey();
@@ -178,7 +183,7 @@ export class Collector {
     });
   }
 
-  /** Reads a block from before the opening, because the sizes of its changes are unknown. */
+  /** Reads the live changes of a range that was collected before the store was opened, to learn their sizes. */
   async #probe({ from, to }: MergeRange): Promise<void> {
     const add = this.#garbage.probe(from);
     for await (const changes of eachLiveChange(this.#source.database, from, to)) {
@@ -190,6 +195,7 @@ export class Collector {
     }
   }
 
+  /** Runs one step of `LevelUpkeep`, which merges small LevelDB tables or reopens LevelDB (S20). */
   async #keepUp(): Promise<void> {
     const { database, fileSystem } = this.#source;
     const beginMs = performance.now();
@@ -241,6 +247,7 @@ export class Collector {
     await (database.upkeep?.rewrite({ smallest: gte, largest: lt }) ?? database.mergeChanges(gte, lt));
   }
 
+  /** Collects one window of revisions, which ends at `to` at the latest. */
   async #step(to: number): Promise<void> {
     const { database, collectable, collectedPerStep, recorded } = this.#source;
     this.#pace.isUrgent = (await this.#source.fileSystem.freeBytes(database.location)) < URGENT_BYTES;

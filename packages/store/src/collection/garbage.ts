@@ -8,6 +8,7 @@ const TABLES_PER_BLOCK = 4;
 const BLOCKS_PER_MERGE = 2;
 /** The assumed size of a change when a sample finds no live changes to measure. */
 const CHANGE_BYTES = 256;
+/** About this many changes of a block are sampled, to estimate the size of its removed changes (see `Probes`). */
 const PROBES_PER_BLOCK = 32;
 
 /** Statistics for the changes from revision `from` up to the start of the next block. */
@@ -17,7 +18,10 @@ interface Block {
   bytes: number;
   /** The size of the changes that were removed but still occupy space in a LevelDB table. */
   dead: number;
-  /** A block from before the opening has no probes. It needs them once one of its changes is removed. */
+  /**
+   * Whether the block's changes have been sampled. A block that `survey` built starts as "none", and becomes "needed"
+   * when one of its changes is removed. `probe` then makes it "set".
+   */
   probes: "set" | "none" | "needed";
 }
 
@@ -108,6 +112,7 @@ export class Garbage {
     return this.#revisions === 0 ? 1 : this.#records / this.#revisions;
   }
 
+  /** Counts a change that the collector has removed as dead. */
   removed(revision: number, change?: Keyed): void {
     this.#isNothingDue = false;
     const block = this.#blocks[this.#blockOf(revision)];
@@ -116,7 +121,7 @@ export class Garbage {
     block.dead = Math.min(block.bytes, block.dead + this.#probes.remove(revision, change));
   }
 
-  /** Returns a block whose removals cannot be weighed until `probe` has seen its live changes, or null. */
+  /** Returns a block whose dead size is unknown until `probe` has seen its live changes, or null. */
   unprobed(): MergeRange | null {
     const at = this.#blocks.findIndex(({ probes }) => probes === "needed");
     return at < 0 ? null : this.#rangeOf(at, at + 1);
@@ -137,7 +142,7 @@ export class Garbage {
   takeDue(): MergeRange | null {
     if (this.#isNothingDue) return null;
     const blocks = this.#blocks;
-    // One revision can overfill the last block, and no other may follow it.
+    // The last block is still being filled, unless it is overfull. It then counts, as no further block may ever come.
     const full = blocks.length - ((blocks.at(-1)?.bytes ?? 0) > this.#blockBytes ? 0 : 1);
     for (let begin = 0; begin < full; begin++) {
       let [end, bytes, dead] = [begin, 0, 0];
@@ -177,7 +182,7 @@ export class Garbage {
     return range;
   }
 
-  /** Joins small neighbours, so that the number of blocks follows the bytes. */
+  /** Appends a block, or joins it to the last one if both are small. This keeps the number of blocks low. */
   #append(block: Block): void {
     const before = this.#blocks.at(-1);
     if (before?.probes !== block.probes || before.bytes + block.bytes > this.#blockBytes) {

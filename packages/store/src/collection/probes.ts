@@ -1,6 +1,6 @@
 import { hashKey } from "../tables/key-order.js";
 
-/** The multiples of this number spread evenly over [0, 1), so the probes fall into step with no workload. */
+/** The multiples of this number, modulo 1, spread evenly. They vary the stride, so it matches no periodic workload. */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
 
 /** A change whose key is read only if needed. The key may be left empty if the revision has no other change. */
@@ -14,20 +14,24 @@ interface Probe {
 }
 
 /**
- * Estimates the size of removed changes, which the collector knows only by revision and key. It remembers a sample in
- * which a change's chance follows its size, so large values weigh what they take on disk, whatever lies between them.
+ * Estimates the size of removed changes, which the collector knows only by revision and key.
+ *
+ * Remembering every size would take too much memory. Instead, about one change per `strideBytes` of history is sampled.
+ * Such a change is a "probe", and its weight is the whole stride. A change of at least `strideBytes` is always a probe,
+ * and weighs its own size. The weights of any large set of changes thus add up to about its size on disk.
  */
 export class Probes {
   readonly #strideBytes: number;
   readonly #byRevision = new Map<number, Probe[]>();
   #strides = 0;
+  /** The bytes of small changes that remain until the next probe. */
   #leftBytes = 0;
 
   constructor(strideBytes: number) {
     this.#strideBytes = strideBytes;
   }
 
-  /** Returns the bytes that the change stands for, which is 0 unless it becomes a probe. */
+  /** Counts a change of `bytes`. Returns its weight, which is 0 unless it becomes a probe. */
   add(revision: number, bytes: number, change?: Keyed): number {
     let weight = bytes < this.#strideBytes ? 0 : bytes;
     for (this.#leftBytes -= bytes - weight; this.#leftBytes < 0; weight += this.#strideBytes)
@@ -38,7 +42,7 @@ export class Probes {
     return weight;
   }
 
-  /** Returns what `add` has returned for the change, and forgets it. */
+  /** Returns the weight that `add` gave the change, and forgets the change. */
   remove(revision: number, change?: Keyed): number {
     const probes = this.#byRevision.get(revision);
     if (probes === undefined) return 0;

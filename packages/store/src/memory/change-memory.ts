@@ -39,6 +39,7 @@ export class ChangeMemory {
   #isLent = false;
   #addresses = new Float64Array(ADDRESSES_MIN);
   #count = 0;
+  /** The location of the change that was appended last, and the number of its slab in the value cache. */
   readonly last = new ChangeRef();
   lastSlab = 0;
 
@@ -139,6 +140,7 @@ export class ChangeMemory {
     return decodeRecord(bytes.toString("latin1", keyFrom, headerFrom), bytes, this.#location, headerFrom, to);
   }
 
+  /** Registers the change at offset `at` of `slab`, and returns its address. */
   #note(slab: Slab, at: number): number {
     if (this.#slabs.at(-1) !== slab) {
       this.#slabs.push(slab);

@@ -11,6 +11,7 @@ export class ImmutableMemtableView {
   readonly #changes: ChangeMemory;
   readonly #addresses: Iterator<number, void, void>;
   #address: number | undefined;
+  /** The location of the current version, while `hasMore` is true. */
   readonly ref = new ChangeRef();
 
   constructor({ changes, slots }: Memtable) {
@@ -24,12 +25,14 @@ export class ImmutableMemtableView {
     return this.#address !== undefined;
   }
 
+  /** Returns the current version and advances. */
   take(): Version {
     const version = this.#changes.version(this.#address ?? 0);
     this.pass();
     return version;
   }
 
+  /** Advances to the next version without decoding the current one. */
   pass(): void {
     this.#address = this.#addresses.next().value ?? undefined;
     if (this.#address !== undefined) this.#changes.locate(this.#address, this.ref);

@@ -13,7 +13,9 @@ import type { CheckpointMarks, Version } from "../record/version.js";
 
 /** The approximate size of a slot (a key's entry in `SortedSlots`), without its key. */
 const SLOT_BYTES = 32;
-/** Stepping over this many deletions takes scans several times as long as a small flush takes. */
+/**
+ * A flush is requested once scans have skipped this many deletions, which takes several times as long as a small flush.
+ */
 const PASSED_DELETIONS_MAX = 500_000;
 
 /** Holds the changes between two flushes, and a slot for each key that points to its latest change. */
@@ -138,12 +140,14 @@ export class Memtables {
     return this.#active.changes;
   }
 
+  /** Counts the deleted keys that a scan has had to skip in the memtables. */
   passedDeletions(count: number): void {
     if (this.#immutable !== null) return;
     this.#passedDeletions += count;
     if (this.#passedDeletions > PASSED_DELETIONS_MAX) this.onWasteful();
   }
 
+  /** Makes the active memtable immutable, so that it can be flushed, and starts an empty one. */
   rotate(): void {
     this.#passedDeletions = 0;
     invariant(this.#immutable === null, "one memtable is flushed at a time");

@@ -2,6 +2,7 @@ import { MutableKeyRef } from "./key-list.js";
 import type { KeyList } from "./key-list.js";
 import { compareKeys } from "../tables/key-order.js";
 
+/** Keys are prefetched into the CPU cache in groups of this size. */
 const AHEAD = 16;
 
 /** The part [from, to) of a run. A run is an array of slots (indexes into a `KeyList`), sorted by their keys. */

@@ -189,5 +189,6 @@ export class SortedSlots {
   }
 }
 
+/** Reusable key locations for comparisons. */
 const A = new MutableKeyRef();
 const B = new MutableKeyRef();

@@ -31,7 +31,7 @@ export interface KeysPart {
   readonly start: Uint8Array;
   readonly keysMax: number;
   readonly bytesMax: number;
-  /** Only the values whose revision leaves the remainder `turn` when divided by `of` are read. By default all are. */
+  /** Samples the values: one is read only if `modRevision % of === turn`. By default all values are read. */
   readonly values?: { readonly turn: number; readonly of: number };
 }
 

@@ -22,7 +22,7 @@ export interface UsageQuery {
   readonly isWanted: () => boolean;
 }
 
-/** The bytes are those of keys and values. Old versions are the replaced ones and the deletions that are on disk. */
+/** Counts and sizes (of keys plus values). Old versions are the replaced versions and deletions still on disk. */
 interface Figures {
   keys: number;
   liveBytes: number;
@@ -34,7 +34,9 @@ export interface FolderUsage {
   readonly revision: number;
   readonly isEstimate: boolean;
   readonly total: Figures;
-  /** Largest first. A name has one character for each byte after the prefix, and is "" for the keys in no folder. */
+  /**
+   * Largest first. A name is the latin1 text after the prefix, including its slash, or "" for the keys in no folder.
+   */
   readonly folders: readonly (Figures & { readonly name: string })[];
 }
 
@@ -87,13 +89,13 @@ export async function folderUsage(
   };
 }
 
-/** `missedMax` bounds the bytes that the folder may have had before it was last forgotten. */
+/** `missedMax` is an upper bound on the folder's bytes that were lost because `LargestFolders` evicted it earlier. */
 type Counted = Figures & { readonly missedMax: number };
 
 /**
- * Finds the largest of any number of folders in bounded memory, by forgetting the smaller half when it is full. A
- * newcomer is credited with what it may have lost, so a large folder stays even if its changes come late and one by one
- * (lossy counting: Manku and Motwani, 2002).
+ * Finds the largest of any number of folders in bounded memory, by evicting the smaller half when it is full. A folder
+ * that is added may have been evicted before, so it is credited with the most that an evicted folder had. A large
+ * folder therefore stays even if its changes come late and one by one (lossy counting: Manku and Motwani, 2002).
  */
 class LargestFolders {
   readonly #folders = new Map<string, Counted>();

@@ -1,3 +1,5 @@
+// Samples the history in LevelDB by size, for the reports on disk usage.
+
 import { firstOfPack } from "../disk/change-packs.js";
 import type { Database } from "../disk/database.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
@@ -7,6 +9,7 @@ import { isDeletion } from "../record/version.js";
 const SAMPLES = 32;
 const CHANGES_PER_SAMPLE = 64;
 const BYTES_PER_SAMPLE = 64 * 1024;
+/** `sampleSpans` divides the history into this many equal parts by size, and samples one window of bytes in each. */
 const WINDOWS = 256;
 /** The multiples of this number spread evenly over [0, 1), and never repeat. */
 const GOLDEN_RATIO = (Math.sqrt(5) - 1) / 2;
@@ -69,7 +72,8 @@ export async function sampleSpans(
     const start = window * stride + ((window * GOLDEN_RATIO) % 1) * (stride - width);
     const end = start + width;
     const [first, last] = await Promise.all([index.revisionAt(start), index.revisionAt(end)]);
-    // A revision at the edge counts by its part in the window, so a huge one that spans many windows counts once.
+    // A revision at the window's edge is weighted by the fraction of its bytes inside the window. A huge revision that
+    // spans many windows is thus counted only once in total.
     const edge = async (from: number): Promise<Span> => {
       const [low, high] = [await index.bytesUpTo(from - 1), await index.bytesUpTo(from)];
       const part = Math.max(0, Math.min(high, end) - Math.max(low, start)) / Math.max(1, high - low);
@@ -118,7 +122,10 @@ class SizeIndex {
   }
 }
 
-/** Samples the first pack of changes in the revisions [from, last]. Returns null if those revisions have no changes. */
+/**
+ * Returns the share of old versions, by size, in the first pack (eight revisions) with changes in [from, last]. Returns
+ * null if those revisions have no changes.
+ */
 async function shareAt({ database, latest }: Source, from: number, last: number): Promise<number | null> {
   const range = { ...changesIn(from, last + 1), reverse: false, highWaterMarkBytes: BYTES_PER_SAMPLE };
   const iterator = database.iterator(range);

@@ -27,8 +27,8 @@ export interface LatestPage {
 }
 
 /**
- * The changes from the compaction floor up to one revision, including deletions. It shows the same on every replica,
- * however far each has collected its history: of the changes up to the floor, only a key's live version is visible.
+ * A read-only view of the changes from the compaction floor up to `revision`, including deletions. It is the same on
+ * every replica, however far each has garbage-collected: at or below the floor, it shows only a key's live version.
  */
 export class Past {
   readonly revision: number;
@@ -70,7 +70,10 @@ export class Past {
     return Buffer.from(version.key, "latin1");
   }
 
-  /** A version is a view of the record that it was read from, so a reader that keeps many must drop their values (C7). */
+  /**
+   * Returns a copy that keeps the stamp but not the value. A version points into the record that it was read from, so a
+   * reader that keeps many versions must use this to free their memory (C7).
+   */
   withoutValue(version: Version): Version {
     const { source, stampFrom, valueStart } = version;
     const stamp = stampFrom < 0 ? Buffer.alloc(0) : Buffer.from(source.subarray(stampFrom, valueStart));
@@ -91,7 +94,10 @@ export class Past {
     return stampFrom < 0 ? null : readStamp(source, stampFrom);
   }
 
-  /** Lists, in key order, the latest versions from `fromRevision` on. Some may be newer than `revision`. */
+  /**
+   * Returns a page of the range's latest versions in key order, without those older than `fromRevision`. Some may be
+   * newer than `this.revision`.
+   */
   async latestIn(range: KeyRange, fromRevision: number): Promise<LatestPage> {
     const scan = new LatestScan(this.#parts, range);
     const versions: Version[] = [];
@@ -121,7 +127,8 @@ export class Past {
 
   /** Returns a change of the first revision from `revision` on that has any, or null. */
   async firstChangeFrom(revision: number): Promise<Version | null> {
-    // A start without a key is rounded down to its pack, and seven large revisions would be read record by record.
+    // The start includes a key, because a bare revision is rounded down to the start of its pack of eight. The iterator
+    // would then read up to seven earlier revisions, which may be large, record by record.
     const range = { ...changesIn(revision, this.revision + 1), gte: changeKey(revision, FIRST_KEY) };
     for await (const change of this.#changes(range, 1)) return change;
     return null;

@@ -25,6 +25,7 @@ export function readKey(source: KeySource, key: Uint8Array, revision: number): K
   return valued(source, version, bytes);
 }
 
+/** Like `readKey`, but returns an empty value. */
 export function peekKey({ latest, history }: KeySource, key: Uint8Array, revision: number): KeyValue | null {
   const bytes = asBuffer(key);
   const found = aliveBy(history, latest.get(bytes), bytes, revision);

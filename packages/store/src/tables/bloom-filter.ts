@@ -89,6 +89,7 @@ function linesFor(keys: number): number {
   return 2 ** Math.ceil(Math.log2(Math.max(1, (keys * BITS_PER_KEY) / LINE_BITS)));
 }
 
+/** This and `secondBits` each derive 27 bits from the hash, which select three bits of the key's line. */
 function firstBits(hash: number): number {
   return Math.imul(hash, 0x9e37_79b1) >>> 5;
 }

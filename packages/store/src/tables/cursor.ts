@@ -47,7 +47,7 @@ export abstract class EntryCursor {
     this.#read();
   }
 
-  /** Passes the entries before `rest`, which is the cursor's span with a later start. */
+  /** Skips ahead to the start of `rest`, which is the part of the cursor's span that is still wanted. */
   seek(rest: Span): void {
     this.span = rest;
     if (!this.isAtEntry) return;
@@ -157,6 +157,7 @@ export class TableCursor extends EntryCursor {
     this.take(view, firstEntry, Math.max(firstEntry, lowerBound(view, to)), reverse);
   }
 
+  /** Chooses the blocks [first, end) of the next read. Each read is four times larger, up to READ_BYTES_MAX. */
   #next(): readonly [number, number] {
     const table = this.#table;
     const bytesMax = this.#readBytes;

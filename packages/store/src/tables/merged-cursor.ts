@@ -60,7 +60,7 @@ export class MergedCursor {
     if (!cursor.hasEnded) this.#empty.push(cursor);
   }
 
-  /** Passes the entries before `rest`, which is the cursors' span with a later start. */
+  /** Skips ahead to the start of `rest`, which is the part of the cursors' span that is still wanted. */
   protected seek(rest: Span): void {
     const cursors = [...this.#heads.splice(0), ...this.#empty.splice(0)];
     if (rest.from.compare(rest.to) >= 0) return;

@@ -1,3 +1,6 @@
+// Pruning frees the space of deleted keys when the disk has no room for a merge of all tables (W15). An entry is
+// "hidden" if a newer table has the same key. A pass replaces one table at a time by a copy without its hidden entries.
+
 import { nextTurn } from "../bytes/turns.js";
 import type { FileSystem } from "../disk/file-system.js";
 import { TableCursor } from "./cursor.js";
@@ -9,7 +12,7 @@ import { TableWriter } from "./table-writer.js";
 import type { TableSize } from "./table-writer.js";
 
 const ENTRIES_PER_TURN = 2_048;
-/** A pass reads all tables, so it waits until it adds this part to the free space. */
+/** A pass reads all tables, so it runs only if it is expected to increase the free space by this fraction. */
 const WORTHWHILE_PART = 1 / 8;
 /** A copy's Bloom filter takes less than this for each entry. */
 const FILTER_BYTES = 2;
@@ -24,7 +27,10 @@ interface Pruning {
   readonly isStopped: () => boolean;
 }
 
-/** Counts the entries that no newer table hides, and gives them to `writer`. Returns null if they exceed `bytesMax`. */
+/**
+ * Counts the table's entries that are not hidden, and adds them to `writer` if there is one. Returns null if they
+ * exceed `bytesMax`, or if the pruning was stopped.
+ */
 async function survivorsOf(pruning: Pruning, writer: TableWriter | null): Promise<number | null> {
   const { bytesMax, hidesNothing, isStopped, newer, table } = pruning;
   const own = new TableCursor(table, ALL, { rank: newer.length, isLong: true });
@@ -55,7 +61,8 @@ async function firstKeyOf(table: Table): Promise<Buffer> {
     : ALL.from;
 }
 
-interface Pruned {
+/** What the pruner needs from `SortedTables`. */
+interface PrunerHost {
   readonly fileSystem: FileSystem;
   readonly location: string;
   readonly takeNumber: () => number;
@@ -63,21 +70,24 @@ interface Pruned {
   readonly isStopped: () => boolean;
 }
 
-/** Frees the space of deleted keys where the disk has no room for a merge of all tables, which would do so otherwise. */
+/** Decides when a pass is worthwhile, and runs it. */
 export class Pruner {
   /** Estimates the entries that deletions and removals have hidden since the last complete pass. */
   hidden = 0;
-  readonly #of: Pruned;
-  /** Entries that the last pass has left for lack of room count again once more space is free. */
+  readonly #host: PrunerHost;
+  /**
+   * The hidden entries that the last pass left for lack of room, and the free space at that time. They count towards
+   * another pass only once the free space has grown.
+   */
   #left = { hidden: 0, freeBytes: 0 };
 
-  constructor(of: Pruned) {
-    this.#of = of;
+  constructor(of: PrunerHost) {
+    this.#host = of;
   }
 
-  /** Prunes the tables, oldest first, and returns true, if that is due. No merge may run meanwhile. */
+  /** If a pass is due, prunes the tables, oldest first, and returns true. No merge may run meanwhile. */
   async pass(tables: readonly Table[]): Promise<boolean> {
-    const { fileSystem, isStopped, location } = this.#of;
+    const { fileSystem, isStopped, location } = this.#host;
     if (this.hidden === 0 || isStopped()) return false;
     const sum = (field: "bytes" | "entries"): number =>
       tables.reduce((all, { size }) => all + size[field], 0);
@@ -85,6 +95,7 @@ export class Pruner {
     const { hidden } = this;
     const hasGrown = freeBytes > (1 + WORTHWHILE_PART) * this.#left.freeBytes;
     const hiddenBytes = ((hidden - (hasGrown ? 0 : this.#left.hidden)) * sum("bytes")) / sum("entries");
+    // No pass is needed if a merge of all tables fits on the disk, or if pruning would free too little.
     if (2 * sum("bytes") <= freeBytes || !(hiddenBytes > WORTHWHILE_PART * freeBytes)) return false;
     let hidesNothing = true;
     for (const [at, table] of [...tables.entries()].reverse()) {
@@ -100,7 +111,7 @@ export class Pruner {
 
   /** Replaces a table by a copy of its survivors (W15). Returns false if there is no room for those. */
   async #prune(pruning: Pruning): Promise<boolean> {
-    const { fileSystem, location, replace, takeNumber } = this.#of;
+    const { fileSystem, location, replace, takeNumber } = this.#host;
     const survivors = await survivorsOf(pruning, null);
     if (survivors === null || survivors === pruning.table.size.entries) return survivors !== null;
     const number = takeNumber();

@@ -272,7 +272,7 @@ export class SortedTables implements Records {
     );
     await this.#take({ number, ...size }, (table) => [table, ...this.#tables]);
     this.#flushing = null;
-    // A removal goes together with the tombstone that it hides.
+    // Each removal makes two entries prunable: itself, and the deletion record that it hides.
     this.#pruner.hidden += 2 * (size.removals ?? 0);
     this.#mergeWhatIsDue();
   }

@@ -17,7 +17,10 @@ export interface TablesView {
   readonly gaps: Gaps;
 }
 
-/** Scans a `TablesView`, including removals. With `liveAt`, it jumps over the gaps and notes new ones (S21). */
+/**
+ * Scans a `TablesView`, including removals. With `options.liveAt`, it jumps over the known gaps (key ranges with only
+ * deleted keys), and records the new gaps that it finds (S21).
+ */
 export class TableScan extends MergedCursor implements LatestRecords {
   readonly #span: Span;
   readonly #waste: ScanWaste;

@@ -6,6 +6,6 @@ export interface TablesOptions {
   readonly create: boolean;
   /** Is awaited between the slices of a flush, in place of a brief pause. */
   readonly betweenTurns?: () => Promise<void>;
-  /** The number of live keys, which tells whether the tables are worth a search for gaps. */
+  /** The number of live keys. If the tables have far more entries, they are searched for runs of deleted keys (S21). */
   readonly liveKeys?: number;
 }

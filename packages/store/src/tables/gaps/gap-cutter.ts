@@ -6,16 +6,21 @@ import type { Gap } from "./gaps.js";
 /** This key sorts after every stored key. */
 const END = "\xff";
 
-/** Passes on the entries of a flush, and works out what they leave of the gaps: each live key cuts its gap (S21). */
+/**
+ * Updates the gaps during a flush (S21). A gap is a key range in which the tables have only deleted keys, so that scans
+ * can jump over it. This class wraps the flush's entries and passes them on unchanged. Each live key among them splits
+ * the gap that contains it.
+ */
 export class GapCutter implements EntrySource {
   readonly countMax: number;
   deletions = 0;
   readonly #entries: EntrySource;
   readonly #view: TablesView;
-  /** The gaps that the entries have not passed yet, the next one last. */
+  /** The old gaps that the entries have not passed yet, in reverse key order. */
   readonly #ahead: Gap[];
+  /** The gaps, and pieces of gaps, that the entries have passed and that remain valid. */
   readonly #left = new Gaps();
-  /** A piece of a gap that ends before this key holds no whole block of any table. */
+  /** The bound that `#holdsBlock` last computed. A piece of a gap that ends before it contains no whole table block. */
   #blockEnd = "";
 
   constructor(entries: EntrySource, view: TablesView) {
@@ -45,12 +50,16 @@ export class GapCutter implements EntrySource {
     return true;
   }
 
-  /** Returns the gaps that hold once the new table is live. `current` is the list that holds until then. */
+  /**
+   * Returns the gaps that are valid once the new table is live. `current` is the tables' present list. If that list was
+   * replaced during the flush, no gap is kept.
+   */
   remainderOf(current: Gaps): Gaps {
     for (const gap of this.#ahead.splice(0).reverse()) this.#left.add(gap);
     return current === this.#view.gaps ? this.#left : new Gaps();
   }
 
+  /** Applies one entry to the gap that contains its key, if any. `deleted` is the result of `deletedAt`. */
   #cut(key: string, deleted: number): void {
     const ahead = this.#ahead;
     let gap = ahead.at(-1);
@@ -67,7 +76,10 @@ export class GapCutter implements EntrySource {
     if (`${key}\0` < to) ahead.push({ from: `${key}\0`, to, revision, keys: Math.max(1, gap.keys - keys) });
   }
 
-  /** Most pieces between new keys are empty, and would crowd out the useful gaps. */
+  /**
+   * Returns true if [from, to) contains a whole block of some table. Smaller pieces of a gap are dropped, because most
+   * pieces between new keys are empty and would crowd out the useful gaps.
+   */
   #holdsBlock(from: string, to: string): boolean {
     if (to < this.#blockEnd) return false;
     const key = Buffer.from(from, "latin1");

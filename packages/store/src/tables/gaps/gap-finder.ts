@@ -7,14 +7,20 @@ const GAP_KEYS_MIN = 64;
 /** A scan looks for a gap once in this many deleted keys, so that scattered deletions cost no search. */
 const KEYS_PER_LOOK = 8;
 
-/** Watches the entries of one scan. It tells the scan where to jump, and notes the gaps that the scan has crossed (S21). */
+/**
+ * Uses and discovers gaps for one scan (S21). A gap is a key range in which the tables have only deleted keys. The scan
+ * passes each entry to `visit`, which tells it to jump when it is inside a known gap. When a long run of deleted keys
+ * ends, the run is recorded as a new gap.
+ *
+ * `liveAt` is the revision that the scan reads. A gap with a later deletion is not skipped, as that key may be visible.
+ */
 export class GapFinder {
   readonly #gaps: Gaps;
   readonly #span: Span;
   readonly #liveAt: number;
   /** True until the scan has met a live key. */
   #isAtStart = true;
-  /** These fields describe the deleted keys since the last live one. */
+  /** The current run of deleted keys: its start, its length, its newest deletion, and whether it includes a jump. */
   #start: string | null = null;
   #keys = 0;
   #revision = 0;
@@ -43,7 +49,7 @@ export class GapFinder {
     return this.#keys % KEYS_PER_LOOK === 0 ? this.#jump(this.#pointBefore(entry)) : null;
   }
 
-  /** Notes the deleted keys that the scan has passed just before `entry`. */
+  /** Ends the current run just before `entry`. Records it as a gap if it is long enough or extends a known gap. */
   end(entry: TableEntry | null): void {
     if (this.#start !== null && this.#keys >= (this.#hasJumped ? 1 : GAP_KEYS_MIN)) {
       const { from, reverse, to } = this.#span;
@@ -58,6 +64,7 @@ export class GapFinder {
     this.#hasJumped = false;
   }
 
+  /** Returns the span that remains after the gap at `point`, or null if there is no gap to skip. */
   #jump(point: string): Span | null {
     this.#start ??= this.#isAtStart ? this.#spanStart() : point;
     const { from, reverse, to } = this.#span;

@@ -14,10 +14,14 @@ interface ScannedTables {
   scan(options: LatestOptions): LatestRecords;
 }
 
-/** Scans the tables in the background after many deletions, so that even a range's first reader finds its gaps (S21). */
+/**
+ * Scans all tables in the background after many deletions (S21). As a side effect, any scan records the gaps that it
+ * crosses, which are the key ranges with only deleted keys. After a sweep, even a range's first reader can skip them.
+ */
 export class GapSweep {
   readonly #tables: ScannedTables;
   readonly #onFailure: (error: Error) => void;
+  /** The entries that the last sweep visited plus those added since, and the deletions added since it began. */
   #entries = 0;
   #deletions = 0;
   /** The key at which the sweep goes on, or null between two sweeps. */
@@ -30,11 +34,12 @@ export class GapSweep {
     this.#onFailure = onFailure;
   }
 
-  /** A flush keeps only the gaps that were known at its start, so the sweep waits until `added` reports its end. */
+  /** Pauses the sweep during a flush, which keeps only the gaps that were known at its start. `added` resumes it. */
   pause(): void {
     if (this.#state === "free") this.#state = "paused";
   }
 
+  /** Counts the entries of new tables, and starts or resumes a sweep if one is due. */
   added({ deletions, entries }: { readonly deletions: number; readonly entries: number }): void {
     if (this.#state === "paused") this.#state = "free";
     this.#entries += entries;
@@ -62,6 +67,7 @@ export class GapSweep {
     }
   }
 
+  /** Visits up to ENTRIES_PER_SCAN entries. Returns the key at which to continue, or null at the end. */
   async #scanFrom(gte: Buffer): Promise<Buffer | null> {
     const scan = this.#tables.scan({
       gte,

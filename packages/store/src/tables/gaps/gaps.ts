@@ -42,7 +42,7 @@ export class Gaps {
     return this.#gaps;
   }
 
-  /** Returns the gap that a scan enters as it leaves the point just before `key`, or null. */
+  /** Returns the gap directly ahead of a scan that is positioned between `key` and the next smaller key, or null. */
   ahead(key: string, reverse: boolean): Gap | null {
     const gap = this.#gaps[this.#firstReaching(key)];
     if (gap === undefined || gap.from > key) return null;
@@ -73,6 +73,7 @@ export class Gaps {
     this.#bytes = this.#gaps.reduce((sum, gap) => sum + bytesOf(gap), 0);
   }
 
+  /** Returns the index of the first gap that ends at or after `key`. */
   #firstReaching(key: string): number {
     let [low, high] = [0, this.#gaps.length];
     while (low < high) {
