@@ -1,3 +1,5 @@
+// `writeAhead` writes a large entry's changes over several event-loop turns. They take effect at `beginEntry`.
+
 import { expect } from "chai";
 import type { Change, KeyRange, MutationBatch, Store } from "@raftkv/store";
 import { byTier } from "@raftkv/kit";
@@ -33,14 +35,14 @@ function changesOfAll(random: Random): KeyOperation[] {
   });
 }
 
-/** Everything that may be read while an entry is being written, as the entries before it have left it. */
+/** Asserts that every kind of read still shows the state after entry `index`. */
 async function expectBefore(store: Store, model: Model, index: number): Promise<void> {
   const [revision = 0, floor = 0] = [model.revisionAt[index], model.floorAt[index]];
   const entries = model.range({ range: ALL, revision });
   expect([store.applied.index, store.revision, store.keys]).to.deep.equal([index, revision, entries.length]);
-  const told = await store.changes(revision, NO_LIMIT);
+  const listed = await store.changes(revision, NO_LIMIT);
   const latest = model.changes.filter((change) => change.revision === revision);
-  expect([copied(told.changes), told.nextRevision]).to.deep.equal([latest, revision + 1]);
+  expect([copied(listed.changes), listed.nextRevision]).to.deep.equal([latest, revision + 1]);
   for (const key of KEYS) expect(store.get(key)).to.deep.equal(model.get(key, revision));
   expect((await store.range({ range: ALL })).entries).to.deep.equal(entries);
   expect((await store.hash()).hash).to.equal(model.hash(revision));
@@ -54,10 +56,10 @@ async function expectBefore(store: Store, model: Model, index: number): Promise<
   expect(copied(all.changes)).to.deep.equal(expected);
 }
 
-describe("An entry that is written ahead", () => {
+describe("Store.writeAhead", () => {
   afterEach(removeDirectories);
 
-  it("S5: is seen by nobody before it takes effect, and whole from then on, whatever is flushed meanwhile", async () => {
+  it("S5: hides the changes until beginEntry, and checkpoints and snapshots wait for all of them", async () => {
     await withSeeds(byTier(1, 6), async (random) => {
       const before: Operation[] = [
         ...randomLog(random, 200),
@@ -97,10 +99,10 @@ describe("An entry that is written ahead", () => {
     });
   });
 
-  it("C5: with thousands of changes is not told to who listens, but listed to who asks", async () => {
+  it("C5: skips onChanges for an entry with thousands of changes, but changes() lists them", async () => {
     const store = await openWithGroup(await makeDirectory());
-    const told: number[] = [];
-    store.onChanges = (changes) => told.push(...changes.map(({ revision }) => revision));
+    const reported: number[] = [];
+    store.onChanges = (changes) => reported.push(...changes.map(({ revision }) => revision));
     const keys = Array.from({ length: 5_000 }, (_, i) => Buffer.from(`k${(i * 7_919) % 5_000}`));
     const operations = keys.map((key): KeyOperation => ({ kind: "put", key, value: key }));
     const batch = store.beginBatch();
@@ -111,12 +113,12 @@ describe("An entry that is written ahead", () => {
     expect(changes.map(({ key }) => Buffer.from(key).toString())).to.deep.equal(keys.map(String));
     expect(nextRevision).to.equal(2);
     await applyTo(store, [{ kind: "noop" }, operations[0] as KeyOperation], 2);
-    expect(told).to.deep.equal([2]);
+    expect(reported).to.deep.equal([2]);
     await store.close();
   });
 });
 
-/** Goes on with the second half when all have read. */
+/** Applies the first half of the operations, waits until `reading.isOver`, and then applies the rest. */
 function* inTwoHalves(
   batch: MutationBatch,
   operations: readonly KeyOperation[],
