@@ -19,7 +19,7 @@ describe("the command backupNote", () => {
     await removeDirectories();
   });
 
-  it("replaces only the version before it", async () => {
+  it("takes effect only if its version is the current one plus 1", async () => {
     await note(1, "first");
     await note(1, "a rival");
     await note(3, "too early");

@@ -1,3 +1,6 @@
+// Log time stands still while there is no leader. A `calendar` entry records the origin, which is wall-clock time minus
+// log time, so a rise of the origin reveals downtime. That downtime counts against the TTLs of keys.
+
 import { expect } from "chai";
 import { withExpiryHeld } from "@raftkv/fsm";
 import type { Put } from "@raftkv/fsm";
@@ -14,35 +17,35 @@ const putFor = (key: string, ttlMs: number): Put => ({ ...put(key, "v"), extra: 
 
 const pieces = async ({ store }: TestLog) => (await store.checkpoint(() => Promise.resolve())).state;
 
-describe("the calendar in the log (F11)", () => {
+describe("Calendar (F11)", () => {
   let log: TestLog;
 
   beforeEach(async () => {
     log = await TestLog.open();
     await log.apply({ kind: "settingsChange", settings: { logFormat: 7 } });
-    await tell(0);
+    await logGap(0);
   });
   afterEach(async () => {
     await log.close();
     await removeDirectories();
   });
 
-  /** The leader finds the calendar this far ahead of where log time alone would have it. */
-  const tell = (gapMs: number) => log.apply({ kind: "calendar", originMs: ORIGIN_MS + gapMs });
+  /** Logs an origin that is `gapMs` later than the first one, as a leader does after that much downtime in total. */
+  const logGap = (gapMs: number) => log.apply({ kind: "calendar", originMs: ORIGIN_MS + gapMs });
 
   async function afterDowntime(gapMs: number): Promise<void> {
     await log.restart();
     await log.nextTerm();
-    await tell(gapMs);
+    await logGap(gapMs);
   }
 
-  /** Names all of the keys as due, and returns those that stay. */
+  /** Proposes the expiry of all these keys, and returns those that were not due. */
   async function surviving(...keys: string[]): Promise<string[]> {
     await log.apply({ kind: "expire", keys: keys.map(bytes) });
     return keys.filter((key) => log.store.get(bytes(key)) !== null);
   }
 
-  it("counts a downtime against keys, less a second, and not against leases or later keys", async () => {
+  it("counts downtime, minus one second, against keys' TTLs, but not against leases or newer keys", async () => {
     await log.grantLease(5_000);
     await log.apply(txn([], [putFor("9 s", 9_000), putFor("more", 9_001)]));
     await log.apply({ kind: "increment", key: bytes("n"), by: 1, ttlMs: 9_000 });
@@ -56,7 +59,7 @@ describe("the calendar in the log (F11)", () => {
     expect(await surviving("more", ...later)).to.deep.equal([]);
   });
 
-  it("counts only expired keys as expired", async () => {
+  it("adds only the keys that were due to the count of expired keys", async () => {
     await log.apply(txn([], [putFor("a", 1), putFor("b", 1), putFor("c", 60_000)]));
     await afterDowntime(10_000);
     await log.grantLease(5_000);
@@ -72,15 +75,15 @@ describe("the calendar in the log (F11)", () => {
     expect(await surviving("blind")).to.deep.equal([]);
   });
 
-  it("does not count the return of clocks that were set back, but a downtime meanwhile", async () => {
+  it("does not count the correction of a clock that was set back, but counts downtime meanwhile", async () => {
     await log.apply(txn([], [putFor("minute", 60_000), putFor("hour", 3_600_000)]));
-    await tell(-YEAR_MS);
+    await logGap(-YEAR_MS);
     await afterDowntime(-YEAR_MS + 61_000);
-    await tell(50_000);
+    await logGap(50_000);
     expect(await surviving("minute", "hour")).to.deep.equal(["hour"]);
   });
 
-  it("knows the age of history over restarts, and none while the voters disagree", async () => {
+  it("lets revisionAt map times to revisions across restarts, but only while the origin is known", async () => {
     await log.apply(put("a", "1"), { stampMs: 1_000 });
     await log.apply(put("a", "2"), { stampMs: 1_001 });
     await log.apply(put("a", "3"), { stampMs: 2_000 });
@@ -88,7 +91,7 @@ describe("the calendar in the log (F11)", () => {
     await log.nextTerm();
     await log.apply(put("a", "4"));
     expect(log.machine.revisionAt(Infinity)).to.equal(0);
-    await tell(11_000);
+    await logGap(11_000);
     const times = [1_000, 1_001, 2_000, 11_999, 12_000];
     expect(times.map((atMs) => log.machine.revisionAt(atMs))).to.deep.equal([1, 3, 4, 4, 5]);
     await log.apply({ kind: "calendar", originMs: 0 });
@@ -101,7 +104,7 @@ describe("the calendar in the log (F11)", () => {
     expect([3_599_999, 3_600_000].map((atMs) => log.machine.revisionAt(atMs))).to.deep.equal([2, 3]);
   });
 
-  it("F10: is no part of the state before its format, and the same afterwards on a replica that restarted", async () => {
+  it("F10: is not stored before log format 7, and is then equal on replicas, restarted or not", async () => {
     const [steady, restarted] = [await TestLog.open(), await TestLog.open()];
     try {
       for (const each of [steady, restarted]) {
@@ -118,7 +121,7 @@ describe("the calendar in the log (F11)", () => {
     }
   });
 
-  it("holds the leases of a restored state, which an older version then refuses", async () => {
+  it("withExpiryHeld suspends lease expiry, in a state that older versions refuse", async () => {
     await log.apply({ kind: "settingsChange", settings: { logFormat: 6 } });
     await log.grantLease(1_000);
     const held = await withExpiryHeld(await pieces(log), 1);
@@ -128,8 +131,8 @@ describe("the calendar in the log (F11)", () => {
   });
 });
 
-describe("the ages of history", () => {
-  it("are never too high, at most a tenth too low, and take a few hundred samples in a year", () => {
+describe("HistoryAges", () => {
+  it("gives a revision at most 10% older than asked, never newer, with under 400 samples a year", () => {
     const ages = new HistoryAges();
     let nowMs = 0;
     // The revision is the time, and writes get rarer, so that a year passes.
@@ -146,8 +149,8 @@ describe("the ages of history", () => {
   });
 });
 
-describe("a key's lease number (F9)", () => {
-  it("is a time only between the leases and the handles", () => {
+describe("dueTimeOf (F9)", () => {
+  it("decodes an expiry time only from lease numbers in [DUE_MARKS_FROM, HANDLES_FROM)", () => {
     const numbers = [DUE_MARKS_FROM - 1, dueMark(0), dueMark(Infinity), HANDLES_FROM];
     expect(numbers.map(dueTimeOf)).to.deep.equal([null, 0, HANDLES_FROM - DUE_MARKS_FROM - 1, null]);
   });

@@ -9,6 +9,7 @@ const change = (expectedVersion: number, routes: readonly RouteChange[]): Comman
   expectedVersion,
   routes,
 });
+/** A route assigns the keys [start, end) to a Raft group. A `routeId` of 0 asks for a new route. */
 const route = (routeId: number, start: string, end: string | null, groupId: number): RouteChange => ({
   routeId,
   start: bytes(start),
@@ -16,7 +17,7 @@ const route = (routeId: number, start: string, end: string | null, groupId: numb
   groupId,
 });
 
-describe("A change of the catalog", () => {
+describe("The command catalogChange", () => {
   let log: TestLog;
 
   beforeEach(async () => {
@@ -27,7 +28,7 @@ describe("A change of the catalog", () => {
     await removeDirectories();
   });
 
-  it("of two at once that expect one version exactly one wins, in one advance or in two", async () => {
+  it("lets only the first change that expects a version win, within a batch and across batches", async () => {
     const split = (at: string): Command => change(1, [route(1, "", at, 1), route(0, at, null, 1)]);
     const conflict = { kind: "refused", code: "CATALOG_VERSION_CONFLICT", facts: { version: 2 } };
     expect(await log.machine.apply(entries(1, [split("m"), split("n")]))).to.deep.equal([
@@ -41,7 +42,7 @@ describe("A change of the catalog", () => {
     ]);
   });
 
-  it("raises the version of what changed, gives new routes the next ids, and survives a restart", async () => {
+  it("raises the versions of changed routes, gives new routes the next ids, and survives a restart", async () => {
     await log.apply(change(1, [route(1, "", "m", 1), route(0, "m", null, 1)]));
     await log.apply(change(2, [route(1, "", "m", 1), route(0, "m", "t", 2), route(2, "t", null, 1)]));
     const expected = {
@@ -67,7 +68,7 @@ describe("A change of the catalog", () => {
     expect(log.store.revision, "it takes no revision").to.equal(1);
   });
 
-  it("that leaves keys without a route, or gives one two, or names none that there is, is refused", async () => {
+  it("is refused for a gap, an overlap, an empty range, a repeated or unknown id, or group 0", async () => {
     const refused = [
       [],
       [route(1, "a", null, 1)],
@@ -89,7 +90,7 @@ describe("A change of the catalog", () => {
     expect(log.machine.catalog).to.deep.equal(FIRST_CATALOG);
   });
 
-  it("a key that belongs to another group is refused at apply, in every command that names it", async () => {
+  it("makes commands on another group's keys fail with WRONG_ROUTE", async () => {
     const before = await log.apply(put("x", "v"));
     expect(before).to.have.property("kind", "put");
     await log.apply(change(1, [route(1, "", "m", 1), route(0, "m", null, 2)]));

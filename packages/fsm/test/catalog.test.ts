@@ -17,7 +17,7 @@ import { bytes, entries, makeDirectory, put, removeDirectories } from "./support
 describe("The catalog", () => {
   afterEach(removeDirectories);
 
-  it("is, at first, one route from the first key to the last, to group 1, at the revision kept for it", async () => {
+  it("is bootstrapped at revision 1 with one route, which assigns all keys to group 1", async () => {
     const store = await Store.open(await makeDirectory());
     expect(readCatalog(store)).to.equal(null);
     await bootstrapCatalog(store);
@@ -49,7 +49,7 @@ describe("The catalog", () => {
     );
   });
 
-  it("is written only when none is there", async () => {
+  it("is not written again by a second bootstrap", async () => {
     const directory = await makeDirectory();
     const store = await Store.open(directory);
     await bootstrapCatalog(store);
@@ -61,7 +61,7 @@ describe("The catalog", () => {
     await store.close();
   });
 
-  it("is not put into a store that has contents and none: its revision is taken", async () => {
+  it("cannot be bootstrapped in a store that already has other contents", async () => {
     const store = await Store.open(await makeDirectory());
     await store.applyMutations([{ kind: "put", key: bytes("k"), value: bytes("v") }]);
     expect(await bootstrapCatalog(store).catch((error: unknown) => error)).to.be.instanceOf(
@@ -82,7 +82,7 @@ describe("The catalog", () => {
     expect(decodeCatalog(encodeCatalog(catalog))).to.deep.equal(catalog);
   });
 
-  it("that is none is refused, saying what is wrong", () => {
+  it("is rejected with BAD_CATALOG and the reason if it is malformed", () => {
     const whole = Buffer.from(encodeCatalog(FIRST_CATALOG)).toString("latin1");
     const cases: [string, RegExp][] = [
       ["", /not valid JSON/],

@@ -38,7 +38,7 @@ const get: Get = {
 
 const RAISE: Command = { kind: "settingsChange", settings: { logFormat: 2 } };
 
-/** One of each kind at least, with every flag. */
+/** At least one command of each kind up to log format 5, with every flag. */
 const COMMANDS: Command[] = [
   ...KEYS.flatMap((key, i): Command[] => [
     { kind: "put", key, value: text("value"), lease: 0, wantPrevious: false },
@@ -108,8 +108,8 @@ function encode(command: Command, envelope: Envelope = NO_SESSION, stampMs = 0):
   return bytes;
 }
 
-describe("A command's bytes", () => {
-  it("are read as they were written, of every kind, with and without a session and a user", () => {
+describe("The command codec", () => {
+  it("round-trips each command, with and without a session and a user", () => {
     for (const command of COMMANDS) {
       expect(decode(encode(command))).to.deep.equal({ envelope: NO_SESSION, stampMs: 0, command });
       expect(decode(encode(command, IN_SESSION, 2 ** 48 - 1))).to.deep.equal({
@@ -125,7 +125,7 @@ describe("A command's bytes", () => {
     }
   });
 
-  it("are those that docs/internals/command-format.md shows", () => {
+  it("produces the bytes that docs/internals/command-format.md shows", () => {
     const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
     const put: Command = { kind: "put", key: text("key"), value: text("val"), lease: 0, wantPrevious: false };
     expect(hex(encode(put, NO_SESSION, 1000))).to.equal("0101e803000000000000036b65790376616c");
@@ -137,7 +137,7 @@ describe("A command's bytes", () => {
     expect(hex(encode(del))).to.equal("0102000000000000000000036b6579");
   });
 
-  it("go into the middle of a larger buffer and touch nothing around it", () => {
+  it("encodes into the middle of a buffer without touching the bytes around it", () => {
     for (const command of COMMANDS) {
       const end = 10 + encodedSize(command, IN_SESSION);
       const target = new Uint8Array(end + 10).fill(0xee);
@@ -149,13 +149,13 @@ describe("A command's bytes", () => {
     }
   });
 
-  it("are views of what was read, not copies", () => {
+  it("decodes a key as a view of the input, not as a copy", () => {
     const bytes = encode({ kind: "put", key: text("key"), value: text("v"), lease: 0, wantPrevious: false });
     const { command } = decode(bytes);
     expect(command.kind === "put" && command.key.buffer).to.equal(bytes.buffer);
   });
 
-  it("that are cut short or go on are refused, wherever that is", () => {
+  it("rejects a truncated command, and one with extra bytes", () => {
     for (const command of COMMANDS) {
       const bytes = encode(command, IN_SESSION, 1);
       for (let length = 0; length < Math.min(bytes.length, 200); length++) {
@@ -167,7 +167,8 @@ describe("A command's bytes", () => {
     }
   });
 
-  it("that are none are refused, saying what is wrong", () => {
+  it("rejects malformed bytes with BAD_COMMAND and the reason", () => {
+    // The bytes are the format, the kind, a 6-byte timestamp, the session (0 for none), and the command's fields.
     const stamp = [0, 0, 0, 0, 0, 0];
     const cases: [number[], RegExp][] = [
       [[], /the input ends after 0 bytes/],
@@ -190,7 +191,7 @@ describe("A command's bytes", () => {
     }
   });
 
-  it("begin with the lowest format that has the command", () => {
+  it("starts a command with the lowest log format that can express it", () => {
     for (const command of COMMANDS) {
       const newer = command.kind === "hashCheck" || command === RAISE ? 2 : 1;
       expect(encode(command)[0], command.kind).to.equal(command.kind === "hashPart" ? 5 : newer);
@@ -204,7 +205,7 @@ describe("A command's bytes", () => {
     );
   });
 
-  it("that a newer version wrote are told from those that are damaged, and both formats are named", () => {
+  it("rejects a newer format with NEWER_FORMAT, naming both formats", () => {
     const newer = LOG_FORMAT + 1;
     const ofRaise = encode({ kind: "settingsChange", settings: { logFormat: newer } });
     for (const bytes of [Uint8Array.of(newer), Uint8Array.of(newer, 99, 1, 2, 3), ofRaise]) {

@@ -31,7 +31,7 @@ describe("Counters and keys that expire", () => {
     return keys.map(({ key, dueMs }) => `${Buffer.from(key).toString()} ${dueMs}`);
   }
 
-  it("count from 0 in both directions, as decimal text, up to the safe integers", async () => {
+  it("increment starts from 0, stores decimal text, and refuses to leave the safe integers", async () => {
     expect(await log.apply(increment("n", -12))).to.include({ value: -12 });
     expect(await log.apply(increment("n", 12))).to.include({ value: 0 });
     await log.apply(increment("n", Number.MAX_SAFE_INTEGER));
@@ -40,7 +40,7 @@ describe("Counters and keys that expire", () => {
     expect(valueOf("n")).to.equal("9007199254740990");
   });
 
-  it("leave text as it is that is no safe integer, and refuse its transaction", async () => {
+  it("increment refuses its transaction with NOT_A_NUMBER unless the value is a plain safe integer", async () => {
     for (const text of [
       "",
       "-",
@@ -62,7 +62,7 @@ describe("Counters and keys that expire", () => {
     }
   });
 
-  it("F9: keep the due time or the lease that a counter has, and lose it by a plain put", async () => {
+  it("F9: increment keeps a key's expiry time or lease, and a plain put removes the expiry time", async () => {
     const lease = await log.grantLease();
     await log.apply(putWith("leased", "1", { lease }));
     await log.apply(increment("leased", 1, 5));
@@ -75,7 +75,7 @@ describe("Counters and keys that expire", () => {
     expect(await dueTimes()).to.deep.equal(["n 110"]);
   });
 
-  it("F9: end when they are due and not before, whatever the leader names, and elections renew nothing", async () => {
+  it("F9: expire deletes only the listed keys that are due, and a new term does not renew them", async () => {
     const lease = await log.grantLease();
     await log.apply(
       txn(
@@ -96,7 +96,7 @@ describe("Counters and keys that expire", () => {
     ]);
   });
 
-  it("F9: count as no lease", async () => {
+  it("F9: an expiry time, though stored in the key's lease field, does not count as a lease", async () => {
     await log.apply(putFor("k", 100));
     const mark = log.store.get(bytes("k"))?.lease ?? 0;
     const none = { range: rangeOfKey(bytes("k")), target: "lease", relation: "=", operand: 0 } as const;

@@ -11,8 +11,8 @@ interface Item {
 const item = (id: number, dueMs: number): Item => ({ id, dueMs, removed: false });
 const ids = (items: readonly Item[]): number[] => items.map(({ id }) => id);
 
-describe("What falls due", () => {
-  it("comes by its time, then by its id, as much as is asked for, and stays", () => {
+describe("DueQueue", () => {
+  it("due returns items by time and then id, up to the limit, and leaves them in the queue", () => {
     const queue = new DueQueue<Item>();
     for (const [id, dueMs] of [
       [4, 20],
@@ -27,7 +27,7 @@ describe("What falls due", () => {
     expect(ids(queue.due(9, 10))).to.deep.equal([]);
   });
 
-  it("is forgotten when it was removed, however far off its time was: no more places than twice what is there", () => {
+  it("does not accumulate removed items, however far off their deadlines are", () => {
     const queue = new DueQueue<Item>();
     const stays = item(1, 5_000_000);
     queue.add(stays);
@@ -43,7 +43,7 @@ describe("What falls due", () => {
     expect(queue.first()).to.equal(stays);
   });
 
-  it("keeps its order when so many are removed that it clears them out", () => {
+  it("keeps its order when many removals make it rebuild the heap", () => {
     for (const every of [3, 5, 7]) {
       const queue = new DueQueue<Item>();
       // The times are in another order than the ids, and some are equal.
@@ -58,7 +58,7 @@ describe("What falls due", () => {
     }
   });
 
-  it("is what a sorted list says, whatever is added, moved on and removed", () => {
+  it("matches a sorted list after random additions, postponements and removals", () => {
     const change = record({ kind: constantFrom("add", "move", "remove"), which: nat(20), ms: nat(50) });
     assert(
       property(array(change, { maxLength: 200, size: "max" }), nat(80), (changes, nowMs) => {

@@ -6,6 +6,7 @@ import type { TestLog } from "./support/log.js";
 import { bytes, delRange, get, put, putWith, removeDirectories, txn } from "./support/machine.js";
 import { codeOf, upgradedLog } from "./support/streams.js";
 
+/** Grants a lease with a client-chosen id. Keys store a substitute number (a handle) for a negative or large id. */
 const grant = (id: bigint, lease = leaseOfId(id)): Command => ({
   kind: "leaseGrant",
   ttlMs: 1_000,
@@ -21,7 +22,7 @@ function found(result: CommandResult): unknown {
   return `${last.entries.map(({ key }) => Buffer.from(key).toString()).join()} of ${last.count}`;
 }
 
-describe("What etcd's clients need of the state machine", () => {
+describe("The state machine's support for etcd's API", () => {
   let log: TestLog;
 
   beforeEach(async () => (log = await upgradedLog()));
@@ -30,7 +31,7 @@ describe("What etcd's clients need of the state machine", () => {
     await removeDirectories();
   });
 
-  it("grants a chosen id once, and knows it as long as history can show it", async () => {
+  it("grants a chosen lease id once, and remembers it until its keys' history is compacted", async () => {
     const id = -(2n ** 63n);
     const lease = leaseOfId(id);
     expect(await log.apply(grant(id))).to.include({ lease });
@@ -47,7 +48,7 @@ describe("What etcd's clients need of the state machine", () => {
     expect(log.machine.leaseIdOf(lease)).to.equal(BigInt(lease));
   });
 
-  it("keeps no more ids of ended leases than there may be leases", async () => {
+  it("remembers the ids of at most leasesMax ended leases", async () => {
     await log.apply({ kind: "settingsChange", settings: { leasesMax: 2 } });
     for (const id of [-1n, -2n, -3n]) {
       await log.apply(grant(id));
@@ -60,13 +61,13 @@ describe("What etcd's clients need of the state machine", () => {
     ]);
   });
 
-  it("gives another id to a grant whose index a client has chosen", async () => {
+  it("gives a lease a spare id if a client has chosen its log index as an id", async () => {
     const index = log.store.applied.index + 2;
     await log.apply(grant(BigInt(index)));
     expect(await log.apply({ kind: "leaseGrant", ttlMs: 5 })).to.include({ lease: 2 ** 50 + index });
   });
 
-  it("keeps a key's value or lease, if the key is there", async () => {
+  it("keeps a key's value or lease with keepValue or keepLease, if the key exists", async () => {
     const keep = (keepValue: boolean): Command => ({
       ...put("k", "new"),
       extra: { ...PLAIN_PUT, keepValue, keepLease: !keepValue },
@@ -81,7 +82,7 @@ describe("What etcd's clients need of the state machine", () => {
     expect(log.store.get(bytes("k"))).to.deep.include({ value: bytes("old"), lease: 0 });
   });
 
-  it("sorts, counts and reads the past in transactions, beside their own writes too", async () => {
+  it("sorts, counts and reads past revisions in a transaction, also after its own writes", async () => {
     for (const [key, value] of ["c1", "a3", "b2", "c1"]) await log.apply(put(key ?? "", value ?? ""));
     const cases: readonly (readonly [Get, string])[] = [
       [all({ sortBy: "create" }, { limit: 1 }), "c of 3"],
@@ -112,7 +113,7 @@ describe("What etcd's clients need of the state machine", () => {
     );
   });
 
-  it("deletes twenty times as many keys by a range if the command says so", async () => {
+  it("allows a range delete with isLarge twenty times as many keys", async () => {
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 1 } });
     await log.apply(
       txn(
@@ -125,7 +126,7 @@ describe("What etcd's clients need of the state machine", () => {
     expect(await log.apply({ ...delRange("k11", null), isLarge: true })).to.include({ deleted: 20 });
   });
 
-  it("raises the revision, never lowers it, and marks what is below as compacted", async () => {
+  it("raises the revision with revisionRaise, never lowers it, and compacts up to it", async () => {
     await log.apply(put("k", "v"));
     await log.apply({ kind: "revisionRaise", revision: 10 ** 12, compact: true });
     expect(await log.apply({ kind: "revisionRaise", revision: 7, compact: true })).to.include({

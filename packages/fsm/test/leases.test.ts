@@ -3,9 +3,10 @@ import type { CommandResult } from "@raftkv/fsm";
 import { TestLog } from "./support/log.js";
 import { bytes, del, entries, put, putWith, removeDirectories, txn } from "./support/machine.js";
 
+/** The entry that expires leases. Time in these tests is log time, which each entry's `stampMs` advances. */
 const CLOCK = { kind: "clock" } as const;
 
-describe("A lease", () => {
+describe("Leases", () => {
   let log: TestLog;
 
   beforeEach(async () => {
@@ -16,7 +17,7 @@ describe("A lease", () => {
     await removeDirectories();
   });
 
-  it("has the index of its entry, and its time left in log time", async () => {
+  it("a lease's id is the index of its grant, and its remaining time follows log time", async () => {
     expect(await log.apply({ kind: "leaseGrant", ttlMs: 100 }, { stampMs: 50 })).to.deep.equal({
       kind: "leaseGrant",
       lease: 1,
@@ -33,7 +34,7 @@ describe("A lease", () => {
     expect(log.machine.leases().map(({ lease }) => lease)).to.deep.equal([1, 3]);
   });
 
-  it("takes its keys with it, at one revision, when it is revoked; those put without it stay", async () => {
+  it("leaseRevoke deletes the attached keys at one revision, but not a key that was detached", async () => {
     const lease = await log.grantLease();
     await log.apply(putWith("a", "1", { lease }));
     await log.apply(putWith("b", "1", { lease }));
@@ -52,7 +53,7 @@ describe("A lease", () => {
     expect(await log.apply(putWith("a", "1", { lease }))).to.deep.equal(again);
   });
 
-  it("without keys goes without a revision", async () => {
+  it("ending a lease without keys uses no revision", async () => {
     const lease = await log.grantLease();
     expect(await log.apply({ kind: "leaseRevoke", lease })).to.have.property("revision", 1);
     await log.grantLease(5);
@@ -65,7 +66,7 @@ describe("A lease", () => {
     expect(log.store.revision).to.equal(1);
   });
 
-  it("F5: ends with a clock entry alone, whatever other entries say of the time", async () => {
+  it("F5: only a clock entry expires a lease, even if other entries are past its deadline", async () => {
     const lease = await log.grantLease(100);
     await log.apply(putWith("k", "v", { lease }), { stampMs: 1_000 });
     await log.apply({ kind: "leaseKeepAlive", leases: [] }, { stampMs: 2_000 });
@@ -74,7 +75,7 @@ describe("A lease", () => {
     expect(log.store.get(bytes("k"))).to.equal(null);
   });
 
-  it("F5: a clock entry ends what is due by its own stamp, and nothing else", async () => {
+  it("F5: a clock entry expires exactly the leases that are due at its timestamp", async () => {
     const first = await log.grantLease(100);
     const second = await log.grantLease(50);
     expect(await log.apply(CLOCK, { stampMs: 49 })).to.have.deep.property("leases", []);
@@ -84,7 +85,7 @@ describe("A lease", () => {
     expect(log.machine.nextDueMs).to.equal(null);
   });
 
-  it("F5: lives on with a keep-alive, from log time then; of one that is not there that says 0", async () => {
+  it("F5: a keep-alive restarts the TTL, and reports a TTL of 0 for an unknown lease", async () => {
     const lease = await log.grantLease(100);
     const kept = await log.apply({ kind: "leaseKeepAlive", leases: [lease, 77] }, { stampMs: 60 });
     expect(kept).to.deep.equal({
@@ -127,7 +128,7 @@ describe("A lease", () => {
     expect(await log.apply(CLOCK, { stampMs: 199, term: 2 })).to.have.deep.property("leases", [lease]);
   });
 
-  it("F5: a term that goes on after a restart renews nothing", async () => {
+  it("F5: a restart within the same term renews nothing", async () => {
     const lease = await log.grantLease(100);
     await log.apply(put("k", "v"), { stampMs: 90 });
     await log.restart();
@@ -135,7 +136,7 @@ describe("A lease", () => {
     expect(log.machine.lease(lease)?.remainingMs).to.equal(5);
   });
 
-  it("F5: those that are due go whole, in the order of their time, as many as one entry bears", async () => {
+  it("F5: a clock entry expires whole leases, earliest first, up to leaseExpiryKeysMax keys", async () => {
     await log.apply({ kind: "settingsChange", settings: { leaseExpiryKeysMax: 3 } });
     const large = await log.grantLease(30);
     const early = await log.grantLease(10);
@@ -149,13 +150,13 @@ describe("A lease", () => {
     expect(steps).to.deep.equal([
       { kind: "clock", leases: [early], sessions, deleted: 2 },
       { kind: "clock", leases: [later], sessions, deleted: 2 },
-      // At least one goes, however many keys that are.
+      // One lease always expires, even if it has more keys than the limit.
       { kind: "clock", leases: [large], sessions, deleted: 5 },
       { kind: "clock", leases: [], sessions, deleted: 0 },
     ]);
   });
 
-  /** So many leases that fall due at 100, each with two keys. */
+  /** Grants `count` leases that are due at 100 ms, each with two keys. */
   async function grantWithTwoKeys(count: number): Promise<number[]> {
     const first = log.store.applied.index + 1;
     const leases = Array.from({ length: count }, (_, at) => first + at);
@@ -167,9 +168,9 @@ describe("A lease", () => {
     return leases;
   }
 
-  // The keys of 32 leases are looked for at a time.
+  // The state machine loads the keys of 32 leases at a time.
   for (const count of [2, 33, 70]) {
-    it(`F5: ${count} that fall due together go in one entry, each with its keys, and a later one stays`, async () => {
+    it(`F5: one clock entry expires ${count} due leases with their keys, and keeps a later one`, async () => {
       const leases = await grantWithTwoKeys(count);
       const later = await log.grantLease(101);
       await log.apply(putWith("stays", "v", { lease: later }));
@@ -181,7 +182,7 @@ describe("A lease", () => {
     });
   }
 
-  it("F5: the keys of all that go in one entry count against its limit together, however many leases that are", async () => {
+  it("F5: leaseExpiryKeysMax limits the total keys of all leases in one clock entry", async () => {
     await log.apply({ kind: "settingsChange", settings: { leaseExpiryKeysMax: 80 } });
     const leases = await grantWithTwoKeys(50);
     expect(await log.apply(CLOCK, { stampMs: 100 })).to.deep.include({
@@ -191,18 +192,19 @@ describe("A lease", () => {
     expect(await log.apply(CLOCK)).to.deep.include({ leases: leases.slice(40), deleted: 20 });
   });
 
-  it("F5: a keep-alive renews every one that it names, each by its own time to live, and no other", async () => {
+  it("F5: a keep-alive renews exactly the leases that it names, each by its own TTL", async () => {
     const leases = [await log.grantLease(100), await log.grantLease(200), await log.grantLease(300)];
     await log.grantLease(400);
     await log.apply({ kind: "leaseKeepAlive", leases: [77, ...leases] }, { stampMs: 60 });
     expect(log.machine.leases().map(({ remainingMs }) => remainingMs)).to.deep.equal([100, 200, 300, 340]);
   });
 
-  it("F5: the first entry of a term renews every lease and every session, each by its own time to live", async () => {
+  it("F5: the first entry of a term renews every lease and session by its own TTL", async () => {
     const leases = [await log.grantLease(200), await log.grantLease(100), await log.grantLease(200)];
     const sessions = [await log.openSession(200), await log.openSession(100), await log.openSession(200)];
     await log.apply(put("k", "v"), { stampMs: 90 });
     await log.nextTerm();
+    // Each row has a clock entry's time, and the positions in both lists that expire then.
     for (const [stampMs, due] of [
       [189, []],
       [190, [1]],
@@ -217,7 +219,7 @@ describe("A lease", () => {
     expect([log.machine.leasesCount, log.machine.sessionsCount]).to.deep.equal([0, 0]);
   });
 
-  it("that is full refuses a transaction, wherever it stands among the leases that gain keys", async () => {
+  it("a transaction is refused if any of the leases that gain keys is full", async () => {
     await log.apply({ kind: "settingsChange", settings: { leaseKeysMax: 1 } });
     const [full, one, other] = [await log.grantLease(), await log.grantLease(), await log.grantLease()];
     await log.apply(putWith("k", "v", { lease: full }));
@@ -238,7 +240,7 @@ describe("A lease", () => {
     expect(await attach([one, other])).to.include({ kind: "txn" });
   });
 
-  it("have no more keys than the settings allow: by a put, by a transaction, after a restart", async () => {
+  it("leaseKeysMax applies to puts and transactions, also after a restart", async () => {
     await log.apply({ kind: "settingsChange", settings: { leaseKeysMax: 2 } });
     const [lease, other] = [await log.grantLease(), await log.grantLease()];
     const full = { kind: "refused", code: "TOO_LARGE", facts: { leaseKeysMax: 2 } };
@@ -247,7 +249,7 @@ describe("A lease", () => {
     await attach("a");
     await attach("b");
     expect(await attach("c")).to.deep.equal(full);
-    // One that is attached may be put again, and others have room of their own.
+    // An attached key may be put again, and each lease has its own limit.
     expect(await attach("b")).to.have.property("kind", "put");
     expect(await attach("c", other)).to.have.property("kind", "put");
     await log.restart();
@@ -264,14 +266,14 @@ describe("A lease", () => {
     expect(await attach("e")).to.deep.equal(full);
     await log.apply(del("d"));
     expect(await attach("e")).to.have.property("kind", "put");
-    // A lower limit takes nothing away, and nothing is gained.
+    // Lowering the limit detaches no key, but no more can be attached.
     await log.apply({ kind: "settingsChange", settings: { leaseKeysMax: 1 } });
     expect(await attach("e")).to.have.property("kind", "put");
     expect(await attach("f")).to.deep.equal({ ...full, facts: { leaseKeysMax: 1 } });
     expect(await log.apply({ kind: "leaseRevoke", lease })).to.have.property("deleted", 2);
   });
 
-  it("there are as many of as the settings allow", async () => {
+  it("leaseGrant fails with OVERLOADED beyond leasesMax", async () => {
     await log.apply({ kind: "settingsChange", settings: { leasesMax: 2 } });
     await log.grantLease();
     await log.grantLease();

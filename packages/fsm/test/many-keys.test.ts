@@ -15,7 +15,7 @@ import {
 } from "./support/machine.js";
 
 const KEYS = 10_000;
-/** A transaction notes the keys of a range that it deletes one by one up to 1,000. */
+/** A transaction tracks a deleted range of up to 1,000 keys key by key, and a larger one as a range. */
 const LARGE = 1_001;
 const name = (i: number): string => `k${100_000 + i}`;
 
@@ -66,7 +66,7 @@ describe("An entry that deletes many keys", () => {
     return { most, seen };
   }
 
-  itLong("C5: lets others have their turn in between, and takes effect in one", async () => {
+  itLong("C5: yields to the event loop while it works, but takes effect atomically", async () => {
     const all = delRange("k", "l");
     for (const kind of ["delete", "txn", "leaseRevoke"] as const) {
       const lease = await log.grantLease();
@@ -85,7 +85,7 @@ describe("An entry that deletes many keys", () => {
     }
   });
 
-  it("C5: lets others have their turn also where its transaction has written in the range before", async () => {
+  it("C5: yields even if its transaction has already written in the range", async () => {
     await putAll(KEYS, 0);
     const count = get("a", "z", { countOnly: true });
     for (const ops of [
@@ -98,7 +98,7 @@ describe("An entry that deletes many keys", () => {
     expect(log.store.keys).to.equal(1);
   });
 
-  it("a transaction sees what it has deleted of a large range as of a small one", async () => {
+  it("a transaction reads the same after deleting a large range as after a small one", async () => {
     const results: (readonly OpResult[])[] = [];
     for (const count of [3, 1_500]) {
       await putAll(count, 0);
@@ -140,7 +140,7 @@ describe("An entry that deletes many keys", () => {
     expect(results[1]).to.deep.equal(results[0]);
   });
 
-  it("a transaction may attach as many keys to a full lease as it deletes of it", async () => {
+  it("a transaction may attach a key to a full lease if it also deletes keys of that lease", async () => {
     await log.apply({ kind: "settingsChange", settings: { leaseKeysMax: 1_200 } });
     const lease = await log.grantLease();
     await putAll(1_200, lease);
@@ -150,7 +150,7 @@ describe("An entry that deletes many keys", () => {
     expect(await log.apply({ kind: "leaseRevoke", lease })).to.include({ deleted: 1 });
   });
 
-  /** Three ranges, each of so many keys that a transaction remembers it as a whole; and their deletes. */
+  /** Fills three ranges with LARGE keys each, and returns the operations that delete them. */
   async function threeLargeRanges(): Promise<Delete[]> {
     await putAll(3 * LARGE, 0);
     return [0, 1, 2].map((at) => delRange(name(at * LARGE), name((at + 1) * LARGE)));
@@ -181,7 +181,7 @@ describe("An entry that deletes many keys", () => {
     expect(keys.map((key) => log.store.get(bytes(key))?.version)).to.deep.equal([1, 1, 1]);
   });
 
-  it("a full lease has room for what a transaction deletes of it, in whichever of several large ranges that is", async () => {
+  it("a key deleted in any of several large ranges makes room in its full lease", async () => {
     await log.apply({ kind: "settingsChange", settings: { leaseKeysMax: 1 } });
     const lease = await log.grantLease();
     for (const at of [0, 1, 2]) {

@@ -1,3 +1,6 @@
+// From log format 8 on, each change has a stamp with its log time and author. Its date is that time plus the origin
+// (wall-clock time minus log time) that a `calendar` entry records. An era is a run of revisions with one origin.
+
 import { expect } from "chai";
 import { rangeOfKey } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
@@ -13,7 +16,7 @@ const ERAS_MAX = 4_096;
 const ORIGIN_MS = 1_800_000_000_000;
 const from = (name: string): Around => ({ client: `10.0.0.1 ${name}` });
 
-describe("The past in the state machine", () => {
+describe("The state machine's history and undo", () => {
   let log: TestLog;
   const raise = (logFormat: number) => log.apply({ kind: "settingsChange", settings: { logFormat } });
   const agree = (originMs: number) => log.apply({ kind: "calendar", originMs });
@@ -22,6 +25,7 @@ describe("The past in the state machine", () => {
     await log.apply(command, around);
     return log.store.revision;
   };
+  /** Returns the history's summary of the key's last change. The reader's own, fallback origin is 7 ms. */
   const last = async (key: string, user = 0): Promise<RevisionSummary | undefined> => {
     const query = {
       range: rangeOfKey(bytes(key)),
@@ -33,6 +37,7 @@ describe("The past in the state machine", () => {
     return (await log.machine.past.history(query, { user, originMs: 7 })).revisions[0];
   };
   const clientOf = async (key: string) => (await last(key))?.author?.client;
+  /** Undoes `revision` for these keys. Returns the keys' verdicts, or the code of the refusal. */
   const undo = async (revision: number, keys: readonly string[], isPartial = false, around: Around = {}) => {
     const changes = keys.map((key) => ({ key: bytes(key), revision }));
     const result = await log.apply({ kind: "undo", changes, isPartial }, around);
@@ -60,9 +65,9 @@ describe("The past in the state machine", () => {
     const older = await TestLog.open();
     await older.apply({ kind: "settingsChange", settings: { logFormat: 7 } });
     await older.apply(put("a", "1"));
-    const told = [older.store.isStamped, older.machine.past.clientOf("10.0.0.1 shop")];
+    const observed = [older.store.isStamped, older.machine.past.clientOf("10.0.0.1 shop")];
     await older.close();
-    expect(told).to.deep.equal([false, 0]);
+    expect(observed).to.deep.equal([false, 0]);
     await write(put("a", "1"));
     expect(log.store.checkpointed?.isStamped).to.equal(true);
   });
@@ -99,7 +104,7 @@ describe("The past in the state machine", () => {
     ]);
   });
 
-  it("F14: reverses no later change, not even a deletion, and can be repeated", async () => {
+  it("F14: undo skips keys that were changed or deleted since, and can be repeated", async () => {
     await write(txn([], [put("a", "1"), put("b", "1"), put("c", "1")]));
     const revision = await write(txn([], [put("a", "2"), put("b", "2"), put("c", "2"), put("d", "2")]));
     await write(put("b", "3"));
@@ -112,7 +117,7 @@ describe("The past in the state machine", () => {
     expect(await undo(revision, keys, true)).to.equal("done,changed,changed,done");
   });
 
-  it("F14: reverts the revision after the floor, but not the floor itself, although nothing is collected yet", async () => {
+  it("F14: undo works just above the compaction floor, but not at the floor, even if uncollected", async () => {
     await write(txn([], [put("a", "1"), put("b", "1")]));
     const floor = await write(put("a", "2"));
     await write(del("b"));
@@ -121,7 +126,7 @@ describe("The past in the state machine", () => {
     expect(["a", "b"].map(valueOf)).to.deep.equal(["2", "1"]);
   });
 
-  it("F15: restores a due time unchanged, but no version that has come due, also during downtime", async () => {
+  it("F15: undo restores an expiry time unchanged, unless it has passed, counting downtime", async () => {
     const expiring = (key: string, ttlMs: number) => ({ ...put(key, "1"), extra: { ...PLAIN_PUT, ttlMs } });
     await write(txn([], [expiring("a", 60_000), expiring("b", 5_000), expiring("c", 100)]));
     const due = log.store.get(bytes("a"))?.lease;
@@ -133,7 +138,7 @@ describe("The past in the state machine", () => {
     expect(log.store.get(bytes("a"))?.lease).to.equal(due);
   });
 
-  it("F17: reverts a run whose key expired after the check, but not one that a client deleted", async () => {
+  it("F17: undo of a run of changes restores a key that expired since, but not a deleted one", async () => {
     await raise(9);
     await write(txn([], [put("a", "1"), put("b", "1")]));
     const expiring = ["a", "b"].map((key) => ({ ...put(key, "2"), extra: { ...PLAIN_PUT, ttlMs: 100 } }));
@@ -146,7 +151,7 @@ describe("The past in the state machine", () => {
     expect(["a", "b"].map(valueOf)).to.deep.equal(["1", null]);
   });
 
-  it("F15: skips a key with a lease in either version, and the keys of streams", async () => {
+  it("F15: undo skips a key with a lease in either version, and the keys of streams", async () => {
     const lease = await log.grantLease();
     await write(putWith("a", "1", { lease }));
     expect(await undo(await write(txn([], [del("a"), putWith("b", "1", { lease })])), ["a", "b"])).to.equal(
@@ -165,7 +170,7 @@ describe("The past in the state machine", () => {
     expect(await undo(appended, [Buffer.from(chunkKey(name, 0)).toString("latin1")])).to.equal("stream");
   });
 
-  it("F16: dates a change just after downtime by the origin that ends the lapse, and older changes as before", async () => {
+  it("F16: dates a change just after downtime by the next agreed origin, and keeps older dates", async () => {
     await write(put("before", ""), { stampMs: 10 });
     await log.nextTerm();
     // A new leader's first entries carry no time.
@@ -178,6 +183,7 @@ describe("The past in the state machine", () => {
   });
 
   it("F16: merges the two most similar origins when it has too many", async () => {
+    // The origins are 10 s apart, except that era 100 is only 1 ms after era 99.
     const offsetOf = (era: number): number => 10_000 * era - (era === 100 ? 9_999 : 0);
     const errorsMs = async (eras: readonly number[]): Promise<number[]> =>
       Promise.all(
@@ -215,7 +221,7 @@ describe("The past in the state machine", () => {
     expect(await marks(1, 2)).to.deep.equal([true, false]);
   });
 
-  it("C7: ends a search for deletions that is no longer wanted, and names the unfinished key as the next", async () => {
+  it("C7: checkUndo stops when it is no longer wanted, and returns the unfinished key as next", async () => {
     await write(txn([], [put("a", "1"), put("b", "1"), put("c", "1")]));
     const fromRevision = await write(txn([], [del("a"), del("b"), del("c")]));
     // The search asks only when it steps back through a key's versions.

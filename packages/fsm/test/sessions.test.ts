@@ -1,3 +1,7 @@
+// A session deduplicates retries. In a command's envelope, `number` is its sequence number, `answeredBelow`
+// acknowledges the results of all lower numbers, and `predecessor` names a command that must succeed first. A session
+// uses one slot for each number from its oldest unacknowledged one to its newest.
+
 import { expect } from "chai";
 import type { CommandResult } from "@raftkv/fsm";
 import { TestLog } from "./support/log.js";
@@ -18,7 +22,7 @@ describe("A session (F3)", () => {
     await removeDirectories();
   });
 
-  it("F3: gives a retry the first answer, whatever it was, and carries nothing out", async () => {
+  it("F3: answers a retry with the first result, even a refusal, without executing it again", async () => {
     const lease = await log.grantLease();
     const commands = [
       put("k", "1"),
@@ -60,7 +64,7 @@ describe("A session (F3)", () => {
     expect([log.store.revision, log.machine.leasesCount]).to.deep.equal([revision, 1]);
   });
 
-  it("F3: counts to exactly 1,000 over retries, restarts and terms", async () => {
+  it("F3: applies 1,000 puts exactly once each, across retries, restarts and terms", async () => {
     let number = 0;
     let dice = 1;
     for (let count = 1; count <= 1_000; count++) {
@@ -79,7 +83,7 @@ describe("A session (F3)", () => {
     expect([Buffer.from(value ?? []).toString(), version]).to.deep.equal(["1000", 1_000]);
   });
 
-  it("F3: tells each write by its own number, not by the highest that it has seen", async () => {
+  it("F3: deduplicates by each sequence number, even if the numbers arrive out of order", async () => {
     await log.apply(put("k", "5"), { session, number: 5 });
     expect(await log.apply(put("k", "3"), { session, number: 3 })).to.have.property("revision", 3);
     expect(await log.apply(put("k", "5"), { session, number: 5 })).to.have.property("revision", 2);
@@ -87,7 +91,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "4"), { session, number: 4 })).to.have.property("revision", 4);
   });
 
-  it("F3: another session's numbers are its own, and none is recorded without a session", async () => {
+  it("F3: shares no numbers with other sessions or with commands that have no session", async () => {
     const other = await log.openSession();
     await log.apply(put("k", "1"), { session, number: 1 });
     expect(await log.apply(put("k", "2"), { session: other, number: 1 })).to.have.property("revision", 3);
@@ -95,7 +99,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "3"), { number: 1 })).to.have.property("revision", 5);
   });
 
-  it("F3: forgets the answers that the client has, and does not carry the command out again", async () => {
+  it("F3: answers the retry of an acknowledged command with OUTCOME_UNKNOWN", async () => {
     for (let number = 1; number <= 5; number++) await log.apply(put("k", "v"), { session, number });
     await log.apply(put("k", "v"), { session, number: 6, answeredBelow: 4 });
     for (const number of [1, 3]) {
@@ -104,7 +108,7 @@ describe("A session (F3)", () => {
       );
     }
     expect(await log.apply(put("k", "v"), { session, number: 4 })).to.have.property("revision", 5);
-    // An older copy of a frame says less; what was said stays said.
+    // A delayed request with a lower `answeredBelow` does not take the acknowledgment back.
     await log.apply(put("k", "v"), { session, number: 7, answeredBelow: 2 });
     expect(await log.apply(put("k", "v"), { session, number: 3 })).to.have.property(
       "code",
@@ -112,7 +116,7 @@ describe("A session (F3)", () => {
     );
   });
 
-  it("F3: refuses a batch with nothing recorded until its predecessor is applied", async () => {
+  it("F3: refuses a command with OUT_OF_ORDER, unrecorded, until its predecessor is applied", async () => {
     const second = { session, number: 2, predecessor: 1 };
     expect(await log.apply(put("k", "2"), second)).to.deep.equal(refusal("OUT_OF_ORDER", { predecessor: 1 }));
     await log.apply(put("k", "1"), { session, number: 1 });
@@ -122,7 +126,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "3"), third)).to.have.property("revision", 4);
   });
 
-  it("F3: after a failure nothing that names it slips through, nor what names that, nor a late copy", async () => {
+  it("F3: refuses all successors of a failed command, and their late duplicates", async () => {
     await log.apply(putWith("k", "1", { lease: 999 }), { session, number: 1 });
     const failed = refusal("PREDECESSOR_FAILED", { predecessor: 1 });
     expect(await log.apply(put("k", "2"), { session, number: 2, predecessor: 1 })).to.deep.equal(failed);
@@ -130,7 +134,7 @@ describe("A session (F3)", () => {
       refusal("PREDECESSOR_FAILED", { predecessor: 2 }),
     );
     await log.restart();
-    // The client has the first one's answer, and a copy of the second comes from an earlier leader.
+    // The client acknowledges the first result, and then a delayed duplicate of the second command arrives.
     await log.apply(put("other", "v"), { session, number: 4, answeredBelow: 2 });
     expect(await log.apply(put("k", "2"), { session, number: 2, predecessor: 1 })).to.deep.equal(failed);
     expect(log.store.get(bytes("k"))).to.equal(null);
@@ -138,7 +142,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "5"), { session, number: 5 })).to.have.property("kind", "put");
   });
 
-  it("F3: of two chains that take turns, one fails and the other goes on: each batch by the one that it names", async () => {
+  it("F3: lets one chain of predecessors fail without affecting an interleaved chain", async () => {
     await log.apply(putWith("a", "1", { lease: 999 }), { session, number: 1 });
     await log.apply(put("b", "2"), { session, number: 2 });
     for (const number of [3, 5, 7]) {
@@ -152,7 +156,7 @@ describe("A session (F3)", () => {
     expect(["a", "b"].map((key) => log.store.get(bytes(key))?.version ?? 0)).to.deep.equal([0, 4]);
   });
 
-  it("F3: a batch waits for its own predecessor, though those of another chain with later numbers are applied", async () => {
+  it("F3: requires a command's own predecessor, even if later numbers have been applied", async () => {
     for (const number of [2, 4, 6])
       await log.apply(put("b", "v"), { session, number, predecessor: number - 2 });
     const chained = (number: number): Promise<CommandResult> =>
@@ -164,7 +168,7 @@ describe("A session (F3)", () => {
     expect(log.store.get(bytes("a"))?.version).to.equal(4);
   });
 
-  it("F3: what another session confirms, fails at or closes leaves its answers and its chain alone", async () => {
+  it("F3: is unaffected when another session acknowledges, fails or closes", async () => {
     const other = await log.openSession();
     const first = await log.apply(put("k", "1"), { session, number: 1 });
     await log.apply(putWith("x", "1", { lease: 999 }), { session: other, number: 1 });
@@ -176,7 +180,7 @@ describe("A session (F3)", () => {
     expect(log.store.get(bytes("k"))?.version).to.equal(2);
   });
 
-  it("F3: a false compare is no failure", async () => {
+  it("F3: does not treat a transaction with a false compare as a failed predecessor", async () => {
     const never = {
       range: { start: bytes("k"), end: null },
       target: "version",
@@ -188,7 +192,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "2"), behind)).to.have.property("kind", "put");
   });
 
-  it("records no refusal that a retry may outlive", async () => {
+  it("does not record OVERLOADED, so a retry can succeed", async () => {
     await log.apply({ kind: "settingsChange", settings: { leasesMax: 1 } });
     const lease = await log.grantLease();
     const grant = { kind: "leaseGrant", ttlMs: 5 } as const;
@@ -198,7 +202,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(grant, around)).to.have.property("kind", "leaseGrant");
   });
 
-  it("refuses numbers too far ahead of what was answered, with nothing recorded", async () => {
+  it("refuses, without recording it, a number beyond sessionResultsMax unacknowledged ones", async () => {
     await log.apply({ kind: "settingsChange", settings: { sessionResultsMax: 4 } });
     expect(await log.apply(put("k", "4"), { session, number: 4 })).to.have.property("kind", "put");
     const far = { session, number: 5 };
@@ -208,12 +212,12 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "5"), { ...far, answeredBelow: 2 })).to.have.property("kind", "put");
   });
 
-  it("refuses those who do not confirm once all together span too much, but nobody's share, over a restart", async () => {
+  it("is refused beyond allResultsMax slots in all sessions, unless it is within its fair share", async () => {
     await log.apply({ kind: "settingsChange", settings: { allResultsMax: 10, sessionsMax: 5 } });
     const other = await log.openSession();
     const third = await log.openSession();
     const full = refusal("OVERLOADED", { allResultsMax: 10 });
-    // Numbers that were left out take room as well.
+    // Skipped numbers use slots too. A session's fair share is 10 / 5 = 2 slots.
     await log.apply(put("k", "v"), { session, number: 4 });
     await log.apply(put("k", "v"), { session: other, number: 6 });
     expect(await log.apply(put("k", "v"), { session, number: 5 })).to.deep.equal(full);
@@ -225,16 +229,17 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "v"), { session: third, number: 3 })).to.deep.equal(full);
     const next = { session: third, number: 3, answeredBelow: 2 };
     expect(await log.apply(put("k", "v"), next)).to.have.property("kind", "put");
-    // Nothing was recorded of what was refused, and room that is made is there again.
+    // The refusal was not recorded, so the command succeeds once another session frees its slots.
     await log.apply({ kind: "sessionClose" }, { session: other });
     expect(await log.apply(put("k", "v"), { session, number: 5 })).to.have.property("kind", "put");
   });
 
-  it("F3: carries out a number that it left out, however much all span together: else nothing behind it is ever confirmed", async () => {
+  // Otherwise the client could never acknowledge the later numbers.
+  it("F3: accepts a skipped number even when allResultsMax is exceeded", async () => {
     const third = await log.openSession();
     await log.apply(put("k", "v"), { session, number: 4 });
     await log.apply(put("k", "v"), { session: third, number: 4 });
-    // Lowered below what is there.
+    // The new limit is below the eight slots in use.
     await log.apply({ kind: "settingsChange", settings: { allResultsMax: 5, sessionsMax: 5 } });
     for (const number of [1, 2, 3])
       expect(await log.apply(put("k", "v"), { session, number })).to.have.property("kind", "put");
@@ -244,7 +249,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "v"), confirmed)).to.have.property("kind", "put");
   });
 
-  it("keeps of an answer that is too large only where it was carried out", async () => {
+  it("keeps only the revision of a result above resultBytesMax", async () => {
     await log.apply({ kind: "settingsChange", settings: { resultBytesMax: 100 } });
     await log.apply(put("k", "v".repeat(100)));
     const read = putWith("k", "w", { wantPrevious: true });
@@ -255,7 +260,7 @@ describe("A session (F3)", () => {
     expect(await log.apply(put("k", "x"), behind)).to.have.property("kind", "put");
   });
 
-  it("keeps as much in all sessions together as is allowed, and again when room is made, over a restart", async () => {
+  it("keeps results only while all sessions are within allResultBytesMax, also after a restart", async () => {
     await log.apply({ kind: "settingsChange", settings: { allResultBytesMax: 200 } });
     await log.apply(put("k", "v".repeat(100)));
     const reading = txn([], [get("k")]);
@@ -275,7 +280,7 @@ describe("A session (F3)", () => {
   for (const restarted of [false, true]) {
     const when = restarted ? "after a restart" : "without a restart";
 
-    it(`F1: that is closed gives back the bytes of its own answers and no more, ${when}`, async () => {
+    it(`F1: frees exactly its own result bytes when it is closed, ${when}`, async () => {
       await log.apply(put("k", "v".repeat(1_000)));
       await log.apply({ kind: "settingsChange", settings: { allResultBytesMax: 2_500 } });
       const [closed, third] = [await log.openSession(), await log.openSession()];
@@ -291,7 +296,7 @@ describe("A session (F3)", () => {
       expect(retried).to.deep.equal(["txn", "notKept"]);
     });
 
-    it(`F1: that is closed gives back what it spans itself and no more, ${when}`, async () => {
+    it(`F1: frees exactly its own slots when it is closed, ${when}`, async () => {
       await log.apply({ kind: "settingsChange", settings: { allResultsMax: 10, sessionsMax: 10 } });
       const [closed, third] = [await log.openSession(), await log.openSession()];
       await log.apply(put("k", "v"), { session, number: 4 });
@@ -305,7 +310,7 @@ describe("A session (F3)", () => {
     });
   }
 
-  it("that is not open is refused: never opened, closed, or expired", async () => {
+  it("gives SESSION_EXPIRED if it was never opened, was closed, or has expired", async () => {
     const expired = (id: number): unknown => refusal("SESSION_EXPIRED", { session: id });
     expect(await log.apply(put("k", "v"), { session: 999, number: 1 })).to.deep.equal(expired(999));
     expect(await log.apply({ kind: "sessionKeepAlive" })).to.deep.equal(expired(0));
@@ -324,7 +329,7 @@ describe("A session (F3)", () => {
     expect([log.machine.sessionsCount, log.store.get(bytes("k"))]).to.deep.equal([0, null]);
   });
 
-  it("F5: lives on with every command, refused or answered before, and ends with a clock entry when none comes", async () => {
+  it("F5: is renewed by each command, even a retry, and otherwise expires at a clock entry", async () => {
     const at = (stampMs: number): Promise<CommandResult> => log.apply({ kind: "clock" }, { stampMs });
     await log.apply(put("k", "v"), { session, number: 1, stampMs: 6_000 });
     expect(await at(12_000)).to.have.deep.property("sessions", []);
@@ -335,13 +340,13 @@ describe("A session (F3)", () => {
     expect(await at(34_999)).to.have.deep.property("sessions", [session]);
   });
 
-  it("F2: an entry of a session that is not open moves the applied index", async () => {
+  it("F2: an entry with an unknown session still advances the applied index", async () => {
     const { index } = log.store.applied;
     await log.apply(put("k", "v"), { session: 999, number: 1 });
     expect(log.store.applied.index).to.equal(index + 1);
   });
 
-  it("there are as many of as the settings allow", async () => {
+  it("cannot be opened beyond sessionsMax", async () => {
     await log.apply({ kind: "settingsChange", settings: { sessionsMax: 1 } });
     expect(await log.apply({ kind: "sessionOpen", ttlMs: 1 })).to.deep.equal(
       refusal("OVERLOADED", { sessionsMax: 1 }),

@@ -1,3 +1,6 @@
+// An append stores its records under one key, called a chunk. Outside a transaction it takes a fast path, which uses
+// `putNew` if the store has no keys beyond the stream's tail. That is checked once in APPENDS_PER_LOOK appends.
+
 import { expect } from "chai";
 import { chunkKey } from "@raftkv/protocol";
 import type { MutationBatch } from "@raftkv/store";
@@ -6,7 +9,7 @@ import { bytes, removeDirectories } from "./support/machine.js";
 import { append, change, chunksOf, create, upgradedLog } from "./support/streams.js";
 import type { TestLog } from "./support/log.js";
 
-describe("Single appends", () => {
+describe("An append outside a transaction", () => {
   let log: TestLog;
   beforeEach(async () => (log = await upgradedLog()));
   afterEach(async () => {
@@ -18,7 +21,7 @@ describe("Single appends", () => {
     for (let left = count; left > 0; left--) await log.apply(append(name, ["x"]));
   }
 
-  it("F7: get keys with their numbers where the lower eight digits run over", async () => {
+  it("F7: writes the right chunk key when the lower eight digits of its number overflow", async () => {
     for (const startSeq of [10 ** 8 - 1, 45_000_000 * 10 ** 8 - 1]) {
       const name = `from ${startSeq}`;
       await log.apply(create(name, {}, startSeq));
@@ -27,7 +30,7 @@ describe("Single appends", () => {
     }
   });
 
-  it("F7: go to their own stream among similar names, and to the new one of a name that was deleted", async () => {
+  it("F7: finds its stream among similar names, and starts a new one after a deletion", async () => {
     for (const name of ["ab", "bb", "ab", "abb", "ab"]) await log.apply(append(name, [name]));
     expect(await chunksOf(log, "ab")).to.deep.equal(["0:ab", "1:ab", "2:ab"]);
     await log.apply(change("ab", { kind: "delete" }));
@@ -35,13 +38,13 @@ describe("Single appends", () => {
     expect(await chunksOf(log, "ab")).to.deep.equal(["0:x", "1:y"]);
   });
 
-  it("S8: leave the history of a deleted stream of their name readable, however long it was", async () => {
+  it("S8: keeps the history of a deleted stream with the same name readable", async () => {
     const last = APPENDS_PER_LOOK + 10;
     await log.apply(create("s", {}, last));
     await log.apply(append("s", ["old"]));
     const { revision } = log.store;
     await log.apply(change("s", { kind: "delete" }));
-    // The index would know of the deletion otherwise.
+    // The restart empties the in-memory key index, which would otherwise know of the deletion.
     await log.restart();
     await appendMany("s", last + 1);
     const key = chunkKey(bytes("s"), last);
@@ -49,7 +52,7 @@ describe("Single appends", () => {
     expect(log.store.get(key, { revision })).to.include({ modRevision: revision });
   });
 
-  it("put their chunks as new keys from the start, and again soon after a restart", async () => {
+  it("uses putNew once its stream exists, and again APPENDS_PER_LOOK appends after a restart", async () => {
     const newKeysAmong = async (appends: number): Promise<number> => {
       const { store } = log;
       const beginBatch = store.beginBatch.bind(store);

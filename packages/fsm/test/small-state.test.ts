@@ -1,3 +1,6 @@
+// The small state is the replicated state other than keys. A checkpoint stores it as named pieces, each of which is
+// encoded in slices so that entries can be applied in between.
+
 import { expect } from "chai";
 import type { CommandResult } from "@raftkv/fsm";
 import { LOG_FORMAT, NewerFormatError, SmallStateFormatError } from "@raftkv/fsm";
@@ -18,7 +21,7 @@ const entry = {
   version: 3,
   lease: 4,
 };
-/** One of each kind at least. */
+/** Sample results of many kinds. */
 const RESULTS: CommandResult[] = [
   { kind: "put", revision: 2 ** 53 - 1, previous: null },
   { kind: "put", revision: 7, previous: entry },
@@ -75,8 +78,8 @@ function collected(slices: Iterable<readonly [string, Uint8Array]>): Map<string,
   return whole;
 }
 
-describe("The results of a session", () => {
-  it("are read as they were written, of every kind", () => {
+describe("KeptResults", () => {
+  it("round-trips results of each kind", () => {
     const kept = new KeptResults();
     for (const [i, result] of RESULTS.entries()) kept.set(3 * i + 1, result, resultBytes(result));
     const read = copied(kept);
@@ -93,7 +96,7 @@ describe("The results of a session", () => {
     expect(again).to.deep.equal(written((writer) => kept.write(writer)));
   });
 
-  it("take no more room than they span once the client has confirmed", () => {
+  it("shrinks its ring buffer once results are acknowledged", () => {
     const results = new KeptResults();
     for (let number = 1; number <= 10_000; number++) {
       results.set(number, { kind: "put", revision: number, previous: null }, 0);
@@ -105,7 +108,7 @@ describe("The results of a session", () => {
       expect(results.get(number)).to.have.property("revision", number);
   });
 
-  it("are what a map says, whatever is set and forgotten, and so after being written and read", () => {
+  it("matches a Map after random sets and acknowledgments, also after encoding and decoding", () => {
     const change = record({
       kind: constantFrom("set", "set", "forget"),
       ahead: nat(40),
@@ -139,12 +142,12 @@ describe("The results of a session", () => {
   });
 });
 
-describe("The small state of the machine (F3)", () => {
+describe("MachineState (F3)", () => {
   const pieces = (state: MachineState): Map<string, Uint8Array> => collected(state.encode());
   const read = (from: ReadonlyMap<string, Uint8Array>): MachineState =>
     new MachineState(1, (name) => from.get(name) ?? null);
 
-  it("F3: is read as it was written, with leases, sessions, their results and the time", () => {
+  it("F3: round-trips leases, sessions, their results and the log time", () => {
     const state = read(new Map());
     state.logTimeMs = 2 ** 48 - 1;
     state.settings = { ...DEFAULT_SETTINGS, sessionsMax: 9 };
@@ -167,7 +170,7 @@ describe("The small state of the machine (F3)", () => {
     ]);
   });
 
-  it("C5: is of the moment in which it was asked for, whatever changes before the last slice is taken", () => {
+  it("C5: encode captures the state at its call, despite changes before the last slice is read", () => {
     const change = record({
       kind: constantFrom("grant", "keepAlive", "remove", "key", "open", "heard", "record", "close", "renew"),
       id: nat(12),
@@ -188,6 +191,7 @@ describe("The small state of the machine (F3)", () => {
             else state.sessions.open(id, 50, 0);
           }
           const was = pieces(state);
+          // Two encodings are read in turns, with a random change after every few slices.
           const slices = [0, 1].map(() => state.encode(bytesMax)[Symbol.iterator]());
           const taken = slices.map((): [string, Uint8Array][] => []);
           const take = (which: number): boolean => {
@@ -202,14 +206,14 @@ describe("The small state of the machine (F3)", () => {
           }
           for (const which of [0, 1]) while (take(which)) continue;
           for (const one of taken) expect(collected(one)).to.deep.equal(was);
-          // Nothing is left of it: what changes now is not kept for a sample that has ended.
+          // The finished encodings leave nothing behind, so the changed state round-trips too.
           expect(pieces(read(pieces(state)))).to.deep.equal(pieces(state));
         },
       ),
     );
   });
 
-  it("C5: gives no more than a slice at a time", () => {
+  it("C5: encode yields slices of about the requested size", () => {
     const state = read(new Map());
     for (let id = 1; id <= 3_000; id++) state.leases.grant(id, 10_000, id);
     const sizes = [...state.encode(1_000)].map(([, slice]) => slice.length);
@@ -217,7 +221,7 @@ describe("The small state of the machine (F3)", () => {
     expect(sizes.length).to.be.above(20);
   });
 
-  it("is the bytes that docs/internals/command-format.md shows", () => {
+  it("encodes sessions as docs/internals/command-format.md shows", () => {
     const state = read(new Map());
     state.sessions.open(5, 10_000, 0);
     const session = state.sessions.find(5);
@@ -239,7 +243,7 @@ describe("The small state of the machine (F3)", () => {
     ]);
   });
 
-  it("that is none, is cut short or goes on is refused, naming the piece", () => {
+  it("rejects a piece that is empty, truncated, too long or of another format, and names it", () => {
     const state = read(new Map());
     state.leases.grant(5, 100, 7);
     state.sessions.open(11, 50, 7);
@@ -263,7 +267,7 @@ describe("The small state of the machine (F3)", () => {
     }
   });
 
-  it("says which format of the log is in force once that is not the first, and a newer one is refused", () => {
+  it("stores a raised log format, and rejects one that is too new", () => {
     const state = read(new Map());
     const before = pieces(state).get("settings");
     state.settings = { ...state.settings, logFormat: LOG_FORMAT };
@@ -275,7 +279,7 @@ describe("The small state of the machine (F3)", () => {
   });
 });
 
-/** Changes the lease or the session `id`, if it is that; what is new has `next`. */
+/** Changes the lease or session `id`, if it exists. `next` serves as the current time, and as the id of a new item. */
 function apply(state: MachineState, kind: string, id: number, next: number): void {
   const session = state.sessions.find(id);
   switch (kind) {

@@ -16,7 +16,7 @@ import { bytes, del, entries, entry, makeDirectory, put, removeDirectories } fro
 
 const durableNow = (): Promise<void> => Promise.resolve();
 
-describe("The state machine", () => {
+describe("StateMachine", () => {
   let directory: string;
   let store: Store;
   let failures: StoreFailedError[];
@@ -34,7 +34,7 @@ describe("The state machine", () => {
     await removeDirectories();
   });
 
-  it("answers each command with its revision, the first of all being 2 as in etcd", async () => {
+  it("returns each command's revision, starting at 2 as in etcd", async () => {
     expect(
       await machine.apply(entries(1, [put("a", "1"), put("b", "2"), put("a", "3"), del("b")])),
     ).to.deep.equal([
@@ -55,7 +55,7 @@ describe("The state machine", () => {
     expect(store.get(bytes("b"))).to.equal(null);
   });
 
-  it("stops behind the entry whose answer brings the batch's to the limit, and goes on there (C7)", async () => {
+  it("apply stops after the entry whose result reaches the byte limit, and can resume (C7)", async () => {
     const value = new Uint8Array(1_000);
     const again: Command = { kind: "put", key: bytes("a"), value, lease: 0, wantPrevious: true };
     const all = entries(1, [again, again, again, again, put("b", "1")]);
@@ -66,7 +66,7 @@ describe("The state machine", () => {
     expect(store.applied.index).to.equal(5);
   });
 
-  it("tells of the point at which replicas are to be compared, as of that entry wherever a batch ends (F1)", async () => {
+  it("calls onHashCheck with the state as of the hashCheck entry, even in mid-batch (F1)", async () => {
     const log: Command[] = [
       put("a", "1"),
       { kind: "leaseGrant", ttlMs: 5_000 },
@@ -77,7 +77,7 @@ describe("The state machine", () => {
       del("a"),
       { kind: "leaseRevoke", lease: 2 },
     ];
-    const told: string[] = [];
+    const hashes: string[] = [];
     const starts: Uint8Array[] = [];
     machine.onHashCheck = (point) => {
       if (point.start !== null) {
@@ -86,10 +86,10 @@ describe("The state machine", () => {
       }
       const state = collectState(point.state()).then((pieces) => hashSmallState(pieces, point.floor));
       const hashed = async (): Promise<void> => {
-        // Not in the middle of the batch.
+        // Wait until the batch has been applied.
         await Promise.resolve();
         const contents = await store.hashSlowly(point.revision, EVERY_KEY, () => Promise.resolve());
-        told.push(hashWhole(point, contents.hash, await state));
+        hashes.push(hashWhole(point, contents.hash, await state));
       };
       void hashed();
     };
@@ -101,14 +101,14 @@ describe("The state machine", () => {
     for (const one of all.slice(0, 4)) await replica.apply([one]);
     const { hash } = await other.hashState();
     await other.close();
-    while (told.length === 0) await new Promise((resolve) => setImmediate(resolve));
-    expect(told).to.deep.equal([hash]);
+    while (hashes.length === 0) await new Promise((resolve) => setImmediate(resolve));
+    expect(hashes).to.deep.equal([hash]);
     // The start key must be a copy, because the entry's buffer may be reused before the key is read.
     all[4]?.source.fill(0);
     expect(starts.map((start) => Buffer.from(start).toString())).to.deep.equal(["a"]);
   });
 
-  it("a delete of what is not there takes no revision and answers with the current one", async () => {
+  it("a delete of a missing key uses no revision, and returns the current one", async () => {
     expect(
       await machine.apply(entries(1, [put("a", "1"), del("missing"), del("a"), del("a")])),
     ).to.deep.equal([
@@ -119,7 +119,7 @@ describe("The state machine", () => {
     ]);
   });
 
-  it("F2: entries that are no command move the applied index, and nothing else; so does an empty advance", async () => {
+  it("F2: no-ops and configurations advance only the applied index, and an empty call nothing", async () => {
     expect(await machine.apply(entries(1, ["noop", "configuration", put("a", "1"), "noop"]))).to.deep.equal([
       null,
       null,
@@ -131,14 +131,14 @@ describe("The state machine", () => {
     expect(store.applied).to.deep.equal({ index: 4, term: 1 });
   });
 
-  it("S5: what is applied can be read as soon as the call returns, all of an advance at once", async () => {
+  it("S5: a batch's changes are all readable before the promise of apply resolves", async () => {
     const applied = machine.apply(entries(1, [put("a", "1"), put("a", "2"), del("b")]));
     expect(store.get(bytes("a"))?.value).to.deep.equal(bytes("2"));
     expect(store.applied.index).to.equal(3);
     await applied;
   });
 
-  it("F4: what apply did not expect goes to the caller, and the store serves nothing after it", async () => {
+  it("F4: an undecodable entry makes apply throw, and fails the store", async () => {
     const broken = {
       index: 2,
       term: 1,
@@ -160,20 +160,20 @@ describe("The state machine", () => {
     expect([store.revision, store.applied.index]).to.deep.equal([1, 0]);
   });
 
-  it("F4: an entry that is missing or comes twice stops it as well", async () => {
+  it("F4: a gap in the entries' indexes fails the store too", async () => {
     await machine.apply(entries(1, [put("a", "1")]));
     const error = await machine.apply([entry(3, put("a", "2"))]).catch((e: unknown) => e);
     expect(error).to.be.instanceOf(InvariantViolation);
     expect(failures).to.have.length(1);
   });
 
-  it("S6: takes the store for itself: direct writes are refused", async () => {
+  it("S6: attaches to the store, which then refuses direct writes and a second machine", async () => {
     const error = await store.applyMutations([]).catch((e: unknown) => e);
     expect(error).to.be.instanceOf(GroupAttachedError);
     expect(() => new StateMachine(store)).to.throw(InvariantViolation);
   });
 
-  it("F1: the same log gives the same results and contents, however it is split, checkpointed and reopened", async () => {
+  it("F1: gives the same results and contents for any batching, checkpoints and restarts", async () => {
     const commands: (Command | "noop")[] = [];
     for (let i = 0; i < 300; i++) {
       const key = `k${(i * i) % 13}`;

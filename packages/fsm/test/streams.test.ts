@@ -8,7 +8,8 @@ import { TestLog } from "./support/log.js";
 import { bytes, del, delRange, put, removeDirectories, txn } from "./support/machine.js";
 import { append, change, chunksOf, codeOf, create, infoOf, upgrade, upgradedLog } from "./support/streams.js";
 
-const shaped = (name: string, seq: number): string => chunkKey(bytes(name), seq).toString("latin1");
+/** Returns the key of a chunk, which holds the records of one append: the name, a zero byte and the first number. */
+const chunkKeyText = (name: string, seq: number): string => chunkKey(bytes(name), seq).toString("latin1");
 
 describe("Streams", () => {
   let log: TestLog;
@@ -20,7 +21,7 @@ describe("Streams", () => {
     await removeDirectories();
   });
 
-  /** Chunks of three records of one byte, 10 ms apart from 10 ms on. */
+  /** Appends `chunks` chunks of three one-byte records, with the timestamps 10 ms, 20 ms and so on. */
   async function fill(name: string, chunks: number): Promise<void> {
     const appends = Array.from({ length: chunks }, (_, at) =>
       append(name, ["a", "b", "c"], { timestampMs: 10 * (at + 1) }),
@@ -28,7 +29,7 @@ describe("Streams", () => {
     await log.apply(txn([], appends));
   }
 
-  it("F7: number their records without gaps and never turn time back, over a restart too", async () => {
+  it("F7: records have consecutive numbers and non-decreasing timestamps, across a restart", async () => {
     expect(await log.apply(append("s", ["a", "b"]))).to.include({ first: 0, next: 2, timestampMs: 1_000 });
     await log.restart();
     expect(await log.apply(append("s", ["c"], { timestampMs: 5 }))).to.include({
@@ -41,7 +42,7 @@ describe("Streams", () => {
     expect(await infoOf(log, "s")).to.include({ first: 0, next: 5, bytes: 15 });
   });
 
-  it("F7: get nothing of a transaction that is refused", async () => {
+  it("F7: a refused transaction appends nothing and creates no stream", async () => {
     await log.apply(append("s", ["a"]));
     const late = append("s", ["c"], { matchSeq: 1 });
     const result = await log.apply(txn([], [put("k", "v"), append("new", ["x"]), append("s", ["b"]), late]));
@@ -52,7 +53,7 @@ describe("Streams", () => {
     expect(await log.apply(late)).to.include({ first: 1 });
   });
 
-  it("F3: append once for a number of a session, and repeat a refusal with its fence after a restart", async () => {
+  it("F3: a retry after a restart gets the first result, even a refusal, and appends nothing", async () => {
     const session = await log.openSession();
     await log.apply(change("s", { kind: "fence", fence: bytes("x") }));
     const commands = [
@@ -72,7 +73,7 @@ describe("Streams", () => {
     expect(await chunksOf(log, "s")).to.deep.equal(["0:a"]);
   });
 
-  it("F7: refuse another fence while one is set, and no fence if they require one", async () => {
+  it("F7: a fenced stream refuses another token, and with requireFence a missing one", async () => {
     const carrying = (fence: string): Promise<string> => code(append("s", ["a"], { fence: bytes(fence) }));
     await log.apply(change("s", { kind: "fence", fence: bytes("x") }));
     expect([await carrying("x"), await carrying("y"), await carrying("")]).to.deep.equal([
@@ -86,16 +87,16 @@ describe("Streams", () => {
     expect([await carrying("y"), await carrying("")]).to.deep.equal(["append", "append"]);
   });
 
-  it("F8: keep ordinary puts and deletes off their keys", async () => {
+  it("F8: ordinary puts and deletes of a stream's keys fail with RESERVED_KEY", async () => {
     await log.apply(txn([], [append("s", ["a"]), put("r", "v")]));
     const refused = [
-      put(shaped("s", 0), "v"),
+      put(chunkKeyText("s", 0), "v"),
       put("s\0other", "v"),
-      put(shaped("none", 7), "v"),
-      del(shaped("s", 0)),
+      put(chunkKeyText("none", 7), "v"),
+      del(chunkKeyText("s", 0)),
       delRange("", null),
       txn([], [delRange("r", "t")]),
-      txn([], [del(shaped("s", 0))]),
+      txn([], [del(chunkKeyText("s", 0))]),
       txn([], [put("new\0x", "v"), append("new", ["a"])]),
       txn([], [append("new", ["a"]), delRange("n", "o")]),
     ];
@@ -103,19 +104,19 @@ describe("Streams", () => {
       expect(await code(command), `command ${at}`).to.equal("RESERVED_KEY");
     expect(log.store.keys).to.equal(2);
     expect(await log.apply(delRange("a", "s"))).to.include({ deleted: 1 });
-    expect(await code({ ...put(shaped("none", 7), "v"), extra: { ...PLAIN_PUT, anyKey: true } })).to.equal(
-      "put",
-    );
+    expect(
+      await code({ ...put(chunkKeyText("none", 7), "v"), extra: { ...PLAIN_PUT, anyKey: true } }),
+    ).to.equal("put");
   });
 
-  it("F8, F10: leave the keys of an older version as they are, and no piece before the first one", async () => {
+  it("F8, F10: before the first stream, chunk-like keys stay writable and no state is added", async () => {
     await log.close();
     log = await TestLog.open();
-    expect(await code(put(shaped("old", 0), "before"))).to.equal("put");
+    expect(await code(put(chunkKeyText("old", 0), "before"))).to.equal("put");
     await upgrade(log);
     expect(await code(append("old", ["a"]))).to.equal("RESERVED_KEY");
     expect(await code(create("old"))).to.equal("RESERVED_KEY");
-    for (const key of [shaped("old", 0), shaped("older", 1_767_225_600_000_000)])
+    for (const key of [chunkKeyText("old", 0), chunkKeyText("older", 1_767_225_600_000_000)])
       expect(await code(put(key, "after"))).to.equal("put");
     await log.restart();
     expect([...(log.store.checkpointed?.state.keys() ?? [])]).to.deep.equal([
@@ -125,11 +126,11 @@ describe("Streams", () => {
       "sessions",
       "settings",
     ]);
-    await log.apply(del(shaped("old", 0)));
+    await log.apply(del(chunkKeyText("old", 0)));
     expect(await code(append("old", ["a"]))).to.equal("append");
   });
 
-  it("find the chunk of every number and every time", async () => {
+  it("seek finds the chunk for any sequence number and any time", async () => {
     await log.apply(create("s", {}, 100));
     await fill("s", 9);
     await log.apply(change("s", { kind: "trim", seq: 104 }));
@@ -144,6 +145,7 @@ describe("Streams", () => {
     expect((await chunksOf(log, "s"))[0]).to.equal("103:a,b,c");
   });
 
+  // Each row has a retention setting, and the first of 27 records that remains at time 100. A chunk has 9 bytes.
   const RETENTION: readonly (readonly [Partial<StreamSettings>, first: number])[] = [
     [{ keepRecords: 7 }, 20],
     [{ keepBytes: 26 }, 21],
@@ -153,7 +155,7 @@ describe("Streams", () => {
     [{ keepMs: 60, keepRecords: 20 }, 9],
   ];
   for (const [settings, first] of RETENTION) {
-    it(`are trimmed to ${first} by ${JSON.stringify(settings)}, and need nothing more then`, async () => {
+    it(`one upkeep trims a stream with ${JSON.stringify(settings)} to record ${first}`, async () => {
       await log.apply(create("s", settings));
       await fill("s", 9);
       expect(log.machine.streams.needingUpkeep(100)).to.have.length(1);
@@ -163,7 +165,7 @@ describe("Streams", () => {
     });
   }
 
-  it("are not trimmed by settings that changed after the leader looked, nor deleted once they have a record again", async () => {
+  it("a planned upkeep does not trim after a settings change, or delete after an append", async () => {
     await log.apply(create("s", { keepRecords: 1 }));
     await log.apply(create("idle", { deleteEmptyMs: 50 }));
     await fill("s", 2);
@@ -183,7 +185,8 @@ describe("Streams", () => {
     expect(await infoOf(log, "idle")).to.equal(null);
   });
 
-  it("F7: keep their name while chunks of a deletion wait, and begin anew at 0 with another id", async () => {
+  it("F7: a deleted name is reserved until its chunks are gone, then restarts at 0 with a new id", async () => {
+    // The deletion itself removes 10,000 chunks, and each sweep removes up to 1,000 more.
     await fill("s", 11_002);
     const before = await infoOf(log, "s");
     await log.apply(change("s", { kind: "delete" }));
@@ -201,7 +204,7 @@ describe("Streams", () => {
     expect((await infoOf(log, "s"))?.id).to.not.equal(before?.id);
   });
 
-  it("F8: take the name of a long deleted one without a scan, unless a key was written there since", async () => {
+  it("F8: reusing a large deleted stream's name needs no scan, unless a key was put there", async () => {
     const writes: Record<string, Command> = {
       a: put("a\0x", "v"),
       b: txn([], [put("b\0x", "v")]),
@@ -223,7 +226,7 @@ describe("Streams", () => {
     }
   });
 
-  it("are listed by prefix in pages, and bounded by streamsMax", async () => {
+  it("list pages by prefix, and streamsMax limits the number of streams", async () => {
     const names = (prefix: string, after: string | null): unknown[] => {
       const { streams, more } = log.machine.streams.list({
         prefix: bytes(prefix),
@@ -254,7 +257,7 @@ describe("Streams", () => {
     expect(names("b/", null)).to.deep.equal(["b/1", "b/3", false]);
   });
 
-  it("C5: stand in a checkpoint as they were when it began", async () => {
+  it("C5: a checkpoint's stream metadata matches its chunks, despite concurrent appends", async () => {
     await log.apply(append("s", ["a"]));
     const made = log.store.checkpoint(() => Promise.resolve());
     for (let left = 20; left > 0; left--) {

@@ -19,12 +19,13 @@ const compareValue = (key: string, relation: Compare["relation"], operand: strin
   relation,
   operand: bytes(operand),
 });
+/** Applies a compare to the range [start, end) instead of its own key. */
 const over = (compared: Compare, start: string, end: string | null): Compare => ({
   ...compared,
   range: { start: bytes(start), end: end === null ? null : bytes(end) },
 });
 
-/** The keys that a get found, with the counters asked for, as text. */
+/** Formats a get's entries. "b=2 c3 m4 v2" has the key, value, createRevision, modRevision and version. */
 function found(result: OpResult | undefined): string {
   if (result?.kind !== "get") throw new Error(`a get is expected, not ${result?.kind}`);
   const entries = result.entries.map(
@@ -46,20 +47,20 @@ function resultsOf(result: CommandResult): readonly OpResult[] {
 describe("A transaction, as in etcd", () => {
   let log: TestLog;
 
-  /** As an entry. One that writes nothing must be answered the same without one. */
-  const carryOut = async (made: Txn & { kind: "txn" }): Promise<CommandResult> => {
+  /** Applies the transaction as an entry. If it is read-only, `machine.read` must give the same result. */
+  const execute = async (made: Txn & { kind: "txn" }): Promise<CommandResult> => {
     const result = await log.apply(made);
     if (writesNothing(made)) expect(await log.machine.read(made)).to.deep.equal(result);
     return result;
   };
   const succeeds = async (...compares: Compare[]): Promise<boolean> => {
-    const result = await carryOut(txn(compares, []));
+    const result = await execute(txn(compares, []));
     return result.kind === "txn" && result.succeeded;
   };
 
   beforeEach(async () => {
     log = await TestLog.open();
-    // a at revision 2, b at 3 and 4, c at 5; d is not there.
+    // "a" is put at revision 2, "b" at 3 and 4, and "c" at 5. "d" does not exist.
     await log.apply(put("a", "1"));
     await log.apply(put("b", "1"));
     await log.apply(put("b", "2"));
@@ -70,14 +71,14 @@ describe("A transaction, as in etcd", () => {
     await removeDirectories();
   });
 
-  it("without compares succeeds, and without writes takes no revision", async () => {
-    expect(await carryOut(txn([], [], [put("no", "v")]))).to.deep.equal({
+  it("succeeds if it has no compares, and uses no revision if it changes nothing", async () => {
+    expect(await execute(txn([], [], [put("no", "v")]))).to.deep.equal({
       kind: "txn",
       revision: 5,
       succeeded: true,
       results: [],
     });
-    expect(await carryOut(txn([], [get("d"), del("d")]))).to.deep.equal({
+    expect(await execute(txn([], [get("d"), del("d")]))).to.deep.equal({
       kind: "txn",
       revision: 5,
       succeeded: true,
@@ -98,13 +99,13 @@ describe("A transaction, as in etcd", () => {
       [[yes, no], false],
       [[no, yes], false],
     ] as const) {
-      const result = await carryOut(txn(compares, [put("took", "then")], [put("took", "else")]));
+      const result = await execute(txn(compares, [put("took", "then")], [put("took", "else")]));
       expect(result).to.include({ kind: "txn", succeeded });
       expect(log.store.get(bytes("took"))?.value).to.deep.equal(bytes(succeeded ? "then" : "else"));
     }
   });
 
-  it("compares every counter by every relation", async () => {
+  it("compares version, create, mod and lease by every relation", async () => {
     const lease = await log.grantLease();
     await log.apply(putWith("leased", "v", { lease }));
     const facts = [
@@ -128,7 +129,7 @@ describe("A transaction, as in etcd", () => {
     }
   });
 
-  it("compares values as bytes; where no key is, that never holds", async () => {
+  it("compares values as bytes, and fails any value compare on a missing key", async () => {
     for (const [relation, operand, holds] of [
       ["=", "2", true],
       ["=", "22", false],
@@ -144,7 +145,7 @@ describe("A transaction, as in etcd", () => {
     }
   });
 
-  it("a compare over a range holds when it does for every key; over no key as for one that is not there", async () => {
+  it("requires a range compare to hold for every key, and treats an empty range as a missing key", async () => {
     expect(await succeeds(over(compare("", "mod", "<", 6), "a", null))).to.equal(true);
     expect(await succeeds(over(compare("", "mod", "<", 5), "a", null))).to.equal(false);
     expect(await succeeds(over(compare("", "mod", "<", 5), "a", "c"))).to.equal(true);
@@ -156,9 +157,9 @@ describe("A transaction, as in etcd", () => {
     expect(await succeeds(over(compare("", "version", "=", 0), "c", "a"))).to.equal(true);
   });
 
-  it("a compare over more keys than one page is judged to the end", async () => {
+  it("evaluates a range compare beyond the first page, up to rangeDeleteKeysMax keys", async () => {
     const puts = Array.from({ length: 1_000 }, (_, i) => put(`p${`${i}`.padStart(4, "0")}`, "v"));
-    await carryOut(txn([], puts));
+    await execute(txn([], puts));
     const all = over(compare("", "version", "=", 1), "p", "q");
     expect(await succeeds(all)).to.equal(true);
     await log.apply(put("p1000", "v"));
@@ -166,7 +167,7 @@ describe("A transaction, as in etcd", () => {
     await log.apply(put("p1000", "v"));
     expect(await succeeds(all)).to.equal(false);
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 999 } });
-    expect(await carryOut(txn([all], []))).to.deep.equal({
+    expect(await execute(txn([all], []))).to.deep.equal({
       kind: "refused",
       code: "TOO_LARGE",
       facts: { rangeDeleteKeysMax: 999 },
@@ -175,12 +176,12 @@ describe("A transaction, as in etcd", () => {
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 1_500 } });
     const there = over(compare("", "version", ">", 0), "p", "q");
     expect(await succeeds(there)).to.equal(true);
-    expect(await carryOut(txn([there, there], []))).to.include({ kind: "refused", code: "TOO_LARGE" });
+    expect(await execute(txn([there, there], []))).to.include({ kind: "refused", code: "TOO_LARGE" });
   });
 
-  it("its reads see its writes so far, and not those behind them", async () => {
+  it("reads its own earlier writes, but not its later ones", async () => {
     const read = get("a", "z");
-    const result = await carryOut(
+    const result = await execute(
       txn(
         [],
         [read, put("b", "3"), read, del("a"), put("bb", "1"), get("b"), read, delRange("b", "bc"), read],
@@ -198,39 +199,39 @@ describe("A transaction, as in etcd", () => {
     expect(results[7]).to.include({ kind: "delete", deleted: 2 });
   });
 
-  it("a range that it reads has a write of its own, wherever that stands among writes elsewhere", async () => {
+  it("sees its own write in a range, at any position among its writes to other keys", async () => {
     for (const at of [0, 1, 2]) {
       const writes = [put("x", "v"), put("y", "v")].toSpliced(at, 0, put("m", `${at}`));
-      const results = resultsOf(await carryOut(txn([], [...writes, get("m", "n")])));
+      const results = resultsOf(await execute(txn([], [...writes, get("m", "n")])));
       expect(found(results.at(-1))).to.equal(`m=${at} c6 m${6 + at} v${1 + at}`);
     }
   });
 
-  it("all its writes share one revision", async () => {
+  it("gives all its writes one revision", async () => {
     const changes: string[] = [];
     log.store.onChanges = (list) => {
       for (const { revision, sub, key } of list)
         changes.push(`${revision}.${sub} ${Buffer.from(key).toString()}`);
     };
-    const result = await carryOut(txn([], [put("x", "1"), txn([], [put("y", "1")]), delRange("a", "c")]));
+    const result = await execute(txn([], [put("x", "1"), txn([], [put("y", "1")]), delRange("a", "c")]));
     expect(result).to.include({ revision: 6 });
     expect(changes).to.deep.equal(["6.0 x", "6.1 y", "6.2 a", "6.3 b"]);
   });
 
-  it("nested ones are judged by what was there before the outermost", async () => {
+  it("evaluates nested compares against the state before the outermost transaction", async () => {
     const nested = txn([compare("n", "version", "=", 0)], [get("n")], [put("wrong", "v")]);
-    const result = await carryOut(txn([], [put("n", "1"), nested]));
+    const result = await execute(txn([], [put("n", "1"), nested]));
     const [, inner] = resultsOf(result);
     expect(inner).to.include({ kind: "txn", succeeded: true });
     expect(inner?.kind === "txn" && found(inner.results[0])).to.equal("n=1 c6 m6 v1");
     expect(log.store.get(bytes("wrong"))).to.equal(null);
-    // The same where a range makes them be judged beforehand.
+    // A range compare takes another path: it is evaluated while the transaction's data is loaded.
     const ranged = txn([over(compare("", "version", "=", 0), "m", "n\x00")], [], [put("wrong", "v")]);
-    expect(resultsOf(await carryOut(txn([], [del("n"), ranged])))[1]).to.include({ succeeded: false });
+    expect(resultsOf(await execute(txn([], [del("n"), ranged])))[1]).to.include({ succeeded: false });
   });
 
-  it("nested ones of a branch that is not taken do nothing", async () => {
-    const result = await carryOut(
+  it("does not run the nested transactions of the branch that is not taken", async () => {
+    const result = await execute(
       txn(
         [compare("a", "version", "=", 9)],
         [txn([], [put("t", "v")])],
@@ -245,7 +246,7 @@ describe("A transaction, as in etcd", () => {
     ]);
   });
 
-  it("gets by limit, order, keys only, count only and bounds, beside writes or not", async () => {
+  it("honours a get's limit, order, keysOnly, countOnly and bounds, also after a write", async () => {
     const gets: [Op, string, boolean, number | null][] = [
       [get("a", "z", { limit: 2 }), "a=1 c2 m2 v1, b=2 c3 m4 v2", true, null],
       [get("a", "z", { limit: 3 }), "a=1 c2 m2 v1, b=2 c3 m4 v2, c=5 c5 m5 v1", false, 3],
@@ -260,9 +261,9 @@ describe("A transaction, as in etcd", () => {
       [get("z", "a"), "", false, 0],
     ];
     for (const [op, expected, more, count] of gets) {
-      // Alone it is read whole; behind a write into its range it is put together.
-      const [alone] = resultsOf(await carryOut(txn([], [op])));
-      const [, beside] = resultsOf(await carryOut(txn([], [del("y"), op])));
+      // On its own, the get is answered by the store. After a write into its range, it is merged with that write.
+      const [alone] = resultsOf(await execute(txn([], [op])));
+      const [, beside] = resultsOf(await execute(txn([], [del("y"), op])));
       for (const result of [alone, beside]) {
         expect([found(result), result?.kind === "get" && [result.more, result.count]]).to.deep.equal([
           expected,
@@ -272,10 +273,10 @@ describe("A transaction, as in etcd", () => {
     }
   });
 
-  it("gives what was there before a put and a delete, writes of its own included", async () => {
+  it("returns the previous values of puts and deletes with wantPrevious", async () => {
     const put1 = putWith("a", "2", { wantPrevious: true });
     const nothing = putWith("new", "2", { wantPrevious: true });
-    const results = resultsOf(await carryOut(txn([], [put1, nothing, delRange("b", "d", true)])));
+    const results = resultsOf(await execute(txn([], [put1, nothing, delRange("b", "d", true)])));
     const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();
     const [first, second, third] = results;
     expect(first?.kind === "put" && text(first.previous?.value)).to.equal("1");
@@ -286,7 +287,7 @@ describe("A transaction, as in etcd", () => {
     ]);
   });
 
-  it("that writes nothing is no entry, and of one revision, whatever is applied while it is read", async () => {
+  it("needs no entry if it is read-only, and reads one revision despite concurrent writes", async () => {
     const { machine, store } = log;
     const { index } = store.applied;
     let goOn = (): void => undefined;
@@ -321,7 +322,7 @@ describe("A transaction, as in etcd", () => {
     ]);
   });
 
-  it("that is refused for one operation writes nothing of the others", async () => {
+  it("writes nothing if one of its operations is refused", async () => {
     const { hash } = await log.store.hash();
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 2, answerBytesMax: 100 } });
     const refusals: [Op[], string, Record<string, number>][] = [
@@ -332,30 +333,30 @@ describe("A transaction, as in etcd", () => {
       [[get("a", "z")], "TOO_LARGE", { answerBytesMax: 100 }],
       [[get("a"), get("b"), get("c")], "TOO_LARGE", { answerBytesMax: 100 }],
       [[delRange("a", "c", true), get("c")], "TOO_LARGE", { answerBytesMax: 100 }],
-      // All operations together, also when none is above the limit.
+      // The limits apply to all operations together, even if each is within them.
       [[delRange("a", "c"), txn([], [delRange("a", "b")])], "TOO_LARGE", { rangeDeleteKeysMax: 2 }],
       [[delRange("a", "c"), get("b", "d", { keysOnly: true })], "TOO_LARGE", { rangeDeleteKeysMax: 2 }],
       [[get("a", "c"), get("a", "c")], "TOO_LARGE", { answerBytesMax: 100 }],
     ];
     for (const [ops, code, facts] of refusals) {
-      const result = await carryOut(txn([], [put("~1", "v"), ...ops, put("~2", "v")]));
+      const result = await execute(txn([], [put("~1", "v"), ...ops, put("~2", "v")]));
       expect(result).to.deep.equal({ kind: "refused", code, facts });
     }
     expect(await log.store.hash()).to.deep.equal({ revision: 5, appliedIndex: 15, hash });
   });
 
-  it("C7: is refused when it counts or passes over too many keys, from the log's format 4 on", async () => {
+  it("C7: is refused if it counts or skips too many keys, from log format 4 on", async () => {
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 5 } });
     const count = get("a", "z", { countOnly: true });
     const newer = get("a", "z", { minModRevision: 1_000 });
     const all = get("a", "z");
     const tooMany = [count, newer];
-    expect(await carryOut(txn([], tooMany))).to.include({ kind: "txn" });
+    expect(await execute(txn([], tooMany))).to.include({ kind: "txn" });
     await log.apply({ kind: "settingsChange", settings: { logFormat: 4 } });
     for (const ops of [[count], [newer], [all, all, count]])
-      expect(await carryOut(txn([], ops))).to.include({ kind: "txn" });
+      expect(await execute(txn([], ops))).to.include({ kind: "txn" });
     const { hash } = await log.store.hash();
-    expect(await carryOut(txn([], [put("~", "v"), ...tooMany]))).to.deep.equal({
+    expect(await execute(txn([], [put("~", "v"), ...tooMany]))).to.deep.equal({
       kind: "refused",
       code: "TOO_LARGE",
       facts: { rangeDeleteKeysMax: 5 },
@@ -363,7 +364,7 @@ describe("A transaction, as in etcd", () => {
     expect((await log.store.hash()).hash).to.equal(hash);
   });
 
-  it("C7: reads no further than the operation that is too much: many small ones cannot fill the memory", async () => {
+  it("C7: stops loading at the first operation that exceeds a limit, which bounds its memory", async () => {
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 3, answerBytesMax: 100 } });
     let reads = 0;
     const { store } = log;
@@ -379,7 +380,7 @@ describe("A transaction, as in etcd", () => {
     for (const op of [delRange("a", "c", true), get("a", "c"), get("a", "c", { keysOnly: true })]) {
       reads = 0;
       const ops = Array.from({ length: 50 }, () => op);
-      expect(await carryOut(txn([], [txn([], ops), ...ops]))).to.include({
+      expect(await execute(txn([], [txn([], ops), ...ops]))).to.include({
         kind: "refused",
         code: "TOO_LARGE",
       });
@@ -387,7 +388,7 @@ describe("A transaction, as in etcd", () => {
     }
   });
 
-  it("C5: a range delete reads no value that is not asked for, and looks at no key that was not loaded", async () => {
+  it("C5: reads no values for a range delete or a keysOnly get", async () => {
     const { store } = log;
     const values: string[] = [];
     const loaded: unknown[] = [];
@@ -406,12 +407,12 @@ describe("A transaction, as in etcd", () => {
       return rangeForEntry(query);
     };
     const keysOf = get("a", "z", { keysOnly: true });
-    expect(resultsOf(await carryOut(txn([], [del("a"), keysOf, delRange("a", "z")])))).to.have.length(3);
+    expect(resultsOf(await execute(txn([], [del("a"), keysOf, delRange("a", "z")])))).to.have.length(3);
     expect(values).to.deep.equal([]);
     expect(loaded).to.deep.equal([true, true]);
   });
 
-  it("C5: a range that is looked at behind a delete of many keys does not go through all of them", () => {
+  it("C5: TxnView.keys does not visit the keys that the transaction has deleted", () => {
     const view = new TxnView({ revision: 1, get: () => null, peek: () => null });
     for (let i = 0; i < 1_000; i++) view.delete(bytes(`key-${i}`));
     view.put(put("b", "v"));
@@ -440,7 +441,7 @@ describe("A delete of a range", () => {
     await removeDirectories();
   });
 
-  it("takes all keys from its start on and before its end, at one revision", async () => {
+  it("deletes the keys in [start, end) at one revision", async () => {
     expect(await log.apply(delRange("b", "c"))).to.deep.equal({
       kind: "delete",
       revision: 6,
@@ -456,7 +457,7 @@ describe("A delete of a range", () => {
     expect(all).to.include({ revision: 7, deleted: 2 });
   });
 
-  it("of more keys than the settings allow, or a larger answer, is refused and deletes nothing", async () => {
+  it("is refused and deletes nothing if it exceeds rangeDeleteKeysMax or answerBytesMax", async () => {
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 3, answerBytesMax: 90 } });
     const refused = { kind: "refused", code: "TOO_LARGE" };
     expect(await log.apply(delRange("a", null))).to.deep.equal({
@@ -470,7 +471,7 @@ describe("A delete of a range", () => {
     expect(await log.apply(delRange("b", null))).to.include({ deleted: 3 });
   });
 
-  it("comes between what is before and behind it in one advance", async () => {
+  it("sees the earlier entries of its batch, but not the later ones", async () => {
     const commands = [put("b1", "v"), delRange("b", "c"), put("b2", "v"), delRange("b1", "b3", true)];
     const results = await log.machine.apply(commands.map((command, i) => entry(5 + i, command)));
     expect(

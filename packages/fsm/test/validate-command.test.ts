@@ -29,8 +29,8 @@ const route = (start: string, end: string | null) => ({
 const compareValue = (operand: string) =>
   ({ range: rangeOfKey(bytes("k")), target: "value", relation: "=", operand: bytes(operand) }) as const;
 
-describe("A command is judged before it is proposed", () => {
-  it("passes at every limit", () => {
+describe("validateCommand", () => {
+  it("accepts commands that are exactly at a limit", () => {
     const commands: Command[] = [
       put("keyy", "valuee"),
       put("", ""),
@@ -52,7 +52,7 @@ describe("A command is judged before it is proposed", () => {
     for (const command of commands) expect(() => validate(command), command.kind).not.to.throw();
   });
 
-  it("is refused one above a limit, naming it", () => {
+  it("throws TOO_LARGE just above a limit, naming the limit and the size found", () => {
     const routes = [route("", "b"), route("b", "c"), route("c", null)];
     const refused: [Command, keyof CommandLimits, number][] = [
       [put("keyyy", ""), "keyBytesMax", 5],
@@ -86,7 +86,7 @@ describe("A command is judged before it is proposed", () => {
     }
   });
 
-  it("is refused when it makes no sense", () => {
+  it("throws INVALID_ARGUMENT for an invalid TTL, setting or list of routes", () => {
     const refused: [Command, RegExp][] = [
       [{ kind: "leaseGrant", ttlMs: 9 }, /the TTL must be from 10 ms .* to 100 ms .*, got 9 ms/],
       [{ kind: "leaseGrant", ttlMs: 101 }, /101 ms/],
@@ -104,7 +104,7 @@ describe("A command is judged before it is proposed", () => {
     }
   });
 
-  it("as in etcd, no key is put twice on a way through the branches, nor put and deleted", () => {
+  it("rejects, as etcd does, a key that is put twice, or put and deleted, in one branch", () => {
     const duplicate: Op[][] = [
       [put("k", "1"), put("k", "2")],
       [put("k", "1"), del("k")],
@@ -136,7 +136,7 @@ describe("A command is judged before it is proposed", () => {
     expect(() => validate(txn([], [put("k", "1")], [put("k", "2")]))).not.to.throw();
   });
 
-  it("has limits by default that are those of the documents", () => {
+  it("has the documented default limits", () => {
     expect(DEFAULT_COMMAND_LIMITS).to.include({
       keyBytesMax: 65_536,
       valueBytesMax: 1_048_576,

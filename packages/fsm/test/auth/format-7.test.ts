@@ -1,3 +1,5 @@
+// The changes to permissions in log format 7. Each test starts in format 6, which is that of release 0.2.0.
+
 import { expect } from "chai";
 import { LOG_FORMAT, MEMBER_USER } from "@raftkv/fsm";
 import type { KeyRange, Permission } from "@raftkv/fsm";
@@ -26,7 +28,7 @@ function withUsersOfFormat6(): void {
   });
 }
 
-describe("the renewal of a lease (A4)", () => {
+describe("leaseKeepAlive with authentication (A4)", () => {
   withUsersOfFormat6();
 
   async function leaseWith(...keys: string[]): Promise<number> {
@@ -39,13 +41,13 @@ describe("the renewal of a lease (A4)", () => {
     outcome(await log.apply({ kind: "leaseKeepAlive", leases }, { user: bob, stampMs }));
   const remainingMs = (lease: number) => log.machine.lease(lease)?.remainingMs;
 
-  it("needs only a login while members of 0.2.0 may apply the log (F10)", async () => {
+  it("needs only a login in log format 6 (F10)", async () => {
     const lease = await leaseWith("a");
     expect(await renew(1_000, lease)).to.equal("leaseKeepAlive");
     expect(remainingMs(lease)).to.equal(10_000);
   });
 
-  it("needs write on every key, and holds up no other lease of its batch", async () => {
+  it("needs write permission on all keys of a lease, and still renews the batch's permitted leases", async () => {
     await useFormat(LOG_FORMAT);
     await allow("write", range("b", "c"));
     await allow("read", range("a", "b"));
@@ -61,7 +63,7 @@ describe("the renewal of a lease (A4)", () => {
     expect(leases.map(remainingMs)).to.deep.equal([8_000, 10_000, 8_000, 10_000]);
   });
 
-  it("follows the lease's keys and the user's permissions, also over a restart", async () => {
+  it("reflects changes to the lease's keys and to the permissions, also after a restart", async () => {
     await useFormat(LOG_FORMAT);
     await allow("write", range("b", "c"));
     const lease = await leaseWith("b");
@@ -79,12 +81,13 @@ describe("the renewal of a lease (A4)", () => {
 
 describe("the permission on all keys", () => {
   withUsersOfFormat6();
+  // raftkv starts the range of all keys at the empty key, and etcd at "\0". `stored` shows the start key's length.
   const [OWN, ETCDS] = [range("", null), range("\0", null)];
   const stored = () =>
     log.machine.users.permissionsOf("bob")?.map((one) => `${one.access} from ${one.range.start.length}`);
   const putEmptyKey = async () => outcome(await log.apply(put("", "1"), { user: bob }));
 
-  it("has two forms while members of 0.2.0 may apply the log, which format 7 joins (F10)", async () => {
+  it("has two separate forms in log format 6, which format 7 merges (F10)", async () => {
     await allow("read", OWN);
     await allow("write", ETCDS);
     expect(stored()).to.deep.equal(["read from 0", "write from 1"]);
@@ -95,7 +98,7 @@ describe("the permission on all keys", () => {
     expect(stored()).to.deep.equal(["readwrite from 0"]);
   });
 
-  it("is replaced and taken away in either form", async () => {
+  it("can be replaced or revoked in either form", async () => {
     await useFormat(LOG_FORMAT);
     for (const given of [OWN, ETCDS]) {
       for (const taken of [OWN, ETCDS]) {
@@ -108,7 +111,7 @@ describe("the permission on all keys", () => {
     }
   });
 
-  it("is not what another range near the zero byte gives", async () => {
+  it("is not granted by other ranges that start with a zero byte", async () => {
     await allow("write", range("\0", "\0\0"));
     await useFormat(LOG_FORMAT);
     await allow("write", range("\0\0", null));

@@ -3,10 +3,12 @@ import { TestLog } from "../support/log.js";
 import { put, putWith, removeDirectories } from "../support/machine.js";
 import { addUser, change, outcome, range } from "./support.js";
 
-describe("a session from before authentication was on (A5)", () => {
+describe("a session that was opened before authentication was enabled (A5)", () => {
   let log: TestLog;
   let place: { session: number; number: number; answeredBelow: number; user: number };
 
+  // The session keeps an unacknowledged result with the value "secret", which bob may not read. `place` is the envelope
+  // with which bob would retry that request.
   beforeEach(async () => {
     log = await TestLog.open();
     const first = { session: await log.openSession(), number: 1, answeredBelow: 1 };
@@ -23,19 +25,19 @@ describe("a session from before authentication was on (A5)", () => {
     await removeDirectories();
   });
 
-  it("gives its kept answer to nobody who guesses it", async () => {
+  it("is refused to a user who does not acknowledge its stored result", async () => {
     expect(outcome(await log.apply(put("b", "1"), { ...place, number: 2 }))).to.equal("SESSION_EXPIRED");
     expect(outcome(await log.apply(put("b", "1"), place))).to.equal("SESSION_EXPIRED");
   });
 
-  it("goes on for a client that has all its answers, which are forgotten", async () => {
+  it("can be claimed by a request that acknowledges all results, which discards them", async () => {
     expect(outcome(await log.apply(put("b", "1"), { ...place, number: 2, answeredBelow: 2 }))).to.equal(
       "put",
     );
     expect(outcome(await log.apply(put("b", "1"), place))).to.equal("OUTCOME_UNKNOWN");
   });
 
-  it("goes on for a member, whatever is under way", async () => {
+  it("accepts a write that a member forwards, even with unacknowledged results", async () => {
     const forwarded = { ...place, number: 2, isForwarded: true };
     expect(outcome(await log.apply(put("b", "1"), forwarded))).to.equal("put");
   });

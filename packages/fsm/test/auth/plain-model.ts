@@ -1,7 +1,7 @@
 import type { Command, KeyRange, Op, Permission } from "@raftkv/fsm";
 
 export const KEYS = ["a", "b", "c", "d"];
-/** Every range of the test begins and ends at one of these, so a range is permitted if each of them in it is. */
+/** All ranges in the test start and end at these keys, so checking the bounds inside a range checks the range. */
 export const BOUNDS = ["", ...KEYS.flatMap((key) => [key, `${key}\0`, `${key}\x01`]), "e"];
 
 const text = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
@@ -10,7 +10,7 @@ function holds({ start, end }: KeyRange, key: string): boolean {
   return text(start) <= key && (end === null || key < text(end));
 }
 
-/** Says what a user may do by looking at each key and each permission. */
+/** A naive model of a user's rights, which checks each key against each permission. */
 export class PlainUser {
   readonly #permissions: readonly Permission[];
 

@@ -13,6 +13,7 @@ const NAMES = ["u", "v", "w"];
 const LEASES = [101, 102];
 
 let state = SEED + 1;
+/** Returns a seeded random integer in [0, limit). */
 function below(limit: number): number {
   state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
   return Math.floor((state / 2 ** 32) * limit);
@@ -25,6 +26,7 @@ function someRange(): KeyRange {
   return range(BOUNDS[from] ?? "", BOUNDS[from + 1 + below(pick([1, 4, 12]))] ?? null);
 }
 
+/** Returns a random operation. By `kind`: 0 is an increment, 1 and 2 are puts, 3 a delete, others a get or a txn. */
 function someOp(depth: number, keys: string[]): Op {
   const wantPrevious = below(3) === 0;
   const kind = below(depth < 2 ? 7 : 5);
@@ -72,7 +74,7 @@ function someCommand(): Command {
   ]);
 }
 
-/** The same roles in the log and in plain lists. */
+/** Makes random changes to roles and grants, both in the state machine and in the model. */
 class Roles {
   readonly #permissions = new Map(NAMES.map((name) => [name, [] as Permission[]]));
   readonly #granted = new Set(NAMES.map((name) => name + name));
@@ -104,10 +106,10 @@ class Roles {
   }
 }
 
-describe("permissions against a plain model (A2, A4)", () => {
+describe("Authorization (A2, A4)", () => {
   afterEach(removeDirectories);
 
-  it(`agree on ${CASES} random commands and reads, and a refusal changes nothing`, async () => {
+  it(`matches a naive model on ${CASES} random commands and reads, and a denial changes no key`, async () => {
     const log = await TestLog.open();
     await log.apply({ kind: "settingsChange", settings: { logFormat: LOG_FORMAT } });
     const roles = new Roles();

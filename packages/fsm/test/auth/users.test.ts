@@ -5,7 +5,7 @@ import type { Around } from "../support/log.js";
 import { bytes, put, putWith, removeDirectories } from "../support/machine.js";
 import { SECRET, addUser, change, outcome, range } from "./support.js";
 
-describe("users in the state machine", () => {
+describe("Users and roles in the state machine", () => {
   let log: TestLog;
   let root: number;
   let ann: number;
@@ -29,7 +29,8 @@ describe("users in the state machine", () => {
     await removeDirectories();
   });
 
-  it("refuse changes and count the revision as etcd does", async () => {
+  it("authChange refuses invalid changes and counts the auth revision as etcd does", async () => {
+    // Each step has a change, its expected outcome, and the amount by which it raises the auth revision.
     const steps: readonly (readonly [UsersChange, string, number])[] = [
       [{ kind: "enable" }, "authChange", 0],
       [{ kind: "userAdd", name: "ann", secret: SECRET }, "USER_EXISTS", 0],
@@ -61,14 +62,14 @@ describe("users in the state machine", () => {
     }
   });
 
-  it("A2: refuse an entry without a user and record nothing, so that it can come again with one", async () => {
+  it("A2: an entry without a user is refused but not recorded, so it can be retried with one", async () => {
     const place = { session: await log.openSession(), number: 1, answeredBelow: 1 };
     expect(await apply(put("a", "1"), place)).to.equal("UNAUTHENTICATED");
     expect(await apply({ kind: "clock" }, {})).to.equal("clock");
     expect(await apply(put("a", "1"), { ...place, user: ann })).to.equal("put");
   });
 
-  it("A5: give no number twice, and void it with the password, also over a restart", async () => {
+  it("A5: a user number is never reused, even after a restart, and a new password invalidates it", async () => {
     await change(log, { kind: "userDelete", name: "bob" });
     await log.restart();
     const again = await addUser(log, "bob");
@@ -78,7 +79,7 @@ describe("users in the state machine", () => {
     expect(await apply(put("a", "1"), { user: ann })).to.equal("UNAUTHENTICATED");
   });
 
-  it("A5: keep a session and its answers from other users, also over a restart and a new password", async () => {
+  it("A5: a session is private to its user, also after a restart and a password change", async () => {
     const place = { session: await log.openSession(), number: 1, answeredBelow: 1 };
     await log.apply(put("a", "secret"), { user: ann });
     const first = await log.apply(putWith("a", "2", { wantPrevious: true }), { ...place, user: ann });
@@ -95,7 +96,7 @@ describe("users in the state machine", () => {
     );
   });
 
-  it("A5: let a member's session carry all its users, and no client", async () => {
+  it("A5: a member's session accepts forwarded writes of any user, but no direct write", async () => {
     const place = { session: await log.openSession(), answeredBelow: 1, isForwarded: true };
     expect(await apply(put("a", "1"), { ...place, number: 1, user: ann })).to.equal("put");
     expect(await apply(put("b", "1"), { ...place, number: 2, user: bob })).to.equal("put");
@@ -104,7 +105,7 @@ describe("users in the state machine", () => {
     );
   });
 
-  it("A2: withhold a kept answer once the permission is gone, without denying that the write was done", async () => {
+  it("A2: a retry after the permission was revoked gets notKept instead of the result or a denial", async () => {
     const place = { session: await log.openSession(), number: 1, answeredBelow: 1, user: ann };
     const command = putWith("a", "2", { wantPrevious: true });
     await log.apply(command, place);
@@ -112,7 +113,7 @@ describe("users in the state machine", () => {
     expect(await log.apply(command, place)).to.deep.equal({ kind: "notKept", revision: log.store.revision });
   });
 
-  it("C1: record a denial, so that a late copy and a successor fail after the permission has come", async () => {
+  it("C1: a denial is recorded, so a late duplicate and a successor fail even once permitted", async () => {
     const place = { session: await log.openSession(), number: 1, answeredBelow: 1, user: ann };
     await log.apply(put("c", "1"), place);
     await allow("ann", "c", "d");
@@ -126,7 +127,7 @@ describe("users in the state machine", () => {
     );
   });
 
-  it("A4: judge a lease by the keys that it has now, and name none of them", async () => {
+  it("A4: using a lease needs permission on its current keys, and the denial names none of them", async () => {
     await log.apply({ kind: "leaseGrant", ttlMs: 1_000 }, { user: ann });
     const lease = log.store.applied.index;
     expect(await apply(putWith("a", "1", { lease }), { user: ann })).to.equal("put");

@@ -1,4 +1,4 @@
-// The commands and operations that log format 6 has brought, over the few keys that all others meet at.
+// Generators for the commands and operations that log format 6 added. They use few keys, so that commands conflict.
 import { array, boolean, constant, constantFrom, nat, oneof, record, subarray, tuple } from "fast-check";
 import type { Arbitrary } from "fast-check";
 import type { Command, Get, Op, Put } from "@raftkv/fsm";
@@ -6,7 +6,7 @@ import { PLAIN_PUT, chunkKey, encodeRecords, leaseOfId } from "@raftkv/protocol"
 import type { StreamChange, TxnAppend, TxnIncrement } from "@raftkv/protocol";
 
 const bytes = (text: string): Buffer => Buffer.from(text, "latin1");
-/** The ordinary key "a\0" stands where the stream "a" would. */
+/** Stream names. The ordinary key "a\0" lies in the range that the stream "a" would reserve. */
 const name = constantFrom("a", "b", "b", "b/c", "c").map(bytes);
 const counter = constantFrom("n", "n", "a", "a\0").map(bytes);
 const ttlMs = constantFrom(0, 1, 50, 5_000);
@@ -90,7 +90,7 @@ export function newOperations(
   };
 }
 
-/** A version and a revision are relative to what the log holds by then (`resolve.ts`). */
+/** Versions and revisions are generated as offsets from the current ones, which `resolve.ts` adds. */
 export function newCommands(keys: readonly Buffer[]): Arbitrary<Command> {
   const chosen = constantFrom(1n, 2n, 5_000n, -1n, 2n ** 62n).map((id) => ({ lease: leaseOfId(id), id }));
   return oneof(

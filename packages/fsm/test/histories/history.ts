@@ -1,3 +1,5 @@
+// fast-check generators for a history: a random Raft log, and a schedule of steps for each of two replicas.
+
 import {
   array,
   boolean,
@@ -17,27 +19,27 @@ import type { KeyRange } from "@raftkv/store";
 import { chunkKey } from "@raftkv/protocol";
 import { newCommands, newOperations } from "./format-6.js";
 
-/** Few keys, so that everything meets, and some that are easy to confuse (S7). */
+/** There are few keys, so that commands conflict, and some are easy to confuse (S7). */
 export const KEYS: readonly Buffer[] = ["", "\0", "a", "a\0", "a\xff", "b", "c", "\xff"].map((text) =>
   Buffer.from(text, "latin1"),
 );
 
-/** How the numbers of a session's command come to be. */
+/** Describes how to choose a command's session and sequence numbers. */
 export interface InSession {
-  /** Which of the sessions so far. */
+  /** An index into the sessions opened so far. */
   readonly session: number;
-  /** So many numbers are left out before it; `late`: it takes one that was. */
+  /** How many sequence numbers to skip. With `late`, the command instead takes a number that was skipped earlier. */
   readonly skip: number;
   readonly late: boolean;
   readonly unnumbered: boolean;
-  /** So many numbers before its own are not said to be answered. */
+  /** How many numbers before the command's own are left unacknowledged. */
   readonly unanswered: number;
   readonly predecessor: "none" | "last" | "missing";
 }
 
 /**
- * An entry before it is known what the log before it holds: a lease, a session, a revision, a version and a stamp are said
- * relative to that (`resolve.ts`).
+ * An entry whose leases, sessions, revisions, versions and timestamp are relative to the state before it. `resolve.ts`
+ * turns them into absolute values.
  */
 export type EntrySpec =
   | { readonly kind: "noop" | "configuration"; readonly newTerm: boolean }
@@ -52,7 +54,7 @@ export type EntrySpec =
 
 export type Step =
   | { readonly kind: "apply"; readonly entries: number }
-  /** A checkpoint, with entries applied before it is there. */
+  /** Applies `entries` entries while a checkpoint is being written. */
   | { readonly kind: "checkpoint meanwhile"; readonly entries: number }
   /**
    * A replica that is `ahead` entries further sends a snapshot. After `chunks` chunks, more entries are applied. The
@@ -67,20 +69,20 @@ export type Step =
       readonly ends: SnapshotEnd;
     }
   | { readonly kind: "checkpoint" | "checkpoint that the log does not cover" | "yield" | "compare" }
-  /** A checkpoint, and the collection of all history that it makes useless. */
+  /** Writes a checkpoint, and waits until the compacted history is garbage-collected. */
   | { readonly kind: "collect" }
-  /** The process ends: after a checkpoint, or with whatever LevelDB has by then. */
+  /** Restarts the replica: "close" writes a checkpoint first, and "kill" does not. */
   | { readonly kind: "close" | "kill" };
 
-/** How the installation of a snapshot ends: as it should, or with a process that is killed on the way. */
+/** How the installation of a snapshot ends. */
 export type SnapshotEnd = (typeof SNAPSHOT_ENDS)[number];
 export const SNAPSHOT_ENDS = [
   "installed",
-  /** Before its last chunk: what came is thrown away. */
+  /** The transfer is aborted, and the received chunks are discarded. */
   "cut",
-  /** It is whole, and the log did not get to know it. */
+  /** The snapshot is complete, but the Raft log has not recorded it. */
   "killed before the log",
-  /** The log begins behind it, and the D file has not got its name yet. */
+  /** The log has recorded the snapshot, but its checkpoint file has not been renamed into place. */
   "killed before the rename",
 ] as const;
 
@@ -90,7 +92,7 @@ export interface ReplicaSpec {
   readonly cacheBytes: number;
   readonly unwrittenBytesMax: number;
   readonly sliceBytes: number;
-  /** No turn of the event loop has time for more than one step of what can be done in several. */
+  /** Speeds up the clock, so that time-sliced work yields to the event loop after every step. */
   readonly isHurried: boolean;
 }
 
@@ -101,7 +103,7 @@ export interface History {
 
 const key = constantFrom(...KEYS);
 const value = constantFrom(0, 1, 5, 63, 64, 200).map((length) => Buffer.alloc(length, "v"));
-/** Which lease: 0 none, 1 one that never was, from 2 on one of those that were granted. */
+/** Selects a lease: 0 is none, 1 is an id that was never granted, and higher numbers pick a granted lease. */
 const lease = oneof(
   { weight: 2, arbitrary: constant(0) },
   { weight: 3, arbitrary: integer({ min: 1, max: 7 }) },
@@ -207,7 +209,7 @@ const command: Arbitrary<Command> = oneof(
   { weight: 3, arbitrary: constant<Command>({ kind: "clock" }) },
   { weight: 3, arbitrary: settings },
 );
-/** Mostly forwards; a stamp of the past does no harm. */
+/** An entry's timestamp relative to log time. It is sometimes negative, which must do no harm. */
 const advanceMs = oneof(
   { weight: 6, arbitrary: constantFrom(0, 1, 10, 60) },
   { weight: 1, arbitrary: constantFrom(-100, 600, 6_000) },
@@ -308,7 +310,7 @@ const RAISE: EntrySpec = {
   advanceMs: 0,
   inSession: null,
 };
-/** The origin rises with an entry's place in the history, by steps that lie around the times to live. */
+/** Switches to log format 7, and makes the calendar's origin rise by 300 ms per entry, which is between the TTLs. */
 const withCalendar = (entries: EntrySpec[]): EntrySpec[] => [
   { ...RAISE, command: { kind: "settingsChange", settings: { logFormat: 7 } } },
   ...entries.map((entry, at): EntrySpec =>
@@ -343,7 +345,7 @@ const commandOfFormat8: Arbitrary<Command> = oneof(
   { weight: 4, arbitrary: undo },
   { weight: 1, arbitrary: record({ kind: constant("compact" as const), revision: nat(10) }) },
 );
-/** The entries before the raise leave changes without stamps. No node would propose an undo among them. */
+/** Switches to log format 8 after `raiseAt` entries. Those have no stamps, and no node would propose an undo there. */
 const withStamps = ([entries, raiseAt]: [EntrySpec[], number]): EntrySpec[] =>
   withCalendar([
     ...entries.slice(0, raiseAt).filter((entry) => entry.kind !== "command" || entry.command.kind !== "undo"),

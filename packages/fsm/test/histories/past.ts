@@ -2,6 +2,7 @@ import type { ClientRef, Command } from "@raftkv/fsm";
 import type { Model, ModelChange, ModelEntry } from "@raftkv/kit/model";
 
 const CLIENTS = ["shop", "till", "two words", "", "\u{1f968}"];
+/** The number of the first client. Lower numbers are reserved for the cluster itself. */
 const FIRST_NUMBER = 4;
 const OWN_KINDS: Partial<Record<Command["kind"], string>> = {
   expire: "expiry",
@@ -18,13 +19,16 @@ export interface Shown {
   readonly author: string | null;
 }
 
-/** The changes of a log and their authors (F13, F16). */
+/** A model of the history: it records a log's changes and their authors (F13, F16). */
 export class ToldPast {
   readonly #revisions: { revision: number; changes: readonly ModelChange[]; author: string | null }[] = [];
   /** The names of the clients that have changed a key, in the order of their numbers. */
   readonly #numbered: string[] = [];
 
-  /** Some entries name a known client by its text, as a member does that has not applied the client's first change. */
+  /**
+   * Picks an entry's client. Some entries name a known client by its label instead of its number, as a member does that
+   * has not applied the client's first change yet.
+   */
   clientFor({ kind }: Command, index: number): ClientRef {
     const name = CLIENTS[index % (CLIENTS.length + 1)];
     if (name === undefined || kind in OWN_KINDS || kind === "revisionRaise" || kind === "catalogChange")

@@ -14,40 +14,40 @@ import type { SnapshotStep } from "./snapshot.js";
 
 const durableNow = (): Promise<void> => Promise.resolve();
 
-/** A state machine over a store on disk, which lives through a history as its specification says. */
+/** A state machine over a real store. It runs the steps of its `ReplicaSpec`, and is compared with the model. */
 export class Replica {
   readonly #directory: string;
   readonly #spec: ReplicaSpec;
-  readonly #told: Told;
+  readonly #expected: Told;
   #store: Store;
   #machine: StateMachine;
   #senders = 0;
 
-  private constructor(directory: string, spec: ReplicaSpec, told: Told, store: Store) {
+  private constructor(directory: string, spec: ReplicaSpec, expected: Told, store: Store) {
     this.#directory = directory;
     this.#spec = spec;
-    this.#told = told;
+    this.#expected = expected;
     this.#store = store;
     this.#machine = new StateMachine(store, { sliceBytes: spec.sliceBytes });
   }
 
-  static async open(directory: string, spec: ReplicaSpec, told: Told): Promise<Replica> {
+  static async open(directory: string, spec: ReplicaSpec, expected: Told): Promise<Replica> {
     const store = await openStore(directory, spec);
     await bootstrapCatalog(store);
-    return new Replica(directory, spec, told, store);
+    return new Replica(directory, spec, expected, store);
   }
 
-  /** The hash at the end of the log, and the times, which the hash omits. What came before was as the model says. */
+  /** Runs the whole history. Returns the final hash and the revisions' times, which the hash omits. */
   async live(): Promise<string> {
     try {
       for (const step of this.#spec.steps) await this.#take(step);
-      await this.#apply(this.#told.entries.length);
+      await this.#apply(this.#expected.entries.length);
       await this.#compare();
       const { hash } = await this.#store.hashState();
-      // Returned to its last checkpoint D, and given (D, N] again, it is the same.
+      // A rollback to the last checkpoint and a replay of the log must give the same state.
       await this.#store.close();
       await this.#reopen();
-      await this.#apply(this.#told.entries.length);
+      await this.#apply(this.#expected.entries.length);
       await this.#compare();
       expect((await this.#store.hashState()).hash).to.equal(hash);
       return [hash, ...(await this.#history()).map(({ timeMs }) => timeMs)].join();
@@ -100,17 +100,17 @@ export class Replica {
 
   /** Receives a snapshot from a replica that is ahead. The store keeps running until the snapshot replaces it (S10). */
   async #getSnapshot({ ahead, checkpoint, chunks, ends, entries }: SnapshotStep): Promise<void> {
-    const { length } = this.#told.entries;
+    const { length } = this.#expected.entries;
     const wanted = Math.min(length, this.#store.applied.index + entries + 1 + ahead);
     this.#senders += 1;
     const directory = `${this.#directory}-sender-${this.#senders}`;
-    const sender = await Sender.open(directory, this.#spec, this.#told, wanted);
+    const sender = await Sender.open(directory, this.#spec, this.#expected, wanted);
     const { index, term } = sender.reader.position;
     const writer = await receive(this.#directory, this.#spec);
     try {
       await sender.send(writer, chunks);
       await sender.apply(entries);
-      // Never as far as the snapshot: a log that has got there itself needs none.
+      // Stay below the snapshot's index, since a replica that has reached it needs no snapshot.
       await this.#apply(Math.min(index - 1, this.#store.applied.index + entries));
       if (checkpoint) await this.#store.checkpoint(durableNow);
       await sender.send(writer, ends === "cut" ? 1 : Number.POSITIVE_INFINITY);
@@ -121,7 +121,7 @@ export class Replica {
     }
   }
 
-  /** With the base that the log has by then. */
+  /** Installs the snapshot, or recovers as after a crash. `base` is the snapshot as the Raft log recorded it, if so. */
   async #install(
     writer: SnapshotWriter,
     base: { readonly index: number; readonly term: number } | null,
@@ -135,22 +135,22 @@ export class Replica {
     if (base !== null) expect(this.#store.applied).to.deep.equal(base);
   }
 
-  /** In one call, so what is one for this replica are several for the other. */
+  /** Applies the entries up to `to` in one call, and compares their results with the model's. */
   async #apply(to: number): Promise<void> {
-    const { entries, results } = this.#told;
+    const { entries, results } = this.#expected;
     const from = this.#store.applied.index;
     if (to <= from) return;
     const applied = (): ReturnType<StateMachine["apply"]> => this.#machine.apply(entries.slice(from, to));
     const answered = await (this.#spec.isHurried ? hurried(applied) : applied());
     for (const [i, result] of answered.entries()) {
       const index = from + i + 1;
-      const told = results[index - 1] ?? null;
-      expect(plainResult(result), `the result of entry ${index}`).to.deep.equal(plainResult(told));
+      const expected = results[index - 1] ?? null;
+      expect(plainResult(result), `the result of entry ${index}`).to.deep.equal(plainResult(expected));
     }
   }
 
   async #compare(): Promise<void> {
-    const { summaries } = this.#told;
+    const { summaries } = this.#expected;
     const { index } = this.#store.applied;
     expect(await this.#summary(), `after entry ${index}`).to.deep.equal(summaries[index]);
     const shown = (await this.#history()).map(({ author, deletes, puts, revision }) => ({
@@ -159,8 +159,8 @@ export class Replica {
       deletes,
       author: author && `${author.kind} ${author.client}`,
     }));
-    const told = this.#told.past.shownAt(this.#store.revision, this.#store.compactionFloor);
-    expect(shown, `the history after entry ${index}`).to.deep.equal(told);
+    const expected = this.#expected.past.shownAt(this.#store.revision, this.#store.compactionFloor);
+    expect(shown, `the history after entry ${index}`).to.deep.equal(expected);
   }
 
   async #history(): Promise<readonly RevisionSummary[]> {
@@ -217,7 +217,7 @@ async function hurried<Result>(work: () => Promise<Result>): Promise<Result> {
   }
 }
 
-/** With keys and values as hex digits, whatever kind of bytes they are. */
+/** Converts keys and values to hex, so that a Buffer and a Uint8Array compare as equal. */
 function plainResult(result: CommandResult | OpResult | null): unknown {
   switch (result?.kind) {
     case "put":

@@ -5,35 +5,35 @@ import type { ModelEntry, Summary } from "@raftkv/kit/model";
 import type { EntrySpec, InSession } from "./history.js";
 import { ToldPast } from "./past.js";
 
-/** A log, and what the model says of it. */
+/** A log, with the results and states that the model expects for it. */
 export interface Told {
   readonly entries: readonly CommittedEntry[];
   readonly results: readonly (CommandResult | null)[];
-  /** After each entry; [0] before the first. */
+  /** The state after each entry, by log index. Index 0 is the initial state. */
   readonly summaries: readonly Summary[];
   readonly past: ToldPast;
 }
 
 const NEVER_GRANTED = 1_000_000;
 
-/** Makes a log of its specification, entry by entry, as the model stands then. */
+/** Builds a log from generated specs, resolving each spec's relative values against the model's state at that point. */
 export function resolve(specs: readonly EntrySpec[]): Told {
-  const teller = new Teller();
-  for (const spec of specs) teller.add(spec);
-  return teller;
+  const builder = new LogBuilder();
+  for (const spec of specs) builder.add(spec);
+  return builder;
 }
 
-class Teller implements Told {
+class LogBuilder implements Told {
   readonly entries: CommittedEntry[] = [];
   readonly results: (CommandResult | null)[] = [];
   readonly summaries: Summary[];
   readonly past = new ToldPast();
   readonly #model = new Model();
-  readonly #said: { readonly command: Command; readonly envelope: Envelope }[] = [];
+  readonly #retryable: { readonly command: Command; readonly envelope: Envelope }[] = [];
   /** The ids of all leases and sessions ever created, including those that have ended. */
   readonly #leases: number[] = [];
   readonly #sessions: number[] = [];
-  /** The last number that was given in each session, and those that were left out. */
+  /** The last sequence number used in each session, and the numbers that were skipped. */
   readonly #lastNumbers = new Map<number, number>();
   readonly #skipped = new Map<number, number[]>();
   #term = 1;
@@ -53,38 +53,42 @@ class Teller implements Told {
         const envelope = spec.inSession === null ? NO_SESSION : this.#envelope(spec.inSession);
         // No leader lowers the log format, as the retry of an earlier raise would.
         if (command.kind !== "settingsChange" || !("logFormat" in command.settings))
-          this.#said.push({ command, envelope });
-        this.#say(command, envelope, spec.advanceMs);
+          this.#retryable.push({ command, envelope });
+        this.#appendCommand(command, envelope, spec.advanceMs);
         return;
       }
       case "retry": {
-        const said = this.#said.at(-1 - (spec.back % Math.max(1, this.#said.length)));
-        if (said !== undefined) this.#say(said.command, said.envelope, spec.advanceMs);
+        const earlier = this.#retryable.at(-1 - (spec.back % Math.max(1, this.#retryable.length)));
+        if (earlier !== undefined) this.#appendCommand(earlier.command, earlier.envelope, spec.advanceMs);
         return;
       }
       case "noop":
       case "configuration": {
         if (spec.newTerm) this.#term += 1;
         const body = Buffer.from("of no concern");
-        this.#tell({ term: this.#term, command: null, envelope: NO_SESSION, stampMs: 0 }, spec.kind, body);
+        this.#appendEntry(
+          { term: this.#term, command: null, envelope: NO_SESSION, stampMs: 0 },
+          spec.kind,
+          body,
+        );
       }
     }
   }
 
-  #say(command: Command, place: Envelope, advanceMs: number): void {
+  #appendCommand(command: Command, place: Envelope, advanceMs: number): void {
     const envelope = this.#hasStamps
       ? { ...place, client: this.past.clientFor(command, this.#model.index) }
       : place;
     const stampMs = Math.max(0, this.#model.logTimeMs + advanceMs);
     const body = new Uint8Array(encodedSize(command, envelope));
     encodeInto(command, envelope, stampMs, body, 0);
-    this.#tell({ term: this.#term, command, envelope, stampMs }, "command", body);
+    this.#appendEntry({ term: this.#term, command, envelope, stampMs }, "command", body);
     const { index } = this.#model;
     if (command.kind === "leaseGrant") this.#leases.push(command.chosen?.lease ?? index);
     if (command.kind === "sessionOpen") this.#sessions.push(index);
   }
 
-  #tell(entry: ModelEntry, kind: CommittedEntry["kind"], body: Uint8Array): void {
+  #appendEntry(entry: ModelEntry, kind: CommittedEntry["kind"], body: Uint8Array): void {
     const [{ keys }, hasStamps] = [this.#model, this.#hasStamps];
     const result = this.#model.apply(entry);
     if (this.#model.keys !== keys) this.past.note(entry, this.#model, hasStamps);

@@ -12,23 +12,23 @@ export interface RunOptions {
   readonly seed: number;
   /** The path of a failing history to replay alone, or null to run all histories. */
   readonly path: string | null;
-  /** Whether a failure is made as small as it gets, which takes its time. */
+  /** Whether to shrink a failing history, which is slow. */
   readonly shrink: boolean;
   readonly onRun: () => void;
 }
 
 /**
- * Histories of two replicas against the model, and against each other.
+ * Runs random histories on two replicas, and compares the replicas with the model and with each other.
  * @throws {Error} with the smallest history that fails, and the line that runs it again.
  */
 export async function runHistories({ runs, seed, path, shrink, onRun }: RunOptions): Promise<void> {
   const property = asyncProperty(history, async ({ entries, replicas }) => {
-    const told = resolve(entries);
+    const expected = resolve(entries);
     const root = temporaryDirectory();
     try {
       const hashes: string[] = [];
       for (const [i, spec] of replicas.entries()) {
-        const replica = await Replica.open(join(root, `${i}`), spec, told);
+        const replica = await Replica.open(join(root, `${i}`), spec, expected);
         hashes.push(await replica.live());
       }
       expect(hashes[1], "the replicas' hashes").to.equal(hashes[0]);

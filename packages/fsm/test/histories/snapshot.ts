@@ -11,40 +11,40 @@ export function openStore(directory: string, spec: ReplicaSpec): Promise<Store> 
   return Store.open(directory, { mode, cacheBytes, headerBytesMax: cacheBytes, unwrittenBytesMax });
 }
 
-/** The leader of whom a replica gets a snapshot: it goes on while that is read. */
+/** The replica that sends a snapshot. It keeps applying entries while the snapshot is read. */
 export class Sender {
   readonly #store: Store;
   readonly #machine: StateMachine;
-  readonly #told: Told;
+  readonly #log: Told;
   readonly reader: SnapshotReader;
 
-  private constructor(store: Store, machine: StateMachine, told: Told, reader: SnapshotReader) {
+  private constructor(store: Store, machine: StateMachine, log: Told, reader: SnapshotReader) {
     this.#store = store;
     this.#machine = machine;
-    this.#told = told;
+    this.#log = log;
     this.reader = reader;
   }
 
-  /** With a store of its own in `directory`, which has applied the log up to `index`. */
-  static async open(directory: string, spec: ReplicaSpec, told: Told, index: number): Promise<Sender> {
+  /** Creates a store in `directory`, applies the log up to `index`, and opens a snapshot. */
+  static async open(directory: string, spec: ReplicaSpec, log: Told, index: number): Promise<Sender> {
     const store = await openStore(directory, spec);
     await bootstrapCatalog(store);
     const machine = new StateMachine(store, { sliceBytes: spec.sliceBytes });
-    await machine.apply(told.entries.slice(0, index));
+    await machine.apply(log.entries.slice(0, index));
     const opening = store.openSnapshot();
-    // The small state is of the moment of the call, whatever is applied before it is encoded.
-    const applying = machine.apply(told.entries.slice(store.applied.index, index + 1));
+    // Apply one more entry meanwhile. The snapshot's small state must still match the snapshot's index.
+    const applying = machine.apply(log.entries.slice(store.applied.index, index + 1));
     const reader = await opening;
     await applying;
-    return new Sender(store, machine, told, reader);
+    return new Sender(store, machine, log, reader);
   }
 
   async apply(count: number): Promise<void> {
     const { index } = this.#store.applied;
-    await this.#machine.apply(this.#told.entries.slice(index, index + count));
+    await this.#machine.apply(this.#log.entries.slice(index, index + count));
   }
 
-  /** The chunks from `from` on, at most `count` of them; they are released as a sender does when they have come. */
+  /** Sends up to `count` more chunks, and releases each once it has arrived. */
   async send(writer: SnapshotWriter, count: number): Promise<void> {
     for (let sent = 0; sent < count && !writer.complete; sent += 1) {
       const chunk = await this.reader.chunk(writer.next);

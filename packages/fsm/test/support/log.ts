@@ -43,7 +43,7 @@ export class TestLog {
     return result;
   }
 
-  /** The first entry of the next term. */
+  /** Starts the next term with a no-op entry. */
   async nextTerm(): Promise<void> {
     this.#term += 1;
     const index = this.store.applied.index + 1;
@@ -52,7 +52,7 @@ export class TestLog {
     ]);
   }
 
-  /** The index of the entry, which is the session. */
+  /** Returns the session's id, which is the index of its entry. */
   async openSession(ttlMs = 10_000): Promise<number> {
     await this.apply({ kind: "sessionOpen", ttlMs });
     return this.store.applied.index;
@@ -63,7 +63,7 @@ export class TestLog {
     return this.store.applied.index;
   }
 
-  /** Closes the store behind a checkpoint and opens it again. */
+  /** Writes a checkpoint, closes the store, and opens it again. */
   async restart(): Promise<void> {
     await this.store.close({ checkpoint: () => Promise.resolve() });
     this.store = await Store.open(this.directory);

@@ -27,13 +27,13 @@ export const put = (key: string, value: string): Put => ({
   lease: 0,
   wantPrevious: false,
 });
-/** The same with a lease, or asking for what was there before. */
+/** Like `put`, with a lease or with `wantPrevious`. */
 export const putWith = (
   key: string,
   value: string,
   { lease = 0, wantPrevious = false }: { readonly lease?: number; readonly wantPrevious?: boolean },
 ): Put => ({ kind: "put", key: bytes(key), value: bytes(value), lease, wantPrevious });
-/** Up to `end`, which is not part of it; null: to the last key. */
+/** Deletes the keys [start, end). A null `end` is unbounded. */
 export const delRange = (start: string, end: string | null, wantPrevious = false): Delete => ({
   kind: "delete",
   range: { start: bytes(start), end: end === null ? null : bytes(end) },
@@ -55,7 +55,7 @@ export function entry(index: number, command: Command | "noop" | "configuration"
   return { index, term: 1, kind: "command", source: body, bodyFrom: 0, end: body.length };
 }
 
-/** Entries from `from` on. */
+/** Returns consecutive entries, the first of which has the index `from`. */
 export function entries(
   from: number,
   commands: readonly (Command | "noop" | "configuration")[],
@@ -63,7 +63,7 @@ export function entries(
   return commands.map((command, i) => entry(from + i, command));
 }
 
-/** A get inside a transaction; `end` null: of the one key. */
+/** A get inside a transaction. With a null `end`, it reads only the key `start`. */
 export const get = (start: string, end: string | null = null, given: Partial<Get> = {}): Get => ({
   kind: "get",
   range: end === null ? rangeOfKey(bytes(start)) : { start: bytes(start), end: bytes(end) },
