@@ -221,6 +221,7 @@ export class StateMachine {
         }
         batch.stamp = this.#state.hasStamps ? this.#stamp.of(reader, this.#state) : null;
         const { revision } = batch;
+        // A put is not decoded here. A null command makes the later steps read its fields directly from `reader`.
         let command = reader.kind === "put" ? null : reader.command();
         let denial = this.#state.users.enabled ? authorizeEntry(reader, command, this.#state) : null;
         if (denial?.kind === "leases") {

@@ -1,3 +1,6 @@
+// The first phase of applying an entry that reads more than single keys. Everything that the entry needs is read here,
+// asynchronously. `decide` then evaluates the command from the loaded data.
+
 import type { Compare, KeyRange, Txn, TxnAppend, TxnDelete, TxnGet, TxnOp } from "@raftkv/protocol/model";
 import { nameOf } from "../bytes/bytes.js";
 import { compareHolds } from "./compare.js";
@@ -193,6 +196,7 @@ class Loader implements Loaded {
     this.keys.set(command, found);
   }
 
+  /** Loads an append outside a transaction: checks the range of a new stream, or the keys beyond an existing one. */
   async loneAppend(append: TxnAppend): Promise<void> {
     const stream = this.#state.streams.find(append.name);
     await (stream === null ? this.#append(append) : lookAhead(stream, this.#store));
@@ -247,6 +251,7 @@ class Loader implements Loaded {
     }
   }
 
+  /** Returns whether the compare is true for every key of its range. */
   async #holds(compare: Compare): Promise<boolean> {
     const { rangeDeleteKeysMax } = this.#state.settings;
     const keysOnly = compare.target !== "value";

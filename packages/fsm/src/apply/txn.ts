@@ -94,6 +94,7 @@ function tooManyKeysOfLease(
   return null;
 }
 
+/** Evaluates one transaction. Its writes collect in `view`, and the caller commits them only if `run` succeeds. */
 class TxnPlan {
   readonly view: TxnView;
   /** Once set, the whole transaction is refused. */
@@ -311,6 +312,7 @@ class TxnPlan {
     if (this.#keys > rangeDeleteKeysMax) this.refusal ??= refused("TOO_LARGE", { rangeDeleteKeysMax });
   }
 
+  /** Counts entries of the response against `answerBytesMax`. */
   #answer(entries: readonly KeyValue[]): void {
     const { answerBytesMax } = this.#state.settings;
     for (const entry of entries) this.#answerBytes += entryBytes(entry);

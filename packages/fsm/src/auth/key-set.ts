@@ -48,6 +48,7 @@ export class KeySet {
   }
 }
 
+/** Returns whether `end >= other`, where null is unbounded. */
 function reaches(end: Uint8Array | null, other: Uint8Array | null): boolean {
   return end === null || (other !== null && compareBytes(end, other) >= 0);
 }

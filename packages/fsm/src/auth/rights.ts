@@ -88,6 +88,7 @@ export const ROOT_RIGHTS = new Rights([ALL_KEYS], true);
 
 type Lack = `${"read" | "write"}${"" | "Range" | "Stream"}`;
 
+/** Returns the denial for a missing permission. */
 function lacks(what: Lack, key: Uint8Array): Refused {
   return {
     ...refused("PERMISSION_DENIED", { [what]: 1 }),

@@ -64,7 +64,7 @@ export const KINDS = [
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
-/** Added to the kind byte if the envelope has a user. */
+/** Added to the kind byte if the envelope has a user, or a client. The kind itself is in the lower six bits. */
 const WITH_USER = 0x80;
 const WITH_CLIENT = 0x40;
 const STAMP_MS_MAX = 2 ** 48 - 1;
@@ -155,6 +155,7 @@ export class CommandReader extends ByteReader implements Envelope {
     this.stampMs = this.uint48();
     this.user = number < WITH_USER ? 0 : this.varint();
     this.isForwarded = number >= WITH_USER && this.byte() !== 0;
+    // A client is encoded as its number, or as 0 followed by its label.
     this.client = (number & WITH_CLIENT) === 0 ? 0 : this.varint() || this.text();
     this.session = this.varint();
     if (this.session === 0) {

@@ -1,9 +1,9 @@
 import type { Command } from "./command.js";
 
 interface CommandKind {
-  /** The log format that has added the kind. Some of its fields may need a later one (see `formatOf`). */
+  /** The log format that introduced the kind. Some of its fields may need a later format (see `formatOf`). */
   readonly format: number;
-  /** This is false for what only the leader proposes, and for `sessionOpen`, which accesses no data. */
+  /** Whether it is authorized. False for the leader's own commands, and for `sessionOpen`, which accesses no data. */
   readonly needsUser: boolean;
   /** Whether a client changes keys with it, so that the history must name that client. */
   readonly hasAuthor: boolean;

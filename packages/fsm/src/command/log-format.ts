@@ -71,6 +71,7 @@ export function formatOf(command: Command): number {
   }
 }
 
+/** Returns whether the operation uses a feature that was added in `STREAMS_FORMAT`. */
 function isNewOp(op: TxnOp): boolean {
   if (op.kind === "put" || op.kind === "get") return op.extra !== undefined;
   return op.kind === "txn" ? op.then.some(isNewOp) || op.else.some(isNewOp) : op.kind !== "delete";

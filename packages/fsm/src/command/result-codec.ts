@@ -1,3 +1,5 @@
+// Encodes the results of commands, for example those that sessions keep for retries and store in checkpoints.
+
 import type { UndoVerdict } from "@raftkv/protocol/model";
 import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";

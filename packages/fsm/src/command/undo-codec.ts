@@ -3,7 +3,10 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 
 const IS_PARTIAL = 1;
-/** Each change is followed by its `last`, or by 0. Without this flag, the bytes are those of log format 8. */
+/**
+ * The undo takes back runs of changes (F17). Each change is then followed by `last`, the revision at which its run
+ * ends, or by 0. Without this flag, the bytes are those of log format 8.
+ */
 const HAS_RUNS = 2;
 
 export function writeUndo(writer: ByteWriter, { changes, isPartial }: Undo): void {

@@ -218,6 +218,7 @@ function checkDeletes(each: readonly Writes[], putBy: ReadonlyMap<string, Writes
   const names = [...putBy.keys()].sort();
   const owners = names.map((name) => putBy.get(name));
   // A nested transaction may delete in one branch what it puts in the other, so its own puts are skipped.
+  // `nextOther[i]` is the index of the next name that is put by a different operation than name i.
   const nextOther = names.map((_name, at) => at + 1);
   for (let at = names.length - 2; at >= 0; at -= 1)
     if (owners[at] === owners[at + 1]) nextOther[at] = nextOther[at + 1]!;

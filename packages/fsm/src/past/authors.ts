@@ -6,10 +6,14 @@ import type { ByteWriter } from "../bytes/byte-writer.js";
 export const KEY_EXPIRY = 1;
 export const LEASE_EXPIRY = 2;
 export const STREAM_UPKEEP = 3;
-/** The table keeps this many of the latest writers, and as many deleted users. */
+/**
+ * At most this many clients are remembered, those that wrote most recently. The same limit applies to deleted users.
+ */
 export const AUTHORS_MAX = 10_000;
 
-/** A client in an entry's envelope: its number, or its label if it may have none yet. 0 is an unknown client. */
+/**
+ * A client in an entry's envelope: its number, or its label if the proposer knows no number. 0 is an unknown client.
+ */
 export type ClientRef = number | string;
 
 interface Client {
@@ -25,7 +29,10 @@ export function splitLabel(label: string): { readonly address: string; readonly 
   return { address: label.slice(0, space), name: label.slice(space + 1) };
 }
 
-/** The names behind the numbers in stamps. A number is never reused, so a stamp never names the wrong client (F13). */
+/**
+ * Each change stores a stamp, which identifies its client and user by number. This class maps the numbers to the labels
+ * of clients and the names of deleted users. A number is never reused, so a stamp never names the wrong client (F13).
+ */
 export class Authors {
   readonly #byLabel = new Map<string, Client>();
   readonly #byNumber = new Map<number, Client>();
@@ -51,7 +58,7 @@ export class Authors {
     return this.#formerUsers.get(id) ?? null;
   }
 
-  /** Called as the client's changes take effect. Other entries add nobody, so denied requests displace no names. */
+  /** Registers the client when its entry changes keys. Other entries do not, so denied requests cannot evict names. */
   wrote(client: ClientRef, revision: number): void {
     const known = this.#byNumber.get(this.numberOf(client));
     if (known !== undefined) known.revision = revision;

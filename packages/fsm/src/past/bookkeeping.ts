@@ -5,10 +5,11 @@ export function isOfQueue({ key }: Version): boolean {
   return /queues\/[^/]+\/v1\//.test(key);
 }
 
-/** The key of a lock or election ends, in hex, with the lease that it was created with. */
+/** Recognizes the key of a lock or election, which ends in the hex id of the lease that it was created with. */
 export function isOfLock(past: Past, change: Version): boolean {
   const digits = /\/(0*[1-9a-f][0-9a-f]{0,13})$/.exec(change.key)?.[1];
   if (digits === undefined) return false;
+  // A deletion (version 0) has no lease, so the version before it is examined.
   const held = change.version === 0 ? past.back(change, change.modRevision - 1) : change;
   if (held?.lease !== Number.parseInt(digits, 16)) return false;
   return past.back(held, Math.max(held.createRevision, past.floor))?.lease === held.lease;

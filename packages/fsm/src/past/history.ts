@@ -7,6 +7,7 @@ const KEYS_SHOWN = 10;
 /** A page ends at the first key after it has visited this many versions. */
 const PAGE_VERSIONS = 20_000;
 
+/** The summary of one revision's changes within the queried range. */
 export interface Tally {
   /** Any change of the revision, without its value. All of them have the same stamp. */
   readonly change: Version;
@@ -16,8 +17,11 @@ export interface Tally {
 }
 
 /**
- * Finds the newest revisions that changed the first keys of a range, newest first. It follows each key's own versions,
- * so the changes of other keys cost nothing.
+ * Summarizes the newest `limit` revisions that changed one page of a range's keys, newest first. `next` is the first
+ * key of the next page. The search follows each key's own versions, so changes outside the range cost nothing.
+ *
+ * `choose` says whether to list a change, to skip it, or to skip it along with the key's older changes. With
+ * `isDeleted`, only the keys whose last change is a deletion count.
  */
 export async function tallyRevisions(
   past: Past,
@@ -42,6 +46,7 @@ export async function tallyRevisions(
         break;
       change = past.back(change, change.modRevision - 1);
     }
+    // To bound memory, keep only the newest `limit` revisions, and ignore older ones from now on.
     if (found.size < 2 * limit) continue;
     found = new Map(newest(found, limit).map((tally) => [tally.change.modRevision, tally]));
     from = Math.min(...found.keys());
@@ -49,7 +54,7 @@ export async function tallyRevisions(
   return { tallies: newest(found, limit), next: page.next };
 }
 
-/** A lookup replaces the scan for one key, because a scan first sorts the keys that were written lately. */
+/** Like `Past.latestIn`, but looks a single key up directly, because a scan must first sort recently written keys. */
 export function latestIn(past: Past, range: KeyRange, fromRevision: number): ReturnType<Past["latestIn"]> {
   if (!isOneKey(range)) return past.latestIn(range, fromRevision);
   const last = past.lastChange(range.start, past.revision);

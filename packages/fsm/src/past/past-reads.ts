@@ -80,7 +80,10 @@ export class PastReads {
     });
   }
 
-  /** Bisects the stamps. Changes without a stamp are older than all others, and their time is unknown. */
+  /**
+   * Finds the revision that was current at `timeMs`, by binary search over the changes' stamps. Changes without a stamp
+   * are older than all others, and their time is unknown. `isTooEarly` means that no dated change is that old.
+   */
   momentOf(timeMs: number, viewer: Viewer): Promise<Moment> {
     return this.#store.readPast(async (past) => {
       let [low, high] = [Math.max(1, past.floor), past.revision + 1];
@@ -103,7 +106,7 @@ export class PastReads {
   }
 
   /**
-   * Tells what an undo would do now. Keys that the viewer may not read are left out, also as `next` (A10).
+   * Returns one page of a dry run of an undo. Keys that the viewer may not read are left out, also as `next` (A10).
    * @param isWanted ends the search early. The page is then incomplete, and the caller must drop it.
    */
   checkUndo(query: UndoQuery, viewer: Viewer, isWanted: () => boolean = () => true): Promise<UndoPage> {
@@ -119,6 +122,7 @@ export class PastReads {
       const changes: CheckedChange[] = [];
       let [keyBytes, valueBytes, visited] = [0, 0, 0];
       let isAbandoned = false;
+      // `by: "undo:NAME"` selects only the undos that NAME made.
       const undoer = query.runs && /^undo:(.+)/.exec(query.by ?? "")?.[1];
       const search: Search = {
         past,
@@ -156,6 +160,10 @@ export class PastReads {
     });
   }
 
+  /**
+   * Picks what to take back of one key. A query with a `revision` is an undo of that revision. Without one, it is a
+   * revert if it has `runs`, and otherwise an undelete.
+   */
   #select(change: Version, { revision, runs }: UndoQuery, search: Search): Promise<Run | null> | Run {
     if (revision === 0) return runs === undefined ? lastDeletion(change, search) : lastRun(change, search);
     return runs === undefined || this.#state.settings.logFormat < REVERT_FORMAT

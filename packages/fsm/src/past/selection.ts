@@ -1,12 +1,15 @@
-// Decides which changes of one key an undo, an undelete or a revert takes back (F17).
+// Decides which changes of one key are taken back (F17). An undo takes back one revision (`runFrom`), an undelete the
+// last matching deletion (`lastDeletion`), and a revert the last run of matching changes (`lastRun`). A change is
+// "selected" if it matches the query's author and revisions. A `Version` whose `version` is 0 is a deletion.
 import type { KeyChange } from "@raftkv/protocol/model";
 import type { Past, Version } from "@raftkv/store";
 import { isOfLock } from "./bookkeeping.js";
 import { isOfExpiry, isOfUndo } from "./stamps.js";
 
-/** An undo looks past this many later changes of a key. Only a revert goes further. */
+/** `runFrom` gives up if the key has changed more often than this since. A revert has no such limit. */
 const LATER_MAX = 1_024;
 
+/** The key's changes from `revision` to `last`. Taking them back restores the version before `revision`. */
 export type Run = Omit<KeyChange, "key">;
 
 /** A search walks from a key's latest version back to the first revision of the query. */
@@ -14,7 +17,7 @@ export interface Search {
   readonly past: Past;
   readonly toRevision: number;
   readonly isSelected: (change: Version) => boolean;
-  /** Like `Past.back`, but it pauses, and returns null before that revision or once the reader has gone. */
+  /** Like `Past.back`, but it yields, and returns null below the query's first revision or once it is cancelled. */
   readonly back: (from: Version, revision: number) => Promise<Version | null>;
 }
 
@@ -31,13 +34,15 @@ export async function lastDeletion(
 }
 
 /**
- * Returns the key's last run of selected changes. Somebody else's change ends a run, but an expiry does not, and
- * neither does an undo or what it has taken back. The run has no `last`, and so cannot be written, unless it still
- * decides the key's state.
+ * Returns the key's last run of selected changes. A change that is not selected ends a run, unless it is an expiry, an
+ * undo, or a change that an undo took back. If the run was overwritten or wholly undone, the result has no `last`, so a
+ * revert will not write the key.
  */
 export async function lastRun(latest: Version, { back, isSelected, past }: Search): Promise<Run | null> {
   const last = await back(latest, past.revision);
   if (last === null || isOfLock(past, last)) return null;
+  // The walk goes from new to old. `first` is the oldest selected change so far, and `firstUndone` the oldest one that
+  // was already taken back. `undo` is set while the walk passes the changes which that undo took back.
   let [first, firstUndone, isOverwritten] = [0, 0, false];
   let undo: Version | null = null;
   for (
@@ -58,7 +63,10 @@ export async function lastRun(latest: Version, { back, isSelected, past }: Searc
   return isOverwritten ? { revision: first } : { revision: first, last: last.modRevision };
 }
 
-/** Extends a change to the key's last one, if that is an undo which has returned the key to it. */
+/**
+ * Returns the run for undoing the change `own`. It is that change alone, unless undos have since returned the key to
+ * it. The run then extends to the key's last change, so that `own` can still be undone.
+ */
 export async function runFrom(own: Version, { back, past }: Search): Promise<Run> {
   const revision = own.modRevision;
   const last = past.lastChange(past.keyOf(own), past.revision);
@@ -70,7 +78,8 @@ export async function runFrom(own: Version, { back, past }: Search): Promise<Run
     next = await back(next, next.previous)
   )
     if (next === null || later.push(next.modRevision) > LATER_MAX) return { revision };
-  // An undo returns to the nearest equal state, which may be a later and good write of the same value.
+  // Replay the later changes on a stack. A write is pushed. An undo pops back to the nearest equal state, which need
+  // not be `own`: it may be a later, intended write of the same value.
   let inForce = [revision];
   for (const at of later.reverse()) {
     const change = await back(last, at);

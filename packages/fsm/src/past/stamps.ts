@@ -1,4 +1,5 @@
-// Writes the stamp of an entry's changes, and tells a reader what a stamp means.
+// A stamp is stored with each change, and gives its log time, user and client as numbers. This file builds an entry's
+// stamp, and translates a stamp into a date and an author for readers of the history.
 import type { Author, RevisionSummary } from "@raftkv/protocol/model";
 import type { Stamp } from "@raftkv/store";
 import { textOf } from "../bytes/bytes.js";
@@ -8,7 +9,7 @@ import { REVERT_FORMAT } from "../command/log-format.js";
 import type { MachineState } from "../state/machine-state.js";
 import { KEY_EXPIRY, LEASE_EXPIRY, STREAM_UPKEEP, splitLabel } from "./authors.js";
 
-/** An undo adds this to the client's number in its stamp, so that its writes can be told from new ones (F17). */
+/** An undo adds this to the client number in its stamp, to distinguish its writes from ordinary ones (F17). */
 const BY_UNDO = 2 ** 40;
 
 /** The stamp of the entry that is being applied. It depends only on the log (F16). One instance is reused. */
@@ -26,6 +27,7 @@ export class EntryStamp implements Stamp {
   }
 }
 
+/** Returns the reserved client number for a command by which the cluster itself deletes keys, or 0. */
 function ownNumberOf(kind: Command["kind"]): number {
   if (kind === "expire") return KEY_EXPIRY;
   if (kind === "clock") return LEASE_EXPIRY;
@@ -44,9 +46,9 @@ export function isOfExpiry(stamp: Stamp | null): boolean {
 export interface Viewer {
   /** The user's number, or 0. */
   readonly user: number;
-  /** The node's own wall-clock time minus log time. It stands in for an origin that is not agreed yet. */
+  /** The node's own wall-clock time minus log time. It is used where the voters have not agreed on that offset yet. */
   readonly originMs: number;
-  /** Whether the viewer reads the files, where no permission applies. */
+  /** Whether the viewer has direct access to the data files, so that no permission applies. */
   readonly isOwner?: boolean;
 }
 
@@ -87,8 +89,11 @@ function authorOf({ client, user }: Stamp, viewer: Viewer, { authors, users }: M
 }
 
 /**
- * Without a login, `by` may also be the person in the command's name: "ann" or "ann@laptop" in "raftkv-cli ann@laptop".
- * With a login that would mislead, because everybody is root in a container.
+ * Returns whether the author matches the filter `by`, which is a user, a client name, an address, or their displayed
+ * combination. A null filter matches all changes but the cluster's own.
+ *
+ * If the author was not logged in, `by` may also be the person in the CLI's client name: "ann" or "ann@laptop" in
+ * "raftkv-cli ann@laptop". With a login that would mislead, because everybody is root in a container.
  */
 export function isBy(author: Author | null, by: string | null): boolean {
   if (author === null || author.kind === "hidden") return by === null;

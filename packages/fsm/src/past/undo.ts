@@ -1,4 +1,6 @@
-// Reverts changes from the store's own history (F14, F15).
+// Decides how an undo restores keys from the store's own history (F14, F15). A `KeyChange` names the change to take
+// back (`revision`), or a run of changes from `revision` to `last`. The key is to get its version from before
+// `revision`.
 import type { KeyChange, Undo, UndoVerdict } from "@raftkv/protocol/model";
 import type { Past, Version } from "@raftkv/store";
 import { compareBytes } from "../bytes/bytes.js";
@@ -13,7 +15,7 @@ import { isOfExpiry } from "./stamps.js";
 
 /** One undo restores values of at most this size, unless it has only one key. */
 const UNDO_BYTES_MAX = 4 * 1024 * 1024;
-/** It may read more than it restores, because keys can have got large values since they were checked. */
+/** An undo may read more than it restores, because keys may have been given large values since its dry run. */
 const READ_BYTES_MAX = 16 * UNDO_BYTES_MAX;
 
 export interface Judged {
@@ -45,13 +47,13 @@ export function judge(change: KeyChange, past: Past, state: MachineState, logTim
       ? wanted === null
       : now.lease === wanted?.lease && compareBytes(valueOf(now), wanted.value) === 0;
   if (isDone) return only("done");
-  // An expiry protects nothing, even if it comes between the check and the write (F17).
+  // A later change normally blocks the undo. An expiry right after the run does not, even after the dry run (F17).
   const hasExpired = last.previous === change.last && isOfExpiry(past.stampOf(last));
   if (last.modRevision !== expected && !hasExpired) return only("changed");
   if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return only("stream");
   if (isLeased(now) || isLeased(before)) return only("lease");
   const dueMs = dueTimeOf(before?.lease ?? 0);
-  // A key that is gone, and would have expired without the run of changes too, is as a revert wants it.
+  // The version to restore has expired. For a run, a key that is already absent is therefore in the wanted state.
   if (dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs)
     return only(now === null && change.last !== undefined ? "done" : "expired");
   return { key, verdict: "restore", bytes, wanted };
@@ -82,7 +84,8 @@ export async function loadUndo(
     readBytes += one.bytes;
     if ((bytes > UNDO_BYTES_MAX || readBytes > READ_BYTES_MAX) && changes.length > 1)
       return refused("TOO_LARGE", { undoBytesMax: UNDO_BYTES_MAX });
-    // The key would be gone without the run of changes, so it is deleted.
+    // Without the run of changes the key would have expired, so it is "restored" with a null `wanted`, which deletes
+    // it.
     judged.push(
       one.verdict === "expired" && change.last !== undefined ? { ...one, verdict: "restore" } : one,
     );

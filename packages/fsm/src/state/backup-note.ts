@@ -4,9 +4,9 @@ import { decodePiece } from "./small-state.js";
 
 export const BACKUP_STATE = "backup";
 
-/** This note holds the cluster's record of its backup. The state machine only stores the text, and the members interpret it. */
+/** The cluster's replicated record of its backup. The state machine only stores the text, which the nodes interpret. */
 export interface BackupNote {
-  /** Each note replaces only the one before it, so that two members cannot undo each other's changes. */
+  /** A note is accepted only if its version is the current one plus 1, so concurrent updates cannot overwrite it. */
   readonly version: number;
   readonly text: string;
 }

@@ -37,6 +37,7 @@ export class KeptResults {
     return this.#end - this.#below;
   }
 
+  /** The capacity of the ring, in slots. */
   get room(): number {
     return this.#slots.length;
   }

@@ -17,6 +17,7 @@ export interface LeaseStatus {
   readonly remainingMs: number;
 }
 
+/** The live leases, with their deadlines in log time and their key counts. The store knows which keys are attached. */
 export class Leases {
   /** In the order in which they were granted. */
   readonly #byId = new Map<number, Lease>();

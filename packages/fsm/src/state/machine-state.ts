@@ -120,7 +120,10 @@ export class MachineState {
     return this.settings.logFormat >= STAMPS_FORMAT;
   }
 
-  /** Notes that log time may have stood still after `revision`, and adopts the origin unless it is 0 (F11). */
+  /**
+   * Records that log time may have stood still after `revision`. Then adopts the origin, which is the agreed wall-clock
+   * time minus log time, unless it is 0 (F11).
+   */
   setOrigin(originMs: number, revision: number): void {
     this.calendar.lapse(this.logTimeMs, revision);
     if (originMs !== 0) this.calendar.agree(originMs);

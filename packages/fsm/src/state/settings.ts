@@ -36,7 +36,10 @@ export interface Settings {
   readonly streamsMax?: number;
   /** Added in log format 7, and changed only by `historyLimit`. It overrides the leader's own limit. 0 means forever. */
   readonly historyKeepMs?: number;
-  /** Added in log format 8. A lease's number is this plus the index of its grant. It is absent in an original cluster. */
+  /**
+   * Added in log format 8. A lease's number is this plus the index of its grant. It is set only in a cluster that
+   * continues another cluster's data (F12).
+   */
   readonly leaseBase?: number;
 }
 

@@ -104,6 +104,7 @@ export function headOf({ key, value }: KeyValue): ChunkHead {
 export function countRecords(records: Uint8Array): number {
   reader.open(records);
   let count = 0;
+  // A record consists of its number of headers, two blobs per header, and one blob for its body.
   for (; reader.at < records.length; count++)
     for (let blobs = 2 * reader.varint() + 1; blobs > 0; blobs--) reader.skipBlob();
   return count;

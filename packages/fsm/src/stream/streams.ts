@@ -14,6 +14,7 @@ export interface StreamsQuery {
   readonly isShown?: (name: Uint8Array) => boolean;
 }
 
+/** The metadata of all streams, by name. */
 export class Streams {
   /** Ordered by stream id. */
   readonly #byName = new Map<string, Stream>();

@@ -2,9 +2,13 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { CLOCK_TOLERANCE_MS } from "./calendar.js";
 
+/** At this many eras, two are merged before another is added. */
 const ERAS_MAX = 4_096;
 
-/** The revisions from `first` up to the next era share an origin. It is 0 while the voters have not agreed on it. */
+/**
+ * The revisions from `first` up to the next era. They share an *origin*, which is wall-clock time minus log time. The
+ * origin is 0 while the voters have not agreed on it.
+ */
 interface Era {
   readonly first: number;
   originMs: number;
@@ -13,8 +17,9 @@ interface Era {
 }
 
 /**
- * The calendar's past origins, which turn the log time in a stamp into a date (F16). An origin applies from the start
- * of the lapse that it ends, so that a change made just after downtime gets its true time.
+ * Remembers past origins, so that the log time stored with a change can be turned into a date (F16). Log time stands
+ * still while there is no leader, so the origin becomes unknown (it "lapses") until the voters agree on a new one. The
+ * new origin applies from the start of the lapse, so that a change made just after downtime gets its true time.
  */
 export class Origins {
   #eras: Era[] = [];
@@ -69,6 +74,7 @@ export class Origins {
     eras.push({ first: revision + 1, originMs: 0, isApproximate: false });
   }
 
+  /** Merges the two adjacent eras whose origins differ least. */
   #mergeClosest(): void {
     const eras = this.#eras;
     const steps = eras.slice(1).map((era, at) => Math.abs(era.originMs - (eras[at] as Era).originMs));
