@@ -26,6 +26,7 @@ export class Configurations {
     this.#words[operation >>> 5] = (this.#words[operation >>> 5] as number) | (1 << (operation & 31));
   }
 
+  /** Undoes `place`. */
   displace(operation: number): void {
     this.#words[operation >>> 5] = (this.#words[operation >>> 5] as number) & ~(1 << (operation & 31));
   }

@@ -6,6 +6,7 @@ export type Invocation = DistributiveInvocation<Operation>;
 type DistributiveInvocation<O> = O extends Operation
   ? Omit<O, "process" | "call" | "return" | "outcome" | AnswerOf<O>>
   : never;
+/** The names of an operation's response fields. `value` and `token` belong to the request in some operations. */
 type AnswerOf<O> = O extends { op: "read" | "get" }
   ? "value" | "modRevision" | "createRevision" | "version"
   : O extends { op: "release" | "guarded" }

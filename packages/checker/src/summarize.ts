@@ -32,7 +32,7 @@ export function summarize(operation: Operation): string {
       return asked + answer(operation.swapped === true ? "swapped" : "refused");
     }
     case "get": {
-      const facts = told({
+      const facts = reported({
         revision: operation.modRevision,
         created: operation.createRevision,
         version: operation.version,
@@ -40,12 +40,12 @@ export function summarize(operation: Operation): string {
       return `get${answer((operation.value === null ? "missing" : JSON.stringify(operation.value)) + facts)}`;
     }
     case "put": {
-      const facts = told({ revision: operation.revision });
+      const facts = reported({ revision: operation.revision });
       return `put ${JSON.stringify(operation.value)}${isAnswered ? facts : answer("")}`;
     }
     case "delete": {
       const found = operation.deleted === null ? "done" : operation.deleted ? "deleted" : "nothing there";
-      return `delete${answer(found + told({ revision: operation.revision }))}`;
+      return `delete${answer(found + reported({ revision: operation.revision }))}`;
     }
     case "add":
       return `add ${JSON.stringify(operation.value)}${isAnswered ? "" : answer("")}`;
@@ -84,8 +84,8 @@ function summarizeRecipe(operation: Recipe): string {
     if (operation.outcome === "fail") return " failed";
     return isAnswered ? (text === null ? "" : ` -> ${text}`) : " -> ?";
   };
-  const yesNo = (told: boolean | null, yes: string, no: string): string | null =>
-    told === null ? null : told ? yes : no;
+  const yesNo = (reported: boolean | null, yes: string, no: string): string | null =>
+    reported === null ? null : reported ? yes : no;
   switch (operation.op) {
     case "transfer": {
       const asked = `transfer ${operation.amount} from ${operation.from} to ${operation.to}`;
@@ -132,7 +132,8 @@ export function summarizeChange([key, value]: Change): string {
   return value === null ? `delete ${key}` : `${key} = ${JSON.stringify(value)}`;
 }
 
-function told(facts: Readonly<Record<string, number | null>>): string {
+/** Formats the response fields that were reported, as " (revision 5, version 2)". */
+function reported(facts: Readonly<Record<string, number | null>>): string {
   const known = Object.entries(facts).filter(([, value]) => value !== null);
   return known.length === 0 ? "" : ` (${known.map(([name, value]) => `${name} ${value}`).join(", ")})`;
 }

@@ -9,13 +9,13 @@ import { replayLine } from "./support/random.js";
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 1_000);
 
-/** Changes what one get told, to something like it. */
+/** Replaces one get's result with a similar string. */
 function tamperString(random: Random, history: Operation[]): Operation[] {
   const gets = history.filter((operation) => operation.op === "get" && operation.outcome === "ok");
   if (gets.length === 0) return history;
   const victim = random.pick(gets);
-  const told = random.pick(gets);
-  const value = (told.op === "get" ? told.value : null) ?? "";
+  const reported = random.pick(gets);
+  const value = (reported.op === "get" ? reported.value : null) ?? "";
   const other = random.pick([value, value.slice(1), value.slice(0, -1), `${value}a`, null]);
   return history.map((operation) =>
     operation === victim && operation.op === "get" ? { ...operation, value: other } : operation,
@@ -32,8 +32,8 @@ function tamper(random: Random, history: Operation[]): Operation[] {
 
 function changeAnswer(random: Random, operation: Operation): Operation {
   const other = random.below(3);
-  const nudge = (told: number | null): number | null =>
-    told === null ? null : Math.max(1, told + random.below(5) - 2);
+  const nudge = (reported: number | null): number | null =>
+    reported === null ? null : Math.max(1, reported + random.below(5) - 2);
   switch (operation.op) {
     case "read":
       return { ...operation, value: other };
@@ -55,7 +55,7 @@ function changeAnswer(random: Random, operation: Operation): Operation {
   }
 }
 
-/** Forgets some of the facts that were told, so that answers with and without them meet in one history. */
+/** Drops some of the reported revisions and versions, so that responses with and without them mix in one history. */
 function forget(random: Random, history: readonly Operation[]): Operation[] {
   return history.map((operation) => {
     if (operation.op === "get")
@@ -72,6 +72,10 @@ function forget(random: Random, history: readonly Operation[]): Operation[] {
   });
 }
 
+/**
+ * `make` gives a correct object to generate a history from, and `change` may corrupt that history. The checker's
+ * `verdict` must then agree with the brute-force result, `expected`.
+ */
 interface Case {
   readonly name: string;
   readonly make: () => (key: string) => Reference;
@@ -106,13 +110,13 @@ const string = { change: changeString, expected: isString, verdict: judgeString 
 const cases: readonly Case[] = [
   { name: "register, few values", make: () => registerReference(3), ...register },
   { name: "register, every value once", make: () => registerReference(null), ...register },
-  { name: "kv without facts", make: () => kvReference(3, false), ...kv },
+  { name: "kv without revisions", make: () => kvReference(3, false), ...kv },
   { name: "kv with revisions and versions", make: () => kvReference(3, true), ...kv },
-  { name: "strings added to", make: () => stringReference(null, false), ...string },
-  { name: "strings put and added to, few pieces", make: () => stringReference(5, true), ...string },
+  { name: "strings with appends", make: () => stringReference(null, false), ...string },
+  { name: "strings with puts and appends, few values", make: () => stringReference(5, true), ...string },
 ];
 
-describe("the linearizability checker against one that tries every order", () => {
+describe("checkLinearizability, compared with a brute-force search of every order", () => {
   const begin = firstSeed();
   for (const { name, make, change, expected, verdict } of cases) {
     it(`agrees on ${HISTORIES} random histories: ${name} (seeds from ${begin})`, () => {

@@ -1,10 +1,14 @@
+// `Configurations` caches the states that the linearizability search has visited. `enter(first, last, state, used)`
+// returns true for a new one. Its arguments are the first unplaced operation, the highest placed one (or -1), the id of
+// the model's state, and the number of unknown-outcome operations used from each class.
+
 import { assert } from "chai";
 import { Configurations } from "../dist/configurations.js";
 
 const counts = (...values: number[]): Uint32Array => Uint32Array.from(values);
 
-describe("the configurations that a search has been in", () => {
-  it("tell apart every two sets of placed operations, also far behind the first one", () => {
+describe("Configurations", () => {
+  it("distinguishes sets of placed operations, also across the 32-bit words of its bitmap", () => {
     const configurations = new Configurations(100);
     assert.isTrue(configurations.enter(0, -1, 0, counts()));
     for (const operation of [1, 31, 32, 63, 64, 99]) {
@@ -22,7 +26,7 @@ describe("the configurations that a search has been in", () => {
     assert.equal(configurations.size, 12);
   });
 
-  it("tell apart states, and what the first operation is that is not placed", () => {
+  it("distinguishes states and first unplaced operations, also beyond 16 bits", () => {
     const configurations = new Configurations(100_000);
     assert.isTrue(configurations.enter(1, 0, 7, counts()));
     assert.isTrue(configurations.enter(1, 0, 8, counts()));
@@ -30,7 +34,7 @@ describe("the configurations that a search has been in", () => {
     assert.isTrue(configurations.enter(1 + 65_536, 0, 8, counts()));
   });
 
-  it("are ruled out by one that used up no more open operations of any class", () => {
+  it("skips a configuration if a visited one used no more unknown-outcome operations of any class", () => {
     const configurations = new Configurations(10);
     assert.isTrue(configurations.enter(0, -1, 0, counts(2, 1)));
     assert.isFalse(configurations.enter(0, -1, 0, counts(2, 2)));

@@ -7,8 +7,8 @@ import { del, get, put, read, write } from "./support/operations.js";
 
 const lines = (...records: unknown[]): string => records.map((record) => JSON.stringify(record)).join("\n");
 
-describe("the JSON lines of a history", () => {
-  it("give back every operation unchanged", () => {
+describe("parseHistory", () => {
+  it("returns the operations that formatHistory wrote", () => {
     const shape = { operations: 500, processes: 5, keys: 5, unknown: 0.1, fail: 0.1 };
     for (const reference of [kvReference(null, true), kvReference(null, false), registerReference(5)]) {
       const history = generate(new Random(3), shape, reference);
@@ -16,7 +16,7 @@ describe("the JSON lines of a history", () => {
     }
   });
 
-  it("may be events, whose order is that of the lines", () => {
+  it("accepts invoke and response events, and uses their line numbers as positions", () => {
     const history = parseHistory(
       lines(
         { type: "invoke", process: 0, op: "put", key: "a", value: "x" },
@@ -40,7 +40,7 @@ describe("the JSON lines of a history", () => {
     ]);
   });
 
-  it("pass over empty lines, and count them when they name a line", () => {
+  it("skips empty lines, but counts them in an error's line number", () => {
     assert.throws(() => parseHistory('\n\n{"op":'), HistoryError, "entry 3: is not JSON");
     assert.deepEqual(parseHistory("\n \n"), []);
   });
@@ -60,7 +60,7 @@ describe("the JSON lines of a history", () => {
       lines({ ...read(1, 1, 2), outcome: "unknown" }),
       "return is set, but an unknown outcome stays open: null",
     ],
-    "another outcome": [
+    "an invalid outcome": [
       lines({ ...read(1, 1, 2), outcome: "maybe" }),
       'outcome is "maybe"; allowed: ok, fail, unknown',
     ],
@@ -80,28 +80,28 @@ describe("the JSON lines of a history", () => {
       lines(write(1, 1, 2), { type: "invoke", process: 0, op: "read", key: "k" }),
       "operations and events are mixed",
     ],
-    "an answer that nobody waits for": [
+    "a response without a call": [
       lines({ type: "ok", process: 3 }),
       "entry 1: process 3 waits for no answer",
     ],
-    "a process that asks while it waits": [
+    "a second invoke before the response": [
       lines(
         { type: "invoke", process: 3, op: "read", key: "k" },
         { type: "invoke", process: 3, op: "read", key: "k" },
       ),
       "entry 2: process 3 is still waiting for an answer",
     ],
-    "another type of event": [
+    "an invalid event type": [
       lines({ type: "maybe", process: 3 }),
       'type is "maybe"; allowed: invoke, ok, fail, unknown',
     ],
   };
   for (const [name, [text, message]] of Object.entries(refused))
-    it(`are refused with: ${name}`, () => {
+    it(`rejects: ${name}`, () => {
       assert.throws(() => parseHistory(text), HistoryError, message);
     });
 
-  it("have errors with a stable code and the line", () => {
+  it("throws a HistoryError with the code BAD_HISTORY and the line number", () => {
     let error: unknown = null;
     try {
       parseHistory("\nx");
@@ -114,8 +114,8 @@ describe("the JSON lines of a history", () => {
   });
 });
 
-describe("a recorder of histories", () => {
-  it("gives calls and answers their positions, and leaves open what did not end", () => {
+describe("HistoryRecorder", () => {
+  it("numbers calls and responses in order, and gives unfinished operations an unknown outcome", () => {
     const recorder = new HistoryRecorder();
     const first = recorder.call(0, { op: "put", key: "k", value: "a" });
     const second = recorder.call(1, { op: "get", key: "k" });
@@ -140,7 +140,7 @@ describe("a recorder of histories", () => {
     assert.deepInclude(history[1], { value: "a", version: 1, modRevision: null, createRevision: null });
   });
 
-  it("takes one end for an operation, and none for one that it does not know", () => {
+  it("throws if an operation ends twice, or does not exist", () => {
     const recorder = new HistoryRecorder();
     const id = recorder.call(0, { op: "read", key: "k" });
     recorder.unknown(id);

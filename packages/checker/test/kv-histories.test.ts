@@ -1,3 +1,7 @@
+// `put(value, positions, revision)` and `del(positions, deleted, revision)` end with optional response fields.
+// An operation has two positions, such as 1, 2: those of its call and of its return in the history. A return of "?" is
+// an unknown outcome, and a further "fail" means that the operation had no effect (support/operations.ts).
+
 import { assert } from "chai";
 import { checkLinearizability, describeViolation, kvModel, summarize } from "@raftkv/checker";
 import type { KvOperation } from "@raftkv/checker";
@@ -31,7 +35,7 @@ const good: Record<string, KvOperation[]> = {
     put("c", [7, 8], 4),
     get("c", [9, 10], { modRevision: 4, createRevision: 4, version: 1 }),
   ],
-  "a delete that finds nothing tells the current revision, also twice": [
+  "a delete that finds nothing reports the current revision, also twice": [
     put("a", [1, 2], 1),
     del([3, 4], true, 2),
     del([5, 6], false, 2),
@@ -83,7 +87,7 @@ const good: Record<string, KvOperation[]> = {
     put("b", [4, 5], 3),
     get("b", [6, 7], { modRevision: 3, createRevision: 3, version: 1 }),
   ],
-  "some answers tell revisions and others do not": [
+  "some responses report revisions and others do not": [
     put("a", [1, 2]),
     put("b", [3, 4], 2),
     get("b", [5, 6]),
@@ -91,7 +95,7 @@ const good: Record<string, KvOperation[]> = {
     get("b", [9, 10], { createRevision: 1 }),
   ],
   "a failed delete deletes nothing": [put("a", [1, 2]), del([3, 4, "fail"]), get("a", [5, 6])],
-  "keys are apart, also in their revisions": [
+  "keys are independent, also in their revisions": [
     put("a", [1, 2], 2),
     on("l", put("x", [3, 4], 1)),
     get("a", [5, 6], { modRevision: 2 }),
@@ -99,6 +103,7 @@ const good: Record<string, KvOperation[]> = {
   ],
 };
 
+/** `window` is the minimal set of contradictory responses that the checker must report. */
 const bad: Record<string, { history: KvOperation[]; window: string[] }> = {
   "stale read": {
     history: [put("a", [1, 2]), put("b", [3, 4]), get("a", [5, 6])],
@@ -146,7 +151,7 @@ const bad: Record<string, { history: KvOperation[]; window: string[] }> = {
     history: [put("a", [1, 4], 5), put("b", [2, 3], 5)],
     window: ['put "a" (revision 5)', 'put "b" (revision 5)'],
   },
-  "get tells another revision than the put did": {
+  "get reports another revision than the put did": {
     history: [put("a", [1, 2], 5), get("a", [3, 4], { modRevision: 6 })],
     window: ['put "a" (revision 5)', 'get -> "a" (revision 6)'],
   },
@@ -183,7 +188,7 @@ const bad: Record<string, { history: KvOperation[]; window: string[] }> = {
     history: [put("a", [1, 2], 5), put("b", [3, "?"]), get("b", [4, 5], { modRevision: 4 })],
     window: ['put "a" (revision 5)', 'get -> "b" (revision 4)'],
   },
-  "delete that finds nothing tells a revision from the past": {
+  "delete that finds nothing reports a revision from the past": {
     history: [put("a", [1, 2], 5), del([3, 4], true, 6), del([5, 6], false, 5)],
     window: ["delete -> deleted (revision 6)", "delete -> nothing there (revision 5)"],
   },
@@ -193,7 +198,7 @@ const bad: Record<string, { history: KvOperation[]; window: string[] }> = {
   },
 };
 
-describe("kv histories (linearizability, with the facts that answers tell)", () => {
+describe("checkLinearizability with kvModel", () => {
   for (const [name, history] of Object.entries(good)) {
     it(`accepts: ${name}`, () => {
       const result = checkLinearizability(history, kvModel);

@@ -12,17 +12,17 @@ import { generate, kvReference, registerReference } from "./support/generate.js"
 import { replayLine } from "./support/random.js";
 
 const shape = { operations: 100_000, processes: 10, keys: 100, unknown: 0.05, fail: 0.02 };
-/** Steps of the model for each operation. A bound on work, not on time: it holds on any machine. */
+/** The most search steps allowed per operation. It bounds work and not time, so it holds on any machine. */
 const STEPS_EACH = 20;
 
 function message(result: LinearizabilityResult): string {
   return result.verdict === "not linearizable" ? describeViolation(result.violation) : result.verdict;
 }
 
-describe("histories of 100,000 operations over 100 keys, 5 % unknown outcomes", () => {
+describe("checkLinearizability on 100,000 operations over 100 keys, with 5 % unknown outcomes", () => {
   const seed = firstSeed();
 
-  itLong(`accepts a register's, in few steps (seed ${seed})`, () => {
+  itLong(`accepts a register's history in few steps (seed ${seed})`, () => {
     const history = generate(new Random(seed), shape, registerReference(5)) as RegisterOperation[];
     const result = checkLinearizability(history, registerModel);
     assert.isTrue(result.ok, `${message(result)}\n${replayLine(seed, "register's")}`);
@@ -31,7 +31,7 @@ describe("histories of 100,000 operations over 100 keys, 5 % unknown outcomes", 
     assert.equal(result.keys, 100);
   });
 
-  itLong(`accepts a store's with all facts, in few steps (seed ${seed})`, () => {
+  itLong(`accepts a store's history with revisions in few steps (seed ${seed})`, () => {
     const history = generate(new Random(seed), shape, kvReference(null, true)) as KvOperation[];
     const result = checkLinearizability(history, kvModel);
     assert.isTrue(result.ok, `${message(result)}\n${replayLine(seed, "store's")}`);
@@ -40,7 +40,7 @@ describe("histories of 100,000 operations over 100 keys, 5 % unknown outcomes", 
   });
 });
 
-/** A get that is certainly wrong, put in the place of a right one: what it was told, and what the error is called. */
+/** Picks an operation (`victim`) and a certainly wrong replacement for it. Returns null if the pick is unsuitable. */
 type Injection = (
   history: readonly KvOperation[],
   random: Random,
@@ -48,7 +48,7 @@ type Injection = (
 
 const returned = (operation: Operation): number => operation.return ?? Number.POSITIVE_INFINITY;
 
-function tellingGets(history: readonly KvOperation[]): (KvOperation & { op: "get" })[] {
+function getsWithValue(history: readonly KvOperation[]): (KvOperation & { op: "get" })[] {
   return history.filter(
     (operation) => operation.op === "get" && operation.outcome === "ok" && operation.value !== null,
   ) as (KvOperation & { op: "get" })[];
@@ -73,11 +73,11 @@ function successivePuts(
 
 const injections: Record<string, Injection> = {
   "a value that nobody wrote": (history, random) => {
-    const victim = random.pick(tellingGets(history));
+    const victim = random.pick(getsWithValue(history));
     return { victim, wrong: { ...victim, value: "never written" } };
   },
   "a stale value": (history, random) => {
-    const victim = random.pick(tellingGets(history));
+    const victim = random.pick(getsWithValue(history));
     const puts = successivePuts(history, victim);
     if (puts?.[0] === undefined) return null;
     return {
@@ -86,30 +86,30 @@ const injections: Record<string, Injection> = {
     };
   },
   "the revision of another put": (history, random) => {
-    const victim = random.pick(tellingGets(history));
+    const victim = random.pick(getsWithValue(history));
     const puts = successivePuts(history, victim);
     const other = puts?.find((operation) => operation.value !== victim.value);
     return other === undefined ? null : { victim, wrong: { ...victim, modRevision: other.revision } };
   },
   "a version that counts one put more": (history, random) => {
-    const victim = random.pick(tellingGets(history));
-    const again = tellingGets(history).find(
+    const victim = random.pick(getsWithValue(history));
+    const again = getsWithValue(history).find(
       (get) => get !== victim && get.modRevision === victim.modRevision,
     );
     return again === undefined ? null : { victim, wrong: { ...victim, version: (victim.version ?? 0) + 1 } };
   },
   "an acknowledged put that used an old revision": (history, random) => {
-    const puts = successivePuts(history, random.pick(tellingGets(history)));
+    const puts = successivePuts(history, random.pick(getsWithValue(history)));
     if (puts === null) return null;
     const [first, second] = puts as [KvOperation & { op: "put" }, KvOperation & { op: "put" }];
     return { victim: second, wrong: { ...second, revision: first.revision } };
   },
 };
 
-describe("histories with one injected error", () => {
+describe("checkLinearizability on histories with one injected error", () => {
   const begin = firstSeed();
   for (const [name, inject] of Object.entries(injections)) {
-    it(`refuses each of 40 with ${name} (seeds from ${begin})`, () => {
+    it(`refuses 40 histories with ${name} (seeds from ${begin})`, () => {
       const lengths: number[] = [];
       for (let seed = begin; lengths.length < 40; seed += 1) {
         assert.isBelow(seed, begin + 400, "too few histories had a place for the error");
@@ -128,7 +128,8 @@ describe("histories with one injected error", () => {
         lengths.push(result.violation.window.length);
         assert.isTrue(checkLinearizability(history, kvModel).ok, replayLine(seed, name));
       }
-      // No bound holds for each: a version is refuted by counting, and that can take many answers (1 in 1,000 has five).
+      // Only the median size of the reported windows is bounded. A wrong version is refuted by counting puts, which can
+      // take many responses (1 window in 1,000 has five).
       lengths.sort((a, b) => a - b);
       assert.isAtMost(
         lengths[20] as number,
@@ -139,7 +140,7 @@ describe("histories with one injected error", () => {
   }
 });
 
-describe("a limit on steps (an undecided history is not a pass)", () => {
+describe("checkLinearizability with a limit on its search", () => {
   it("gives the verdict unknown and names the keys that are undecided", () => {
     const small = { ...shape, operations: 2_000, keys: 2 };
     const history = generate(new Random(1), small, registerReference(5)) as RegisterOperation[];
@@ -156,7 +157,7 @@ describe("a limit on steps (an undecided history is not a pass)", () => {
     assert.equal(checkLinearizability(history, registerModel, { maxConfigurations: 10 }).verdict, "unknown");
   });
 
-  it("still refuses what was proven wrong for one key when another is undecided", () => {
+  it("still reports a violation on one key when another key is undecided", () => {
     const long = generate(new Random(1), { ...shape, operations: 2_000, keys: 1 }, registerReference(5));
     const short: RegisterOperation[] = [
       { process: 99, op: "read", key: "wrong", value: 7, call: 1, return: 2, outcome: "ok" },

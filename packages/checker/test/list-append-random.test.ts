@@ -1,3 +1,5 @@
+// `torn` is the chance that a transaction's step runs by itself, as in a store without isolation.
+
 import { assert } from "chai";
 import { checkListAppend, formatHistory } from "@raftkv/checker";
 import { Random, byTier, seed as firstSeed } from "@raftkv/kit";
@@ -6,7 +8,7 @@ import { generateTransactions, isStrictSerializable, tamperWithRead } from "./su
 
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? 1_000);
 
-describe("the checker of list-append transactions against one that runs every order", () => {
+describe("checkListAppend, compared with a brute-force search of every order", () => {
   const begin = firstSeed();
   const cases = [
     { name: "one list", keys: 1, stepsMax: 2, torn: 0 },
@@ -40,7 +42,7 @@ describe("the checker of list-append transactions against one that runs every or
   }
 });
 
-describe("large histories of list-append transactions", () => {
+describe("checkListAppend on large histories", () => {
   const seed = firstSeed();
   const shape = {
     transactions: byTier(4_000, 20_000),
@@ -52,14 +54,14 @@ describe("large histories of list-append transactions", () => {
     torn: 0,
   };
 
-  it(`are accepted (seed ${seed})`, () => {
+  it(`accepts a correct history (seed ${seed})`, () => {
     const { findings, ok, reads } = checkListAppend(generateTransactions(new Random(seed), shape));
     const message = `${findings[0]?.anomaly}: ${findings[0]?.reason}\n${replayLine(seed, "large histories")}`;
     assert.isTrue(ok, message);
     assert.isAbove(reads, shape.transactions / 2);
   });
 
-  it(`are refused when transactions are torn, by a cycle of at most four (seed ${seed})`, () => {
+  it(`refuses torn transactions, with a finding of at most four of them (seed ${seed})`, () => {
     const history = generateTransactions(new Random(seed), { ...shape, torn: 0.5 });
     const { findings, ok } = checkListAppend(history);
     assert.isFalse(ok, replayLine(seed, "large histories"));

@@ -1,3 +1,7 @@
+// In a transaction, "x+1" appends 1 to the list x, "x=1,2" reads x as [1, 2], and "x=" reads it as empty.
+// An operation has two positions, such as 1, 2: those of its call and of its return in the history. A return of "?" is
+// an unknown outcome, and a further "fail" means that the operation had no effect (support/operations.ts).
+
 import { assert } from "chai";
 import { HistoryError, checkListAppend } from "@raftkv/checker";
 import type { Transaction } from "@raftkv/checker";
@@ -6,10 +10,10 @@ import { txn } from "./support/operations.js";
 const good: Record<string, Transaction[]> = {
   "an empty list": [txn("x=", 1, 2)],
   "what was appended before": [txn("x+1", 1, 2), txn("x=1", 3, 4)],
-  "one that overlaps may be seen": [txn("x+1", 1, 4), txn("x=1", 2, 3)],
-  "one that overlaps may not be seen": [txn("x+1", 1, 4), txn("x=", 2, 3)],
+  "a concurrent append may be seen": [txn("x+1", 1, 4), txn("x=1", 2, 3)],
+  "a concurrent append may be missed": [txn("x+1", 1, 4), txn("x=", 2, 3)],
   "own appends are seen at once": [txn("x= x+1 x=1 x+2 x=1,2", 1, 2)],
-  "own appends behind those of others": [txn("x+1", 1, 2), txn("x=1 x+2 x=1,2", 3, 4)],
+  "own appends after those of others": [txn("x+1", 1, 2), txn("x=1 x+2 x=1,2", 3, 4)],
   "two appends of one transaction in one piece": [txn("x+1 x+2", 1, 2), txn("x=1,2", 3, 4)],
   "two lists in one transaction": [txn("x+1 y+1", 1, 2), txn("x=1 y=1", 3, 4)],
   "a long chain over two lists": [
@@ -18,10 +22,10 @@ const good: Record<string, Transaction[]> = {
     txn("y=1 x+2", 5, 6),
     txn("x=1,2 y=1", 7, 8),
   ],
-  "an unknown one that happened": [txn("x+1", 1, "?"), txn("x=1", 2, 3)],
-  "an unknown one that happened late": [txn("x+1", 1, "?"), txn("x=", 2, 3), txn("x=1", 4, 5)],
-  "an unknown one that never happened": [txn("x+1", 1, "?"), txn("x=", 2, 3), txn("x=", 4, 5)],
-  "a failed one that left nothing": [txn("x+1", 1, 2, "fail"), txn("x=", 3, 4)],
+  "an unknown transaction that happened": [txn("x+1", 1, "?"), txn("x=1", 2, 3)],
+  "an unknown transaction that happened late": [txn("x+1", 1, "?"), txn("x=", 2, 3), txn("x=1", 4, 5)],
+  "an unknown transaction that never happened": [txn("x+1", 1, "?"), txn("x=", 2, 3), txn("x=", 4, 5)],
+  "a failed transaction that left nothing": [txn("x+1", 1, 2, "fail"), txn("x=", 3, 4)],
   "an element that failed and was tried again": [
     txn("x+1", 1, 2, "fail"),
     txn("x+1", 3, 4),
@@ -29,10 +33,11 @@ const good: Record<string, Transaction[]> = {
   ],
   "appends that nobody read": [txn("x+1", 1, 2), txn("x+2", 3, 4)],
   "overlapping reads in either order": [txn("x+1", 1, "?"), txn("x=1", 2, 5), txn("x=", 3, 6)],
-  "write skew in two steps of time": [txn("x= y+1", 1, 2), txn("y=1 x+1", 3, 4)],
+  "the pattern of write skew, run one after the other": [txn("x= y+1", 1, 2), txn("y=1 x+1", 3, 4)],
   "equal positions overlap": [txn("x+1", 1, 3), txn("x=", 3, 4)],
 };
 
+/** `anomaly` is the expected name, as in Adya and Elle. `cycle` is the length of its dependency cycle, if any. */
 const bad: Record<string, { history: Transaction[]; anomaly: string; cycle?: number }> = {
   "G0: two transactions overwrite each other": {
     history: [txn("x+1 y+1", 1, 9), txn("x+2 y+2", 2, 8), txn("x=1,2 y=2,1", 3, 10)],
@@ -124,26 +129,26 @@ const bad: Record<string, { history: Transaction[]; anomaly: string; cycle?: num
     history: [txn("x+1 y+1", 1, 2), txn("x=1", 3, 4), txn("y=", 5, 6)],
     anomaly: "lost element",
   },
-  "an unknown one that was seen, and then not": {
+  "an unknown transaction that was seen, and then not": {
     history: [txn("x+1", 1, "?"), txn("x=1", 2, 3), txn("x=", 4, 5)],
     anomaly: "G-single-realtime",
     cycle: 3,
   },
-  "half of an unknown one": {
+  "half of an unknown transaction": {
     history: [txn("x+1 y+1", 1, "?"), txn("x=1 y=", 2, 3)],
     anomaly: "G-single",
     cycle: 2,
   },
 };
 
-describe("list-append transactions (strict serializability)", () => {
+describe("checkListAppend (strict serializability)", () => {
   for (const [name, history] of Object.entries(good))
     it(`accepts: ${name}`, () => {
       assert.deepEqual([...checkListAppend(history).findings], []);
     });
 
   for (const [name, { anomaly, cycle, history }] of Object.entries(bad))
-    it(`refuses, by its name: ${name}`, () => {
+    it(`refuses, naming the anomaly: ${name}`, () => {
       const { findings, ok } = checkListAppend(history);
       assert.isFalse(ok);
       assert.deepEqual(
@@ -156,7 +161,7 @@ describe("list-append transactions (strict serializability)", () => {
         assert.equal(to, finding?.cycle[(at + 1) % (cycle ?? 1)]?.from, "each ends where the next begins");
     });
 
-  it("shows the cycle with what each dependency rests on", () => {
+  it("explains each dependency of a cycle", () => {
     const history = [txn("x= y+1", 1, 4), txn("y= x+1", 2, 3)];
     const [finding] = checkListAppend(history).findings;
     assert.deepEqual([...(finding?.transactions ?? [])], history);
@@ -166,7 +171,7 @@ describe("list-append transactions (strict serializability)", () => {
     );
   });
 
-  it("tells one set of entangled transactions once, and another by its own name", () => {
+  it("reports two separate cycles once each, with their own anomalies", () => {
     const first = [txn("x= y+1", 1, 4), txn("y= x+1", 2, 3)];
     const second = [txn("u+1 v=1", 5, 8), txn("v+1 u=1", 6, 7)];
     assert.deepEqual(
@@ -175,12 +180,12 @@ describe("list-append transactions (strict serializability)", () => {
     );
   });
 
-  it("counts what was read, and the unknown ones that took effect", () => {
+  it("counts the reads, and the unknown-outcome transactions that took effect", () => {
     const result = checkListAppend([txn("x+1", 1, "?"), txn("x+2", 2, "?"), txn("x=1 y=", 3, 4)]);
     assert.deepInclude(result, { ok: true, transactions: 3, reads: 2, recovered: 1 });
   });
 
-  it("cannot judge a history in which two append the same element to a list", () => {
+  it("throws if an element is appended to a list twice", () => {
     assert.throws(
       () => checkListAppend([txn("x+1", 1, 2), txn("x+1", 3, 4)]),
       HistoryError,

@@ -1,3 +1,7 @@
+// `swap(expected, value, ...positions)` is a compare-and-set that swapped, and `refused` is one that did not.
+// An operation has two positions, such as 1, 2: those of its call and of its return in the history. A return of "?" is
+// an unknown outcome, and a further "fail" means that the operation had no effect (support/operations.ts).
+
 import { assert } from "chai";
 import { checkLinearizability, describeViolation, registerModel, summarize } from "@raftkv/checker";
 import type { RegisterOperation } from "@raftkv/checker";
@@ -42,18 +46,14 @@ const good: Record<string, RegisterOperation[]> = {
     write(1, 5, 6),
     read(1, 7, 8),
   ],
-  "a chain of conditions": [swap(null, 1, 1, 2), swap(1, 2, 3, 4), swap(2, 3, 5, 6), read(3, 7, 8)],
-  "one of two overlapping conditions on the same value loses": [
+  "a chain of CAS operations": [swap(null, 1, 1, 2), swap(1, 2, 3, 4), swap(2, 3, 5, 6), read(3, 7, 8)],
+  "one of two overlapping CAS operations on the same value loses": [
     swap(null, 1, 1, 4),
     refused(null, 2, 2, 3),
     read(1, 5, 6),
   ],
-  "a condition is refused because another value was there": [
-    write(1, 1, 2),
-    refused(2, 3, 3, 4),
-    read(1, 5, 6),
-  ],
-  "conditions that overlap succeed in the order that fits": [
+  "a CAS is refused because another value was there": [write(1, 1, 2), refused(2, 3, 3, 4), read(1, 5, 6)],
+  "CAS operations that overlap succeed in the order that fits": [
     swap(1, 2, 1, 6),
     swap(null, 1, 2, 5),
     read(2, 7, 8),
@@ -68,14 +68,10 @@ const good: Record<string, RegisterOperation[]> = {
     read(3, 8, 9),
     read(2, 10, 11),
   ],
-  "an unknown write explains that a condition was refused": [
-    write(1, 1, 2),
-    write(9, 3, "?"),
-    refused(1, 2, 4, 5),
-  ],
-  "an unknown condition that swapped": [write(1, 1, 2), swap(1, 2, 3, "?"), read(2, 4, 5)],
-  "an unknown condition that was refused": [write(1, 1, 2), swap(3, 2, 4, "?"), read(1, 5, 6)],
-  "two unknown conditions in a row": [swap(null, 1, 1, "?"), swap(1, 2, 2, "?"), read(2, 3, 4)],
+  "an unknown write explains that a CAS was refused": [write(1, 1, 2), write(9, 3, "?"), refused(1, 2, 4, 5)],
+  "an unknown CAS that swapped": [write(1, 1, 2), swap(1, 2, 3, "?"), read(2, 4, 5)],
+  "an unknown CAS that was refused": [write(1, 1, 2), swap(3, 2, 4, "?"), read(1, 5, 6)],
+  "two unknown CAS operations in a row": [swap(null, 1, 1, "?"), swap(1, 2, 2, "?"), read(2, 3, 4)],
   "two unknown writes of one value, both needed": [
     write(1, 1, "?"),
     write(1, 2, "?"),
@@ -86,10 +82,15 @@ const good: Record<string, RegisterOperation[]> = {
   ],
   "an unknown read says nothing": [write(1, 1, 2), read(7, 3, "?"), read(1, 4, 5)],
   "a failed write is never seen": [write(1, 1, 2), write(2, 3, 4, "fail"), read(1, 5, 6)],
-  "keys are apart": [write(1, 1, 2), on("other", write(2, 3, 4)), read(1, 5, 6), on("other", read(2, 7, 8))],
+  "keys are independent": [
+    write(1, 1, 2),
+    on("other", write(2, 3, 4)),
+    read(1, 5, 6),
+    on("other", read(2, 7, 8)),
+  ],
 };
 
-/** Each with the window that the verdict must show, by its operations. */
+/** `window` is the minimal set of contradictory responses that the checker must report. */
 const bad: Record<string, { history: RegisterOperation[]; window: string[] }> = {
   "read of an unwritten value": {
     history: [write(1, 1, 2), read(1, 3, 4), read(7, 5, 6)],
@@ -119,7 +120,7 @@ const bad: Record<string, { history: RegisterOperation[]; window: string[] }> = 
     history: [write(1, 1, 9), read(1, 2, 3), read(null, 4, 5)],
     window: ["read -> 1", "read -> unset"],
   },
-  "lost update: two conditions on one value both succeed": {
+  "lost update: two CAS operations on one value both succeed": {
     history: [write(0, 1, 2), swap(0, 1, 3, 6), swap(0, 2, 4, 5)],
     window: ["cas 0 to 1 -> swapped", "cas 0 to 2 -> swapped"],
   },
@@ -139,15 +140,15 @@ const bad: Record<string, { history: RegisterOperation[]; window: string[] }> = 
     history: [write(1, 1, 10), write(2, 2, 9), read(1, 3, 4), read(2, 5, 6), read(1, 7, 8)],
     window: ["read -> 1", "read -> 2", "read -> 1"],
   },
-  "condition swapped although another value was there": {
+  "CAS swapped although another value was there": {
     history: [write(1, 1, 2), swap(2, 3, 3, 4)],
     window: ["write 1", "cas 2 to 3 -> swapped"],
   },
-  "condition refused although its value was there": {
+  "CAS refused although its value was there": {
     history: [write(1, 1, 2), refused(1, 2, 3, 4)],
     window: ["write 1", "cas 1 to 2 -> refused"],
   },
-  "refused condition has an effect all the same": {
+  "refused CAS has an effect all the same": {
     history: [write(1, 1, 2), refused(3, 2, 3, 4), read(2, 5, 6)],
     window: ["write 1", "read -> 2"],
   },
@@ -167,7 +168,7 @@ const bad: Record<string, { history: RegisterOperation[]; window: string[] }> = 
     history: [read(2, 1, 2), write(2, 3, "?")],
     window: ["read -> 2"],
   },
-  "unknown condition took effect although its value was never there": {
+  "unknown CAS took effect although its value was never there": {
     history: [write(1, 1, 2), swap(5, 2, 3, "?"), read(2, 4, 5)],
     window: ["write 1", "read -> 2"],
   },
@@ -188,7 +189,7 @@ const bad: Record<string, { history: RegisterOperation[]; window: string[] }> = 
   },
 };
 
-describe("register histories (linearizability)", () => {
+describe("checkLinearizability with registerModel", () => {
   for (const [name, history] of Object.entries(good)) {
     it(`accepts: ${name}`, () => {
       const result = checkLinearizability(history, registerModel);

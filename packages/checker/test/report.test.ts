@@ -2,8 +2,9 @@ import { assert } from "chai";
 import { checkLinearizability, describeViolation, registerModel } from "@raftkv/checker";
 import { read, write } from "./support/operations.js";
 
-describe("what is told of a violation", () => {
-  it("is a drawing of the window, the longest order and what does not fit", () => {
+describe("describeViolation", () => {
+  it("draws the conflicting operations, and gives the longest valid order and what cannot follow it", () => {
+    // Each operation has its value, and the positions of its call and return. The read of 1 is stale.
     const history = [write(1, 1, 2), write(2, 3, 5), write(3, 4, "?"), read(1, 6, 7)];
     const result = checkLinearizability(history, registerModel);
     if (result.verdict !== "not linearizable") throw new Error(`verdict is ${result.verdict}`);

@@ -1,3 +1,7 @@
+// The last argument of `put` and `del` is the revision in the response. The key is "k" unless `on` sets another.
+// An operation has two positions, such as 1, 2: those of its call and of its return in the history. A return of "?" is
+// an unknown outcome, and a further "fail" means that the operation had no effect (support/operations.ts).
+
 import { assert } from "chai";
 import { checkRevisions } from "@raftkv/checker";
 import type { KvOperation } from "@raftkv/checker";
@@ -7,17 +11,17 @@ const good: Record<string, KvOperation[]> = {
   "growing over keys": [put("a", [1, 2], 1), on("l", put("b", [3, 4], 2)), del([5, 6], true, 3)],
   "overlapping changes in any order": [put("a", [1, 4], 2), on("l", put("b", [2, 3], 1))],
   "gaps, left by changes of unknown outcome": [put("a", [1, 2], 1), put("b", [3, "?"]), put("c", [4, 5], 3)],
-  "a delete that found nothing tells the current one again": [
+  "a delete that found nothing reports the current revision again": [
     put("a", [1, 2], 1),
     on("l", del([3, 4], false, 1)),
   ],
-  "a get tells the revision of its put": [put("a", [1, 2], 1), get("a", [3, 4], { modRevision: 1 })],
-  "a get may be older than what was told before": [
+  "a get reports the revision of its put": [put("a", [1, 2], 1), get("a", [3, 4], { modRevision: 1 })],
+  "a get may be older than a revision reported for another key": [
     put("a", [1, 2], 1),
     on("l", put("b", [3, 4], 2)),
     get("a", [5, 6], { modRevision: 1 }),
   ],
-  "a get tells the revision of an unknown put, twice": [
+  "a get reports the revision of an unknown put, twice": [
     put("a", [1, 2], 1),
     put("b", [3, "?"]),
     get("b", [4, 5], { modRevision: 2 }),
@@ -34,15 +38,15 @@ const bad: Record<string, { history: KvOperation[]; finding: string }> = {
     history: [put("a", [1, 4], 7), on("l", del([2, 3], true, 7))],
     finding: 'used twice 7: process 1 was told the same one for a put of "a" to "k"',
   },
-  "a change acknowledged before has a larger one": {
+  "a change acknowledged earlier has a larger revision": {
     history: [put("a", [1, 2], 7), on("l", put("b", [3, 4], 6))],
     finding: "goes back 6: process 1 had been told 7 before this was called",
   },
-  "a get had told a larger one before": {
+  "an earlier get reported a larger revision": {
     history: [put("z", [1, "?"]), get("z", [2, 3], { modRevision: 9 }), on("l", put("b", [4, 5], 6))],
     finding: "goes back 6: process 2 had been told 9 before this was called",
   },
-  "a delete that found nothing tells one from the past": {
+  "a delete that found nothing reports an old revision": {
     history: [put("a", [1, 2], 7), on("l", del([3, 4], false, 6))],
     finding: "goes back 6: process 1 had been told 7 before this was called",
   },
@@ -70,7 +74,7 @@ const bad: Record<string, { history: KvOperation[]; finding: string }> = {
   },
 };
 
-describe("revisions (each used once, in the order of real time)", () => {
+describe("checkRevisions (each revision is used once, in real-time order)", () => {
   for (const [name, history] of Object.entries(good))
     it(`accepts: ${name}`, () => {
       assert.deepEqual([...checkRevisions(history).findings], []);
@@ -87,7 +91,7 @@ describe("revisions (each used once, in the order of real time)", () => {
       );
     });
 
-  it("is not ok when no change told its revision: such a history proves nothing", () => {
+  it("is not ok if no change reported its revision, since such a history proves nothing", () => {
     assert.isFalse(checkRevisions([put("a", [1, 2])]).ok);
   });
 });

@@ -1,3 +1,7 @@
+// `add(element, ...positions)` adds to a set, and `members(elements, ...positions)` reads it.
+// An operation has two positions, such as 1, 2: those of its call and of its return in the history. A return of "?" is
+// an unknown outcome, and a further "fail" means that the operation had no effect (support/operations.ts).
+
 import { assert } from "chai";
 import { HistoryError, checkSet } from "@raftkv/checker";
 import type { SetOperation } from "@raftkv/checker";
@@ -13,7 +17,12 @@ const good: Record<string, SetOperation[]> = {
   "an unknown add that happened late": [add(1, 1, "?"), members([], 2, 3), members([1], 4, 5)],
   "a failed add that was tried again": [add(1, 1, 2, "fail"), add(1, 3, 4), members([1], 5, 6)],
   "overlapping reads may disagree": [add(1, 1, "?"), members([1], 2, 5), members([], 3, 4)],
-  "keys are apart": [add(1, 1, 2), on("l", add(2, 3, 4)), members([1], 5, 6), on("l", members([2], 7, 8))],
+  "keys are independent": [
+    add(1, 1, 2),
+    on("l", add(2, 3, 4)),
+    members([1], 5, 6),
+    on("l", members([2], 7, 8)),
+  ],
 };
 
 const bad: Record<string, { history: SetOperation[]; finding: string }> = {
@@ -47,7 +56,7 @@ const bad: Record<string, { history: SetOperation[]; finding: string }> = {
   },
 };
 
-describe("sets (nothing acknowledged lost, nothing out of nowhere)", () => {
+describe("checkSet", () => {
   for (const [name, history] of Object.entries(good))
     it(`accepts: ${name}`, () => {
       assert.deepEqual([...checkSet(history).findings], []);
@@ -74,7 +83,7 @@ describe("sets (nothing acknowledged lost, nothing out of nowhere)", () => {
     assert.deepInclude(result, { ok: true, adds: 3, reads: 1, recovered: 1 });
   });
 
-  it("refuses a history of something else", () => {
+  it("throws for operations that are not those of a set", () => {
     assert.throws(
       () => checkSet([put("a", [1, 2])] as unknown as SetOperation[]),
       HistoryError,

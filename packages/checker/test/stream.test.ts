@@ -4,11 +4,12 @@ import type { Answer, Invocation, NumberedRecord, StreamOperation } from "@raftk
 
 type Step = readonly [Invocation, Answer | "fail" | "unknown"];
 
+/** Appends one record per character of `bodies`. `answer` is the first sequence number, or null for a refusal. */
 const publish = (bodies: string, answer: number | null | "fail" | "unknown", more = {}): Step => [
   { op: "publish", key: "s", bodies: bodies.split(""), writer: null, matchSeq: null, fence: null, ...more },
   typeof answer === "string" ? answer : { first: answer },
 ];
-/** `0a 1b`: numbers and bodies. */
+/** Reads the stream. "0a 1b" means that record 0 had the body "a", and record 1 the body "b". */
 const consume = (records: string, more = {}): Step => [
   { op: "consume", key: "s", from: 0, toTail: true, ...more },
   {
@@ -24,7 +25,7 @@ const fence = (token: string, answer: Step[1] = {}): Step => [
   answer,
 ];
 
-/** One after the other. */
+/** Builds a sequential history, in which each step ends before the next is called. */
 function historyOf(steps: readonly Step[]): StreamOperation[] {
   const recorder = new HistoryRecorder();
   for (const [process, [invocation, answer]] of steps.entries()) {
@@ -42,10 +43,15 @@ const RIGHT: Record<string, Step[]> = {
     publish("c", 2),
     consume("0a 1b 2c"),
   ],
-  "one that is not": [publish("ab", "unknown"), publish("c", 0), consume("0c")],
-  "one that was trimmed unseen": [publish("ab", "unknown"), publish("c", 2), trim(2), consume("2c")],
+  "an append of unknown outcome that is absent": [publish("ab", "unknown"), publish("c", 0), consume("0c")],
+  "an append of unknown outcome that was trimmed unseen": [
+    publish("ab", "unknown"),
+    publish("c", 2),
+    trim(2),
+    consume("2c"),
+  ],
   "a trim of unknown outcome": [publish("ab", 0), trim(1, "unknown"), consume("0a 1b"), consume("1b")],
-  "a follower that is behind": [publish("ab", 0), consume("0a", { toTail: false })],
+  "a reader that has not reached the tail": [publish("ab", 0), consume("0a", { toTail: false })],
   "an old fence that may have come late": [
     fence("x", "unknown"),
     fence("y"),
@@ -60,10 +66,10 @@ const WRONG: [kind: string, what: string, steps: Step[]][] = [
   ["differs", "a number that is given twice", [publish("a", 0), publish("b", 0), consume("0b")]],
   ["differs", "half of a batch", [publish("ab", "unknown"), publish("c", 1), consume("0a 1c")]],
   ["repeated", "a retry that appended again", [publish("a", 1), consume("0a 1a")]],
-  ["repeated", "a record that a follower gets twice", [publish("ab", 0), consume("0a 0a 1b")]],
+  ["repeated", "a record that a reader gets twice", [publish("ab", 0), consume("0a 0a 1b")]],
   [
     "skipped",
-    "a record that a follower misses",
+    "a record that a reader misses",
     [publish("abc", 0), trim(1), consume("2c", { toTail: false })],
   ],
   ["unexpected", "a record that failed", [publish("a", "fail"), consume("0a")]],
@@ -81,9 +87,9 @@ const WRONG: [kind: string, what: string, steps: Step[]][] = [
   ["condition", "an old fence", [fence("x"), fence("y"), publish("a", 0, { fence: "x" }), consume("0a")]],
 ];
 
-describe("The check of streams", () => {
+describe("checkStreams", () => {
   for (const [what, steps] of Object.entries(RIGHT)) {
-    it(`takes ${what}`, () => {
+    it(`accepts ${what}`, () => {
       expect(checkStreams(historyOf(steps))).to.deep.include({ ok: true, findings: [] });
     });
   }
@@ -96,11 +102,11 @@ describe("The check of streams", () => {
     });
   }
 
-  it("is not content without a record that was read", () => {
+  it("is not ok if no record was read, since such a history proves nothing", () => {
     expect(checkStreams(historyOf([publish("a", 0)]))).to.deep.include({ ok: false, findings: [] });
   });
 
-  it("reads its histories back from a file", () => {
+  it("has histories that survive formatHistory and parseHistory", () => {
     const history = historyOf([fence("x"), publish("ab", 0), trim(1), consume("1b")]);
     expect(parseHistory(formatHistory(history))).to.deep.equal(history);
   });

@@ -1,3 +1,7 @@
+// Tables of valid and invalid histories for four checkers.
+// An operation has two positions, such as 1, 2: those of its call and of its return in the history. A return of "?" is
+// an unknown outcome, and a further "fail" means that the operation had no effect (support/operations.ts).
+
 import { assert } from "chai";
 import { checkAppenders, checkBank, checkLeases, checkLock } from "@raftkv/checker";
 import type { AppenderOperation, BankOperation, LeaseOperation, LockOperation } from "@raftkv/checker";
@@ -20,7 +24,8 @@ interface Cases<O> {
   readonly bad: Readonly<Record<string, { history: O[]; kinds: string[] }>>;
 }
 
-function run<O>(
+/** Defines a test for each case. A bad history must give exactly the listed kinds of finding. */
+function defineTests<O>(
   cases: Cases<O>,
   judge: (history: O[]) => { ok: boolean; findings: readonly { kind: string }[] },
 ): void {
@@ -41,29 +46,29 @@ function run<O>(
     });
 }
 
-describe("banks (the sum is kept, nobody owes)", () => {
+describe("checkBank (the total is constant, and no balance is negative)", () => {
   const opening = { a: 10, b: 10 };
   const judge = (history: BankOperation[]) => checkBank(history, opening);
-  run<BankOperation>(
+  defineTests<BankOperation>(
     {
       good: {
         "nothing moved": [balances({ a: 10, b: 10 }, 1, 2)],
         "moved before": [transfer(3, ["a", "b"], [1, 2]), balances({ a: 7, b: 13 }, 3, 4)],
-        "one that overlaps may be seen, or not": [
+        "a concurrent transfer may be seen, or not": [
           transfer(3, ["a", "b"], [1, 8]),
           balances({ a: 10, b: 10 }, 2, 3),
           balances({ a: 7, b: 13 }, 4, 5),
         ],
-        "an unknown one that happened late": [
+        "an unknown transfer that happened late": [
           transfer(3, ["a", "b"], [1, "?"]),
           balances({ a: 10, b: 10 }, 2, 3),
           balances({ a: 7, b: 13 }, 4, 5),
         ],
-        "one that was refused moved nothing": [
+        "a refused transfer moved nothing": [
           transfer(30, ["a", "b"], [1, 2], false),
           balances({ a: 10, b: 10 }, 3, 4),
         ],
-        "one that failed moved nothing": [
+        "a failed transfer moved nothing": [
           transfer(3, ["a", "b"], [1, 2, "fail"]),
           balances({ a: 10, b: 10 }, 3, 4),
         ],
@@ -101,8 +106,9 @@ describe("banks (the sum is kept, nobody owes)", () => {
   });
 });
 
-describe("pipelined appenders (order, no loss, no repeat; C3)", () => {
-  run<AppenderOperation>(
+// "a:2" is the second element that the appender a submits. `log` reads all elements.
+describe("checkAppenders (order, no loss, no repeat; C3)", () => {
+  defineTests<AppenderOperation>(
     {
       good: {
         "an empty log": [log("", 1, 2)],
@@ -113,7 +119,7 @@ describe("pipelined appenders (order, no loss, no repeat; C3)", () => {
           submit("a:2", 3, 7),
           log("a:1 b:1 a:2", 8, 9),
         ],
-        "in flight may be there up to any": [
+        "a read may see a prefix of the elements in flight": [
           submit("a:1", 1, 9),
           submit("a:2", 2, 8, "fail"),
           log("a:1", 3, 4),
@@ -165,7 +171,8 @@ describe("pipelined appenders (order, no loss, no repeat; C3)", () => {
   );
 });
 
-describe("locks with fencing tokens", () => {
+// The first argument is the fencing token. `guarded(token, accepted, …)` is an access to the protected resource.
+describe("checkLock", () => {
   const fenced: Cases<LockOperation> = {
     good: {
       "one after the other": [
@@ -176,7 +183,7 @@ describe("locks with fencing tokens", () => {
         guarded(2, true, 9, 10),
       ],
       "one that was refused the lock": [acquire(1, 1, 2), acquire(null, 3, 4)],
-      "a late one is kept out": [
+      "a stale token is rejected": [
         acquire(1, 1, 2),
         acquire(2, 3, 4),
         guarded(2, true, 5, 6),
@@ -191,12 +198,15 @@ describe("locks with fencing tokens", () => {
       "overlapping acquires in any order": [acquire(2, 1, 4), acquire(1, 2, 3)],
     },
     bad: {
-      "one token for two": { history: [acquire(1, 1, 4), acquire(1, 2, 3)], kinds: ["token used twice"] },
-      "a smaller token for a later one": {
+      "one token for two holders": {
+        history: [acquire(1, 1, 4), acquire(1, 2, 3)],
+        kinds: ["token used twice"],
+      },
+      "a smaller token for a later holder": {
         history: [acquire(2, 1, 2), acquire(1, 3, 4)],
         kinds: ["token goes back"],
       },
-      "a late one is let in": {
+      "a stale token is accepted": {
         history: [acquire(1, 1, 2), acquire(2, 3, 4), guarded(2, true, 5, 6), guarded(1, true, 7, 8)],
         kinds: ["stale token accepted"],
       },
@@ -206,7 +216,7 @@ describe("locks with fencing tokens", () => {
       },
     },
   };
-  run(fenced, (history) => checkLock(history, { expires: true }));
+  defineTests(fenced, (history) => checkLock(history, { expires: true }));
 
   const lasting: Cases<LockOperation> = {
     good: {
@@ -225,20 +235,21 @@ describe("locks with fencing tokens", () => {
       },
     },
   };
-  run(lasting, (history) => checkLock(history, { expires: false }));
+  defineTests(lasting, (history) => checkLock(history, { expires: false }));
 
   it("is not ok when nobody was granted the lock: such a history proves nothing", () => {
     assert.isFalse(checkLock([acquire(null, 1, 2)], { expires: true }).ok);
   });
 });
 
-describe("leases (kept for their time, gone afterwards)", () => {
-  run<LeaseOperation>(
+// One position is 10 ms here, so `grant(100, 1, 2)` lasts at least until position 11.
+describe("checkLeases (a lease lives for its TTL, and then expires)", () => {
+  defineTests<LeaseOperation>(
     {
       good: {
-        "there within its time": [grant(100, 1, 2), alive(true, 5, 6)],
-        "gone after its time": [grant(100, 1, 2), alive(false, 12, 13)],
-        "there for a while longer": [grant(100, 1, 2), alive(true, 20, 21)],
+        "alive within its TTL": [grant(100, 1, 2), alive(true, 5, 6)],
+        "gone after its TTL": [grant(100, 1, 2), alive(false, 12, 13)],
+        "alive within the grace period": [grant(100, 1, 2), alive(true, 20, 21)],
         "renewed in time": [grant(100, 1, 2), renew(true, 9, 10), alive(true, 15, 16), alive(false, 21, 22)],
         "a renewal of unknown outcome may have prolonged it": [
           grant(100, 1, 2),
@@ -255,7 +266,7 @@ describe("leases (kept for their time, gone afterwards)", () => {
         "granted anew": [grant(100, 1, 2), alive(false, 15, 16), grant(100, 17, 18), alive(true, 19, 20)],
       },
       bad: {
-        "gone before its time": { history: [grant(100, 1, 2), alive(false, 5, 6)], kinds: ["expired early"] },
+        "gone before its TTL": { history: [grant(100, 1, 2), alive(false, 5, 6)], kinds: ["expired early"] },
         "gone although it was renewed": {
           history: [grant(100, 1, 2), renew(true, 9, 10), alive(false, 13, 14)],
           kinds: ["expired early"],
@@ -264,7 +275,7 @@ describe("leases (kept for their time, gone afterwards)", () => {
           history: [grant(100, 1, 2), renew(false, 5, 6)],
           kinds: ["expired early"],
         },
-        "there long after its time": {
+        "alive beyond the grace period": {
           history: [grant(100, 1, 2), alive(true, 70, 71)],
           kinds: ["expired late"],
         },
@@ -272,7 +283,7 @@ describe("leases (kept for their time, gone afterwards)", () => {
           history: [grant(100, 1, 2), alive(false, 15, 16), alive(true, 17, 18)],
           kinds: ["came back"],
         },
-        "there before anybody asked for it": {
+        "alive before its grant": {
           history: [alive(true, 1, 2), grant(100, 3, 4)],
           kinds: ["never granted"],
         },

@@ -1,8 +1,14 @@
+// `watch(from, messages, positions, watcher)` is one stream over the keys [a, z). The message "2 a=5" is a put at
+// revision 2, "2 a" is a delete, and "progress 2" is a progress notification. A write's last argument is its revision.
+// An operation has two positions, such as 1, 2: those of its call and of its return in the history. A return of "?" is
+// an unknown outcome, and a further "fail" means that the operation had no effect (support/operations.ts).
+
 import { assert } from "chai";
 import { checkWatches } from "@raftkv/checker";
 import type { WatchOperation } from "@raftkv/checker";
 import { change, del, on, put, watch } from "./support/operations.js";
 
+/** A put of the key "a". */
 const a = (value: string, at: Parameters<typeof put>[1], revision: number | null) =>
   on("a", put(value, at, revision));
 const puts = [a("1", [1, 2], 1), a("2", [3, 4], 2), a("3", [5, 6], 3)];
@@ -11,13 +17,13 @@ const good: Record<string, WatchOperation[]> = {
   "everything from the beginning": [...puts, watch(1, ["1 a=1", "2 a=2", "3 a=3"], [7, 8])],
   "from the middle on": [...puts, watch(2, ["2 a=2", "3 a=3"], [7, 8])],
   "a stream that ended early": [...puts, watch(1, ["1 a=1"], [7, 8])],
-  "a stream that told nothing, beside one that did": [
+  "an empty stream beside one with events": [
     ...puts,
     watch(1, [], [7, 8], "other"),
     watch(3, ["3 a=3"], [9, 10]),
   ],
   "resumed where it had ended": [...puts, watch(1, ["1 a=1"], [7, 8]), watch(2, ["2 a=2", "3 a=3"], [9, 10])],
-  "resumed behind a progress mark": [
+  "resumed after a progress mark": [
     ...puts,
     watch(1, ["1 a=1", "2 a=2", "3 a=3", "progress 5"], [7, 8]),
     watch(6, [], [9, 10]),
@@ -88,7 +94,7 @@ const bad: Record<string, { history: WatchOperation[]; kinds: string[] }> = {
     ],
     kinds: ["missing"],
   },
-  "what another stream told of an unknown put is missing": {
+  "an unknown put that another stream delivered is missing": {
     history: [
       a("1", [1, "?"], null),
       watch(1, ["1 a=1"], [2, 3], "one"),
@@ -130,7 +136,7 @@ const bad: Record<string, { history: WatchOperation[]; kinds: string[] }> = {
     history: [on("zz", put("9", [1, 2], 1)), watch(1, ["1 zz=9"], [3, 4])],
     kinds: ["not asked for"],
   },
-  "a watch that skips when it goes on": {
+  "a watch that skips a revision when it resumes": {
     history: [...puts, watch(1, ["1 a=1"], [7, 8]), watch(3, ["3 a=3"], [9, 10])],
     kinds: ["gap"],
   },
@@ -140,7 +146,7 @@ const bad: Record<string, { history: WatchOperation[]; kinds: string[] }> = {
     history: [a("1", [1, 2, "fail"], null), watch(1, ["1 a=1"], [3, 4])],
     kinds: ["unexpected"],
   },
-  "an event before it was asked for": {
+  "an event before its put was called": {
     history: [watch(1, ["1 a=1"], [1, 2]), a("1", [3, "?"], null)],
     kinds: ["from the future"],
   },
@@ -158,7 +164,7 @@ const bad: Record<string, { history: WatchOperation[]; kinds: string[] }> = {
     ],
     kinds: ["unexpected", "unexpected", "missing"],
   },
-  "two streams tell a revision differently": {
+  "two streams disagree on a revision": {
     history: [
       a("1", [1, "?"], null),
       a("2", [2, "?"], null),
@@ -169,7 +175,7 @@ const bad: Record<string, { history: WatchOperation[]; kinds: string[] }> = {
   },
 };
 
-describe("watches (F6: complete, ordered, once, atomic, resumable, with progress)", () => {
+describe("checkWatches (F6: complete, ordered, once, atomic, resumable, with progress)", () => {
   for (const [name, history] of Object.entries(good))
     it(`accepts: ${name}`, () => {
       const result = checkWatches(history);

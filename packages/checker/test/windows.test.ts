@@ -1,3 +1,6 @@
+// The checker rejects a whole history if a slice of it is not linearizable from an unknown initial state. That is sound
+// only if no slice of a linearizable history is ever rejected.
+
 import { assert } from "chai";
 import { describeOperation, kvModel, registerModel, stringModel } from "@raftkv/checker";
 import type { Model, Operation } from "@raftkv/checker";
@@ -12,7 +15,7 @@ import { replayLine } from "./support/random.js";
 const HISTORIES = Number(process.env["RAFTKV_HISTORIES"] ?? byTier(100, 500));
 const LIMIT = { steps: 200_000, configurations: 100_000 };
 
-/** Parts of a possible history that begin in the middle, in a state of which nothing is known. */
+/** Yields slices of a history: all windows of three sizes, and four random cuts. */
 function* partsOf<O extends Operation>(operations: readonly O[], random: Random): Generator<readonly O[]> {
   for (const size of [2, 4, 12]) for (const { operations: part } of windows(operations, size)) yield part;
   for (let count = 0; count < 4; count += 1) {
@@ -41,16 +44,16 @@ function check<O extends Operation, State>(
   }
 }
 
-describe("a part of a possible history, whatever went before", () => {
+describe("searchPart on slices of a linearizable history", () => {
   const begin = firstSeed();
   const cases: Record<string, (name: string) => void> = {
     "register, few values": (name) => check(registerModel, () => registerReference(3), begin, name),
     "register, every value once": (name) => check(registerModel, () => registerReference(null), begin, name),
-    "kv without facts": (name) => check(kvModel, () => kvReference(3, false), begin, name),
-    "kv with facts": (name) => check(kvModel, () => kvReference(3, true), begin, name),
+    "kv without revisions": (name) => check(kvModel, () => kvReference(3, false), begin, name),
+    "kv with revisions": (name) => check(kvModel, () => kvReference(3, true), begin, name),
     "strings, few pieces": (name) => check(stringModel, () => stringReference(5, true), begin, name),
     "strings, every piece once": (name) => check(stringModel, () => stringReference(null, true), begin, name),
   };
   for (const [name, run] of Object.entries(cases))
-    it(`is possible: ${name} (${HISTORIES} histories, seeds from ${begin})`, () => run(name));
+    it(`never reports a violation: ${name} (${HISTORIES} histories, seeds from ${begin})`, () => run(name));
 });

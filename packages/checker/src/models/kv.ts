@@ -115,6 +115,7 @@ function stepGet(state: KvState, get: Get): KvState | undefined {
   return settleCreated(modified, get.createRevision);
 }
 
+/** Fixes `modRevision` at the value that a get reported. Returns undefined if the state contradicts that value. */
 function settleModified(state: KvState, revision: number): KvState | undefined {
   if (state.modRevision !== null) return state.modRevision === revision ? state : undefined;
   if (revision <= state.revisionFloor) return undefined;
@@ -127,6 +128,7 @@ function settleModified(state: KvState, revision: number): KvState | undefined {
   };
 }
 
+/** Like `settleModified`, for `createRevision`. */
 function settleCreated(state: KvState, revision: number): KvState | undefined {
   if (state.createRevision !== null) return state.createRevision === revision ? state : undefined;
   if (state.isFirst === true) return settleModified(state, revision);

@@ -112,6 +112,7 @@ class ObservedStrings {
     this.#longest = this.#sorted.filter((value, at) => !(this.#sorted[at + 1] ?? "").startsWith(value));
   }
 
+  /** Returns the state of a key that holds exactly `value`. */
   put(value: string): Prefix | typeof OTHER {
     let prefix = this.#prefixes.get(value);
     if (prefix === undefined) {
@@ -130,6 +131,7 @@ class ObservedStrings {
     return first < last ? { from: first, to: last, length: end } : OTHER;
   }
 
+  /** Returns true if `value` occurs anywhere in an observed string. */
   isPart(value: string): boolean {
     return this.#longest.some((observed) => observed.includes(value));
   }

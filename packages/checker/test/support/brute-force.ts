@@ -1,8 +1,8 @@
 import type { KvOperation, RegisterOperation, StringOperation, Value } from "@raftkv/checker";
 
 /**
- * Linearizability by its definition, without any cleverness: tries every order of every choice of open operations.
- * For histories of one key with a handful of operations.
+ * Checks linearizability by its definition: tries every order, with every subset of the unknown-outcome operations. It
+ * is feasible only for a handful of operations on one key.
  */
 export function isLinearizableRegister(history: readonly RegisterOperation[]): boolean {
   return someOrder(history, [], (order) => {
@@ -24,12 +24,12 @@ export function isLinearizableRegister(history: readonly RegisterOperation[]): b
 }
 
 /**
- * The same for a key with revisions: lays the changes of an order out in a row, collects every revision that anybody was
- * told for one of them, and asks that each has one and that they grow along the row.
+ * The same for a key with revisions. For each order, it collects the revisions that responses reported for each change.
+ * Each change must have at most one, and they must increase along the order.
  */
 export function isLinearizableKv(history: readonly KvOperation[]): boolean {
   return someOrder(history, [], (order) => {
-    /** Each change, or reading of the current revision, with all revisions that were told for it. */
+    /** Each change, or delete of a missing key (`isReading`), with all revisions that were reported for it. */
     const row: { told: number[]; isReading: boolean }[] = [];
     let current = null as { value: string; version: number; made: number; created: number } | null;
     for (const operation of order) {
@@ -66,7 +66,7 @@ export function isLinearizableKv(history: readonly KvOperation[]): boolean {
   });
 }
 
-/** The same for strings; what is missing reads as the empty one. */
+/** The same for strings. A missing key reads as the empty string. */
 export function isLinearizableString(history: readonly StringOperation[]): boolean {
   return someOrder(history, [], (order) => {
     let value = "";
@@ -80,7 +80,7 @@ export function isLinearizableString(history: readonly StringOperation[]): boole
   });
 }
 
-/** Whether `explains` holds for some order that keeps to calls and returns and has all finished operations. */
+/** Whether `explains` holds for some order that respects real time and includes all completed operations. */
 function someOrder<O extends RegisterOperation | KvOperation | StringOperation>(
   left: readonly O[],
   placed: readonly O[],

@@ -34,7 +34,7 @@ export function generate(
   const recorder = new HistoryRecorder();
   const references = new Map<string, Reference>();
   const running = new Map<number, Running>();
-  /** Took their caller's patience, and may take effect later. */
+  /** Operations that timed out for their caller, and may still take effect. */
   const late: Running[] = [];
   let called = 0;
   while (called < shape.operations || running.size > 0) {
@@ -89,7 +89,7 @@ function referenceOf(
   return reference;
 }
 
-/** A register over `values` different values; `null`: every write has a value of its own. */
+/** A register with `values` distinct values. With null, every write has a unique value. */
 export function registerReference(values: number | null): (key: string) => Reference {
   return () => {
     let value: number | null = null;
@@ -117,7 +117,7 @@ export function registerReference(values: number | null): (key: string) => Refer
   };
 }
 
-/** A store that counts revisions over all keys. `facts`: whether its answers tell them. */
+/** A store that counts revisions over all keys. With `facts`, its responses include revisions and versions. */
 export function kvReference(values: number | null, facts: boolean): (key: string) => Reference {
   let revision = 0;
   let written = 0;
@@ -162,14 +162,16 @@ export function kvReference(values: number | null, facts: boolean): (key: string
   };
 }
 
-/** A string. `pieces`: how many different ones are put and added; `null`: every one is different. */
+/**
+ * A string with appends, and optionally puts. `pieces` is the number of distinct arguments, or null for unique ones.
+ */
 export function stringReference(pieces: number | null, puts: boolean): (key: string) => Reference {
   let written = 0;
   return () => {
     let value = "";
     return {
       invoke(random) {
-        // Pieces that are beginnings of each other: "a" and "ab" can be put together in more than one way.
+        // Some pieces are prefixes of others, so one string can be composed in several ways.
         const piece =
           pieces === null
             ? `x ${(written += 1)} y`

@@ -105,7 +105,7 @@ export const total = (value: number, ...at: At): Total => ({ ...base(at), op: "t
 
 export const append = (value: string, ...at: At): Append => ({ ...base(at), op: "append", value });
 
-/** `"x+1"` appends 1 to x; `"x=1,2"` reads x as [1 2]; `"x?"` is a read that was not told. */
+/** `"x+1"` appends 1 to x; `"x=1,2"` reads x as [1 2]; `"x?"` is a read without a response. */
 export const txn = (steps: string, ...at: At): Transaction => ({
   ...base(at),
   op: "txn",
@@ -173,7 +173,10 @@ export const change = (
   changes,
   revision,
 });
-/** A stream of all keys from a to z: `"3 a=1 b=2"` are the changes of revision 3, `"4 a"` a delete, `"progress 5"` a mark. */
+/**
+ * A watch of the keys [a, z) from revision `from`. In `received`, "3 a=1 b=2" has the puts of revision 3, "4 a" is a
+ * delete, and "progress 5" is a progress notification.
+ */
 export const watch = (from: number, received: readonly string[], at: At, watcher = "w"): Watch => ({
   ...base(at),
   op: "watch",

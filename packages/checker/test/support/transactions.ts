@@ -26,7 +26,7 @@ function continues(left: readonly Transaction[], lists: Lists): boolean {
   });
 }
 
-/** The lists after the transaction; `null` when it cannot have been answered as it was. */
+/** Returns the lists after the transaction, or null if its reads contradict them. */
 function run({ steps, outcome }: Transaction, lists: Lists): Lists | null {
   const after = new Map(lists);
   for (const [kind, key, told] of steps) {
@@ -44,7 +44,7 @@ export interface TransactionShape {
   readonly stepsMax: number;
   readonly unknown: number;
   readonly fail: number;
-  /** Chance that a step runs on lists of its own time instead of in one piece with the others: a broken store. */
+  /** The chance that a step runs by itself, not atomically with the remaining steps, as in a broken store. */
   readonly torn: number;
 }
 
