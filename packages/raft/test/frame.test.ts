@@ -1,3 +1,4 @@
+// A frame is an encoded log entry: a header with a checksum, followed by the body.
 import { expect } from "chai";
 import { FrameError, encodeFrame, groupId, logIndex, readFrame, readFrames, term } from "raft-ts";
 import type { Frame } from "raft-ts";
@@ -12,7 +13,7 @@ function encoded(index: number, body: Buffer): Buffer {
     .bytes;
 }
 
-const shown = ({ group, index, kind, size, start, term: ofTerm }: Frame): unknown[] => [
+const fieldsOf = ({ group, index, kind, size, start, term: ofTerm }: Frame): unknown[] => [
   group,
   index,
   kind,
@@ -31,22 +32,22 @@ function failureOf(read: () => unknown): string | null {
   }
 }
 
-/** Each by itself, with a checksum of its own. */
+/** The reference for `readFrames`: reads the frames one by one with `readFrame`. */
 function readEach(source: Buffer): Frame[] {
   const frames: Frame[] = [];
   for (let at = 0; at < source.length; at = (frames.at(-1) as Frame).end) frames.push(readFrame(source, at));
   return frames;
 }
 
-describe("Frames behind one another (W2)", () => {
-  it("hold every index and term up to 2^53 - 1", () => {
+describe("readFrames (W2)", () => {
+  it("decodes indexes and terms up to 2^53 - 1", () => {
     const source = Buffer.concat(INDEXES.map((index) => encoded(index, Buffer.from("body"))));
     expect(readFrames(source).map(({ index, term: ofTerm }) => [index, ofTerm])).to.deep.equal(
       INDEXES.map((index) => [index, index]),
     );
   });
 
-  it(`are read at once as each by itself, and one flipped bit is told as there; again: RAFTKV_SEED=${SEED}`, () => {
+  it(`agrees with readFrame on valid frames, and on the error for a flipped bit (RAFTKV_SEED=${SEED})`, () => {
     const below = random(SEED);
     for (let run = 0; run < 300; run += 1) {
       const size = below(4) * below(400);
@@ -57,7 +58,7 @@ describe("Frames behind one another (W2)", () => {
           return encoded(1 + run + at, body);
         }),
       );
-      expect(readFrames(source).map(shown)).to.deep.equal(readEach(source).map(shown));
+      expect(readFrames(source).map(fieldsOf)).to.deep.equal(readEach(source).map(fieldsOf));
       for (let flips = 0; flips < 10; flips += 1) {
         const damaged = Buffer.from(source);
         const at = below(source.length);

@@ -3,7 +3,7 @@ import { mock } from "node:test";
 import { expect } from "chai";
 import type * as Timers from "../dist/timers.js";
 
-/** Loads a copy of the module of its own, with or without fake timers in place. */
+/** Loads a fresh copy of the module, with or without fake timers in place. */
 async function load(isFaked: boolean): Promise<typeof Timers> {
   if (isFaked) mock.timers.enable();
   try {
@@ -28,8 +28,8 @@ function whileFaked(title: string, body: () => Promise<void> | void): void {
 const timeoutsThatHoldTheProcess = (): number =>
   process.getActiveResourcesInfo().filter((kind) => kind === "Timeout").length;
 
-describe("the real timers", () => {
-  it("are the same file in the store", () => {
+describe("timers.ts, whose timers stay real under fake timers", () => {
+  it("is identical to its copy in packages/store", () => {
     const [own, copy] = ["../src/timers.ts", "../../store/src/bytes/timers.ts"].map((path) =>
       readFileSync(new URL(path, import.meta.url), "utf8"),
     );
@@ -43,7 +43,7 @@ describe("the real timers", () => {
         timers = await load(isFaked);
       });
 
-      whileFaked("fire, unless they were cleared", async () => {
+      whileFaked("timeouts and immediates fire unless they were cleared", async () => {
         const fired: string[] = [];
         timers.clearTimeout(timers.setTimeout(() => fired.push("cleared timeout"), 1).refresh());
         timers.clearImmediate(timers.setImmediate(() => fired.push("cleared immediate")));
@@ -54,7 +54,7 @@ describe("the real timers", () => {
         expect(fired).to.deep.equal(["immediate"]);
       });
 
-      whileFaked("repeat until they are cleared, also from within", async () => {
+      whileFaked("an interval repeats until its own callback clears it", async () => {
         let count = 0;
         await new Promise<void>((resolve) => {
           const timer = timers.setInterval(() => {
@@ -68,7 +68,7 @@ describe("the real timers", () => {
         expect(count).to.equal(3);
       });
 
-      whileFaked("fire again when they are refreshed", async () => {
+      whileFaked("a timeout fires again after refresh()", async () => {
         let count = 0;
         await new Promise<void>((resolve) => {
           const timer = timers.setTimeout(() => ((count += 1) === 2 ? resolve() : timer.refresh()), 1);
@@ -76,7 +76,7 @@ describe("the real timers", () => {
         expect(count).to.equal(2);
       });
 
-      whileFaked("hold the process only while they are referenced and wait", () => {
+      whileFaked("a timeout keeps the process alive only while it is pending and referenced", () => {
         const others = timeoutsThatHoldTheProcess();
         const timer = timers.setTimeout(() => {}, 60_000);
         const held = [() => {}, () => timer.unref(), () => timer.ref(), () => timers.clearTimeout(timer)].map(
@@ -88,7 +88,7 @@ describe("the real timers", () => {
         expect(held).to.deep.equal([1, 0, 1, 0]);
       });
 
-      whileFaked("end a delay whose signal aborts", async () => {
+      whileFaked("delay rejects with an AbortError when its signal aborts", async () => {
         const stop = new AbortController();
         const ended = timers.delay(60_000, { signal: stop.signal }).catch((error: unknown) => error);
         stop.abort();

@@ -19,8 +19,8 @@ const change = (
   joint,
 });
 
-describe("the body of a configuration entry", () => {
-  it("comes back as it was, and its size is that of its bytes in UTF-8 behind the header", () => {
+describe("encodeConfiguration and decodeConfiguration", () => {
+  it("round-trip a configuration, whose entry size is the 32-byte header plus the UTF-8 body", () => {
     const all: Configuration = {
       ...configurationOf(["a", "ß", "漢"], { outgoing: ["a", "😀"], learners: ["l"], witnesses: ["ß"] }),
       lease: LEASE,
@@ -32,11 +32,11 @@ describe("the body of a configuration entry", () => {
     }
   });
 
-  it("without a lease, as it was before there were any, means that the group uses none", () => {
+  it("decode a body without the lease field as lease: null", () => {
     expect(decodeConfiguration(encodeConfiguration(configurationOf(["a"]))).lease).to.equal(null);
   });
 
-  it("that is none is refused, naming what is wrong", () => {
+  it("reject a malformed body with a TypeError that names the bad field", () => {
     const good = configurationOf(["a"]);
     for (const [bad, what] of [
       [null, "autoLeave"],
@@ -50,14 +50,14 @@ describe("the body of a configuration entry", () => {
   });
 });
 
-describe("what a change makes of a configuration (thesis §4)", () => {
-  it("keeps everything that it does not name, the lease and the witnesses included (R21, R22)", () => {
+describe("applyChange (thesis §4)", () => {
+  it("keeps the fields that the change does not touch, such as lease and witnesses (R21, R22)", () => {
     const from = { ...configurationOf(["a", "b", "w"], { witnesses: ["w"] }), lease: LEASE };
     const next = applyChange(from, change([{ kind: "addLearner", id: serverId("d"), witness: false }]));
     expect(next).to.deep.equal({ ...from, learners: ["d"] });
   });
 
-  it("goes in one step when one voter changes, through a joint configuration when two do", () => {
+  it("changes one voter in a single step, and two voters through a joint configuration", () => {
     const from = configurationOf(["a", "b", "c"], { learners: ["d"] });
     const one = applyChange(from, change([{ kind: "promote", id: serverId("d") }]));
     expect(one).to.deep.include({ voters: ["a", "b", "c", "d"], outgoing: [] });
@@ -71,7 +71,7 @@ describe("what a change makes of a configuration (thesis §4)", () => {
     expect(two).to.deep.include({ voters: ["b", "c", "d"], outgoing: ["a", "b", "c"], autoLeave: true });
   });
 
-  it("a witness that leaves through a joint configuration is one until it has left; a learner goes at once (R24)", () => {
+  it("keeps a removed voter in witnesses until the joint phase ends, but drops a learner at once (R24)", () => {
     const from = configurationOf(["a", "w"], { learners: ["v"], witnesses: ["w", "v"] });
     const joint = applyChange(
       from,

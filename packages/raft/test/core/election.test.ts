@@ -3,11 +3,11 @@ import { logIndex, serverId, term } from "../../dist/core/index.js";
 import type { Message } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS, configurationOf } from "./support/cluster.js";
 
-const kinds = (cluster: Cluster): string[] => cluster.network.map(({ message }) => message.kind);
-const of = (kind: Message["kind"]) => (message: Message) => message.kind === kind;
+const kindsInFlight = (cluster: Cluster): string[] => cluster.network.map(({ message }) => message.kind);
+const hasKind = (kind: Message["kind"]) => (message: Message) => message.kind === kind;
 
-/** Runs everything up to the moment when vote requests are under way. */
-function candidacy(cluster: Cluster, name: string): void {
+/** Lets `name` win the pre-vote and sync its own vote. Its vote requests are then sent but not yet delivered. */
+function startCandidacy(cluster: Cluster, name: string): void {
   cluster.timeout(name);
   while (cluster.deliver((message) => message.kind.startsWith("preVote")));
   cluster.get(name).persist(1);
@@ -17,14 +17,14 @@ describe("elections (thesis §3.4, §9.6)", () => {
   it("three servers elect one leader, whose empty entry is committed (§6.4)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
-    for (const { status } of cluster.servers.values()) {
+    for (const { status } hasKind cluster.servers.values()) {
       expect(status.leader).to.equal("a");
       expect(status.currentTerm).to.equal(1);
       expect(status.commitIndex).to.equal(1);
     }
   });
 
-  it("a server alone is its own majority, once its vote is on disk (R1)", () => {
+  it("a single server becomes leader once its own vote is on disk (R1)", () => {
     const cluster = new Cluster(["a"]);
     cluster.timeout("a");
     expect(cluster.get("a").status.role).to.equal("candidate");
@@ -33,31 +33,31 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(cluster.get("a").status.commitIndex).to.equal(1);
   });
 
-  it("vote requests leave only when the candidate's term and vote are on disk (R1)", () => {
+  it("vote requests are sent only after the candidate's term and vote are on disk (R1)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.timeout("a");
     while (cluster.deliver());
     expect(cluster.get("a").status.role).to.equal("candidate");
-    expect(kinds(cluster)).to.deep.equal([]);
+    expect(kindsInFlight(cluster)).to.deep.equal([]);
     cluster.get("a").persist(1);
-    expect(kinds(cluster)).to.deep.equal(["voteRequest", "voteRequest"]);
+    expect(kindsInFlight(cluster)).to.deep.equal(["voteRequest", "voteRequest"]);
   });
 
-  it("a vote leaves only when it is on disk; a crash before that forgets it and harms nobody (R1)", () => {
+  it("a vote is not sent before it is on disk, so a crash may forget it (R1)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
-    candidacy(cluster, "a");
+    startCandidacy(cluster, "a");
     cluster.deliver((message) => message.to === "b");
     expect(cluster.get("b").status.votedFor).to.equal("a");
-    expect(kinds(cluster)).to.deep.equal(["voteRequest"]);
+    expect(kindsInFlight(cluster)).to.deep.equal(["voteRequest"]);
     cluster.crash("b");
     cluster.restart("b");
     expect(cluster.get("b").status.votedFor).to.equal(null);
     expect(cluster.get("b").status.currentTerm).to.equal(0);
   });
 
-  it("a vote that left survives a crash: no second candidate gets it in that term (§3.8, R5)", () => {
+  it("a vote that was sent survives a crash, so a second candidate of that term is refused (§3.8, R5)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
-    candidacy(cluster, "a");
+    startCandidacy(cluster, "a");
     cluster.deliver((message) => message.to === "b");
     cluster.get("b").persist(1);
     cluster.network = [];
@@ -81,7 +81,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     ]);
   });
 
-  it("a pre-vote changes no term, no vote and no timer of those who are asked (R2)", () => {
+  it("a pre-vote request does not change the receiver's term, vote or timer (R2)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.tick("b", 4);
     const before = cluster.get("b").status;
@@ -91,7 +91,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(cluster.get("a").status.currentTerm).to.equal(0);
   });
 
-  it("a server that was cut off does not raise its term, and disturbs nobody when it comes back (R2, R4)", () => {
+  it("an isolated server does not raise its term, and does not depose the leader when it rejoins (R2, R4)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.isolate("c");
@@ -103,7 +103,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(cluster.get("a").status.currentTerm).to.equal(1);
   });
 
-  it("the refusal of a pre-vote carries a later term, which the candidate adopts (R2)", () => {
+  it("a pre-candidate adopts the later term of a server that rejects its pre-vote (R2)", () => {
     const cluster = new Cluster(["a", "b", "c"], { terms: { b: 7 } });
     cluster.cut("a", "c");
     cluster.timeout("a");
@@ -112,7 +112,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(cluster.get("b").status.votedFor).to.equal(null);
   });
 
-  it("votes and pre-votes are refused while a leader is heard (R4)", () => {
+  it("a follower that hears its leader ignores vote requests and rejects pre-votes (R4)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     const b = cluster.get("b");
@@ -130,7 +130,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(cluster.network[0]?.message).to.deep.include({ kind: "preVoteResponse", granted: false, term: 1 });
   });
 
-  it("a leader that was heard is not kept from winning again (R4)", () => {
+  it("a restarted leader gets the vote of a follower that still counts it as the leader (R4)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.crash("c");
@@ -147,7 +147,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
       logs: { a: [1, 1, 1, 1, 1], b: [1, 2], c: [1, 2, 2] },
       terms: { a: 2, b: 2, c: 2 },
     });
-    for (const loser of ["a", "b"]) {
+    for (const loser hasKind ["a", "b"]) {
       cluster.cut(loser, loser === "a" ? "b" : "a");
       cluster.timeout(loser);
       cluster.settle();
@@ -189,7 +189,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(a.status.role).not.to.equal("leader");
     cluster.network = [];
     cluster.tick("a", HEARTBEAT_TICKS);
-    expect(kinds(cluster)).not.to.include("heartbeatRequest");
+    expect(kindsInFlight(cluster)).not.to.include("heartbeatRequest");
   });
 
   it("a leader steps down one election timeout after it last heard a majority, not later (R7)", () => {
@@ -204,7 +204,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(a.status.role).to.equal("follower");
   });
 
-  it("a follower asks for votes between one and one and a half election timeouts after it heard its leader", () => {
+  it("a follower campaigns after 1 to 1.5 election timeouts without a leader", () => {
     const waited = new Set<number>();
     for (let seed = 1; seed <= 100; seed += 1) {
       const cluster = new Cluster(["a", "b", "c"], { options: { seed } });
@@ -219,7 +219,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect([...waited].sort((left, right) => left - right)).to.deep.equal([10, 11, 12, 13, 14]);
   });
 
-  it("a candidate's timer waits for its own disk: a write slower than the timeout does not keep it from winning (R1)", () => {
+  it("a candidate's timer pauses until its vote is on disk, so a slow disk does not stop it from winning (R1)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.timeout("a");
     while (cluster.deliver());
@@ -229,7 +229,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(cluster.leader?.id).to.equal("a");
   });
 
-  it("who asked for pre-votes and then votes for another stops asking", () => {
+  it("a pre-candidate that votes for another server becomes a follower", () => {
     const cluster = new Cluster(["a", "b", "c"], { terms: { a: 1, b: 1, c: 1 } });
     cluster.timeout("b");
     const b = cluster.get("b");
@@ -274,7 +274,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
     expect(b.status.leader).to.equal("a");
   });
 
-  it("a server at a later term is brought back by the answer to an append or heartbeat (R3)", () => {
+  it("a server whose term is ahead of the leader's rejoins, because its replies carry that term (R3)", () => {
     const cluster = new Cluster(["a", "b", "c"], { terms: { c: 9 } });
     cluster.isolate("c");
     cluster.elect("a");
@@ -288,10 +288,10 @@ describe("elections (thesis §3.4, §9.6)", () => {
 
   it("a granted vote restarts the voter's election timer (§3.4)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
-    candidacy(cluster, "a");
+    startCandidacy(cluster, "a");
     cluster.tick("b", ELECTION_TICKS - 1);
     expect(cluster.get("b").status.role).to.equal("follower");
-    cluster.deliver((message) => of("voteRequest")(message) && message.to === "b");
+    cluster.deliver((message) => hasKind("voteRequest")(message) && message.to === "b");
     cluster.tick("b", ELECTION_TICKS - 1);
     expect(cluster.get("b").status.role).to.equal("follower");
   });

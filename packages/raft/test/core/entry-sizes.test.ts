@@ -1,3 +1,5 @@
+// To bound its memory, the core knows the exact size only of recent entries. Older entries that are committed
+// (`settle`) are grouped into stretches of up to 64 KiB, and each counts as the average of its stretch.
 import { expect } from "chai";
 import { byTier } from "@raftkv/kit";
 import { logIndex, term } from "../../dist/core/index.js";
@@ -8,17 +10,17 @@ import { configurationOf } from "./support/cluster.js";
 
 const KIB = 1024;
 const MESSAGE_BYTES = 1024 * KIB;
-/** By which a range is told larger or smaller than it is: a stretch at each end, and one that a truncation cut. */
+/** The largest error in a range's size: one stretch at each end, and one that a truncation cut. */
 const ERROR_BYTES = 3 * 64 * KIB;
-/** Behind the settled end, and exact. */
+/** This many entries before the commit index still have exact sizes. */
 const EXACT_ENTRIES = 16 * 4096;
 
 function emptyLog(): LogShape {
   return new LogShape({ index: logIndex(0), term: term(0), configuration: configurationOf(["a"]) });
 }
 
-describe("the sizes of entries", () => {
-  it("are one sum for many far behind the end, once they are settled, so that a log of any length fits into memory", () => {
+describe("entry sizes in LogShape and SizeSums", () => {
+  it("old committed entries get an average size, while recent sizes and the total stay exact", () => {
     const log = emptyLog();
     const last = 200_000;
     for (let index = 1; index <= last; index += 1) log.append(term(1), index % 2 === 0 ? 100 : 300, null);
@@ -32,7 +34,7 @@ describe("the sizes of entries", () => {
     expect(log.bytesIn(logIndex(1), logIndex(last + 1)), "all together").to.equal(200 * last);
   });
 
-  it("are summed over ever longer stretches: their number is bounded as well", () => {
+  it("SizeSums merges its stretches when there are too many, and keeps the total exact", () => {
     const sums = new SizeSums(1);
     const last = 300_000;
     for (let index = 1; index <= last; index += 1) {
@@ -44,10 +46,10 @@ describe("the sizes of entries", () => {
   });
 
   for (const seed of byTier([1], [1, 2, 3])) {
-    it(`make messages of about the right size, whatever was truncated and compacted (seed ${seed})`, () => {
+    it(`endWithin and bytesIn stay within the error bound after truncation and compaction (seed ${seed})`, () => {
       const random = createRandom(seed);
       const log = emptyLog();
-      /** By index. */
+      /** The true size of each entry, by index. */
       const sizes = [0];
 
       const append = (count: number, inTerm: number): void => {
@@ -59,6 +61,7 @@ describe("the sizes of entries", () => {
         log.settle(log.lastIndex);
       };
 
+      /** Cuts 300 messages at random indexes, and compares their estimated sizes with the true ones. */
       const check = (what: string): void => {
         const before = [0];
         for (const [index, bytes] of sizes.entries()) before.push((before[index] ?? 0) + bytes);
@@ -71,10 +74,10 @@ describe("the sizes of entries", () => {
           expect(to, where).to.be.above(from);
           expect(bytesIn(from, to), where).to.be.below(MESSAGE_BYTES + ERROR_BYTES);
           if (to <= lastIndex) expect(bytesIn(from, to + 1), where).to.be.above(MESSAGE_BYTES - ERROR_BYTES);
-          const told = log.bytesIn(logIndex(from), to);
-          expect(Math.abs(told - bytesIn(from, to)), where).to.be.below(ERROR_BYTES);
+          const estimated = log.bytesIn(logIndex(from), to);
+          expect(Math.abs(estimated - bytesIn(from, to)), where).to.be.below(ERROR_BYTES);
           const rest = log.bytesIn(to, logIndex(lastIndex + 1));
-          expect(told + rest, where).to.equal(log.bytesIn(logIndex(from), logIndex(lastIndex + 1)));
+          expect(estimated + rest, where).to.equal(log.bytesIn(logIndex(from), logIndex(lastIndex + 1)));
         }
         for (let index = lastIndex - EXACT_ENTRIES + 1; index <= lastIndex; index += 997)
           expect(log.sizeAt(logIndex(index)), `${what}: entry ${index}`).to.equal(sizes[index]);
@@ -82,7 +85,7 @@ describe("the sizes of entries", () => {
 
       append(180_000, 1);
       check("appended");
-      // Far into what has no sizes of its own any more, as a new leader may do behind a start.
+      // Truncate far into the approximate sizes, as a new leader may do after this server has restarted.
       const from = 50_000 + random.below(40_000);
       log.truncate(logIndex(from));
       sizes.length = from;

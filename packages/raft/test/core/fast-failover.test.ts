@@ -1,12 +1,15 @@
+// Fast failover: a follower whose connection to the leader drops campaigns after a few ticks, instead of waiting for
+// the election timeout.
 import { expect } from "chai";
 import { PRIORITY_MAX, serverId } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, configurationOf } from "./support/cluster.js";
 import { TICK_MICROS } from "./support/server.js";
 
-/** Long enough for several campaigns that follow soon. */
+/** An election timeout that leaves time for several quick campaigns. */
 const TIMEOUT_TICKS = 50;
 
-const lost = (cluster: Cluster, name: string, peer = "a"): void =>
+/** Reports to server `name` that its connection from `peer` has dropped. */
+const loseConnection = (cluster: Cluster, name: string, peer = "a"): void =>
   cluster.get(name).step({ kind: "connectionLost", peer: serverId(peer) });
 
 describe("fast failover (R4)", () => {
@@ -14,38 +17,39 @@ describe("fast failover (R4)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.crash("a");
-    lost(cluster, "b");
-    lost(cluster, "c");
+    loseConnection(cluster, "b");
+    loseConnection(cluster, "c");
     cluster.round(4);
     expect(cluster.leader).not.to.equal(null);
     expect(cluster.leader?.id).not.to.equal("a");
   });
 
-  it("whoever asked too early asks again soon, when the other had not seen the drop and cannot win itself", () => {
+  it("a follower soon retries a pre-vote that failed because the other had not seen the drop yet", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
+    // c misses an entry, so only b can win.
     cluster.cut("a", "c");
     cluster.propose("a", "x");
     cluster.settle();
     cluster.crash("a");
     cluster.mend();
-    lost(cluster, "b");
+    loseConnection(cluster, "b");
     for (let ticks = 0; cluster.get("b").status.role === "follower" && ticks < 10; ticks += 1) {
       cluster.tick("b", 1);
       cluster.settle();
     }
     expect(cluster.get("b").status.role, "c still hears its leader").to.equal("preCandidate");
-    lost(cluster, "c");
+    loseConnection(cluster, "c");
     cluster.round(ELECTION_TICKS - 1);
     expect(cluster.leader?.id).to.equal("b");
   });
 
-  for (const [names, isTold] of [
+  for (const [names, seesDrop] of [
     [["a", "b", "c"], true],
     [["a", "b", "c", "d", "e"], true],
     [["a", "b", "c"], false],
   ] as const)
-    it(`two of ${names.length} that asked at one time and split the votes ask again soon, and not at one time again, ${isTold ? "after a drop" : "also where the leader fell silent"}`, () => {
+    it(`a split vote among ${names.length} is resolved within one timeout, after ${seesDrop ? "a drop" : "silence"}`, () => {
       for (let seed = 1; seed <= 20; seed += 1) {
         const cluster = new Cluster(names, {
           options: { electionTimeoutTicks: TIMEOUT_TICKS },
@@ -53,7 +57,8 @@ describe("fast failover (R4)", () => {
         });
         cluster.elect("a");
         cluster.crash("a");
-        if (isTold) for (const name of names.slice(1)) lost(cluster, name);
+        if (seesDrop) for (const name of names.slice(1)) loseConnection(cluster, name);
+        // With their disks paused, b and c both become candidates before either sends a vote request.
         for (const name of ["b", "c"]) {
           cluster.heldDisks.add(name);
           while (cluster.get(name).status.role === "follower") cluster.tick(name, 1);
@@ -63,7 +68,7 @@ describe("fast failover (R4)", () => {
           expect(cluster.get(name).status.role).to.equal("candidate");
           cluster.get(name).persist(cluster.get(name).pending.length);
         }
-        // Each of the others is asked by another one first, and the grants come last.
+        // With five servers, d votes for b and e votes for c.
         cluster.deliver(({ from, to }) => from === serverId("b") && to === serverId("d"));
         cluster.deliver(({ from, to }) => from === serverId("c") && to === serverId("e"));
         cluster.heldDisks.clear();
@@ -74,10 +79,10 @@ describe("fast failover (R4)", () => {
       }
     });
 
-  it("a wrong notice disturbs nobody: who still hears the leader refuses, and the leader's next word calls it off", () => {
+  it("a false connectionLost changes neither the leader nor the term", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
-    lost(cluster, "b");
+    loseConnection(cluster, "b");
     cluster.tick("b", 4);
     expect(cluster.get("b").status.role).to.equal("preCandidate");
     cluster.round(3 * ELECTION_TICKS);
@@ -85,21 +90,21 @@ describe("fast failover (R4)", () => {
     expect(cluster.get("a").status.currentTerm).to.equal(1);
   });
 
-  it("the leader's next message draws the timeout again", () => {
+  it("the leader's next message restores the normal election timeout", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
-    lost(cluster, "b");
+    loseConnection(cluster, "b");
     expect(cluster.get("b").status.electionTimeoutTicks).to.be.below(ELECTION_TICKS);
     cluster.round(2);
     expect(cluster.get("b").status.electionTimeoutTicks).to.be.at.least(ELECTION_TICKS);
     expect(cluster.get("b").status.role).to.equal("follower");
   });
 
-  it("another peer's connection means nothing", () => {
+  it("a follower ignores a lost connection to another follower", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     const before = cluster.get("b").status;
-    lost(cluster, "b", "c");
+    loseConnection(cluster, "b", "c");
     expect(cluster.get("b").status).to.deep.equal(before);
   });
 
@@ -112,38 +117,38 @@ describe("fast failover (R4)", () => {
     cluster.elect("a");
     cluster.crash("a");
     const before = cluster.get("b").status;
-    lost(cluster, "b");
-    lost(cluster, "c");
+    loseConnection(cluster, "b");
+    loseConnection(cluster, "c");
     expect(cluster.get("b").status, "the notice is not looked at").to.deep.equal(before);
     cluster.round(5);
     expect(cluster.get("b").status.role).to.equal("follower");
     expect(cluster.get("c").status.role).to.equal("follower");
   });
 
-  it("is off when its ticks are 0", () => {
+  it("is off when fastFailoverTicks is 0", () => {
     const cluster = new Cluster(["a", "b", "c"], { options: { fastFailoverTicks: 0 } });
     cluster.elect("a");
-    lost(cluster, "b");
+    loseConnection(cluster, "b");
     expect(cluster.get("b").status.electionTimeoutTicks).to.be.at.least(ELECTION_TICKS);
   });
 });
 
 describe("leader priority", () => {
-  it("holds after a dropped connection too: the higher priority is the first to campaign", () => {
+  it("the follower with the higher priority wins after the leader's connection drops", () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster(["a", "b", "c"], {
         optionsOf: { b: { priority: PRIORITY_MAX - 1, seed }, c: { seed: seed + 200 } },
       });
       cluster.elect("a");
       cluster.crash("a");
-      lost(cluster, "b");
-      lost(cluster, "c");
+      loseConnection(cluster, "b");
+      loseConnection(cluster, "c");
       cluster.until("another", () => cluster.leader !== null);
       expect(cluster.leader?.id).to.equal("c");
     }
   });
 
-  it("who has the higher priority campaigns first; who has a low one still does, later", () => {
+  it("the server with the highest priority is elected, and the next highest after it crashes", () => {
     for (let seed = 1; seed <= 20; seed += 1) {
       const cluster = new Cluster(["a", "b", "c"], {
         options: { priority: PRIORITY_MAX - 1, seed },

@@ -3,14 +3,14 @@ import { logIndex, serverId, term } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS, configurationOf } from "./support/cluster.js";
 import { TICK_MICROS } from "./support/server.js";
 
-const lost = (cluster: Cluster, name: string, peer: string): void =>
+const loseConnection = (cluster: Cluster, name: string, peer: string): void =>
   cluster.get(name).step({ kind: "connectionLost", peer: serverId(peer) });
 
-describe("what the simulator found", () => {
-  it("a timeout that a dropped connection cut short does not stay short under the next leader (R6)", () => {
+describe("Raft: regressions that the simulator found", () => {
+  it("an election timeout that connectionLost shortened is restored under the next leader (R6)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
-    lost(cluster, "b", "a");
+    loseConnection(cluster, "b", "a");
     expect(cluster.get("b").status.electionTimeoutTicks).to.be.below(ELECTION_TICKS);
     cluster.get("b").step({
       kind: "receive",
@@ -28,22 +28,23 @@ describe("what the simulator found", () => {
     expect(cluster.get("b").status.electionTimeoutTicks).to.be.at.least(ELECTION_TICKS);
   });
 
-  it("of those that see the same drop one campaigns after the other, so that votes are not split (R4)", () => {
+  it("followers that lose the leader's connection together campaign in turn, and split no vote (R4)", () => {
     for (let seed = 1; seed <= 50; seed += 1) {
       const cluster = new Cluster(["a", "b", "c", "d", "e"], { options: { seed } });
       cluster.elect("a");
       cluster.crash("a");
-      for (const name of ["b", "c", "d", "e"]) lost(cluster, name, "a");
+      for (const name of ["b", "c", "d", "e"]) loseConnection(cluster, name, "a");
       cluster.round(5);
       expect(cluster.leader?.id, `seed ${seed}`).to.equal("b");
     }
   });
 
-  it("the base of a witness that was lost on the way is sent again after the next heartbeat (R23, R24)", () => {
+  it("a lost installSnapshot to a witness is resent after the next heartbeat (R23, R24)", () => {
     const cluster = new Cluster(["a", "b", "w"], {
       configuration: configurationOf(["a", "b", "w"], { witnesses: ["w"] }),
     });
     cluster.elect("a");
+    // w misses entries that the leader then compacts. A witness's snapshot is only the log's base, without data.
     cluster.isolate("w");
     for (const body of ["x", "y", "z"]) cluster.propose("a", body);
     cluster.settle();
@@ -61,7 +62,7 @@ describe("what the simulator found", () => {
     cluster.until("w has the base", () => cluster.get("w").status.lastIndex === last, 200);
   });
 
-  it("a witness is sent the base that it lost with each answer, also when reads ask many times in one tick (R24)", () => {
+  it("a lost installSnapshot to a witness is resent after each heartbeat response, even in one tick (R24)", () => {
     const cluster = new Cluster(["a", "b", "w"], {
       configuration: configurationOf(["a", "b", "w"], { witnesses: ["w"] }),
     });
@@ -71,14 +72,15 @@ describe("what the simulator found", () => {
     cluster.settle();
     a.compact(a.status.appliedIndex);
     cluster.mend();
-    // So that the witness is the one that confirms reads.
+    // With b isolated, only the witness can confirm reads.
     cluster.isolate("b");
+    /** Triggers heartbeats with a read, drops the snapshots that follow, and returns their number. */
     const lostAfterRead = (readId: number): number => {
       a.step({ kind: "read", readId });
       while (cluster.deliver(({ kind }) => kind !== "installSnapshot"));
       return cluster.drop(({ kind }) => kind === "installSnapshot");
     };
-    // The first finds out what it lacks.
+    // During the first read, the leader finds out that w needs a snapshot.
     for (let readId = 1; readId <= 8; readId += 1) {
       expect(lostAfterRead(readId), `read ${readId}`).to.equal(1);
     }
@@ -87,7 +89,7 @@ describe("what the simulator found", () => {
     expect(cluster.get("w").status.lastIndex).to.equal(a.status.lastIndex);
   });
 
-  it("a server that is bound to its leader votes for no other, whatever brought it into the term (R8, R19)", () => {
+  it("a follower that has promised to honor a lease refuses its vote, even in a later term (R8, R19)", () => {
     const lease = { electionTimeoutMicros: ELECTION_TICKS * TICK_MICROS, marginPercent: 25 };
     const cluster = new Cluster(["a", "b", "c"], {
       configuration: { ...configurationOf(["a", "b", "c"]), lease },
@@ -98,7 +100,7 @@ describe("what the simulator found", () => {
     const b = cluster.get("b");
     const later = term(b.status.currentTerm + 1);
     const ends = { from: serverId("c"), to: serverId("b"), term: later } as const;
-    // A late refusal of a pre-vote lifts it into the term without a vote.
+    // A late refusal of a pre-vote moves b to the later term, in which it has not voted.
     b.step({ kind: "receive", message: { kind: "preVoteResponse", ...ends, granted: false } });
     expect(b.status.currentTerm).to.equal(later);
     const { lastIndex, lastTerm } = b.status;

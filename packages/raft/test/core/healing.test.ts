@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { logIndex, serverId } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, configurationOf } from "./support/cluster.js";
 
-function led(): Cluster {
+function ledByA(): Cluster {
   const cluster = new Cluster(["a", "b", "c"]);
   cluster.elect("a");
   return cluster;
@@ -13,8 +13,8 @@ function damage(cluster: Cluster, ...names: readonly string[]): void {
 }
 
 describe("a server whose store is damaged (R26)", () => {
-  it("acknowledges and votes, so that the other two can lose one", () => {
-    const cluster = led();
+  it("still acknowledges and votes, so the group survives the loss of another member", () => {
+    const cluster = ledByA();
     damage(cluster, "b");
     cluster.isolate("c");
     cluster.propose("a", "x");
@@ -27,7 +27,7 @@ describe("a server whose store is damaged (R26)", () => {
   });
 
   it("refuses proposals as a leader, and hands over at once", () => {
-    const cluster = led();
+    const cluster = ledByA();
     damage(cluster, "a");
     cluster.propose("a", "x");
     expect(cluster.get("a").rejected.map(({ reason }) => reason)).to.deep.equal(["storeDamaged"]);
@@ -35,15 +35,15 @@ describe("a server whose store is damaged (R26)", () => {
     expect(cluster.leader?.id).to.equal("b");
   });
 
-  it("ignores an order to campaign, so a damaged leader goes on to the whole member", () => {
-    const cluster = led();
+  it("ignores TimeoutNow, so a damaged leader hands over to the healthy member instead", () => {
+    const cluster = ledByA();
     damage(cluster, "b", "a");
     cluster.until("c leads", () => cluster.leader?.id === "c", 3 * ELECTION_TICKS);
     expect(cluster.get("c").status.currentTerm).to.equal(2);
   });
 
-  it("is passed over by a whole leader once it has declined", () => {
-    const cluster = led();
+  it("is skipped by the next leadership transfer once it has declined one", () => {
+    const cluster = ledByA();
     damage(cluster, "b");
     cluster.get("a").step({ kind: "transferLeadership", to: null });
     cluster.round(ELECTION_TICKS);
@@ -53,8 +53,8 @@ describe("a server whose store is damaged (R26)", () => {
     expect(cluster.leader?.id).to.equal("c");
   });
 
-  it("is elected where the only whole store has the shorter log, brings it up to date, and hands over", () => {
-    const cluster = led();
+  it("is elected if the only healthy member has a shorter log, brings it up to date, and hands over", () => {
+    const cluster = ledByA();
     cluster.isolate("c");
     cluster.propose("a", "x");
     cluster.settle();
@@ -65,7 +65,7 @@ describe("a server whose store is damaged (R26)", () => {
     expect(cluster.get("c").applied).to.include("x");
   });
 
-  it("steps down when it is restored as a leader, since the snapshot may cover the opening of its term", () => {
+  it("steps down if its store is restored while it leads, as the snapshot may skip its term's first entry", () => {
     const configuration = configurationOf(["a"], { learners: ["l"] });
     const cluster = new Cluster(["a", "l"], { configuration });
     const a = cluster.elect("a");

@@ -14,8 +14,8 @@ const OPTIONS: RaftOptions = {
   inflightMessagesMax: 3,
 };
 
-describe("the window of appends in flight", () => {
-  it("is full at its count, and has room again once the oldest is acknowledged", () => {
+describe("Inflights", () => {
+  it("is full at the message limit, and has room again once the oldest message is acknowledged", () => {
     const window = new Inflights(2, 1000);
     window.add(logIndex(1), 10);
     expect(window.full).to.equal(false);
@@ -27,7 +27,7 @@ describe("the window of appends in flight", () => {
     expect(window.full).to.equal(false);
   });
 
-  it("is full at its bytes, whatever the count", () => {
+  it("is full at the byte limit, even with few messages", () => {
     const window = new Inflights(100, 50);
     window.add(logIndex(1), 49);
     expect(window.full).to.equal(false);
@@ -37,7 +37,7 @@ describe("the window of appends in flight", () => {
     expect(window.bytesLeft).to.equal(0);
   });
 
-  it("takes an acknowledgement in the middle of a message for what it is: not the message's end", () => {
+  it("releases a message only when its last entry is acknowledged", () => {
     const window = new Inflights(10, 1000);
     window.add(logIndex(5), 10);
     window.add(logIndex(9), 10);
@@ -48,7 +48,7 @@ describe("the window of appends in flight", () => {
     expect(window.bytes).to.equal(0);
   });
 
-  it("counts right over many times its size", () => {
+  it("keeps count and bytes correct while 1,000 messages pass through a window of 8", () => {
     const window = new Inflights(8, 10_000);
     for (let index = 1; index <= 1000; index += 1) {
       window.add(logIndex(index), index % 7);
@@ -59,7 +59,7 @@ describe("the window of appends in flight", () => {
   });
 });
 
-describe("a leader's view of a follower (R11)", () => {
+describe("Progress, the leader's view of a follower (R11)", () => {
   const replicating = (match: number): Progress => {
     const progress = new Progress(logIndex(match + 1), OPTIONS, 0);
     progress.acknowledged(logIndex(match));
@@ -75,8 +75,9 @@ describe("a leader's view of a follower (R11)", () => {
     expect(progress.nextIndex).to.equal(8);
   });
 
-  it("a refusal at or below matchIndex is older than the acknowledgement, and ignored", () => {
+  it("a rejection at or below matchIndex is stale and ignored, and one above it starts probing", () => {
     const progress = replicating(7);
+    // The arguments are the rejected append's prevLogIndex, and the last index at which the logs may match.
     expect(progress.refused(logIndex(7), logIndex(3))).to.equal(false);
     expect(progress.state).to.equal("replicate");
     expect(progress.refused(logIndex(8), logIndex(3))).to.equal(true);
@@ -84,7 +85,7 @@ describe("a leader's view of a follower (R11)", () => {
     expect(progress.nextIndex).to.equal(8);
   });
 
-  it("a refusal of another probe than the one that is out is ignored", () => {
+  it("a rejection is ignored unless it answers the outstanding probe", () => {
     const progress = new Progress(logIndex(10), OPTIONS, 0);
     progress.sent(logIndex(9), 0);
     expect(progress.refused(logIndex(5), logIndex(2))).to.equal(false);

@@ -2,11 +2,12 @@ import { expect } from "chai";
 import { logIndex, serverId, term } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS, configurationOf } from "./support/cluster.js";
 
+/** Asks server `from` to transfer leadership. If `to` is null, the core picks the target. */
 const transfer = (cluster: Cluster, from: string, to: string | null): void =>
   cluster.get(from).step({ kind: "transferLeadership", to: to === null ? null : serverId(to) });
 
 describe("leadership transfer (thesis §3.10, R20)", () => {
-  it("an up-to-date target takes over at once, without a pre-vote and although the leader is heard (R4)", () => {
+  it("an up-to-date target takes over at once, although the voters still hear the leader (R4)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     transfer(cluster, "a", "b");
@@ -16,7 +17,7 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     expect(cluster.get("a").refused).to.deep.equal([]);
   });
 
-  it("without a target goes round: two that cannot serve do not hand over to each other for good (W12)", () => {
+  it("repeated transfers without a target reach every voter, instead of alternating between two (W12)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.settle();
@@ -42,7 +43,7 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     expect(cluster.get("b").applied).to.deep.equal(["", "x", ""]);
   });
 
-  it("proposals are refused meanwhile", () => {
+  it("proposals are refused during a transfer", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     transfer(cluster, "a", "b");
@@ -51,7 +52,7 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     expect(a.status.lastIndex).to.equal(1);
   });
 
-  it("the members are not changed meanwhile: the log keeps the end at which the target takes over", () => {
+  it("membership changes are refused during a transfer, so the log does not grow", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.settle();
@@ -65,7 +66,7 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     expect(cluster.leader?.id).to.equal("b");
   });
 
-  it("is given up after one election timeout, and the leader leads on", () => {
+  it("a transfer expires after one election timeout, and the leader accepts proposals again", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.cut("a", "b");
@@ -80,7 +81,7 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     expect(a.applied.at(-1)).to.equal("x");
   });
 
-  it("a stale TimeoutNow is ignored: of an earlier term, of another log end, or not from the leader", () => {
+  it("TimeoutNow is ignored if its term is old, its last index differs, or its sender is not the leader", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.cut("a", "b");
@@ -105,7 +106,7 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     }
   });
 
-  it("any step-down ends it (hashicorp/raft #696)", () => {
+  it("a transfer ends when the leader steps down for another reason (hashicorp/raft #696)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.isolate("a");
@@ -117,7 +118,7 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     expect(a.status.leader).to.equal(cluster.leader?.id);
   });
 
-  it("goes to voters with data only; a second one to another target is refused", () => {
+  it("a transfer is refused on a follower, or if the target is not another voter with data", () => {
     const cluster = new Cluster(["a", "b", "w", "l"], {
       configuration: configurationOf(["a", "b", "w"], { learners: ["l"], witnesses: ["w"] }),
     });
@@ -137,7 +138,7 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     expect(a.status.transfer?.to).to.equal("b");
   });
 
-  it("left to the core, it goes to the voter that lacks the least", () => {
+  it("a transfer without a target picks the most up-to-date voter", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.cut("a", "b");

@@ -1,3 +1,5 @@
+// A leader's lease rests on promises: a follower that answers a heartbeat promises not to elect another leader for one
+// election timeout. The lease settings are part of the configuration, and so are replicated through the log.
 import { expect } from "chai";
 import { serverId } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS, configurationOf } from "./support/cluster.js";
@@ -6,6 +8,7 @@ import { TICK_MICROS } from "./support/server.js";
 const TIMEOUT_MICROS = ELECTION_TICKS * TICK_MICROS;
 const LEASE = { electionTimeoutMicros: TIMEOUT_MICROS, marginPercent: 25 };
 
+/** Returns a cluster of a, b and c, in which a leads and holds a lease. */
 function withLease(): Cluster {
   const cluster = new Cluster(["a", "b", "c"], {
     configuration: { ...configurationOf(["a", "b", "c"]), lease: LEASE },
@@ -33,7 +36,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     ).to.equal(false);
   });
 
-  it("a read whose lease ended before it was answered is asked for again by majority, though there is a lease again", () => {
+  it("readByMajority waits for a majority even under a valid lease, and is rejected without one", () => {
     const cluster = withLease();
     const a = cluster.get("a");
     a.step({ kind: "read", readId: 1 });
@@ -54,7 +57,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(a.rejected.at(-1)).to.include({ readId: 4, reason: "noLeader" });
   });
 
-  it("a granted read is not answered once leases are switched off, shortened, or the members change: others may know less of it (R8)", () => {
+  it("leaseHolds is false once leases are disabled or shortened, and during a membership change (R8)", () => {
     const changes = [
       { kind: "changeLease", lease: null },
       { kind: "changeLease", lease: { ...LEASE, electionTimeoutMicros: 1 } },
@@ -101,7 +104,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(a.grants.map(({ readId }) => readId)).to.deep.equal([1]);
   });
 
-  it("a lease goes on while nothing is written, also when the log was compacted to its end", () => {
+  it("an idle leader keeps renewing its lease, even if its whole log is compacted", () => {
     const cluster = withLease();
     const a = cluster.get("a");
     a.compact(a.status.lastIndex);
@@ -128,7 +131,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(b.nowMicros).to.be.at.least(until);
   });
 
-  it("ends at once when a transfer starts, and stays ended for the term", () => {
+  it("the lease ends when a leadership transfer starts, and is not renewed in that term", () => {
     const cluster = withLease();
     const a = cluster.get("a");
     a.step({ kind: "read", readId: 1 });
@@ -145,7 +148,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(a.status.leaseEndMicros, "still the same term").to.equal(null);
   });
 
-  it("a restarted server refuses to vote for one election timeout: it forgot whom it heard (R8)", () => {
+  it("a restarted server refuses to vote for one election timeout, as it may have made a promise (R8)", () => {
     const cluster = withLease();
     cluster.crash("b");
     const b = cluster.restart("b");
@@ -161,7 +164,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(b.status.role).to.equal("follower");
   });
 
-  it("only answers of servers that have the lease in their log count: a majority without it makes none", () => {
+  it("changeLease enables the lease once committed, disables it at once, and refuses bad settings", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.cut("a", "c");
@@ -177,7 +180,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(a.refused.map(({ reason }) => reason)).to.deep.equal(["badLease"]);
   });
 
-  it("a promise of a server that has the lease in memory only does not count: it could forget it (R8)", () => {
+  it("a follower's answers do not extend the lease until it has the lease settings on disk (R8)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.heldDisks.add("c");
@@ -195,12 +198,12 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(a.status.leaseEndMicros).to.be.above(end ?? Infinity);
   });
 
-  it("a promise for a shorter timeout, on its way when the figures grow, is none for the longer one", () => {
+  it("a promise made under a shorter lease duration does not count after the duration is raised", () => {
     const cluster = withLease();
     const a = cluster.get("a");
     while (cluster.network.length === 0) cluster.tick("a");
     const sentMicros = a.nowMicros;
-    // Both promise by the old figures; their answers come behind the acknowledgements of the new ones.
+    // Both followers promise under the old settings. Their answers are delayed until the new settings are committed.
     while (cluster.deliver(({ kind }) => kind === "heartbeatRequest"));
     const answers = cluster.network;
     expect(answers.map(({ message }) => message.kind)).to.deep.equal([
@@ -220,7 +223,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(cluster.get("b").status.promisedUntilMicros).to.be.above(a.status.leaseEndMicros ?? Infinity);
   });
 
-  it("a follower that lacks the figures, or has another leader's entries behind them, is asked for no promise", () => {
+  it("a heartbeat asks for no promise (sentMicros is 0) until the follower has synced the lease settings", () => {
     const cluster = withLease();
     const a = cluster.get("a");
     cluster.heldDisks.add("c");
@@ -237,7 +240,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     ]);
   });
 
-  it("a promise is kept when the lease's figures become smaller, or the lease ends", () => {
+  it("a follower keeps its promise when the lease is shortened or disabled", () => {
     const cluster = withLease();
     const b = cluster.get("b");
     const until = b.status.promisedUntilMicros;
@@ -248,7 +251,7 @@ describe("leases (thesis §6.4.1, R19)", () => {
     expect(b.status.promisedUntilMicros).to.be.at.least(until);
   });
 
-  it("a shell without a clock gets no lease, and its server promises nothing", () => {
+  it("a server that is stepped without a clock makes no promise", () => {
     const cluster = withLease();
     const b = cluster.get("b");
     cluster.crash("b");

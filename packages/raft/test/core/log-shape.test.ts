@@ -1,3 +1,5 @@
+// `LogShape` is the log without its bodies: terms, sizes and configurations. Its base is the last compacted entry. It
+// stores sizes in chunks of 4,096, which is why the tests use indexes around 4,096 and 8,192.
 import { expect } from "chai";
 import { logIndex, term } from "../../dist/core/index.js";
 import type { LogIndex } from "../../dist/core/index.js";
@@ -9,6 +11,7 @@ const ONE = configurationOf(["a"]);
 const TWO = configurationOf(["a", "b"]);
 const THREE = configurationOf(["a", "b", "c"]);
 
+/** Returns a log with one entry of 10 bytes for each of `terms`. */
 function logOf(terms: readonly number[], baseIndex = 0, baseTerm = 0): LogShape {
   const log = new LogShape({ index: logIndex(baseIndex), term: term(baseTerm), configuration: ONE });
   for (const value of terms) log.append(term(value), 10, null);
@@ -23,8 +26,8 @@ const termsOf = (log: LogShape): (number | null)[] => {
   return terms;
 };
 
-describe("the shape of the log", () => {
-  it("begins at 1, and 0 means none (W7)", () => {
+describe("LogShape", () => {
+  it("the first entry has index 1, and an empty log has index and term 0 (W7)", () => {
     const log = logOf([]);
     expect(log.lastIndex).to.equal(0);
     expect(log.lastTerm).to.equal(0);
@@ -34,7 +37,7 @@ describe("the shape of the log", () => {
     expect(log.termAt(logIndex(2))).to.equal(null);
   });
 
-  it("knows the term of every entry, of the base, and of nothing outside", () => {
+  it("termAt returns the term of an entry or of the base, and null outside the log", () => {
     const log = logOf([2, 2, 5, 5, 5, 9], 100, 1);
     expect(termsOf(log)).to.deep.equal([2, 2, 5, 5, 5, 9]);
     expect(log.termAt(logIndex(100))).to.equal(1);
@@ -42,11 +45,11 @@ describe("the shape of the log", () => {
     expect(log.termAt(logIndex(107))).to.equal(null);
   });
 
-  it("refuses terms that fall", () => {
+  it("append throws if the term is lower than the last one", () => {
     expect(() => logOf([3, 2])).to.throw(InvariantViolation, "never fall");
   });
 
-  it("gives the runs of a range, clipped to it", () => {
+  it("runsIn returns the runs of equal terms, clipped to the range", () => {
     expect(logOf([1, 1, 1, 4, 4, 6]).runsIn(logIndex(2), logIndex(6))).to.deep.equal([
       { term: 1, from: 2, to: 4 },
       { term: 4, from: 4, to: 6 },
@@ -54,7 +57,7 @@ describe("the shape of the log", () => {
     expect(logOf([1]).runsIn(logIndex(2), logIndex(2))).to.deep.equal([]);
   });
 
-  it("truncates to what stands before, sizes included, over a chunk's border", () => {
+  it("truncate at a chunk boundary keeps the earlier entries and their sizes", () => {
     const log = logOf([]);
     for (let count = 0; count < 10_000; count += 1) log.append(term(1), count + 1, null);
     log.truncate(logIndex(4096));
@@ -69,7 +72,7 @@ describe("the shape of the log", () => {
     ]);
   });
 
-  it("compacts to a base anywhere, and goes on as if nothing had been there", () => {
+  it("compact at any index sets the base, and later lookups, appends and truncations work", () => {
     for (const at of [1, 4094, 4095, 4096, 4097, 8191, 8192, 9999, 10_000]) {
       const log = logOf([]);
       for (let index = 1; index <= 10_000; index += 1) {
@@ -98,7 +101,7 @@ describe("the shape of the log", () => {
     }
   });
 
-  it("is replaced by a base (R23)", () => {
+  it("reset replaces the whole log with a base (R23)", () => {
     const log = logOf([1, 1, 2]);
     log.reset({ index: logIndex(4095), term: term(5), configuration: TWO });
     expect([log.base.index, log.lastIndex, log.lastTerm, log.configurationIndex]).to.deep.equal([
@@ -109,7 +112,7 @@ describe("the shape of the log", () => {
     expect(log.termAt(logIndex(4096))).to.equal(6);
   });
 
-  it("has the latest configuration in force, and the one before again after a truncation (R21)", () => {
+  it("the latest configuration applies, and truncating it restores the previous one (R21)", () => {
     const log = logOf([1]);
     log.append(term(1), 10, TWO);
     log.append(term(2), 10, null);
@@ -123,7 +126,7 @@ describe("the shape of the log", () => {
     expect(log.configurationIndex).to.equal(0);
   });
 
-  it("cuts a message at its size, but lets one larger entry go alone", () => {
+  it("endWithin stops at the byte limit, but includes a first entry that exceeds it", () => {
     const log = logOf([]);
     for (const bytes of [10, 10, 100, 10]) log.append(term(1), bytes, null);
     expect(log.endWithin(logIndex(1), 25)).to.equal(3);
@@ -132,7 +135,7 @@ describe("the shape of the log", () => {
     expect(log.endWithin(logIndex(5), 25)).to.equal(5);
   });
 
-  it("passes its shape on, configurations and sizes included", () => {
+  it("shapes and appendShapes copy terms, sizes and configurations to another log", () => {
     const log = logOf([1, 1]);
     log.append(term(2), 77, TWO);
     log.append(term(2), 10, null);
@@ -144,7 +147,7 @@ describe("the shape of the log", () => {
     expect(copy.configurationIndex).to.equal(3);
   });
 
-  it("finds the last place at or below an index whose term is not later, a term at a time (R13)", () => {
+  it("lastAtOrBelow finds the last entry with at most the given index and term (R13)", () => {
     const log = logOf([1, 1, 4, 4, 4, 6]);
     const find = (index: number, maxTerm: number): number =>
       log.lastAtOrBelow(logIndex(index), term(maxTerm));

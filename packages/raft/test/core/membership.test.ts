@@ -12,6 +12,7 @@ const promote = (id: string): MemberChange => ({ kind: "promote", id: serverId(i
 const demote = (id: string): MemberChange => ({ kind: "demote", id: serverId(id) });
 const remove = (id: string): MemberChange => ({ kind: "remove", id: serverId(id) });
 
+/** Requests a membership change on server `at`, which is the leader by default. */
 function change(
   cluster: Cluster,
   members: readonly MemberChange[],
@@ -25,7 +26,7 @@ const refusals = (cluster: Cluster, name: string): string[] =>
 const ids = (list: readonly string[] | undefined): string => (list ?? []).join(" ");
 
 describe("membership changes (thesis §4, R21)", () => {
-  it("a learner that hears nobody knows of no leader any more, and refuses what waits for it", () => {
+  it("an isolated learner forgets its leader and rejects its pending reads", () => {
     const cluster = new Cluster(["a", "b", "c"], {
       servers: ["a", "b", "c", "d"],
       configuration: configurationOf(["a", "b", "c"]),
@@ -42,7 +43,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(d.rejected.map(({ reason }) => reason)).to.deep.equal(["leadershipLost"]);
   });
 
-  it("a learner gets the log and has no vote; promoted, it counts (§4.2.1)", () => {
+  it("a learner receives the log, and becomes a voter when it is promoted (§4.2.1)", () => {
     const cluster = new Cluster(["a", "b", "c"], {
       servers: ["a", "b", "c", "d"],
       configuration: configurationOf(["a", "b", "c"]),
@@ -70,7 +71,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(a.status.configurationIndex).to.be.above(a.status.commitIndex);
   });
 
-  it("truncation restores the configuration before (§4.1)", () => {
+  it("truncating a configuration entry restores the previous configuration (§4.1)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.isolate("a");
@@ -95,7 +96,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(ids(cluster.restart("b").status.configuration.voters)).to.equal("a b");
   });
 
-  it("one change at a time, and none before an entry of the leader's term is committed", () => {
+  it("a change is refused while another is uncommitted, or before the leader commits in its term", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.heldDisks.add("b");
@@ -105,6 +106,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(refusals(cluster, "a")).to.deep.equal(["changeInFlight"]);
     cluster.heldDisks.clear();
     cluster.settle();
+    // Elect b, and stop as soon as it leads, before its no-op is committed.
     cluster.heldDisks.add("a");
     cluster.crash("a");
     cluster.restart("a");
@@ -123,7 +125,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(refusals(cluster, "b")).to.deep.equal(["termNotCommitted"]);
   });
 
-  it("several voters change through a joint configuration that is left on its own (§4.3)", () => {
+  it("several voters change through a joint configuration, which the leader leaves automatically (§4.3)", () => {
     const cluster = new Cluster(["a", "b", "c"], {
       servers: ["a", "b", "c", "d", "e"],
       configuration: configurationOf(["a", "b", "c"], { learners: ["d", "e"] }),
@@ -158,7 +160,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(a.status.configuration.outgoing).to.deep.equal([]);
   });
 
-  it("one joint on demand is left by hand; leaving twice does no harm", () => {
+  it("a manual joint configuration lasts until leaveJoint, and a repeated leaveJoint gets noChange", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     change(cluster, [demote("c")], { joint: "manual" });
@@ -223,7 +225,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(a.status.role).to.equal("follower");
   });
 
-  it("a removed server that did not hear of it does not disturb (§4.2.3)", () => {
+  it("a server that never learned of its removal does not depose the leader (§4.2.3)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.cut("a", "c");
@@ -274,7 +276,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(ids(cluster.get("a").status.configuration.voters)).to.equal("a b d");
   });
 
-  it("keeps a member's kind, and refuses what makes no sense (R22)", () => {
+  it("invalid changes are refused, and a witness stays a witness when demoted and promoted (R22)", () => {
     const cluster = new Cluster(["a", "b", "w"], {
       configuration: configurationOf(["a", "b", "w"], { witnesses: ["w"] }),
     });
@@ -304,7 +306,7 @@ describe("membership changes (thesis §4, R21)", () => {
     ]);
   });
 
-  it("removing a dead voter lets the rest commit what it held up", () => {
+  it("with two of four voters dead, the removal of one commits under the smaller quorum", () => {
     const cluster = new Cluster(["a", "b", "c", "d"]);
     const a = cluster.elect("a");
     cluster.crash("c");
@@ -314,7 +316,7 @@ describe("membership changes (thesis §4, R21)", () => {
     expect(a.status.commitIndex).to.equal(a.status.configurationIndex);
   });
 
-  it("configuration entries pass under the cap on uncommitted bytes (R14)", () => {
+  it("configuration entries are exempt from uncommittedBytesMax (R14)", () => {
     const cluster = new Cluster(["a", "b", "c"], { options: { uncommittedBytesMax: 10 } });
     const a = cluster.elect("a");
     cluster.propose("a", "x".repeat(100));

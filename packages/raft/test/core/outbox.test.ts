@@ -9,7 +9,7 @@ function baseAt(index: number, inTerm: number): LogBase {
   return { index: logIndex(index), term: term(inTerm), configuration: configurationOf(["a", "b", "c"]) };
 }
 
-describe("several writes under way (R15)", () => {
+describe("Outbox with several pending writes (R15)", () => {
   let log: LogShape;
   let outbox: Outbox<Proposal>;
 
@@ -28,18 +28,20 @@ describe("several writes under way (R15)", () => {
     });
   }
 
+  // Each test starts with writes 1 to 3 pending. They hold entries 1 to 6, two each.
   beforeEach(() => {
     log = new LogShape(baseAt(0, 0));
     outbox = new Outbox(logIndex(0));
     for (let write = 1; write <= 3; write += 1) writeTwo(1);
   });
 
+  // Write 4 replaces the entries from `from` on. `expected` is the durable index after each of the four writes.
   for (const [from, expected] of [
     [1, [0, 0, 0, 2]],
     [2, [1, 1, 1, 3]],
     [4, [2, 3, 3, 5]],
   ] as const) {
-    it(`none of them counts for entries that were overwritten from ${from} on`, () => {
+    it(`an earlier write does not make entries durable that were overwritten from index ${from} on`, () => {
       log.truncate(logIndex(from));
       outbox.truncated(logIndex(from));
       writeTwo(2);
@@ -48,7 +50,7 @@ describe("several writes under way (R15)", () => {
   }
 
   for (const index of [1, 3, 9]) {
-    it(`none of them counts once a snapshot at ${index} has replaced the log (R23)`, () => {
+    it(`an earlier write makes nothing durable after a snapshot at ${index} has replaced the log (R23)`, () => {
       log.reset(baseAt(index, 2));
       outbox.replaced(log.base);
       outbox.takeWrite(log);
@@ -56,11 +58,12 @@ describe("several writes under way (R15)", () => {
     });
   }
 
-  it("those that complete together tell the newest term and vote among them, and nothing of the next (R1)", () => {
+  it("persisted returns the latest term and vote of the completed writes, ignoring later ones (R1)", () => {
     const vote = (inTerm: number, votedFor: string): void => {
       outbox.saveHardState(term(inTerm), serverId(votedFor));
       outbox.takeWrite(log);
     };
+    // These are writes 4 to 8.
     vote(2, "b");
     vote(3, "c");
     writeTwo(3);

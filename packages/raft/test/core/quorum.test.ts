@@ -13,25 +13,25 @@ describe("quorums (thesis §3.6, §4.3)", () => {
     expect([1, 2, 3, 4, 5, 6, 7].map(majority)).to.deep.equal([1, 2, 2, 3, 3, 4, 4]);
   });
 
-  it("what a majority has reached is the middle one of an odd number and the lower middle of an even one", () => {
+  it("quorumReached returns the median, or the lower median for an even number of voters", () => {
     expect(quorumReached(configurationOf(["a", "b", "c"]), reachedBy({ a: 9, b: 5, c: 2 }))).to.equal(5);
     expect(
       quorumReached(configurationOf(["a", "b", "c", "d"]), reachedBy({ a: 9, b: 7, c: 5, d: 1 })),
     ).to.equal(5);
   });
 
-  it("sorts numbers as numbers: 10 lies above 9", () => {
+  it("quorumReached sorts numerically, so 10 is above 9", () => {
     expect(quorumReached(configurationOf(["a", "b", "c"]), reachedBy({ a: 10, b: 9, c: 100 }))).to.equal(10);
   });
 
-  it("a joint configuration has reached what both of its halves have (§4.3)", () => {
+  it("quorumReached of a joint configuration is the lower result of its two halves (§4.3)", () => {
     const joint = configurationOf(["a", "b", "c"], { outgoing: ["c", "d", "e"] });
     expect(quorumReached(joint, reachedBy({ a: 9, b: 9, c: 9, d: 1, e: 1 }))).to.equal(1);
     expect(quorumReached(joint, reachedBy({ a: 1, b: 1, c: 9, d: 9, e: 9 }))).to.equal(1);
     expect(quorumReached(joint, reachedBy({ a: 4, b: 1, c: 9, d: 9, e: 1 }))).to.equal(4);
   });
 
-  it("learners count for nothing", () => {
+  it("learners count neither for commitment nor in elections", () => {
     const configuration = configurationOf(["a"], { learners: ["b", "c"] });
     expect(quorumReached(configuration, reachedBy({ a: 1, b: 9, c: 9 }))).to.equal(1);
     expect(voteOutcome(configuration, votes({ b: true, c: true }))).to.equal("pending");
@@ -45,14 +45,14 @@ describe("quorums (thesis §3.6, §4.3)", () => {
     expect(voteOutcome(three, votes({ a: true, b: false, c: false }))).to.equal("lost");
   });
 
-  it("a joint vote takes both halves, and is lost with either (§4.3)", () => {
+  it("an election in a joint configuration needs both halves, and is lost if either rejects (§4.3)", () => {
     const joint = configurationOf(["a", "b", "c"], { outgoing: ["c", "d", "e"] });
     expect(voteOutcome(joint, votes({ a: true, b: true, c: true }))).to.equal("pending");
     expect(voteOutcome(joint, votes({ a: true, c: true, d: true }))).to.equal("won");
     expect(voteOutcome(joint, votes({ a: true, b: true, d: false, e: false }))).to.equal("lost");
   });
 
-  it("the members are everyone who gets the log, each once", () => {
+  it("members lists voters, outgoing voters and learners, each once", () => {
     const joint = configurationOf(["a", "b"], { outgoing: ["b", "c"], learners: ["d"] });
     expect(members(joint)).to.deep.equal(["a", "b", "c", "d"]);
   });

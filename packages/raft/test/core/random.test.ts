@@ -12,16 +12,20 @@ const STEPS = Number(process.env["RAFT_RANDOM_STEPS"] ?? 1500);
 const LEASE = { electionTimeoutMicros: ELECTION_TICKS * TICK_MICROS, marginPercent: 25 };
 const NAMES = ["a", "b", "c", "d", "e"];
 
-/** One run: everything that can happen to a group, in any order, from one seed. */
+/**
+ * One seeded run of random events: ticks, messages, disk writes, proposals, reads, crashes, partitions, compactions and
+ * changes of leader or members. `Cluster` checks the invariants after every step. This class also checks that reads are
+ * linearizable, and that the group recovers once the faults end.
+ */
 class Run {
   readonly #random;
   readonly #cluster: Cluster;
   readonly #lossy: boolean;
   /** For each read, the highest index committed anywhere when the read began. */
-  readonly #floors = new Map<number, number>();
+  readonly #committedBeforeRead = new Map<number, number>();
   #committed = 0;
   #nextRead = 1;
-  #word = 0;
+  #proposalCount = 0;
 
   constructor(seed: number) {
     this.#random = createRandom(seed);
@@ -64,7 +68,7 @@ class Run {
     else if (dice < 760) {
       if (server.alive) server.persist(1 + this.#random.below(2));
     } else if (dice < 860) {
-      if (server.alive) cluster.propose(server.id, `w${(this.#word += 1)}`);
+      if (server.alive) cluster.propose(server.id, `w${(this.#proposalCount += 1)}`);
     } else if (dice < 900) this.#read(server);
     else if (dice < 915) {
       if (server.alive) cluster.crash(server.id);
@@ -79,7 +83,7 @@ class Run {
     else cluster.mend();
   }
 
-  /** One clock for all: leases rest on clocks that agree but for a margin. */
+  /** Ticks every server and aligns their clocks, because leases are safe only with bounded clock drift. */
   #tickAll(): void {
     for (const name of NAMES) this.#cluster.tick(name);
     this.#syncClocks();
@@ -95,6 +99,7 @@ class Run {
     this.#syncClocks();
   }
 
+  /** Delivers one of the six oldest messages. A lossy run drops 1 in 20 instead, and duplicates 1 in 20. */
   #deliver(): void {
     const { network } = this.#cluster;
     const at = this.#random.below(Math.min(network.length, 6));
@@ -110,7 +115,7 @@ class Run {
     if (!server.alive) return;
     const readId = this.#nextRead;
     this.#nextRead += 1;
-    this.#floors.set(readId, this.#committed);
+    this.#committedBeforeRead.set(readId, this.#committed);
     server.step({ kind: "read", readId });
   }
 
@@ -118,7 +123,7 @@ class Run {
     for (const name of NAMES) {
       const server = this.#cluster.get(name);
       for (const { readId, index } of server.grants) {
-        const floor = this.#floors.get(readId) ?? 0;
+        const floor = this.#committedBeforeRead.get(readId) ?? 0;
         if (index < floor)
           throw new Error(
             `read ${readId} may be answered at ${index}, ${floor} was committed before it came (R18)`,
@@ -162,14 +167,14 @@ class Run {
     if (index > base.index) server.compact(logIndex(index));
   }
 
-  /** Everything works again: there must be a leader, a write and agreement within bounded time. */
+  /** Ends all faults. Within a bounded time, a leader must commit a write and all members must apply it. */
   #heal(): void {
     const cluster = this.#cluster;
     cluster.mend();
     for (const name of NAMES) if (!cluster.get(name).alive) this.#restart(name);
-    const { configuration } = this.#newest();
+    const { configuration } = this.#mostCommittedStatus();
     const names = [...configuration.voters, ...configuration.learners];
-    const wanted = `healed${this.#word}`;
+    const wanted = `healed${this.#proposalCount}`;
     cluster.until(
       "a write goes through",
       () => {
@@ -192,14 +197,14 @@ class Run {
     this.#checkReads();
   }
 
-  #newest(): RaftStatus {
+  #mostCommittedStatus(): RaftStatus {
     const statuses = NAMES.map((name) => this.#cluster.get(name).status);
     return statuses.reduce((one, other) => (other.commitIndex > one.commitIndex ? other : one));
   }
 }
 
-describe("random runs", () => {
-  it(`nothing that can happen breaks an invariant, and a healed group works again (${SEEDS.length} seeds)`, () => {
+describe("Raft under random events", () => {
+  it(`keeps its invariants, and commits again once the faults end (${SEEDS.length} seeds)`, () => {
     for (const seed of SEEDS) {
       try {
         new Run(seed).go();

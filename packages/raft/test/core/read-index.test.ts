@@ -1,7 +1,9 @@
+// The leader grants a read at its commit index, after a round of heartbeats has confirmed that it still leads.
 import { expect } from "chai";
 import { serverId } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS } from "./support/cluster.js";
 
+/** Returns the reads granted on a server, as [read id, read index]. */
 const grants = (cluster: Cluster, name: string): number[][] =>
   cluster.get(name).grants.map(({ readId, index }) => [readId, index]);
 
@@ -19,7 +21,7 @@ describe("linearizable reads (thesis §6.4, R18)", () => {
     ]);
   });
 
-  it("a read that comes while a round is under way waits for the next: its round is sent after it came", () => {
+  it("a read that arrives during a round waits for the next round", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     a.step({ kind: "read", readId: 1 });
@@ -34,7 +36,7 @@ describe("linearizable reads (thesis §6.4, R18)", () => {
     ]);
   });
 
-  it("waits until an entry of the leader's own term is committed", () => {
+  it("a read waits until an entry of the leader's own term is committed", () => {
     const cluster = new Cluster(["a", "b", "c"], { logs: { a: [1, 1], b: [1, 1], c: [1, 1] } });
     cluster.timeout("a");
     while (cluster.get("a").status.role !== "leader") {
@@ -48,7 +50,7 @@ describe("linearizable reads (thesis §6.4, R18)", () => {
     expect(grants(cluster, "a")).to.deep.equal([[1, 3]]);
   });
 
-  it("a leader that was cut off never confirms, and says so when it steps down", () => {
+  it("an isolated leader grants no read, and rejects it with leadershipLost when it steps down", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.isolate("a");
@@ -58,7 +60,7 @@ describe("linearizable reads (thesis §6.4, R18)", () => {
     expect(a.rejected).to.deep.equal([{ kind: "read", readId: 1, reason: "leadershipLost", leader: null }]);
   });
 
-  it("an answer to an older round confirms nothing newer", () => {
+  it("responses to heartbeats that were sent before a read do not confirm it", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.tick("a", HEARTBEAT_TICKS);
@@ -83,7 +85,7 @@ describe("linearizable reads (thesis §6.4, R18)", () => {
     expect(grants(cluster, "b")).to.deep.equal([[7, 2]]);
   });
 
-  it("an answer to the same round of this server's last life is ignored", () => {
+  it("a follower ignores a response to a request from before its restart, despite an equal round number", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.get("b").step({ kind: "read", readId: 7 });
@@ -112,7 +114,7 @@ describe("linearizable reads (thesis §6.4, R18)", () => {
     ]);
   });
 
-  it("reads under way to a leader that is lost are refused, not forgotten", () => {
+  it("a follower rejects its pending reads with leadershipLost when it loses the leader", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.isolate("a");

@@ -1,9 +1,10 @@
+// In `Cluster`, a server's writes do not complete while it is in `heldDisks`. A leader's no-op is applied as "".
 import { expect } from "chai";
 import { logIndex, serverId, term } from "../../dist/core/index.js";
 import type { AppendRequest, Message } from "../../dist/core/index.js";
 import { Cluster, HEARTBEAT_TICKS } from "./support/cluster.js";
 
-/** Far enough apart that much can happen between two of them. */
+/** Timings that leave many ticks between two heartbeats. */
 const RARE_HEARTBEATS = { heartbeatTicks: 10, electionTimeoutTicks: 30 };
 
 const entriesOf = (message: Message): number =>
@@ -25,7 +26,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     for (const server of cluster.servers.values()) expect(server.applied).to.deep.equal(["", "x", "y", "z"]);
   });
 
-  it("appends leave before the leader's own disk has them, and commit without it (§10.2.1)", () => {
+  it("the leader sends entries before it has synced them, and two followers can commit them (§10.2.1)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.heldDisks.add("a");
@@ -103,7 +104,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     expect(probes).to.be.below(12);
   });
 
-  it("a follower keeps what agrees: an append of the past truncates nothing (R10)", () => {
+  it("a stale append whose entries match truncates nothing (R10)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.propose("a", "x");
@@ -133,7 +134,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     });
   });
 
-  it("an append commits no more than it vouches for: what is behind it may be another leader's (figure 3.1, step 5)", () => {
+  it("a follower does not commit its entries beyond the end of the append (figure 3.1, step 5)", () => {
     const cluster = new Cluster(["a", "b", "c"], { logs: { b: [1, 1, 2] }, terms: { b: 3 } });
     cluster.get("b").step({
       kind: "receive",
@@ -152,7 +153,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     expect(cluster.get("b").status.lastIndex, "nothing conflicts, so nothing goes (R10)").to.equal(3);
   });
 
-  it("a heartbeat tells a follower no more than min(match, commit) (R10)", () => {
+  it("a heartbeat's commit index is capped at the follower's matchIndex (R10)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.cut("a", "b");
@@ -169,7 +170,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     ]);
   });
 
-  it("appends are pipelined up to the window; what is lost is found out after a heartbeat's answer (R12)", () => {
+  it("appends are pipelined until the window is full, and lost ones are resent after a heartbeat (R12)", () => {
     const cluster = new Cluster(["a", "b", "c"], { options: { inflightMessagesMax: 2 } });
     cluster.elect("a");
     cluster.cut("a", "b");
@@ -183,8 +184,9 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
   });
 
   for (const probed of [false, true]) {
-    const what = probed ? "that is probed its entries again" : "with entries in flight an empty append";
-    it(`thousands of reads bring a follower ${what} twice a heartbeat, not once each (R12)`, () => {
+    const what = probed ? "a repeated probe" : "an empty append";
+    it(`a slow follower gets ${what} twice per heartbeat interval, not once per read (R12)`, () => {
+      // Each read causes a heartbeat, and each heartbeat response may trigger a retransmission.
       let appends = 0;
       const cluster = new Cluster(["a", "b", "c"], {
         options: RARE_HEARTBEATS,
@@ -214,7 +216,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     });
   }
 
-  it("an empty append that went after a read's round and was lost is followed by another after the next heartbeat (R12)", () => {
+  it("if the empty append that a read triggered is lost, the next heartbeat triggers another (R12)", () => {
     const cluster = new Cluster(["a", "b", "c"], { options: RARE_HEARTBEATS });
     const a = cluster.elect("a");
     const isAppendToB = ({ kind, to }: Message): boolean => kind === "appendRequest" && to === "b";
@@ -230,7 +232,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     expect(cluster.get("b").applied.join("")).to.equal("x");
   });
 
-  it("the window in bytes stops a follower that is slow", () => {
+  it("inflightBytesMax limits what is sent to a follower with a slow disk", () => {
     const cluster = new Cluster(["a", "b", "c"], { options: { messageBytesMax: 40, inflightBytesMax: 100 } });
     cluster.elect("a");
     cluster.heldDisks.add("b");
@@ -243,7 +245,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     expect(cluster.get("b").status.lastIndex).to.equal(21);
   });
 
-  it("the ack of a suffix that was overwritten is not taken for its replacement's (R15)", () => {
+  it("the completed write of an overwritten entry does not make its replacement durable (R15)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const b = cluster.get("b");
     const append = (from: string, at: number, entryTerm: number): void => {
@@ -285,7 +287,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     expect(b.status.durableIndex).to.equal(1);
   });
 
-  it("the cap on uncommitted bytes refuses, but never when nothing is uncommitted (R14)", () => {
+  it("a proposal above uncommittedBytesMax is refused, unless nothing is uncommitted (R14)", () => {
     const cluster = new Cluster(["a", "b", "c"], { options: { uncommittedBytesMax: 100 } });
     const a = cluster.elect("a");
     cluster.propose("a", "x".repeat(500));
@@ -300,7 +302,7 @@ describe("replication (thesis §3.5, §10.2.1)", () => {
     expect(a.status.uncommittedBytes).to.equal(0);
   });
 
-  it("of proposals that come together none is taken behind one that the cap refuses, however small (R14)", () => {
+  it("once uncommittedBytesMax refuses a proposal, the rest of its batch is refused too (R14)", () => {
     const cluster = new Cluster(["a", "b", "c"], { options: { uncommittedBytesMax: 150 } });
     const a = cluster.elect("a");
     const large = "x".repeat(100);

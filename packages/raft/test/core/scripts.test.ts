@@ -1,10 +1,12 @@
+// Each script is a transcript: commands for a simulated cluster, each followed by its expected output. A test replays
+// the commands and compares the new transcript with the file.
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { expect } from "chai";
 import { replay } from "./support/script.js";
 
-/** The compiled test lies beside the sources' folder, so the scripts are found from there. */
+/** The path is relative to the compiled test in dist-test/core. */
 const FOLDER = new URL("../../test/core/scripts/", import.meta.url);
-/** Set to 1, the scripts are written anew with what happens now: read the difference before you commit it. */
+/** If set, each script is overwritten with the current output. Read the diff before you commit it. */
 const REWRITE = process.env["RAFT_SCRIPTS_REWRITE"] === "1";
 
 describe("interaction scripts (packages/raft/test/core/scripts)", () => {

@@ -1,3 +1,5 @@
+// A leader grants a `read` under its lease, or after a round of heartbeats that a majority answers. A `readByMajority`
+// always needs the round. A follower asks the leader for a read index, and numbers its requests in `readRound`.
 import { expect } from "chai";
 import { serverId, term } from "../../dist/core/index.js";
 import type { Message } from "../../dist/core/index.js";
@@ -10,9 +12,9 @@ const LEASE = { electionTimeoutMicros: ELECTION_TICKS * TICK_MICROS, marginPerce
 
 const read = (readId: number) => ({ kind: "read", readId }) as const;
 const byMajority = (readId: number) => ({ kind: "readByMajority", readId }) as const;
-const isAnswer = ({ kind }: Message): boolean => kind === "readIndexResponse";
+const isReadIndexResponse = ({ kind }: Message): boolean => kind === "readIndexResponse";
 
-/** Read and index, by the read. */
+/** Returns the granted reads as [read id, read index], sorted by id. */
 function grants(server: Server): number[][] {
   return server.grants.toSorted((x, y) => x.readId - y.readId).map(({ readId, index }) => [readId, index]);
 }
@@ -29,7 +31,7 @@ function ledByA(): Cluster {
   return cluster;
 }
 
-/** A word of the leader of the next term. */
+/** Returns a heartbeat from c as the leader of the next term. */
 function heartbeatOfNewLeader(to: Server): Message {
   const { commitIndex, currentTerm } = to.status;
   return {
@@ -45,7 +47,7 @@ function heartbeatOfNewLeader(to: Server): Message {
 }
 
 describe("several reads at a leader (R18, R19)", () => {
-  it("a round grants all that wait, plain ones and those that no lease may grant", () => {
+  it("one round grants every waiting read and readByMajority", () => {
     const cluster = ledByA();
     const a = cluster.get("a");
     a.step(read(1), byMajority(2), read(3), byMajority(4));
@@ -53,23 +55,26 @@ describe("several reads at a leader (R18, R19)", () => {
     expect(grants(a)).to.deep.equal([1, 2, 3, 4].map((readId) => [readId, 1]));
   });
 
-  it("rounds overlap only after a slow one, and an answer confirms no round after its own", () => {
+  it("rounds overlap only after a slow round, and a response confirms no later round", () => {
     const cluster = ledByA();
     const a = cluster.get("a");
-    const answer = (round: number): number[] => {
+    /** Delivers only the messages of `round`, and returns the ids of all reads granted so far. */
+    const completeRound = (round: number): number[] => {
       while (cluster.deliver((message) => "readRound" in message && message.readRound === round));
       return a.grants.map(({ readId }) => readId);
     };
+    // Round 2 does not start while round 1 is open.
     for (const readId of [1, 2]) a.step(read(readId));
-    expect(answer(2)).to.deep.equal([]);
+    expect(completeRound(2)).to.deep.equal([]);
+    // Round 1 takes two ticks, which counts as slow. Rounds 2 to 4 then overlap.
     cluster.tick("a", 2);
-    expect(answer(1)).to.deep.equal([1]);
+    expect(completeRound(1)).to.deep.equal([1]);
     for (const readId of [3, 4]) a.step(read(readId));
-    expect(answer(3)).to.deep.equal([1, 2, 3]);
-    expect(answer(4)).to.deep.equal([1, 2, 3, 4]);
+    expect(completeRound(3)).to.deep.equal([1, 2, 3]);
+    expect(completeRound(4)).to.deep.equal([1, 2, 3, 4]);
   });
 
-  it("a lease grants all the plain ones at once, and none of the others", () => {
+  it("a lease grants every read at once, but no readByMajority", () => {
     const cluster = new Cluster(NAMES, { configuration: { ...configurationOf(NAMES), lease: LEASE } });
     cluster.outwaitPromises();
     const a = cluster.elect("a");
@@ -81,7 +86,7 @@ describe("several reads at a leader (R18, R19)", () => {
     expect(later).to.deep.equal([1, 3].map((readId) => [readId, null]));
   });
 
-  it("all are refused when it steps down: those of the round under way, and those of both kinds behind it", () => {
+  it("stepping down rejects the reads of the open round and those that wait for the next", () => {
     const a = ledByA().get("a");
     a.step(read(1), byMajority(2));
     a.step(read(3), read(4), byMajority(5), byMajority(6));
@@ -90,7 +95,7 @@ describe("several reads at a leader (R18, R19)", () => {
     expect(a.grants).to.deep.equal([]);
   });
 
-  it("one round answers every follower that waits, each for a round of its own, without being asked again", () => {
+  it("one round answers all waiting followers, and echoes each follower's own request number", () => {
     const cluster = ledByA();
     const [a, b, c] = [cluster.get("a"), cluster.get("b"), cluster.get("c")];
     b.step(read(1));
@@ -100,7 +105,7 @@ describe("several reads at a leader (R18, R19)", () => {
     b.step(read(3));
     c.step(read(4));
     while (cluster.deliver(({ kind }) => kind === "readIndexRequest"));
-    while (cluster.deliver((message) => !isAnswer(message)));
+    while (cluster.deliver((message) => !isReadIndexResponse(message)));
     const answers = cluster.network.flatMap(({ message }) =>
       message.kind === "readIndexResponse" ? [[message.to, message.readRound, message.bootEpoch]] : [],
     );
@@ -118,12 +123,15 @@ describe("several reads at a leader (R18, R19)", () => {
 });
 
 describe("several reads at a follower (R18)", () => {
-  /** Asks in three rounds with a write between each two, and leaves the leader's three answers in the network. */
+  /**
+   * Makes b send three requests, for reads 1 and 2, 3 and 4, and 5 and 6. A write is committed after each, so their
+   * read indexes are 1, 2 and 3. The leader's three responses stay undelivered.
+   */
   function askedThrice(): Cluster {
     const cluster = ledByA();
     for (const round of [1, 2, 3]) {
       cluster.get("b").step(read(2 * round - 1), read(2 * round));
-      while (cluster.deliver((message) => !isAnswer(message)));
+      while (cluster.deliver((message) => !isReadIndexResponse(message)));
       const answers = cluster.network.splice(0);
       cluster.propose("a", "x");
       cluster.settle();
@@ -132,17 +140,17 @@ describe("several reads at a follower (R18)", () => {
     return cluster;
   }
 
-  it("the answer to a round grants its reads and none that came later: those must see what was written meanwhile", () => {
+  it("a response grants the reads of its request, but no later reads, which must see later writes", () => {
     const cluster = askedThrice();
     const expected: number[][] = [];
     for (const round of [1, 2, 3]) {
-      cluster.deliver(isAnswer);
+      cluster.deliver(isReadIndexResponse);
       expected.push([2 * round - 1, round], [2 * round, round]);
       expect(grants(cluster.get("b"))).to.deep.equal(expected);
     }
   });
 
-  it("an answer that overtakes grants the earlier rounds too, and their own answers grant nothing more", () => {
+  it("a response also grants the reads of earlier requests, whose late responses then change nothing", () => {
     const cluster = askedThrice();
     const expected = [1, 2, 3, 4].map((readId) => [readId, 2]);
     for (const round of [2, 1]) {
@@ -153,7 +161,7 @@ describe("several reads at a follower (R18)", () => {
     }
   });
 
-  it("all are refused when another leads: those that were asked for, and those of the same turn", () => {
+  it("a change of leader rejects all pending reads, whether or not their request was sent", () => {
     const b = ledByA().get("b");
     b.step(read(1), read(2));
     b.step(read(3));

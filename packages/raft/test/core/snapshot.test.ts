@@ -1,3 +1,5 @@
+// A log's base is its last compacted entry. While a server is in `heldSnapshots`, it receives the `installSnapshot`
+// message, but the snapshot's data arrives only when the test calls `finishSnapshot`.
 import { expect } from "chai";
 import { logIndex, serverId, term } from "../../dist/core/index.js";
 import type { LogBase } from "../../dist/core/index.js";
@@ -6,8 +8,8 @@ import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS, configurationOf } from "./sup
 
 const LETTERS = ["t", "u", "v", "w", "x", "y", "z"];
 
-/** b missed everything since the no-op, and the leader has compacted it. */
-function behind(settings: ClusterOptions = {}): Cluster {
+/** Leader a has entries up to 8 and has compacted up to 6. Follower b has only entry 1, so it needs a snapshot. */
+function withLaggingFollower(settings: ClusterOptions = {}): Cluster {
   const cluster = new Cluster(["a", "b", "c"], settings);
   cluster.elect("a");
   cluster.isolate("b");
@@ -22,7 +24,7 @@ const progressOf = (cluster: Cluster, id: string) =>
   cluster.leader?.status.progress.find((known) => known.id === serverId(id));
 
 describe("snapshots and compaction (thesis §5, R23)", () => {
-  it("a compacted log keeps its base, and goes on", () => {
+  it("a compacted log knows the term of its base, and accepts further entries", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     for (const letter of LETTERS) cluster.propose("a", letter);
@@ -39,8 +41,8 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(cluster.get("c").applied.at(-1)).to.equal("more");
   });
 
-  it("a follower behind the log's start gets a snapshot with index, term and configuration, then the rest of the log", () => {
-    const cluster = behind();
+  it("a follower that needs compacted entries gets a snapshot, and then the rest of the log", () => {
+    const cluster = withLaggingFollower();
     cluster.until("b has everything", () => cluster.get("b").status.lastIndex === 8);
     expect(cluster.get("b").applied).to.deep.equal(["", ...LETTERS]);
     expect(cluster.get("b").status.base).to.deep.equal(cluster.get("a").status.base);
@@ -48,8 +50,8 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(progressOf(cluster, "b")?.state).to.equal("replicate");
   });
 
-  it("nothing is appended while a snapshot is under way; an ack that reaches the log's first index ends that", () => {
-    const cluster = behind();
+  it("the leader sends no appends to a follower until it has acknowledged its snapshot", () => {
+    const cluster = withLaggingFollower();
     cluster.heldSnapshots.add("b");
     cluster.until("a snapshot is under way", () => progressOf(cluster, "b")?.state === "snapshot");
     cluster.propose("a", "more");
@@ -65,8 +67,8 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(cluster.get("b").applied.at(-1)).to.equal("more");
   });
 
-  it("who was sent one catches up until it has what was committed meanwhile, or the snapshot is given up", () => {
-    const cluster = behind();
+  it("catchingUp is true from a snapshot's start until the follower reaches the commit index or it fails", () => {
+    const cluster = withLaggingFollower();
     cluster.heldSnapshots.add("b");
     expect(progressOf(cluster, "b")?.catchingUp).to.equal(false);
     cluster.until("a snapshot is under way", () => progressOf(cluster, "b")?.state === "snapshot");
@@ -80,15 +82,15 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     cluster.settle();
     expect(progressOf(cluster, "b")).to.deep.include({ matchIndex: 9, catchingUp: false });
 
-    const other = behind();
+    const other = withLaggingFollower();
     other.heldSnapshots.add("b");
     other.until("a snapshot is under way", () => progressOf(other, "b")?.state === "snapshot");
     other.get("a").step({ kind: "snapshotReported", peer: serverId("b"), ok: false });
     expect(progressOf(other, "b")).to.deep.include({ state: "probe", catchingUp: false });
   });
 
-  it("is acknowledged only when its base is on disk (R1)", () => {
-    const cluster = behind();
+  it("a snapshot is acknowledged only when its base is on disk (R1)", () => {
+    const cluster = withLaggingFollower();
     cluster.heldDisks.add("b");
     cluster.until("b installed it", () => cluster.get("b").status.base.index === 6);
     cluster.round(HEARTBEAT_TICKS);
@@ -97,8 +99,8 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(cluster.restart("b").status.base.index, "a crash forgets it").to.equal(0);
   });
 
-  it("one that was lost is sent again after the next heartbeat's answer", () => {
-    const cluster = behind();
+  it("a lost snapshot is resent after the next heartbeat response", () => {
+    const cluster = withLaggingFollower();
     cluster.heldSnapshots.add("b");
     for (let lost = 0; lost < 3; lost += 1) {
       for (let ticks = 0; ticks < 30 && progressOf(cluster, "b")?.state !== "snapshot"; ticks += 1) {
@@ -111,7 +113,7 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     cluster.until("b has everything", () => cluster.get("b").status.lastIndex === 8);
   });
 
-  it("a follower whose window is full of what was lost and is compacted by now gets one too (R12)", () => {
+  it("a follower gets a snapshot if its window is full of lost entries that are now compacted (R12)", () => {
     const cluster = new Cluster(["a", "b", "c"], { options: { inflightMessagesMax: 2 } });
     cluster.elect("a");
     cluster.cut("a", "b");
@@ -128,8 +130,8 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(cluster.get("b").applied).to.deep.equal(["", ...LETTERS]);
   });
 
-  it("the log may be compacted further while one is under way: its end is still seen, and another follows", () => {
-    const cluster = behind();
+  it("a follower catches up even if the leader compacts further while the snapshot is being sent", () => {
+    const cluster = withLaggingFollower();
     cluster.heldSnapshots.add("b");
     cluster.until("a snapshot is under way", () => progressOf(cluster, "b")?.state === "snapshot");
     cluster.get("a").compact(logIndex(8));
@@ -140,7 +142,7 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(progressOf(cluster, "b")?.state).to.equal("replicate");
   });
 
-  it("one that conflicts with the log replaces it; one that matches moves the commit index alone", () => {
+  it("a snapshot that matches the log only advances the commit index, and one that conflicts replaces it", () => {
     const cluster = new Cluster(["a", "b", "c"], { logs: { b: [1, 1, 2, 2, 2] }, terms: { b: 3 } });
     const b = cluster.get("b");
     const message = (index: number, baseTerm: number) => ({
@@ -172,7 +174,7 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
   });
 
   it("chunks of another leader or term are refused, and data that comes too late is discarded", () => {
-    const cluster = behind();
+    const cluster = withLaggingFollower();
     cluster.heldSnapshots.add("b");
     const b = cluster.get("b");
     cluster.until("b awaits it", () => b.status.incomingSnapshot !== null);
@@ -196,12 +198,12 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(b.status.base.index).to.equal(0);
   });
 
-  it("one that was announced in the turn in which an older one was done is fetched", () => {
+  it("a newer snapshot is still received if it is announced just as an older one completes", () => {
     const tasks: string[] = [];
     const onReady: ClusterOptions["onReady"] = ({ id }, { snapshots }) => {
       if (id === serverId("b")) tasks.push(...snapshots.map(({ kind }) => kind));
     };
-    const cluster = behind({ onReady });
+    const cluster = withLaggingFollower({ onReady });
     cluster.heldSnapshots.add("b");
     const b = cluster.get("b");
     cluster.until("b awaits it", () => b.status.incomingSnapshot !== null);
@@ -224,15 +226,15 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(tasks.at(-1), tasks.join(" ")).to.equal("receive");
   });
 
-  it("a follower that is not heard gets none: its data would go nowhere", () => {
-    const cluster = behind();
+  it("the leader sends no snapshot to a follower that does not respond", () => {
+    const cluster = withLaggingFollower();
     cluster.isolate("b");
     cluster.get("a").step({ kind: "unreachable", peer: serverId("b") });
     cluster.round(2 * ELECTION_TICKS);
     expect(progressOf(cluster, "b")?.state).to.equal("probe");
   });
 
-  it("carries the configuration of its index: one that only a snapshot brings is in force (R21)", () => {
+  it("a server adopts the configuration in a snapshot (R21)", () => {
     const cluster = new Cluster(["a", "b"], {
       servers: ["a", "b", "d"],
       configuration: configurationOf(["a", "b"]),
@@ -252,7 +254,7 @@ describe("snapshots and compaction (thesis §5, R23)", () => {
     expect(cluster.get("d").status.configuration.learners).to.deep.equal(["d"]);
   });
 
-  it("an application that was under way when a snapshot took its place is forgotten", () => {
+  it("a late applied event does not lower the applied index after a snapshot was installed", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
     const b = cluster.get("b");

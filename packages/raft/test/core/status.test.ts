@@ -5,8 +5,8 @@ import { TICK_MICROS } from "./support/server.js";
 
 const LEASE = { electionTimeoutMicros: ELECTION_TICKS * TICK_MICROS, marginPercent: 25 };
 
-describe("the status for people", () => {
-  it("tells of members, followers, the window, a lease and who is not heard", () => {
+describe("formatStatus", () => {
+  it("shows the members, each follower's progress, a full window, a silent member and the lease", () => {
     const cluster = new Cluster(["a", "b", "w"], {
       configuration: { ...configurationOf(["a", "b", "w"], { witnesses: ["w"] }), lease: LEASE },
       options: { inflightMessagesMax: 1 },
@@ -16,18 +16,18 @@ describe("the status for people", () => {
     cluster.crash("w");
     cluster.propose("a", "x");
     cluster.round(ELECTION_TICKS + HEARTBEAT_TICKS);
-    const told = formatStatus(a.status, a.nowMicros);
-    expect(told).to.include("a: leader in term 1, leader a, voted for a");
-    expect(told).to.include("voters a b w(w), leases of 100000 µs less 25 %");
-    expect(told).to.include("b: replicate, match 2, next 3");
-    expect(told).to.match(
+    const text = formatStatus(a.status, a.nowMicros);
+    expect(text).to.include("a: leader in term 1, leader a, voted for a");
+    expect(text).to.include("voters a b w(w), leases of 100000 µs less 25 %");
+    expect(text).to.include("b: replicate, match 2, next 3");
+    expect(text).to.match(
       /w: replicate, match 1, next 3, 1 in flight, 33 bytes, window full, not heard for \d+ ticks/,
     );
-    expect(told).to.match(/lease for \d+ µs more/);
+    expect(text).to.match(/lease for \d+ µs more/);
     expect(formatStatus(a.status, (a.status.leaseEndMicros ?? 0) + 1)).to.include("lease ended");
   });
 
-  it("tells of a transfer under way, and of a snapshot that is awaited", () => {
+  it("shows a pending snapshot, a leadership transfer and an unknown leader", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.isolate("b");

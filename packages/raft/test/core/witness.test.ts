@@ -1,10 +1,12 @@
+// A witness votes and stores the log, but has no state machine. The other members are data members. In these tests, v
+// and w are witnesses. A log's base is its last compacted entry.
 import { expect } from "chai";
 import { logIndex, serverId } from "../../dist/core/index.js";
 import type { MemberChange } from "../../dist/core/index.js";
 import { Cluster, ELECTION_TICKS, HEARTBEAT_TICKS, configurationOf } from "./support/cluster.js";
 import type { ClusterOptions } from "./support/cluster.js";
 
-const witnessed = (settings: ClusterOptions = {}): Cluster =>
+const withWitness = (settings: ClusterOptions = {}): Cluster =>
   new Cluster(["a", "b", "w"], {
     configuration: configurationOf(["a", "b", "w"], { witnesses: ["w"] }),
     ...settings,
@@ -14,7 +16,7 @@ function change(cluster: Cluster, members: readonly MemberChange[]): void {
   cluster.get("a").step({ kind: "changeMembership", change: { members, joint: "auto" } });
 }
 
-/** One message, and what every disk has to do. */
+/** Delivers one message, and completes the pending writes of every server. */
 function stepOnce(cluster: Cluster): void {
   cluster.deliver();
   for (const server of cluster.servers.values()) server.persist(server.pending.length);
@@ -22,7 +24,7 @@ function stepOnce(cluster: Cluster): void {
 
 describe("witnesses (R24)", () => {
   it("a witness votes and stores the log: either data member can be lost", () => {
-    const cluster = witnessed();
+    const cluster = withWitness();
     cluster.elect("a");
     cluster.crash("b");
     cluster.propose("a", "x");
@@ -31,8 +33,8 @@ describe("witnesses (R24)", () => {
     expect(cluster.get("w").status.lastIndex).to.equal(2);
   });
 
-  it("one that alone has the newest entry wins, brings a data member up to date and hands over", () => {
-    const cluster = witnessed();
+  it("a witness that alone has the newest entry is elected, brings a data member up to date and hands over", () => {
+    const cluster = withWitness();
     cluster.elect("a");
     cluster.isolate("b");
     cluster.propose("a", "x");
@@ -43,8 +45,8 @@ describe("witnesses (R24)", () => {
     expect(cluster.get("b").applied).to.include("x");
   });
 
-  it("lets the data members try first, and does not hurry when the leader's connection drops", () => {
-    const cluster = witnessed();
+  it("a witness has a longer election timeout, which a lost connection to the leader does not shorten", () => {
+    const cluster = withWitness();
     cluster.elect("a");
     const { status } = cluster.get("w");
     cluster.get("w").step({ kind: "connectionLost", peer: serverId("a") });
@@ -53,8 +55,8 @@ describe("witnesses (R24)", () => {
     expect(cluster.get("b").status.electionTimeoutTicks).to.be.below(2 * ELECTION_TICKS);
   });
 
-  it("accepts no proposals while it leads", () => {
-    const cluster = witnessed({
+  it("a witness rejects proposals while it leads", () => {
+    const cluster = withWitness({
       onReady: ({ id }, { softState }) => {
         // b is kept from catching up, or w would hand over at once.
         if (id === serverId("w") && softState?.role === "leader") cluster.heldDisks.add("b");
@@ -75,8 +77,8 @@ describe("witnesses (R24)", () => {
     expect(cluster.leader?.id).to.equal("b");
   });
 
-  it("compacts only up to what every data member has on disk, as the leader tells it", () => {
-    const cluster = witnessed();
+  it("a witness may compact only the entries that every data member has on disk", () => {
+    const cluster = withWitness();
     const a = cluster.elect("a");
     cluster.isolate("b");
     for (const letter of ["x", "y", "z"]) cluster.propose("a", letter);
@@ -89,11 +91,11 @@ describe("witnesses (R24)", () => {
     expect(a.status.witnessCompactable, "a data member goes by its checkpoint").to.equal(0);
   });
 
-  it("a learner that lacks what witnesses compacted before it came gets no vote: they could never bring it up to date", () => {
+  it("a learner is not promoted while it lacks entries that the witnesses have compacted", () => {
     const cluster = new Cluster(["a", "v", "w"], {
       servers: ["a", "d", "v", "w"],
       configuration: configurationOf(["a", "v", "w"], { witnesses: ["v", "w"] }),
-      // One entry a message, and one message at a time: d gets there in small steps.
+      // One entry a message, and one message at a time: d catches up in small steps.
       options: { messageBytesMax: 1, inflightMessagesMax: 1 },
     });
     const a = cluster.elect("a");
@@ -105,21 +107,21 @@ describe("witnesses (R24)", () => {
       witness.compact(logIndex(4));
     }
     const seen = { matchIndex: 0 };
-    const learns = (): boolean => {
+    const isReplicating = (): boolean => {
       const known = a.status.progress.find(({ id }) => id === serverId("d"));
       seen.matchIndex = known?.matchIndex ?? 0;
       return known?.state === "replicate";
     };
     change(cluster, [{ kind: "addLearner", id: serverId("d"), witness: false }]);
-    while (!learns()) {
+    while (!isReplicating()) {
       cluster.tick("a");
-      for (let step = 0; step < 20 && !learns(); step += 1) stepOnce(cluster);
+      for (let step = 0; step < 20 && !isReplicating(); step += 1) stepOnce(cluster);
     }
     expect(seen.matchIndex).to.be.below(4);
     change(cluster, [{ kind: "promote", id: serverId("d") }]);
     expect(a.refused.map(({ reason }) => reason)).to.deep.equal(["notCaughtUp"]);
 
-    // With that it may lack something again: what is behind it no witness has compacted without it.
+    // Once d has the compacted entries, it is promoted even if it lags, because the witnesses keep the later ones.
     cluster.round(2 * HEARTBEAT_TICKS);
     cluster.heldDisks.add("d");
     cluster.propose("a", "last");
@@ -136,10 +138,11 @@ describe("witnesses (R24)", () => {
     expect(cluster.get("d").applied).to.include("last");
   });
 
-  it("one that got the base alone, and nothing that a data member lacks, leaves leading to a witness that has it", () => {
+  it("a leading witness that lacks the entries a data member needs hands over to a witness that has them", () => {
     const names = ["a", "b", "c", "v", "w"];
     const cluster = new Cluster(names, { configuration: configurationOf(names, { witnesses: ["v", "w"] }) });
     const a = cluster.elect("a");
+    // b and w miss entries 2 to 4. Then w skips them with a snapshot, so only v still has them in its log.
     cluster.isolate("b");
     cluster.isolate("w");
     for (const letter of ["x", "y", "z"]) cluster.propose("a", letter);
@@ -159,8 +162,8 @@ describe("witnesses (R24)", () => {
     expect(cluster.get("b").applied).to.include("z");
   });
 
-  it("its snapshot is the base alone", () => {
-    const cluster = witnessed();
+  it("a witness's snapshot has only the base, and no data", () => {
+    const cluster = withWitness();
     const a = cluster.elect("a");
     cluster.isolate("w");
     for (const letter of ["x", "y", "z"]) cluster.propose("a", letter);

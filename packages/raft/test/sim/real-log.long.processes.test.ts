@@ -34,7 +34,7 @@ describe("the simulator over the real log", () => {
       expect(summary.counts.get(kind), kind).to.be.above(0);
   }).timeout(300_000);
 
-  it("gives one seed one trace, although the log is made of promises", async () => {
+  it("produces the same trace for the same seed, although the log is asynchronous", async () => {
     const runs = [];
     for (const seed of [3, 3, 4]) runs.push(await simulate(core, seed, SHORT));
     const [first, again, other] = runs;
@@ -43,7 +43,7 @@ describe("the simulator over the real log", () => {
     expect(other?.trace).to.not.equal(first?.trace);
   }).timeout(120_000);
 
-  it("complains about faults of the disk that never came, once a run is long enough to have them", async () => {
+  it("fails a run of 1,000 seeds, but not of 999, if a kind of disk fault never occurred", async () => {
     const summary = new Summary();
     const outcome = await simulate(core, 1, { ...ON_REAL_LOG, servers: 1, steps: 10 });
     for (let seed = 1; seed <= 999; seed += 1) summary.add({ ...outcome, seed });
@@ -53,15 +53,15 @@ describe("the simulator over the real log", () => {
     expect(summary.complaints().join("\n")).to.contain("fault too rare: staleSegment");
   });
 
-  it("prints a line that runs it again", () => {
+  it("prints a replay command that parses back to the same seed and options", () => {
     const overrides = { ...ON_REAL_LOG, servers: 2, without: ["bitFlip", "loss"] as const };
     const options = parseOptions(replayLine(7, overrides).split(" ").slice(4));
     expect(options).to.deep.include({ seeds: { from: 7, to: 7 }, overrides });
   });
 });
 
-describe("a mutant of the log", () => {
-  it("is there for every rule of the log", () => {
+describe("MUTANTS, the deliberate bugs that the tests must catch", () => {
+  it("has a mutant for each of the log's rules W1 to W11", () => {
     const rules = new Set(MUTANTS.map(({ rule }) => rule));
     // W12 is about disk space, which the node watches.
     for (let rule = 1; rule <= 11; rule += 1) expect([...rules]).to.include(`W${rule}`);

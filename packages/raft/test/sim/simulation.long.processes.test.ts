@@ -1,3 +1,4 @@
+// A trace is a hash of the events of one simulated run. A mark names a situation that the runs should reach.
 import { expect } from "chai";
 import { UsageError } from "@raftkv/kit";
 import { parseOptions, replayLine } from "./arguments.js";
@@ -19,7 +20,7 @@ describe("the simulator", () => {
     core = await loadCore(REAL_CORE);
   });
 
-  it("keeps the traces that are written down: no change of behaviour goes unseen", async () => {
+  it("reproduces the traces recorded in traces.ts, so that any change of behaviour is noticed", async () => {
     expect(TRACES).to.have.length(20);
     for (const [seed, trace] of TRACES) {
       const outcome = await simulate(core, seed, NO_OVERRIDES);
@@ -28,7 +29,7 @@ describe("the simulator", () => {
     }
   }).timeout(60_000);
 
-  it("gives one seed one trace, and two seeds two", async () => {
+  it("produces the same trace for the same seed, and a different trace for another seed", async () => {
     const [first, again, other] = await Promise.all(
       [1, 1, 2].map((seed) => simulate(core, seed, NO_OVERRIDES)),
     );
@@ -55,7 +56,7 @@ describe("the simulator", () => {
     expect(summary.stepsMin).to.be.at.least(2_000);
   }).timeout(120_000);
 
-  it("complains about marks and faults that never came, once a run is long enough to have them", async () => {
+  it("fails a run of 2,000 seeds, but not of 1,999, if a mark or a kind of fault never occurred", async () => {
     const summary = new Summary();
     const outcome = await simulate(core, 1, { ...NO_OVERRIDES, servers: 1, steps: 10 });
     for (let seed = 1; seed <= 1_999; seed += 1) summary.add({ ...outcome, seed });
@@ -68,8 +69,8 @@ describe("the simulator", () => {
   });
 });
 
-describe("a mutant of the core", () => {
-  it("is there for every rule of the core", () => {
+describe("MUTANTS, the deliberate bugs that the tests must catch", () => {
+  it("has a mutant for every rule of the core, and no two with the same description", () => {
     const rules = new Set(MUTANTS.map(({ rule }) => rule));
     // R25 is about data directories, which the core does not have.
     for (let rule = 1; rule <= 24; rule += 1) expect([...rules]).to.include(`R${rule}`);
@@ -79,7 +80,7 @@ describe("a mutant of the core", () => {
 });
 
 describe("the simulator's parts", () => {
-  it("run what is due in the order of time, and of asking", () => {
+  it("Scheduler runs tasks in order of time, and simultaneous ones in the order of scheduling", () => {
     const scheduler = new Scheduler();
     const ran: string[] = [];
     for (const [delay, name] of [
@@ -95,7 +96,7 @@ describe("the simulator's parts", () => {
     expect(scheduler.now).to.equal(5);
   });
 
-  it("draw the same numbers from the same seed and stream, others from others", () => {
+  it("Random repeats its numbers only for the same seed and stream", () => {
     const draw = (seed: number, stream: string): number[] => {
       const random = new Random(seed, stream);
       return Array.from({ length: 8 }, () => random.next());
@@ -105,7 +106,7 @@ describe("the simulator's parts", () => {
     expect(draw(1, "network")).to.not.deep.equal(draw(1, "disk"));
   });
 
-  it("say which option is wrong, and what is allowed", () => {
+  it("parseOptions names a bad option and its allowed values", () => {
     expect(() => parseOptions(["--seeds", "many"])).to.throw(
       UsageError,
       '--seeds is "many", but must be a whole number',

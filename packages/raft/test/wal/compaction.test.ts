@@ -1,3 +1,5 @@
+// Compaction sets a group's base (its last compacted entry) and deletes the segment files that no group needs. The
+// helpers are `base(index, term)` and `entry(index, term, bodyBytes)`, and `names` prints entries as "term/index".
 import { expect } from "chai";
 import {
   groupId,
@@ -36,14 +38,14 @@ function open(disk: SimulatedDisk, onEvent: (event: WalEvent) => void = () => {}
   return openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES, memtableBytes: 2000, onEvent });
 }
 
-/** Entries 1 to 60 of term 1 over many segments, one batch each; term and vote in the first of them alone. */
+/** Writes entries 1 to 60 of term 1, one per batch, over many segments. Term and vote are set once, at the start. */
 async function filled(onEvent?: (event: WalEvent) => void): Promise<[SimulatedDisk, LogWriter]> {
   const disk = new SimulatedDisk();
   const log = await open(disk, onEvent);
   await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, "b") }));
   for (let index = 1; index <= 60; index += 1) await commit(log, batch([entry(index, 1, 300)]));
   expect(log.stats().segments).to.be.at.least(6);
-  // The next segment, which is being prepared, is there: what follows is the compaction's alone.
+  // Wait until the next segment is prepared, so that all later disk operations belong to the compaction.
   await settle();
   return [disk, log];
 }
@@ -52,8 +54,8 @@ function segmentsOf(disk: SimulatedDisk): string[] {
   return disk.files().filter((path) => path.endsWith(".wal"));
 }
 
-describe("compaction (W5)", () => {
-  it("makes the base durable first, then deletes oldest first, each durably before the next", async () => {
+describe("LogWriter.compact (W5)", () => {
+  it("syncs the base, then deletes segments oldest first, syncing the directory after each", async () => {
     const deleted: number[] = [];
     const [disk, log] = await filled((event) => {
       if (event.kind === "segment-deleted") deleted.push(event.number);
@@ -79,7 +81,7 @@ describe("compaction (W5)", () => {
     await log.close();
   });
 
-  it("gives LogCompactedError for reads at and below the base from the call on, and keeps the rest", async () => {
+  it("makes reads at or below the base fail with LogCompactedError at once, and keeps later entries", async () => {
     const [, log] = await filled();
     const underWay = failure(log.read(GROUP, { from: logIndex(2), to: logIndex(9) }, { maxBytes: 1e6 }));
     const compacted = log.compact(GROUP, base(30, 1));
@@ -93,7 +95,7 @@ describe("compaction (W5)", () => {
     await log.close();
   });
 
-  it("drops from the memtable and the shapes what it drops from the log", async () => {
+  it("removes the compacted entries from the memtable, and from the metadata that recovery returns", async () => {
     const [disk, log] = await filled();
     expect(log.stats().groups[0]?.memtableBytes).to.be.above(1000);
     await log.compact(GROUP, base(60, 1));
@@ -134,13 +136,14 @@ describe("compaction (W5)", () => {
     await again.close();
   });
 
-  it("leaves term, vote and base to no batch that is the last: damaged, it would be taken for torn (W3, W10)", async () => {
+  it("keeps term and vote recoverable if the last batch is damaged and discarded as torn (W3, W10)", async () => {
     const disk = new SimulatedDisk();
     const log = await open(disk);
     await commit(log, batch(entries(1, 4, 7, 300), { hardState: hardState(7, "b") }));
     const large = { ...CONFIGURATION, learners: [serverId("d".repeat(3000))] };
     await log.compact(GROUP, base(3, 7, large));
     disk.killProcess();
+    // "RWAB" is the magic at the start of each batch.
     const newest = segmentsOf(disk).findLast((path) => disk.contents(path).includes("RWAB")) ?? "";
     expect(newest, "the base had no room in the first segment").to.match(/2\.wal$/);
     disk.flip(newest, disk.contents(newest).indexOf("RWAB") + 60, 0);
@@ -149,7 +152,7 @@ describe("compaction (W5)", () => {
     await again.close();
   });
 
-  it("deletes segments that hold a single batch each, as where every append is as large as one", async () => {
+  it("deletes segments that hold only one batch each", async () => {
     const disk = new SimulatedDisk();
     const log = await open(disk);
     for (let index = 1; index <= 10; index += 1)
@@ -163,7 +166,7 @@ describe("compaction (W5)", () => {
     await again.close();
   });
 
-  it("waits for the group that pins the oldest segment, and names it", async () => {
+  it("deletes nothing while another group needs the oldest segment, and reports that group as pinnedBy", async () => {
     const disk = new SimulatedDisk();
     const log = await open(disk);
     await commit(log, batch(entries(1, 3, 1, 40, OTHER)));
@@ -178,7 +181,7 @@ describe("compaction (W5)", () => {
     await log.close();
   });
 
-  it("keeps a segment that an overwritten suffix still reaches into, and lets it go when nothing does", async () => {
+  it("deletes segments of overwritten entries once the last live entry before them is compacted", async () => {
     const [, log] = await filled();
     await commit(log, batch(entries(30, 33, 2)));
     await log.compact(GROUP, base(28, 1));
@@ -192,7 +195,7 @@ describe("compaction (W5)", () => {
     await log.close();
   });
 
-  it("goes on where a crash ended it, with the same base", async () => {
+  it("resumes the deletions after a crash when it is called with the same base", async () => {
     const [disk, log] = await filled();
     let unlinks = 0;
     disk.fault = (operation) => {
@@ -233,7 +236,7 @@ describe("compaction (W5)", () => {
     await again.close();
   });
 
-  it("ends between two segments when the log is closed", async () => {
+  it("stops after the current deletion when the log is closed", async () => {
     const [disk, log] = await filled();
     const closing: Promise<void>[] = [];
     disk.fault = (operation) => {
@@ -250,7 +253,7 @@ describe("compaction (W5)", () => {
   });
 
   for (const operation of ["unlink", "syncDirectory"] as const) {
-    it(`poisons the log when ${operation} fails: nothing is tried again, nothing more acknowledged (W1)`, async () => {
+    it(`poisons the log when ${operation} fails, so all later calls fail and no file is touched (W1)`, async () => {
       const [disk, log] = await filled();
       disk.fault = (asked) => (asked === operation ? systemError("EIO", "the disk") : null);
       const compacting = failure(log.compact(GROUP, base(60, 1)));
@@ -272,14 +275,14 @@ describe("compaction (W5)", () => {
     });
   }
 
-  it("that fails acknowledges nothing of the batch that is being synced, nor what is queued (W1)", async () => {
+  it("fails an append that is in flight when a deletion fails (W1)", async () => {
     const [disk, log] = await filled();
-    const told: (Error | null)[] = [];
+    const outcomes: (Error | null)[] = [];
     disk.fault = (operation) => {
       if (operation !== "unlink") return null;
       disk.holdSyncs = true;
       const seq = log.append(batch([entry(61)]));
-      log.durability.wait(seq, (error) => told.push(error));
+      log.durability.wait(seq, (error) => outcomes.push(error));
       return systemError("EIO", "the disk");
     };
     const error = await failure(log.compact(GROUP, base(60, 1)));
@@ -287,10 +290,10 @@ describe("compaction (W5)", () => {
     const closed = log.close();
     disk.releaseSyncs();
     await closed;
-    expect(told).to.deep.equal([error]);
+    expect(outcomes).to.deep.equal([error]);
   });
 
-  it("of what the log does not hold is our own bug: refused, and nothing is changed", async () => {
+  it("rejects a base that is not in the log with InvariantViolation, and changes nothing", async () => {
     const [, log] = await filled();
     await log.compact(GROUP, base(30, 1));
     const before = log.stats();
@@ -302,7 +305,7 @@ describe("compaction (W5)", () => {
     await log.close();
   });
 
-  it("tells where a tail of so many bytes begins", async () => {
+  it("tailStart returns the first index within a given number of bytes of the log's end", async () => {
     const [, log] = await filled();
     const { bytes } = log.stats();
     expect(log.tailStart(GROUP, bytes)).to.equal(1);
@@ -317,15 +320,16 @@ describe("compaction (W5)", () => {
 describe("a crash at any step of a compaction (W5, W10)", function () {
   const plans: readonly (readonly [string, CrashPlan | null])[] = [
     ["killed", null],
-    ["power lost, all that was pending", LOSE_ALL],
-    ["power lost, nothing of it", KEEP_ALL],
-    ["power lost, some of it", { ...some(1), size: () => true }],
-    ["power lost, other parts of it", some(2)],
+    ["power loss drops all unsynced changes", LOSE_ALL],
+    ["power loss keeps all unsynced changes", KEEP_ALL],
+    ["power loss keeps file sizes and random other changes", { ...randomCrashPlan(1), size: () => true }],
+    ["power loss keeps random changes", randomCrashPlan(2)],
   ];
   for (const [how, plan] of plans) {
     it(`loses no entry above the base, no term, no vote, no configuration: ${how}`, async () => {
       const bases = new Set<number>();
       let steps = 0;
+      // Each pass crashes one disk operation later, until the compaction finishes before the crash.
       for (let finished = false; !finished; steps += 1) {
         const [disk, log] = await filled();
         await commit(log, batch([], { group: OTHER, hardState: hardState(7, "c"), base: base(5, 3) }));
@@ -342,7 +346,7 @@ describe("a crash at any step of a compaction (W5, W10)", function () {
         });
         finished = await Promise.race([crash, log.compact(GROUP, base(45, 1)).then(() => true)]);
         disk.killProcess();
-        bases.add(await check(disk));
+        bases.add(await expectRecovered(disk));
       }
       expect(steps, "writev, datasync, and two for each segment").to.be.above(12);
       expect([...bases]).to.have.members([0, 45]);
@@ -350,8 +354,8 @@ describe("a crash at any step of a compaction (W5, W10)", function () {
   }
 });
 
-/** Opens what is there and looks at everything; returns the base. */
-async function check(disk: SimulatedDisk): Promise<number> {
+/** Reopens the log, checks its state and entries and that it still works, and returns the recovered base index. */
+async function expectRecovered(disk: SimulatedDisk): Promise<number> {
   const log = await open(disk);
   const recovered = log.recovered(GROUP);
   expect(recovered).to.deep.include({ hardState: hardState(1, "b"), lastIndex: 60 });
@@ -369,7 +373,7 @@ async function check(disk: SimulatedDisk): Promise<number> {
   return found;
 }
 
-function some(seed: number): CrashPlan {
+function randomCrashPlan(seed: number): CrashPlan {
   const next = random(seed);
   const keep = (): boolean => next(2) === 0;
   return { sector: keep, size: keep, name: keep };

@@ -1,3 +1,5 @@
+// Damages a write-ahead log in many ways, and checks that recovery never silently loses an acknowledged entry. A seal
+// is the empty batch that the log writes when idle or closing, to prove that the batch before it was complete.
 import { expect } from "chai";
 import { encodeFrame, logIndex, term, WalCorruptError } from "raft-ts";
 import type { Frame, LogWriter } from "raft-ts";
@@ -9,7 +11,7 @@ const SEGMENT_BYTES = 16_384;
 const ENTRIES = 200;
 /** The number of entries in the last, unsynced batch, which spans about eight sectors. */
 const LAST_ENTRIES = 34;
-/** Where each byte of it is a case of its own, that many show all that can lie there. */
+/** A smaller last batch, for the test that cuts the batch at every byte. */
 const FEW_ENTRIES = 6;
 /**
  * The distance between flipped bytes. It is coprime with the record length, so every part of a record is hit in some
@@ -43,7 +45,7 @@ const EXPECTED: readonly Frame[] = [
   ...lastEntries(),
 ];
 
-/** The crash: the last batch is written, and its sync has not returned. */
+/** Returns a disk at the moment of the crash: the last batch is written, but its sync has not returned. */
 async function crashed(count = LAST_ENTRIES): Promise<SimulatedDisk> {
   const disk = new SimulatedDisk();
   const log = await written(disk);
@@ -53,7 +55,7 @@ async function crashed(count = LAST_ENTRIES): Promise<SimulatedDisk> {
   return disk;
 }
 
-/** Opens what is there. Everything acknowledged must be, and of the last batch all or nothing: returns which. */
+/** Opens the log, checks every acknowledged entry, and returns whether all or none of the last batch survived. */
 async function outcome(disk: SimulatedDisk, count = LAST_ENTRIES): Promise<"whole" | "none"> {
   const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
   const frames = await readAll(log, GROUP, SEGMENT_BYTES);
@@ -69,7 +71,7 @@ async function outcome(disk: SimulatedDisk, count = LAST_ENTRIES): Promise<"whol
   return whole ? "whole" : "none";
 }
 
-/** Where the last batch that holds entries begins and ends. */
+/** Returns the byte range of the last large batch. A batch starts with "RWAB", and has its length at offset 8. */
 function lastBatch(disk: SimulatedDisk, path: string): { readonly from: number; readonly to: number } {
   const bytes = disk.contents(path);
   let from = bytes.lastIndexOf("RWAB");
@@ -86,7 +88,7 @@ function say(text: string): void {
 
 describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () => {
   itLong(
-    "torn at every byte of the last batch, it opens with all that was acknowledged and nothing of that batch; a file that ends there is refused (W4)",
+    "a last batch torn at any byte is dropped, but a file that ends inside it is corrupt (W4)",
     async () => {
       const disk = await crashed(FEW_ENTRIES);
       const path = disk.pending()[0]?.path ?? "";
@@ -94,14 +96,14 @@ describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () 
       const bytes = disk.contents(path);
       let cases = 0;
       for (let cut = from; cut < to; cut += 1) {
-        // The file ends there, or goes on with zeros as when it was reserved.
+        // The file either ends at the cut, or continues with its preallocated zeros.
         for (const ends of [true, false]) {
           const left = Buffer.from(ends ? bytes.subarray(0, cut) : bytes);
           left.fill(0, cut);
           const after = disk.clone();
           after.powerLoss(LOSE_ALL);
           after.put(path, left);
-          // Where only padding is missing, zeros bring it back.
+          // If only zero padding was cut off, the batch is still intact.
           const isWhole = !ends && bytes.subarray(cut, to).every((byte) => byte === 0);
           const expected = isWhole ? "whole" : ends && cut > from ? "refused" : "none";
           const found = await outcome(after, FEW_ENTRIES).catch((error: unknown) => {
@@ -118,7 +120,7 @@ describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () 
   );
 
   itLong(
-    "with every subset of the last batch's sectors missing, it opens with that batch whole or not at all",
+    "the last batch is dropped entirely if any subset of its sectors is missing",
     async () => {
       const disk = await crashed();
       const sectors = disk.pending();
@@ -146,7 +148,7 @@ describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () 
     },
   );
 
-  it("with one bit flipped anywhere, the sealed last batch included, it is refused, never shorter", async () => {
+  it("a flipped bit anywhere before the final seal gives WalCorruptError, never a shorter log", async () => {
     const disk = new SimulatedDisk();
     const log = await written(disk);
     await commit(log, batch(lastEntries(), { hardState: hardState(7, "a") }));
@@ -158,7 +160,7 @@ describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () 
     const counts = { refused: 0, unharmed: 0 };
     for (const path of files) {
       for (let at = 0; at < disk.inode(path).volatile.length; at += FLIP_EVERY) {
-        // An opening that is refused changes nothing, so all share one disk; one that is not gets its own.
+        // A failed open changes nothing, so those cases share one disk. A case that may open gets a copy.
         const after = path === last && at >= to ? disk.clone() : disk;
         const bytes = after.inode(path).volatile;
         bytes[at] = (bytes[at] ?? 0) ^ (1 << (at % 8));
@@ -166,7 +168,7 @@ describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () 
         bytes[at] = (bytes[at] ?? 0) ^ (1 << (at % 8));
         if (result instanceof WalCorruptError && result.file === path && result.offset <= at)
           counts.refused += 1;
-        // Behind the last entries stands the seal alone: torn, it takes nothing with it.
+        // Only the seal follows the last entries, and discarding it as torn loses nothing.
         else if (result === "whole" && path === last && at >= to) counts.unharmed += 1;
         else throw new Error(`bit ${at % 8} of byte ${at} of ${path}`, { cause: result });
       }

@@ -1,3 +1,7 @@
+// Recovery must distinguish a torn tail (a last batch that a crash left incomplete), which it truncates, from
+// corruption, which it reports. A seal is an empty batch that proves that the batch before it was complete.
+//
+// An entry's body repeats the text "group/term/index ", by which the tests find it in a file.
 import { expect } from "chai";
 import { WalCorruptError } from "raft-ts";
 import type { WalEvent } from "raft-ts";
@@ -23,9 +27,9 @@ async function withBatchInFlight(
   return { disk, acknowledged, all: acknowledged + count };
 }
 
-/** Where a crash can cut the last batch is tried out in full in crash-matrix.test.ts. */
+/** crash-matrix.test.ts tries every point at which a crash can tear the last batch. */
 describe("a power loss during the last batch (W3)", () => {
-  it("tells of the torn tail, and cuts it durably before anything new is written", async () => {
+  it("recovery reports the torn tail, and truncates and syncs it before it starts a new segment", async () => {
     const { disk, acknowledged } = await withBatchInFlight(1500);
     const last = disk.pending().at(-1)?.sector;
     disk.powerLoss({ ...LOSE_ALL, sector: (_path, sector) => sector !== last });
@@ -57,8 +61,8 @@ describe("a power loss during the last batch (W3)", () => {
   });
 });
 
-describe("an opening that is killed between its cut and the sync of it (W3, W11)", () => {
-  /** Returns the segment, and how many entries there are with the torn one. */
+describe("a recovery that is killed while it truncates a torn tail (W3, W11)", () => {
+  /** Tears a batch by a power loss. Returns the path of its segment and the index of its entry. */
   async function tear(disk: SimulatedDisk): Promise<{ readonly torn: string; readonly index: number }> {
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
     const segments = (): number => log.stats().segments;
@@ -75,9 +79,10 @@ describe("an opening that is killed between its cut and the sync of it (W3, W11)
     return { torn, index: index - 1 };
   }
 
-  it("leaves a file that only looks cut, which the next opening makes so", async () => {
+  it("the next recovery syncs the unsynced truncation, so the log survives a later power loss", async () => {
     const disk = new SimulatedDisk();
     const { index, torn } = await tear(disk);
+    // The first recovery is killed between the truncation and its sync.
     const killed = disk.mount();
     disk.fault = (operation, path) => {
       const isCut = disk.operations.includes(`truncate ${torn}`);
@@ -88,6 +93,7 @@ describe("an opening that is killed between its cut and the sync of it (W3, W11)
     await killed.dead;
     expect(disk.operations.slice(-2)).to.deep.equal([`truncate ${torn}`, `sync ${torn}`]);
 
+    // The second loses power just before it deletes the emptied segment.
     const lost = disk.mount();
     disk.fault = (operation, path) => {
       if (operation === "unlink" && path === torn) disk.powerLoss(LOSE_ALL);
@@ -100,7 +106,7 @@ describe("an opening that is killed between its cut and the sync of it (W3, W11)
     await again.close();
   });
 
-  it("leaves no damage when a power loss makes half a cut of it (W4)", async () => {
+  it("the log still opens if a power loss leaves the file only partly truncated (W4)", async () => {
     const disk = new SimulatedDisk();
     const { index, torn } = await tear(disk);
     const killed = disk.mount();
@@ -119,8 +125,8 @@ describe("an opening that is killed between its cut and the sync of it (W3, W11)
   });
 });
 
-describe("a bit that flips (W2, W3)", () => {
-  it("is told from a torn tail in the last acknowledged batch too, once that is sealed", async () => {
+describe("corruption of acknowledged batches (W2, W3)", () => {
+  it("is reported in the last batch, once the idle log has sealed it", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), sealAfterMs: 1 });
     await commit(log, batch(entries(1, 4)));
@@ -138,7 +144,7 @@ describe("a bit that flips (W2, W3)", () => {
     expect((error as WalCorruptError).found).to.match(/a whole batch follows at byte \d+/);
   });
 
-  it("is told from a torn tail after a clean end, which seals too", async () => {
+  it("is reported in the last batch after close(), which also seals it", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     await commit(log, batch(entries(1, 4)));
@@ -150,7 +156,7 @@ describe("a bit that flips (W2, W3)", () => {
     expect(await failure(openLog({ fileSystem: disk.mount() }))).to.be.instanceOf(WalCorruptError);
   });
 
-  it("in several batches in a row is noticed by the first whole one behind them", async () => {
+  it("is reported in several consecutive batches, because an intact batch follows them", async () => {
     const written = new SimulatedDisk();
     const log = await openLog({ fileSystem: written.mount() });
     for (let index = 1; index <= 6; index += 1) await commit(log, batch([entry(index)]));
@@ -171,7 +177,7 @@ describe("a bit that flips (W2, W3)", () => {
     }
   });
 
-  it("in a batch that was zeroed altogether is noticed by the batch behind it", async () => {
+  it("is reported if a whole batch was zeroed, because an intact batch follows it", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     for (let index = 1; index <= 5; index += 1) await commit(log, batch([entry(index, 1, 600)]));
@@ -184,8 +190,8 @@ describe("a bit that flips (W2, W3)", () => {
   });
 });
 
-describe("the last batch, whole in the page cache alone (W11)", () => {
-  it("is made durable at opening, before anything is promised on it", async () => {
+describe("a last batch that is complete only in the page cache (W11)", () => {
+  it("is made durable by recovery, so it survives a later power loss", async () => {
     const { disk, all } = await withBatchInFlight(1500);
     disk.killProcess();
     const log = await openLog({ fileSystem: disk.mount() });
@@ -196,7 +202,7 @@ describe("the last batch, whole in the page cache alone (W11)", () => {
     expect(await readAll(again)).to.have.length(all + 1);
   });
 
-  it("is written again, since pages whose sync failed count as clean", async () => {
+  it("is rewritten by recovery, because the kernel marks pages as clean after a failed sync", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     await commit(log, batch([entry(1)]));
@@ -214,7 +220,7 @@ describe("the last batch, whole in the page cache alone (W11)", () => {
 });
 
 describe("preparing a segment (W4)", () => {
-  it("leaves nothing that counts when it is cut short: nothing is named before it is whole and synced", async () => {
+  it("a segment gets its final name only after it is synced, and recovery deletes a partial one", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
     for (let index = 1; index <= 40; index += 1) await commit(log, batch([entry(index, 1, 60)]));
@@ -237,7 +243,7 @@ describe("preparing a segment (W4)", () => {
     await again.close();
   });
 
-  it("never takes a name that is there", async () => {
+  it("fails with EEXIST instead of overwriting a file with the segment's name", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
     disk.put(`${DIR}/0000000000000002.wal`, Buffer.from("somebody else's"));

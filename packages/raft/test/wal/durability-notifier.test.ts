@@ -3,7 +3,7 @@ import { DurabilityNotifier } from "raft-ts";
 import { settle } from "./support.js";
 
 describe("DurabilityNotifier (C8)", () => {
-  it("releases by position, and those of one position in the order of coming", () => {
+  it("calls waiters in order of seq, and in order of arrival for equal seq", () => {
     const notifier = new DurabilityNotifier(0);
     const called: string[] = [];
     for (const [seq, name] of [
@@ -24,7 +24,7 @@ describe("DurabilityNotifier (C8)", () => {
     expect(called.at(-1)).to.equal("5a");
   });
 
-  it("releases none early, and never goes back", () => {
+  it("calls no waiter before its seq is durable, and never lowers durableSeq", () => {
     const notifier = new DurabilityNotifier(4);
     let released = 0;
     notifier.wait(7, () => (released += 1));
@@ -34,7 +34,7 @@ describe("DurabilityNotifier (C8)", () => {
     expect(released).to.equal(0);
   });
 
-  it("calls a waiter that is covered already, but not from inside wait()", async () => {
+  it("calls a waiter whose seq is already durable, but not synchronously", async () => {
     const notifier = new DurabilityNotifier(9);
     const called: (Error | null)[] = [];
     notifier.wait(9, (error) => called.push(error));
@@ -43,7 +43,7 @@ describe("DurabilityNotifier (C8)", () => {
     expect(called).to.deep.equal([null]);
   });
 
-  it("fails every waiter once it has ended, present and future, with the first reason", async () => {
+  it("fails all current and future waiters with the error of the first end()", async () => {
     const notifier = new DurabilityNotifier(1);
     const called: (Error | null)[] = [];
     const reason = new Error("the disk is gone");
@@ -58,7 +58,7 @@ describe("DurabilityNotifier (C8)", () => {
     expect(notifier.durableSeq).to.equal(1);
   });
 
-  it("runs callbacks when its state is settled: they may wait and advance in turn", async () => {
+  it("updates its state before it runs callbacks, so they may call wait() and advance()", async () => {
     const notifier = new DurabilityNotifier(0);
     const called: string[] = [];
     notifier.wait(1, () => {
@@ -74,7 +74,7 @@ describe("DurabilityNotifier (C8)", () => {
     expect(called).to.deep.equal(["4, from inside", "1", "2", "2, from inside"]);
   });
 
-  it("goes on when a callback throws, and does not lose the error", () => {
+  it("reports a callback's exception, and still calls the other waiters", () => {
     const errors: unknown[] = [];
     const notifier = new DurabilityNotifier(0, (error) => errors.push(error));
     const called: number[] = [];

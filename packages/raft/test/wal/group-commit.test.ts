@@ -1,3 +1,5 @@
+// `append` returns a sequence number (`seq`), for which a caller can wait. While `disk.holdSyncs` is set, no datasync
+// returns. After a failed write the log is poisoned: all later reads and appends fail.
 import { expect } from "chai";
 import { logIndex, WalClosedError, WalPoisonedError } from "raft-ts";
 import type { WalEvent } from "raft-ts";
@@ -5,8 +7,8 @@ import { failure, until } from "@raftkv/kit";
 import { SimulatedDisk, systemError } from "./simulated-disk.js";
 import { batch, commit, durable, entries, entry, GROUP, names, openLog, readAll, settle } from "./support.js";
 
-describe("group commit", () => {
-  it("writes and syncs together everything that queued up while the batch before was synced", async () => {
+describe("LogWriter's group commit", () => {
+  it("writes all appends that arrived during the previous sync as one batch with one fsync", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     const before = log.stats();
@@ -26,7 +28,7 @@ describe("group commit", () => {
     await log.close();
   });
 
-  it("cuts a long queue into batches that fit, so that none puts the sync off for long", async () => {
+  it("splits a long queue into batches of at most half a segment", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: 16_384 });
     const before = log.stats().batches;
@@ -38,7 +40,7 @@ describe("group commit", () => {
     await log.close();
   });
 
-  it("takes what is appended in one turn as one batch", async () => {
+  it("writes the appends of one event-loop turn as one batch", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     const before = log.stats().fsyncs;
@@ -80,7 +82,7 @@ describe("group commit", () => {
     await log.close();
   });
 
-  it("calls back in the order of positions, however the batches fell", async () => {
+  it("calls waiters in order of seq, however the appends were batched", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     const called: number[] = [];
@@ -119,7 +121,7 @@ describe("group commit", () => {
     await log.close();
   });
 
-  it("counts a batch without records as a barrier: durable when all before it is", async () => {
+  it("treats an empty append as a barrier, which is durable once all earlier appends are", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     disk.holdSyncs = true;
@@ -139,7 +141,7 @@ describe("group commit", () => {
 
 describe("a failed write or sync (W1)", () => {
   for (const operation of ["writev", "datasync"] as const) {
-    it(`of the log poisons it: ${operation}`, async () => {
+    it(`a failed ${operation} of a batch poisons the log, and nothing is retried`, async () => {
       const disk = new SimulatedDisk();
       const events: WalEvent[] = [];
       const log = await openLog({ fileSystem: disk.mount(), onEvent: (event) => events.push(event) });
@@ -171,7 +173,7 @@ describe("a failed write or sync (W1)", () => {
     });
   }
 
-  it("of a new segment poisons it too", async () => {
+  it("a failure to create a new segment poisons the log", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     disk.fault = (operation) => (operation === "link" ? systemError("EIO", "the disk") : null);
@@ -181,7 +183,7 @@ describe("a failed write or sync (W1)", () => {
     await log.close();
   });
 
-  it("of a segment that is prepared ahead ends nothing when the disk was full and has room again (W12)", async () => {
+  it("ENOSPC while preparing a segment is harmless if there is space by the time it is needed (W12)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     disk.fault = (operation, path) =>
@@ -195,7 +197,7 @@ describe("a failed write or sync (W1)", () => {
     await log.close();
   });
 
-  it("of the next segment poisons it when the disk is still full as that is needed (W12)", async () => {
+  it("ENOSPC poisons the log if the disk is still full when the next segment is needed (W12)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     disk.fault = (operation, path) =>
@@ -208,8 +210,8 @@ describe("a failed write or sync (W1)", () => {
   });
 });
 
-describe("closing", () => {
-  it("writes what is queued, seals, and fails what comes later; twice is as good as once", async () => {
+describe("LogWriter.close", () => {
+  it("makes the queued appends durable, rejects later calls, and is idempotent", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     const outcome: (Error | null)[] = [];
@@ -229,7 +231,7 @@ describe("closing", () => {
     await again.close();
   });
 
-  it("may be asked for while a batch is being synced", async () => {
+  it("may be called while a batch is being synced", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     disk.holdSyncs = true;
@@ -242,7 +244,7 @@ describe("closing", () => {
     await closing;
   });
 
-  it("gives back the room that was reserved, so that restarts do not leave a segment each", async () => {
+  it("frees the preallocated space, so that a restart does not waste a segment", async () => {
     const disk = new SimulatedDisk();
     for (let opening = 0; opening < 5; opening += 1)
       await (await openLog({ fileSystem: disk.mount() })).close();

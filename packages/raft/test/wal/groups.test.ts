@@ -13,7 +13,7 @@ function open(disk: SimulatedDisk): Promise<LogWriter> {
   return openLog({ fileSystem: disk.mount(), segmentBytes: 4096, enableMemtable: false });
 }
 
-/** The log learns of the groups by their ids; then each fills some segments of its own, in the order given. */
+/** Registers the groups in order of id. Then each group, in `order`, fills a few segments with entries 1 to LAST. */
 async function filled(disk: SimulatedDisk, order: readonly GroupId[]): Promise<LogWriter> {
   const log = await open(disk);
   for (const group of GROUPS) await commit(log, batch([], { group, base: base(0, 0) }));
@@ -24,7 +24,7 @@ async function filled(disk: SimulatedDisk, order: readonly GroupId[]): Promise<L
   return log;
 }
 
-describe("several groups in one log", () => {
+describe("LogWriter with several Raft groups", () => {
   for (const order of [
     [ONE, TWO, THREE],
     [TWO, THREE, ONE],
@@ -32,7 +32,7 @@ describe("several groups in one log", () => {
   ] as const) {
     const [oldest, middle, newest] = order;
 
-    it(`the one with the oldest entries pins the segments: group ${oldest} (W5)`, async () => {
+    it(`deletes no segment until group ${oldest}, which has the oldest entries, is compacted (W5)`, async () => {
       const disk = new SimulatedDisk();
       const log = await filled(disk, order);
       expect(log.stats().pinnedBy).to.equal(oldest);
@@ -46,7 +46,7 @@ describe("several groups in one log", () => {
       await again.close();
     });
 
-    it(`a first segment that is missing is noticed though one alone has entries in it: group ${oldest} (W5)`, async () => {
+    it(`detects a missing first segment in which only group ${oldest} had entries (W5)`, async () => {
       const disk = new SimulatedDisk();
       await (await filled(disk, order)).close();
       disk.remove(disk.files()[0] ?? "");
@@ -56,7 +56,7 @@ describe("several groups in one log", () => {
     });
   }
 
-  it("compactions that come together delete each segment once, and none that is needed (W5)", async () => {
+  it("deletes each segment once under concurrent compactions, and keeps those still needed (W5)", async () => {
     const disk = new SimulatedDisk();
     const log = await filled(disk, GROUPS);
     const before = log.stats().segments;
@@ -73,7 +73,7 @@ describe("several groups in one log", () => {
     await log.close();
   });
 
-  it("each of those that share a batch is durable with it, and reads its own entries", async () => {
+  it("writes the appends of three groups as one batch, and reads back each group's own entries", async () => {
     const log = await open(new SimulatedDisk());
     const written = GROUPS.map((group) => entries(1, 2 + group, group, 40, group));
     const { batches } = log.stats();

@@ -7,8 +7,8 @@ import { base, batch, commit, DIR, entries, entry, GROUP, hardState, openLog, se
 
 const SEGMENT_BYTES = 4096;
 
-/** A file system that does something before each opening and each read: what a node beside us does meanwhile. */
-function disturbed(
+/** Wraps a file system with hooks that run before each open and each read, to imitate a concurrent writer. */
+function withHooks(
   inner: FileSystem,
   { onOpen, onRead }: { readonly onOpen?: () => Promise<void>; readonly onRead?: () => Promise<void> },
 ): FileSystem {
@@ -35,8 +35,8 @@ async function filled(count: number): Promise<[SimulatedDisk, LogWriter, FileSys
   return [disk, log, mount];
 }
 
-describe("inspecting a log", () => {
-  it("tells of every record where it stands, and of the whole", async () => {
+describe("inspectLog", () => {
+  it("reports each record's location and checksum, and the totals of the log", async () => {
     const [disk, log, mount] = await filled(20);
     await log.close();
     const records: InspectedRecord[] = [];
@@ -72,8 +72,8 @@ describe("inspecting a log", () => {
     expect(last).to.equal(inspection.bytes);
   });
 
-  it("sees one moment of a log that is written meanwhile, over several segments", async () => {
-    // From every fill of the last segment on, with the next one prepared or not.
+  it("sees a consistent state of a log that is appended to during the inspection", async () => {
+    // The counts vary how full the last segment is, and whether the next one is already prepared.
     for (let count = 10; count < 24; count += 1) {
       const [, log, mount] = await filled(count);
       await settle();
@@ -81,7 +81,7 @@ describe("inspecting a log", () => {
       const onRead = async (): Promise<void> => {
         for (let more = 0; more < 3; more += 1) await commit(log, batch([entry((index += 1), 1, 300)]));
       };
-      const inspection = await inspectLog({ dir: DIR, fileSystem: disturbed(mount, { onRead }) });
+      const inspection = await inspectLog({ dir: DIR, fileSystem: withHooks(mount, { onRead }) });
       expect(inspection.tornTail).to.equal(null);
       expect(inspection.groups[0]?.lastIndex).to.be.within(count, index);
       expect(index).to.be.above(count + 6);
@@ -89,48 +89,50 @@ describe("inspecting a log", () => {
     }
   });
 
-  it("is not misled when segments are deleted between listing and opening, and while they are read", async () => {
+  it("succeeds if segments are deleted between listing and opening, or while they are read", async () => {
     const [, log, mount] = await filled(40);
     let opened = 0;
     const onOpen = async (): Promise<void> => {
-      // The first is open by now; the second, which is about to be, goes with it.
+      // This deletes the first segment, which is already open, and the second, which is about to be opened.
       if ((opened += 1) === 2) await log.compact(GROUP, base(20, 1));
     };
     let reads = 0;
     const onRead = async (): Promise<void> => {
       if ((reads += 1) === 3) await log.compact(GROUP, base(35, 1));
     };
-    const inspection = await inspectLog({ dir: DIR, fileSystem: disturbed(mount, { onOpen, onRead }) });
+    const inspection = await inspectLog({ dir: DIR, fileSystem: withHooks(mount, { onOpen, onRead }) });
     expect(log.stats().groups[0]).to.include({ baseIndex: 35 });
     expect(inspection.groups[0]).to.deep.include({ baseIndex: 20, lastIndex: 40 });
     await log.close();
   });
 
-  it("goes as far as the writer was when it looked, and calls torn what stays as it is", async () => {
+  it("reports an incomplete batch as torn only if the writer does not complete it", async () => {
     const [disk, log] = await filled(2);
     await commit(log, batch(entries(3, 6, 1, 300)));
     await commit(log, batch(entries(6, 9, 1, 300)));
     const path = disk.files()[0] ?? "";
     const whole = disk.contents(path);
     disk.killProcess();
+    // The file as it looks halfway through each of the two batches. Bodies contain "group/term/index".
     const halfOfFirst = Buffer.from(whole).fill(0, whole.lastIndexOf("1/1/4"));
     const halfOfSecond = Buffer.from(whole).fill(0, whole.lastIndexOf("1/1/7"));
     disk.put(path, halfOfFirst);
     const torn = await inspectLog({ dir: DIR, fileSystem: disk.mount() });
     expect(torn).to.deep.include({ entries: 2 });
     expect(torn.tornTail).to.include({ file: path, offset: halfOfFirst.lastIndexOf("RWAB") });
+    // This time the writer completes the first batch during the inspection.
     let reads = 0;
     const onRead = async (): Promise<void> => {
       if ((reads += 1) === 2) disk.inode(path).volatile = halfOfSecond;
     };
-    const written = await inspectLog({ dir: DIR, fileSystem: disturbed(disk.mount(), { onRead }) });
+    const written = await inspectLog({ dir: DIR, fileSystem: withHooks(disk.mount(), { onRead }) });
     expect(written, "the first was being written, and so is the second").to.deep.include({
       entries: 5,
       tornTail: null,
     });
   });
 
-  it("changes nothing, locks nothing, and throws what an opening would at damage (W3)", async () => {
+  it("writes nothing, takes no lock, and throws WalCorruptError for a damaged log (W3)", async () => {
     const [disk, log] = await filled(20);
     await settle();
     const before = disk.operations.length;

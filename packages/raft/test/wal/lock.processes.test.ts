@@ -9,7 +9,7 @@ import { LogWriter, WalLockedError } from "raft-ts";
 import { failure } from "@raftkv/kit";
 import { batch, commit, entry, names, readAll } from "./support.js";
 
-/** Opens the log in another process, appends until it is killed, and says how far it is durable. */
+/** A script for another process. It opens the log, appends until it is killed, and prints each durable `seq`. */
 const HOLDER = `
 import { encodeFrame, LogWriter } from "raft-ts";
 const log = await LogWriter.open({ dir: process.argv[1], segmentBytes: 65536 });
@@ -20,7 +20,7 @@ for (let index = 1; ; index += 1) {
   process.stdout.write(seq + "\\n");
 }`;
 
-describe("the directory's lock (W6)", function () {
+describe("LogWriter's directory lock (W6)", function () {
   let dir = "";
   let holder: ChildProcess | null = null;
 
@@ -57,7 +57,7 @@ describe("the directory's lock (W6)", function () {
     await closed;
   }
 
-  it("keeps a second writer out, in the same process as well, and lets it in after close", async () => {
+  it("rejects a second writer in the same process with WAL_LOCKED, until the first is closed", async () => {
     const log = await LogWriter.open({ dir, segmentBytes: 65_536 });
     const error = await failure(LogWriter.open({ dir, segmentBytes: 65_536 }));
     expect(error).to.be.instanceOf(WalLockedError);
@@ -66,7 +66,7 @@ describe("the directory's lock (W6)", function () {
     await (await LogWriter.open({ dir, segmentBytes: 65_536 })).close();
   });
 
-  it("names the holder's process, also while that is stopped", async () => {
+  it("reports the pid of the holder, even while the holder is stopped by SIGSTOP", async () => {
     const { child } = await start();
     const running = await failure(LogWriter.open({ dir }));
     expect(running).to.be.instanceOf(WalLockedError);
@@ -77,7 +77,7 @@ describe("the directory's lock (W6)", function () {
     expect(stopped.message).to.include(`process ${child.pid}`);
   });
 
-  it("goes with its process by kill -9, and nothing that was acknowledged is lost", async () => {
+  it("is released when the holder gets SIGKILL, and no acknowledged entry is lost", async () => {
     const { child, acknowledged } = await start();
     await kill(child);
     const log = await LogWriter.open({ dir, segmentBytes: 65_536 });

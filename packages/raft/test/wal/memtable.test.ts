@@ -1,3 +1,4 @@
+// The memtable caches a log's recent entries (frames). It may evict only stable entries, which are already on disk.
 import { expect } from "chai";
 import { groupId, logIndex, term } from "raft-ts";
 import type { Frame } from "raft-ts";
@@ -9,7 +10,7 @@ import { random } from "./support.js";
 const SEEDS = seeds(byTier(40, 200), 1);
 const BYTES_MAX = 2_000;
 
-/** Frames as a leader encodes them, all in one piece, or as two messages bring them. */
+/** Returns consecutive frames with random bodies. Several share each buffer, as the frames of one message do. */
 function framesFrom(first: number, count: number, ofTerm: number, below: (max: number) => number): Frame[] {
   const frames: Frame[] = [];
   let slab = Buffer.alloc(0);
@@ -37,8 +38,8 @@ function framesFrom(first: number, count: number, ofTerm: number, below: (max: n
 const nameOf = ({ bytes, index, term: ofTerm }: Frame): string =>
   `${ofTerm}/${index}/${bytes.toString("hex")}`;
 
-describe("entries in memory", () => {
-  it("are what was added last, within their bound, whatever was cut off at either end", () => {
+describe("GroupMemtable", () => {
+  it("matches an array model under random add, evict and dropBefore, and never alters a returned frame", () => {
     for (const seed of SEEDS) {
       const below = random(seed);
       const memtable = new GroupMemtable(BYTES_MAX, 10);
@@ -50,8 +51,8 @@ describe("entries in memory", () => {
         if (choice < 6) {
           const first = below(4) === 0 ? Math.max(1, next - below(30)) : next;
           const frames = framesFrom(first, 1 + below(20), step, below);
-          const isAfterAll = first < memtable.firstIndex;
-          model = isAfterAll ? frames : [...model.filter(({ index }) => index < first), ...frames];
+          const replacesAll = first < memtable.firstIndex;
+          model = replacesAll ? frames : [...model.filter(({ index }) => index < first), ...frames];
           next = first + frames.length;
           memtable.add(frames);
         } else if (choice < 8) {
@@ -73,6 +74,7 @@ describe("entries in memory", () => {
         const why = `RAFTKV_SEED=${seed} npx mocha packages/raft/dist-test/wal/memtable.test.js, step ${step}`;
         expect(memtable.nextIndex, why).to.equal(next);
         expect(memtable.bytes, why).to.equal(model.reduce((sum, { size }) => sum + size, 0));
+        // Read a random range, first in full and then with a byte limit, which must give a non-empty prefix.
         const from = memtable.firstIndex + below(10);
         const to = from + 1 + below(10);
         const expected =
@@ -80,9 +82,9 @@ describe("entries in memory", () => {
         expect(memtable.get(logIndex(from), logIndex(to), Infinity)?.map(nameOf) ?? null, why).to.deep.equal(
           expected,
         );
-        const some = memtable.get(logIndex(from), logIndex(to), 150);
-        for (const frame of some ?? []) handedOut.push({ frame, name: nameOf(frame) });
-        const cut = some?.map(nameOf) ?? null;
+        const limited = memtable.get(logIndex(from), logIndex(to), 150);
+        for (const frame of limited ?? []) handedOut.push({ frame, name: nameOf(frame) });
+        const cut = limited?.map(nameOf) ?? null;
         if (expected !== null)
           expect(cut, why).to.deep.equal(expected.slice(0, cut?.length)).and.not.to.deep.equal([]);
       }
@@ -91,15 +93,15 @@ describe("entries in memory", () => {
     }
   });
 
-  it("hold on to nothing that brought them but the last, and to no more than was asked for in the hands of others (J)", () => {
+  it("returns frames of an earlier add in a buffer of their exact size, not in their original buffer", () => {
     const memtable = new GroupMemtable(1_000_000, 1);
     const below = random(1);
-    const brought = framesFrom(1, 3, 1, below);
-    memtable.add(brought);
+    const added = framesFrom(1, 3, 1, below);
+    memtable.add(added);
     memtable.add(framesFrom(4, 1, 1, below));
     const found = memtable.get(logIndex(1), logIndex(4), Infinity) ?? [];
-    expect(found.map(nameOf)).to.deep.equal(brought.map(nameOf));
+    expect(found.map(nameOf)).to.deep.equal(added.map(nameOf));
     for (const { source } of found)
-      expect(source.length).to.equal(brought.reduce((sum, { size }) => sum + size, 0));
+      expect(source.length).to.equal(added.reduce((sum, { size }) => sum + size, 0));
   });
 });

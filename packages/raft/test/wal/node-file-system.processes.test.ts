@@ -5,7 +5,7 @@ import { expect } from "chai";
 import { nodeFileSystem } from "raft-ts";
 import { temporaryDirectory } from "@raftkv/kit";
 
-/** Writes two pieces, of which the second goes beyond what the process may write; tells what came of it. */
+/** A script that writes two buffers, the second of which exceeds the file size limit, and prints the result. */
 const WRITE_BEYOND_LIMIT = `
   const { nodeFileSystem } = await import(process.argv[1]);
   const file = await nodeFileSystem.open(process.argv[2], "synced");
@@ -13,7 +13,7 @@ const WRITE_BEYOND_LIMIT = `
     console.log(error === null ? written : error.message);
   });`;
 
-describe("the real file system", () => {
+describe("nodeFileSystem", () => {
   let dir: string;
   let path: string;
 
@@ -24,7 +24,7 @@ describe("the real file system", () => {
   });
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-  it("makes one call to the system of a write, so that no error of a later one is lost (W1, W9)", async () => {
+  it("writes at most 1,024 buffers (IOV_MAX) at once, so that libuv cannot hide an error (W1, W9)", async () => {
     const file = await nodeFileSystem.open(path, "synced");
     const pieces = Array.from({ length: 1_500 }, () => Buffer.alloc(2));
     const written = await new Promise<number>((resolve, reject) => {
@@ -34,9 +34,9 @@ describe("the real file system", () => {
     await file.close();
   });
 
-  it("takes a part of a write that is to be synced for a failure: a sync behind it may have failed (W1)", function () {
+  it("reports a short O_DSYNC write as EIO, because it may hide a failed sync (W1)", function () {
     if (process.platform !== "linux") this.skip();
-    // 4,096 bytes, in blocks of 512; the signal that would end the process is ignored.
+    // Limit files to 8 blocks of 512 bytes, and ignore the SIGXFSZ that would end the process.
     const limited = `trap '' XFSZ; ulimit -f 8; exec "$0" --input-type=module -e "$1" "$2" "$3"`;
     const args = [process.execPath, WRITE_BEYOND_LIMIT, import.meta.resolve("raft-ts"), path];
     const { stdout, stderr } = spawnSync("sh", ["-c", limited, ...args], { encoding: "utf8" });

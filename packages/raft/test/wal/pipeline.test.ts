@@ -9,17 +9,20 @@ const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(20, 80)), 1);
 const IN_FLIGHT = 32;
 const APPENDS = 150;
 
-interface Flight {
+interface PendingAppend {
   readonly seq: number;
   readonly lastIndex: number;
 }
 
-/** One run: 32 appends in flight, syncs that return when chance has it, readers in between, and a failure in every third. */
+/**
+ * One seeded run with up to 32 pending appends, syncs that return at random moments, and concurrent reads. With every
+ * third seed, a sync is made to fail.
+ */
 class Run {
   readonly #random: (below: number) => number;
   readonly #disk = new SimulatedDisk();
   readonly #failAt: number;
-  readonly #flights: Flight[] = [];
+  readonly #pending: PendingAppend[] = [];
   #log: LogWriter;
   #lastIndex = 0;
   #submitted = 0;
@@ -30,6 +33,7 @@ class Run {
   #durableIndex = 0;
   #reads = 0;
   #readTail = 0;
+  /** The number of syncs that acknowledged several appends at once. */
   jumps = 0;
   failures = 0;
 
@@ -72,7 +76,7 @@ class Run {
   }
 
   #append(): void {
-    if (this.#flights.length >= IN_FLIGHT || this.#submitted === APPENDS) return;
+    if (this.#pending.length >= IN_FLIGHT || this.#submitted === APPENDS) return;
     this.#submitted += 1;
     const first = this.#lastIndex + 1;
     const count = 1 + this.#random(3);
@@ -87,12 +91,12 @@ class Run {
     }
     expect(seq, "positions count up by one").to.equal(this.#submitted);
     this.#lastIndex += count;
-    this.#flights.push({ seq, lastIndex: this.#lastIndex });
-    this.#log.durability.wait(seq, (error) => this.#told(seq, error));
+    this.#pending.push({ seq, lastIndex: this.#lastIndex });
+    this.#log.durability.wait(seq, (error) => this.#onOutcome(seq, error));
   }
 
-  #told(seq: number, error: Error | null): void {
-    const flight = this.#flights.shift();
+  #onOutcome(seq: number, error: Error | null): void {
+    const flight = this.#pending.shift();
     expect(flight?.seq, "the oldest in flight is told first").to.equal(seq);
     if (error !== null) {
       this.#failed.push(seq);
@@ -107,7 +111,7 @@ class Run {
     this.#durableIndex = durable;
   }
 
-  /** The sync under way returns, or fails; the next batch is everything that has queued up. */
+  /** Lets the pending sync return. Once `#failAt` appends were submitted, it also makes the next sync fail. */
   async #sync(): Promise<void> {
     if (this.#disk.heldSyncs === 0) return;
     const before = this.#acked.length;
@@ -121,7 +125,7 @@ class Run {
     if (this.#acked.length - before > 1) this.jumps += 1;
   }
 
-  /** Reads a piece of the log, while the tail moves: what comes back is in order, without a gap, as it was written. */
+  /** Reads a random range while appends continue, and checks that the indexes are consecutive. */
   async #read(): Promise<void> {
     if (this.#lastIndex === 0) return;
     this.#reads += 1;
@@ -158,8 +162,8 @@ function sequence(from: number, count: number): number[] {
   return Array.from({ length: count }, (_, at) => from + at);
 }
 
-describe("32 appends in flight, with syncs that return at random (W1, C8)", () => {
-  it(`keeps acks, tail and reads in order, in ${SEEDS.length} runs, and a failure releases none wrongly`, async () => {
+describe("LogWriter with 32 pending appends and randomly delayed syncs (W1, C8)", () => {
+  it(`acknowledges in order and only durable appends, even if a sync fails (${SEEDS.length} runs)`, async () => {
     let jumps = 0;
     let failures = 0;
     for (const seed of SEEDS) {

@@ -1,14 +1,17 @@
+// `Positions` is a sparse index from log entries to file locations. It has a mark every 64 KiB, and thins the marks out
+// above 16,384. A boundary mark points to the replacement of an overwritten entry.
 import { expect } from "chai";
 import { logIndex } from "raft-ts";
 import { Positions } from "../../dist/wal/positions.js";
 import type { Mark } from "../../dist/wal/positions.js";
 
+/** The initial distance between marks. Each entry here is this large, so each gets a mark at first. */
 const STRIDE_BYTES = 64 * 1024;
 const SEGMENT_BYTES = 256 * STRIDE_BYTES;
 const ENTRIES = 100_000;
 
-describe("the marks of a long log", () => {
-  it("stand as far apart at its beginning as at its end, so that a follower far behind is read to as quickly", () => {
+describe("Positions", () => {
+  it("keeps the marks evenly spaced when it thins them, so old entries are found as quickly as new ones", () => {
     const positions = new Positions();
     for (let index = 1; index <= ENTRIES; index += 1) {
       const at = (index - 1) * STRIDE_BYTES;
@@ -25,7 +28,7 @@ describe("the marks of a long log", () => {
     ["large", SEGMENT_BYTES],
     ["small", STRIDE_BYTES],
   ] as const) {
-    it(`keep every place where entries were written again when they are thinned, in ${segments} segments (W2)`, () => {
+    it(`keeps every boundary mark when it thins the marks, with ${segments} segments (W2)`, () => {
       const positions = new Positions();
       const rewritten: Mark[] = [];
       for (let index = 1; index <= ENTRIES; index += 1) {
@@ -33,6 +36,7 @@ describe("the marks of a long log", () => {
         const place = { segment: Math.floor(at / segmentBytes), offset: at % segmentBytes, record: 0 };
         positions.note(logIndex(index), logIndex(index - 1), place);
         if (index % 1_001 !== 0) continue;
+        // Overwrite the entry. The second argument of `note` is the log's last index before the write.
         const again = { ...place, record: 1 };
         positions.note(logIndex(index), logIndex(index), again);
         rewritten.push({ ...again, index: logIndex(index), boundary: true });

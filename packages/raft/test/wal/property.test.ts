@@ -10,7 +10,7 @@ import { base, batch, DIR, durable, entries, hardState, random, readAll, sizesOf
 const SEEDS = seeds(Number(process.env["WAL_RUNS"] ?? byTier(8, 30)), 1);
 const STEPS = 120;
 
-/** One run: a log on a disk that crashes at random, beside a model that does not. */
+/** One seeded run of random appends, reads, compactions and crashes. The log is compared with an in-memory model. */
 class Run {
   readonly #random: (below: number) => number;
   readonly #disk = new SimulatedDisk();
@@ -66,6 +66,7 @@ class Run {
     return groupId(1 + this.#random(2));
   }
 
+  /** Appends a random batch to the log and to the model. */
   #append(log: LogWriter): void {
     const group = this.#group();
     const known = this.#model.groups().get(group);
@@ -75,8 +76,10 @@ class Run {
     if (this.#random(4) === 0)
       Object.assign(change, { hardState: hardState(this.#term, this.#random(2) === 0 ? null : "b") });
     let first = lastIndex + 1;
+    // Sometimes overwrite a suffix of the log.
     if (this.#random(12) === 0 && lastIndex > baseIndex)
       first = baseIndex + 1 + this.#random(lastIndex - baseIndex);
+    // Sometimes set a new base (the last compacted entry). A base that matches no entry replaces the whole log.
     if (this.#random(15) === 0) {
       const index = baseIndex + this.#random(lastIndex - baseIndex + 3);
       const held = index === baseIndex ? known?.base.term : known?.entries.get(index)?.term;
@@ -97,7 +100,7 @@ class Run {
     });
   }
 
-  /** To an entry that may not even be durable yet; appends and crashes go on meanwhile (W5). */
+  /** Starts a compaction up to a random entry, which may not be durable yet, and does not wait for it (W5). */
   #compact(log: LogWriter): void {
     const group = this.#group();
     const known = this.#model.groups().get(group);
@@ -107,13 +110,14 @@ class Run {
     const change = { base: base(entry.index, entry.term) };
     const seq = log.stats().nextSeq;
     this.#model.append(seq, batch([], { group, ...change }));
-    // A crash leaves it unanswered; anything else that goes wrong is thrown where nobody can swallow it.
+    // After a crash this promise never settles. Any other failure becomes an unhandled rejection.
     void (async () => {
       const { segments } = await log.compact(group, change.base);
       this.compacted += segments;
     })();
   }
 
+  /** Chooses at random which unsynced changes survive a power loss. */
   #plan(): CrashPlan {
     const likely = this.#random(4);
     const keep = (): boolean => this.#random(4) >= likely;
@@ -127,7 +131,7 @@ class Run {
     this.#log = null;
   }
 
-  /** The power fails in the middle of what the log does by itself. */
+  /** Schedules a crash after this many further disk operations. */
   #crashAfter(operations: number): void {
     let left = operations;
     this.#disk.fault = () => {
@@ -137,6 +141,7 @@ class Run {
     };
   }
 
+  /** Returns the result of `work`, or null if the process crashes first. */
   async #orCrash<T>(work: Promise<T>): Promise<T | null> {
     return Promise.race([work, this.#mount.dead.then(() => null)]);
   }
@@ -191,7 +196,7 @@ class Run {
   }
 }
 
-describe("the log against a model, with crashes at random (W1 to W11)", () => {
+describe("LogWriter against a model, with random crashes (W1 to W11)", () => {
   it(`recovers what was acknowledged, whole batches only, in ${SEEDS.length} runs`, async () => {
     let crashes = 0;
     let compacted = 0;

@@ -1,3 +1,5 @@
+// `entries(from, to, term)` makes the entries [from, to), and `names` prints entries as "term/index". An entry's body
+// repeats the text "group/term/index ", by which the tests find it in a file.
 import { expect } from "chai";
 import { LogCompactedError, LogCorruptError, logIndex, LogRangeError, MemtableDisabledError } from "raft-ts";
 import type { LogWriter } from "raft-ts";
@@ -10,8 +12,8 @@ function read(log: LogWriter, from: number, to: number, maxBytes = 1_000_000): R
 }
 
 for (const enableMemtable of [true, false]) {
-  describe(enableMemtable ? "reading entries" : "reading entries in WAL-only mode", () => {
-    it("gives them across segments, ascending and without gaps", async () => {
+  describe(enableMemtable ? "LogWriter.read" : "LogWriter.read in WAL-only mode", () => {
+    it("returns entries across segments, ascending and without gaps", async () => {
       const disk = new SimulatedDisk();
       const log = await openLog({
         fileSystem: disk.mount(),
@@ -38,7 +40,7 @@ for (const enableMemtable of [true, false]) {
       await log.close();
     });
 
-    it("stops at maxBytes, but gives at least one", async () => {
+    it("stops at maxBytes, but returns at least one entry", async () => {
       const disk = new SimulatedDisk();
       const log = await openLog({ fileSystem: disk.mount(), enableMemtable });
       await commit(log, batch(entries(1, 21)));
@@ -49,7 +51,7 @@ for (const enableMemtable of [true, false]) {
       await log.close();
     });
 
-    it("gives the new entries where a suffix was written again, before and after a restart", async () => {
+    it("returns the new entries of an overwritten suffix, before and after a restart", async () => {
       const disk = new SimulatedDisk();
       const options = { segmentBytes: 4096, enableMemtable, memtableBytes: 500 };
       let log = await openLog({ fileSystem: disk.mount(), ...options });
@@ -76,7 +78,7 @@ for (const enableMemtable of [true, false]) {
       await log.close();
     });
 
-    it("waits for an entry that is being written again, and never gives the old one", async () => {
+    it("never returns the old version of an entry whose replacement is being synced", async () => {
       const disk = new SimulatedDisk();
       const log = await openLog({ fileSystem: disk.mount(), enableMemtable, memtableBytes: 0 });
       await commit(log, batch(entries(1, 11, 1)));
@@ -95,7 +97,7 @@ for (const enableMemtable of [true, false]) {
       await log.close();
     });
 
-    it("does not give what was replaced while it was being read", async () => {
+    it("does not return an entry that was overwritten during the read", async () => {
       const disk = new SimulatedDisk();
       const log = await openLog({ fileSystem: disk.mount(), enableMemtable, memtableBytes: 0 });
       await commit(log, batch(entries(1, 11, 1)));
@@ -107,7 +109,7 @@ for (const enableMemtable of [true, false]) {
       await log.close();
     });
 
-    it("refuses what the log does not hold, saying why", async () => {
+    it("throws LogCompactedError for compacted entries, and LogRangeError for an invalid range", async () => {
       const disk = new SimulatedDisk();
       const log = await openLog({ fileSystem: disk.mount(), enableMemtable });
       expect(await failure(read(log, 1, 2)), "an unknown group").to.be.instanceOf(LogRangeError);
@@ -130,8 +132,8 @@ for (const enableMemtable of [true, false]) {
   });
 }
 
-describe("damage met while reading (W2)", () => {
-  it("is an error that names group, entry, file and offset; the entries before it are not held back", async () => {
+describe("LogWriter.read on a damaged file (W2)", () => {
+  it("throws LogCorruptError with group, index, file and offset, but still reads the earlier entries", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), enableMemtable: false });
     await commit(log, batch(entries(1, 11)));
@@ -146,12 +148,14 @@ describe("damage met while reading (W2)", () => {
     await log.close();
   });
 
-  it("is noticed in the lengths that lead to an entry as well", async () => {
+  it("throws LogCorruptError for a damaged header that it passes on the way to the entry", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), enableMemtable: false });
     for (let index = 1; index <= 5; index += 1) await commit(log, batch([entry(index)]));
     const path = disk.files()[0] ?? "";
+    // The second entry's batch: the headers of frame (32 bytes), record (16) and batch (48) precede the body.
     const second = disk.contents(path).indexOf("1/1/2 ") - 32 - 16 - 48;
+    // The batch's magic, the batch's length, the record's length and the frame's length.
     for (const offset of [0, 8, 48 + 8, 48 + 16]) {
       const inode = disk.inode(path);
       const before = Buffer.from(inode.volatile);
@@ -180,7 +184,7 @@ describe("the memtable", () => {
     await log.close();
   });
 
-  it("lets nothing go that cannot be read from the disk yet", async () => {
+  it("evicts no entry before it is durable", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), memtableBytes: 0 });
     disk.holdSyncs = true;
@@ -198,7 +202,7 @@ describe("the memtable", () => {
     await log.close();
   });
 
-  it("says so when it is asked for in WAL-only mode", async () => {
+  it("cached() throws MemtableDisabledError in WAL-only mode", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), enableMemtable: false });
     await commit(log, batch(entries(1, 3)));

@@ -1,3 +1,6 @@
+// The log is a series of segment files, each a 512-byte header followed by batches. Every open starts a new segment
+// with the next writer epoch. A position (`seq`) numbers the appends, and a base is a group's last compacted entry.
+// src/wal/segment.ts and src/wal/record.ts describe the byte layouts that some of these tests patch.
 import { expect } from "chai";
 import { crc32 } from "node:zlib";
 import {
@@ -32,8 +35,8 @@ import {
 
 const OTHER = groupId(2);
 
-describe("opening", () => {
-  it("knows nothing in an empty directory, and positions start at 1 (W7)", async () => {
+describe("LogWriter.open", () => {
+  it("finds no groups in an empty directory, and starts positions at 1 (W7)", async () => {
     const log = await openLog({ fileSystem: new SimulatedDisk().mount() });
     expect(log.epoch).to.equal(1);
     expect(log.groups()).to.deep.equal([]);
@@ -44,7 +47,7 @@ describe("opening", () => {
     await log.close();
   });
 
-  it("gives back term, vote, base, configuration and entries of every group", async () => {
+  it("recovers the term, vote, base, configuration and entries of every group", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, null) }));
@@ -73,7 +76,7 @@ describe("opening", () => {
     await again.close();
   });
 
-  it("has the statistics right at once, and positions go on behind the largest known (W8)", async () => {
+  it("has correct statistics at once, and continues after the last recovered position (W8)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     for (let index = 1; index <= 20; index += 1) await commit(log, batch([entry(index)]));
@@ -104,24 +107,24 @@ describe("opening", () => {
     await again.close();
   });
 
-  it("tells how many segments it has read, up to the last", async () => {
+  it("calls onProgress after each segment that it reads", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: 4096 });
     for (let index = 1; index <= 20; index += 1) await commit(log, batch([entry(index, 1, 1000)]));
     const { segments } = log.stats();
     expect(segments).to.be.greaterThan(2);
     await log.close();
-    const told: (readonly [number, number])[] = [];
+    const reports: (readonly [number, number])[] = [];
     const again = await openLog({
       fileSystem: disk.mount(),
-      onProgress: (read, total) => told.push([read, total]),
+      onProgress: (read, total) => reports.push([read, total]),
     });
-    expect(told).to.have.length.at.least(segments);
-    expect(told).to.deep.equal(told.map((_, at) => [at + 1, told.length]));
+    expect(reports).to.have.length.at.least(segments);
+    expect(reports).to.deep.equal(reports.map((_, at) => [at + 1, reports.length]));
     await again.close();
   });
 
-  it("hands the shapes of the entries to the core once: runs, sizes, configurations", async () => {
+  it("provides the entries' terms, sizes and configurations through shapes(), only once", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     const configuration = encodeFrame(
@@ -158,7 +161,7 @@ describe("opening", () => {
     await again.close();
   });
 
-  it("hands over every configuration between the base and the end, where several go at either side (R21)", async () => {
+  it("recovers the configuration entries that were neither compacted nor overwritten (R21)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     const configurations = [1, 2, 3, 4, 5, 6].map((index) =>
@@ -176,7 +179,7 @@ describe("opening", () => {
     await again.close();
   });
 
-  it("refuses options that cannot be, saying what can", async () => {
+  it("rejects an invalid option with a WalOptionError that states the allowed values", async () => {
     for (const options of [
       { segmentBytes: 100 },
       { segmentBytes: 5000 },
@@ -191,8 +194,8 @@ describe("opening", () => {
   });
 });
 
-describe("a new base", () => {
-  it("keeps the entries above it when the log has its index and term, and replaces the log otherwise (R23)", async () => {
+describe("LogWriter.append", () => {
+  it("keeps the entries above a new base that matches the log, and drops them otherwise (R23)", async () => {
     for (const [newBase, kept] of [
       [base(5, 1), 10],
       [base(5, 2), 5],
@@ -216,7 +219,7 @@ describe("a new base", () => {
     }
   });
 
-  it("and what does not follow the log is our own bug: refused, and nothing is changed", async () => {
+  it("throws InvariantViolation for a batch that does not continue the log, and changes nothing", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     await commit(log, batch(entries(5, 9, 2), { base: base(4, 1) }));
@@ -236,8 +239,8 @@ describe("a new base", () => {
   });
 });
 
-describe("segments", () => {
-  it("each begin with the state of every group, so that those before it can go (W10)", async () => {
+describe("recovery of segments", () => {
+  it("every segment starts with the state of all groups, so older segments can be deleted (W10)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: 4096 });
     await commit(log, batch([], { base: base(0, 0), hardState: hardState(2, "c") }));
@@ -266,7 +269,7 @@ describe("segments", () => {
     await again.close();
   });
 
-  it("that are missing are noticed, in the middle and at the start (W3, W5)", async () => {
+  it("a missing first or middle segment gives WalCorruptError (W3, W5)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: 4096 });
     for (let index = 1; index <= 120; index += 1) await commit(log, batch([entry(index)]));
@@ -278,7 +281,7 @@ describe("segments", () => {
     }
   });
 
-  it("that are missing are noticed by the numbers of the batches alone, where no entry is missing (W3)", async () => {
+  it("a missing segment without entries is detected by the gap in batch numbers (W3)", async () => {
     const disk = new SimulatedDisk();
     for (let opening = 1; opening <= 3; opening += 1) {
       const log = await openLog({ fileSystem: disk.mount() });
@@ -291,7 +294,7 @@ describe("segments", () => {
     expect(error.message).to.match(/expected batch 4, found batch 7/);
   });
 
-  it("of an older epoch behind a newer one are refused (W6)", async () => {
+  it("a segment with an older epoch than its predecessor gives WalEpochError (W6)", async () => {
     const disk = new SimulatedDisk();
     for (let opening = 1; opening <= 2; opening += 1) {
       const log = await openLog({ fileSystem: disk.mount() });
@@ -303,6 +306,7 @@ describe("segments", () => {
     disk.put(`${DIR}/0000000000000003.wal`, bytes);
     const renamed = await failure(openLog({ fileSystem: disk.mount() }));
     expect(renamed, "a copy under another name").to.be.instanceOf(WalCorruptError);
+    // Correct the segment number and the header's checksum, so that only the epoch is wrong.
     bytes.writeUInt32LE(3, 16);
     bytes.writeUInt32LE(crc32(bytes.subarray(12, 512)), 8);
     disk.put(`${DIR}/0000000000000003.wal`, bytes);
@@ -311,11 +315,12 @@ describe("segments", () => {
     expect(error).to.include({ file: `${DIR}/0000000000000003.wal`, epoch: 1, newestEpoch: 2 });
   });
 
-  it("of a newer format are refused, naming both versions", async () => {
+  it("a segment of a newer format gives a WalFormatError that names both formats", async () => {
     const disk = new SimulatedDisk();
     await (await openLog({ fileSystem: disk.mount() })).close();
     const path = disk.files()[0] ?? "";
     const bytes = disk.contents(path);
+    // Set the format to 3, and recompute the header's checksum.
     bytes.writeUInt32LE(3, 12);
     bytes.writeUInt32LE(crc32(bytes.subarray(12, 512)), 8);
     disk.put(path, bytes);
@@ -324,10 +329,11 @@ describe("segments", () => {
     expect(error.message).to.match(/format 3.*reads 2/);
   });
 
-  it("that end with what a later version wrote are refused: whole and unknown is no torn tail (W3)", async () => {
+  it("an intact last batch in an unknown format is refused, not discarded as torn (W3)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     const later = entry(1);
+    // Set the frame's format to 2, and recompute its checksum.
     later.bytes[8] = 2;
     later.bytes.writeUInt32LE(crc32(later.bytes.subarray(8)), 4);
     await commit(log, batch([later]));
@@ -341,6 +347,7 @@ describe("segments", () => {
     other.killProcess();
     const path = other.files()[0] ?? "";
     const bytes = other.contents(path);
+    // The second batch starts at byte 560. Its bytes 49 and 48 are the format and the kind of its record.
     const last = bytes.subarray(560, 560 + bytes.readUInt32LE(568));
     for (const [at, message] of [
       [49, /record format 1, found 7/],
@@ -357,7 +364,7 @@ describe("segments", () => {
     }
   });
 
-  it("do not take another segment's batches for their own, though number and place fit (W2)", async () => {
+  it("batches copied from another log's segment are ignored, although number and offset fit (W2)", async () => {
     const [one, two] = [new SimulatedDisk(), new SimulatedDisk()];
     for (const disk of [one, two]) {
       const log = await openLog({ fileSystem: disk.mount() });
@@ -373,13 +380,14 @@ describe("segments", () => {
     await log.close();
   });
 
-  it("take a batch of another epoch than their own for damage, whatever its checksum says (W6)", async () => {
+  it("a batch whose epoch differs from its segment's is corrupt, even with a valid checksum (W6)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     await commit(log, batch([entry(1)]));
     await log.close();
     const path = disk.files()[0] ?? "";
     const bytes = disk.contents(path);
+    // Set the first batch's epoch to 7, and recompute its checksum.
     const opening = bytes.subarray(512, 560);
     opening.writeUInt32LE(7, 24);
     opening.writeUInt32LE(crc32(opening.subarray(8), bytes.readUInt32LE(8)), 4);
@@ -389,13 +397,14 @@ describe("segments", () => {
     expect(error.message).to.match(/a batch of epoch 1, found one of epoch 7/);
   });
 
-  it("take a position that goes back for damage (W8)", async () => {
+  it("a batch with a lower position than the previous batch is corrupt (W8)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     await commit(log, batch([entry(1)]));
     await log.close();
     const path = disk.files()[0] ?? "";
     const bytes = disk.contents(path);
+    // Set the position of the final, empty batch to 0, and recompute its checksum.
     const seal = bytes.subarray(bytes.length - 48);
     seal.writeUInt32LE(0, 40);
     seal.writeUInt32LE(crc32(seal.subarray(8), bytes.readUInt32LE(8)), 4);
@@ -405,7 +414,7 @@ describe("segments", () => {
     expect(error.message).to.match(/a position of at least 1, found 0/);
   });
 
-  it("take the bytes of a batch inside an entry for no batch: a batch knows its place (W2)", async () => {
+  it("a copy of a batch inside an entry's body is not mistaken for a batch (W2)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount() });
     await commit(log, batch([entry(1)]));
@@ -419,6 +428,7 @@ describe("segments", () => {
     await commit(log, batch([embedded]));
     disk.killProcess();
     const bytes = disk.contents(path);
+    // Damage the outer batch, so that recovery searches the bytes after it for an intact batch.
     bytes[at] = 0;
     disk.put(path, bytes);
     const again = await openLog({ fileSystem: disk.mount() });
@@ -426,7 +436,7 @@ describe("segments", () => {
     await again.close();
   });
 
-  it("claim a new epoch at each opening, also when nothing was ever appended (W6)", async () => {
+  it("every open claims a new epoch, even if nothing was ever appended (W6)", async () => {
     const disk = new SimulatedDisk();
     for (let opening = 1; opening <= 4; opening += 1) {
       const log = await openLog({ fileSystem: disk.mount() });
@@ -435,7 +445,7 @@ describe("segments", () => {
     }
   });
 
-  it("that were prepared and not used go once the next epoch is claimed, and may not hold anything (W3, W6)", async () => {
+  it("an unused segment is deleted after the next one is created, and two torn segments are corrupt (W3, W6)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: 4096 });
     for (let index = 1; index <= 15; index += 1) await commit(log, batch([entry(index, 1, 60)]));
@@ -462,7 +472,7 @@ describe("segments", () => {
     expect(disk.files()).to.deep.equal([used, `${DIR}/0000000000000003.wal`]);
   });
 
-  it("grow for a batch that fits into none of the usual size", async () => {
+  it("a segment grows to fit a batch that is larger than segmentBytes", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: 4096 });
     await commit(log, batch([entry(1, 1, 20_000), entry(2, 1, 30_000)]));

@@ -1,3 +1,5 @@
+// Compaction can keep the files of deleted segments as spares, which the log reuses (recycles) for new segments. A
+// recycled file still contains its old batches, so the writer puts an end mark of zeros after each new batch.
 import { readdir, rm } from "node:fs/promises";
 import { expect } from "chai";
 import { inspectLog, WalCorruptError } from "raft-ts";
@@ -21,6 +23,7 @@ import {
 const SEGMENT_BYTES = 8192;
 const BODY_BYTES = 300;
 const SPARES = { sparesMax: 4 };
+/** The offset of the format in a segment's header. Format 2 means recycled. */
 const FORMAT_AT = 12;
 
 const nth = (index: number): Frame => entry(index, 1, BODY_BYTES);
@@ -34,16 +37,16 @@ async function append(log: LogWriter, count: number): Promise<void> {
   for (let left = count; left > 0; left -= 1) await commit(log, batch([nth(lastIndex(log) + 1)]));
 }
 
-async function begun(disk: SimulatedDisk): Promise<LogWriter> {
+async function openNewLog(disk: SimulatedDisk): Promise<LogWriter> {
   const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
   await commit(log, batch([], { base: base(0, 0), hardState: hardState(1, "b") }));
   return log;
 }
 
-/** A log whose last batch stands in a recycled segment, before batches of the same size from the file's former life. */
-async function recycling(): Promise<{ disk: SimulatedDisk; log: LogWriter; path: string }> {
+/** Returns a log whose last batch is in the recycled segment `path`, followed by stale batches of the same size. */
+async function logInRecycledSegment(): Promise<{ disk: SimulatedDisk; log: LogWriter; path: string }> {
   const disk = new SimulatedDisk();
-  const log = await begun(disk);
+  const log = await openNewLog(disk);
   await append(log, 100);
   await log.compact(GROUP, base(95, 1), SPARES);
   for (;;) {
@@ -63,7 +66,7 @@ async function recovered(disk: SimulatedDisk): Promise<number> {
   return last;
 }
 
-/** Where the batch begins that holds an entry. */
+/** Returns the offset of an entry's batch. The headers of batch (48 bytes) and record (16) precede the entry. */
 async function batchOf(disk: SimulatedDisk, index: number): Promise<number> {
   let offset = 0;
   await inspectLog({
@@ -77,8 +80,8 @@ async function batchOf(disk: SimulatedDisk, index: number): Promise<number> {
 }
 
 describe("recycled segments (W13)", () => {
-  it("a log that is compacted as it grows fills no new file, and reads back whole", async () => {
-    const { disk, log } = await recycling();
+  it("a log that is compacted as it grows creates no new file, and recovers all its entries", async () => {
+    const { disk, log } = await logInRecycledSegment();
     const files = new Set(disk.files().map((path) => disk.inode(path)));
     for (let round = 0; round < 5; round += 1) {
       await append(log, 30);
@@ -93,8 +96,8 @@ describe("recycled segments (W13)", () => {
     expect(await recovered(disk)).to.equal(last);
   });
 
-  it("the old batches behind the last one are not taken for a torn tail, wherever that ends", async () => {
-    const { disk, log } = await recycling();
+  it("stale batches are not mistaken for a torn tail, wherever the last new batch ends", async () => {
+    const { disk, log } = await logInRecycledSegment();
     for (let step = 0; step < 24; step += 1) {
       await append(log, 1);
       const { tornTail } = await inspectLog({ dir: DIR, fileSystem: disk.intrude() });
@@ -102,9 +105,9 @@ describe("recycled segments (W13)", () => {
     }
   });
 
-  it("spares are bounded, and go when none are wanted, at closing, and at the opening after a crash", async () => {
+  it("spares are limited to sparesMax, and deleted by recovery, by close() and when sparesMax is 0", async () => {
     const disk = new SimulatedDisk();
-    const log = await begun(disk);
+    const log = await openNewLog(disk);
     await append(log, 200);
     await settle();
     await log.compact(GROUP, base(100, 1), { sparesMax: 2 });
@@ -121,9 +124,9 @@ describe("recycled segments (W13)", () => {
     expect(spares(disk)).to.deep.equal([]);
   });
 
-  it("a segment that an opening has cut short is not recycled", async () => {
+  it("a segment that was truncated at a restart is not recycled", async () => {
     const disk = new SimulatedDisk();
-    const first = await begun(disk);
+    const first = await openNewLog(disk);
     await append(first, 3);
     await first.close();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: SEGMENT_BYTES });
@@ -132,8 +135,8 @@ describe("recycled segments (W13)", () => {
     expect(spares(disk)).to.deep.equal([]);
   });
 
-  it("with any subset of the sectors of the last batch and its end mark, that batch is whole or gone", async () => {
-    const { disk, log } = await recycling();
+  it("the last batch is recovered entirely or not at all, whichever of its sectors survive", async () => {
+    const { disk, log } = await logInRecycledSegment();
     const pick = random(1);
     // One batch after the other, through the segment's pages and into the next segment.
     for (let step = 0; step < 24; step += 1) {
@@ -154,7 +157,7 @@ describe("recycled segments (W13)", () => {
 
   it("a power loss at any step of compacting and recycling keeps all that was acknowledged", async () => {
     const disk = new SimulatedDisk();
-    const log = await begun(disk);
+    const log = await openNewLog(disk);
     await append(log, 60);
     const pick = random(2);
     const coin = (): boolean => pick(1024) < 512;
@@ -172,8 +175,8 @@ describe("recycled segments (W13)", () => {
     for (const [after, least] of crashes) expect(await recovered(after)).to.be.at.least(least);
   });
 
-  it("zeros in place of a batch that another follows are damage, and no end mark (W3)", async () => {
-    const { disk, log, path } = await recycling();
+  it("a zeroed batch before an intact one is reported as corruption, not taken for an end mark (W3)", async () => {
+    const { disk, log, path } = await logInRecycledSegment();
     await append(log, 3);
     disk.overwrite(path, await batchOf(disk, lastIndex(log) - 2), Buffer.alloc(SECTOR_BYTES));
     disk.killProcess();
@@ -182,8 +185,8 @@ describe("recycled segments (W13)", () => {
     expect(await failure(recovered(disk))).to.be.instanceOf(WalCorruptError);
   });
 
-  it("a torn batch is reported as one", async () => {
-    const { disk, log, path } = await recycling();
+  it("inspectLog reports a damaged last batch as a torn tail", async () => {
+    const { disk, log, path } = await logInRecycledSegment();
     await append(log, 1);
     const offset = await batchOf(disk, lastIndex(log));
     disk.flip(path, offset + 200, 1);
@@ -191,7 +194,7 @@ describe("recycled segments (W13)", () => {
     expect(tornTail).to.include({ file: path, offset });
   });
 
-  it("a file that an inspection still reads is not recycled under it", async () => {
+  it("a file is not recycled while inspectLog is reading it", async () => {
     const dir = temporaryDirectory({ disk: true });
     const log = await openLog({ dir, segmentBytes: SEGMENT_BYTES });
     try {

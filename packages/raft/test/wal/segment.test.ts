@@ -5,7 +5,7 @@ import type { FileSystem } from "raft-ts";
 import { temporaryDirectory } from "@raftkv/kit";
 import { createSegment } from "../../dist/wal/segment.js";
 
-describe("a segment of the log", () => {
+describe("createSegment", () => {
   let dir: string;
   beforeEach(() => (dir = temporaryDirectory({ disk: true })));
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
@@ -23,13 +23,13 @@ describe("a segment of the log", () => {
     };
   }
 
-  it("is made once the process may open files again", async () => {
+  it("retries after EMFILE until the file can be opened", async () => {
     const segment = await createSegment(failing("EMFILE", 3), dir, { number: 1, epoch: 1, bytes: 16_384 });
     await segment.file.close();
     expect(readdirSync(dir)).to.deep.equal(["0000000000000001.wal"]);
   });
 
-  it("fails at once for every other reason (W1)", async () => {
+  it("does not retry after another error, such as EIO (W1)", async () => {
     const made = createSegment(failing("EIO", 1), dir, { number: 1, epoch: 1, bytes: 16_384 });
     expect(await made.catch((error: unknown) => error)).to.include({ code: "EIO" });
   });

@@ -1,3 +1,4 @@
+// During recovery, `ShapeBuilder` collects the entries' terms and sizes, from which the Raft core starts.
 import { expect } from "chai";
 import { DEFAULT_RAFT_LIMITS, Raft, logIndex, serverId, term } from "raft-ts";
 import type { Message, RestartEntries, ServerId } from "raft-ts";
@@ -7,11 +8,11 @@ import { base, CONFIGURATION, entry } from "./support.js";
 const ENTRIES = 100_000;
 const [A, B] = [serverId("a"), serverId("b")];
 
-/** Small ones and larger ones by turns, a hundred of each. */
+/** Alternates between 100 small bodies and 100 large ones. */
 const bodyBytes = (index: number): number => (index % 200 < 100 ? 10 : 1000);
 
-describe("the shape of a long log, as recovery hands it to the core", () => {
-  it("has no number for each entry, and the core sends a follower that has nothing messages of the right size", () => {
+describe("ShapeBuilder with a long log", () => {
+  it("approximates old entries' sizes well enough that a leader's appends stay near messageBytesMax", () => {
     const builder = new ShapeBuilder();
     /** The total size of the entries before each index. */
     const sums = [0, 0];
@@ -25,6 +26,7 @@ describe("the shape of a long log, as recovery hands it to the core", () => {
     expect(shapes.sizes.at(1), "the size of the first, among larger ones").to.be.above(entry(1, 1, 10).size);
     expect(shapes.sizes.at(ENTRIES)).to.equal(entry(ENTRIES, 1, bodyBytes(ENTRIES)).size);
 
+    // Start one server from the recovered log and one from an empty log, and measure the appends between them.
     const server = (id: ServerId, entries: RestartEntries): Raft =>
       new Raft(
         { ...DEFAULT_RAFT_LIMITS, id, seed: 1, bootEpoch: 1, heartbeatTicks: 5, electionTimeoutTicks: 50 },
@@ -38,6 +40,7 @@ describe("the shape of a long log, as recovery hands it to the core", () => {
     const nothing = { from: logIndex(1), to: logIndex(1), runs: [], sizes: [], configurations: [] };
     const [long, empty] = [server(A, { ...shapes, configurations: [] }), server(B, nothing)];
     const messages: Message[] = [];
+    /** Queues a server's messages, and reports its writes and applies as done at once. */
     const carryOut = (raft: Raft): void => {
       for (let ready = raft.ready(); ready !== null; ready = raft.ready()) {
         messages.push(...ready.sendNow, ...(ready.write?.thenSend ?? []));

@@ -17,19 +17,21 @@ function datasync(file: LogFile): Promise<void> {
 }
 
 /** Every simulation of the log depends on this disk behaving correctly. */
-describe("the simulated disk", () => {
-  /** Operations that have begun and not been told of yet. */
-  const begun: (() => void)[] = [];
-  const hold = (disk: SimulatedDisk): void => {
+describe("SimulatedDisk", () => {
+  /** The operations that have started but not yet taken effect, oldest first. */
+  const deferred: (() => void)[] = [];
+  const deferOperations = (disk: SimulatedDisk): void => {
     disk.pace = (_operation, _path, effect, done) =>
-      void begun.push(() => {
+      void deferred.push(() => {
         effect();
         done();
       });
   };
-  const finish = (at: number): void => begun.splice(at, 1)[0]?.();
-  afterEach(() => void (begun.length = 0));
+  /** Completes the operation at position `at` of `deferred`, and removes it. */
+  const finish = (at: number): void => deferred.splice(at, 1)[0]?.();
+  afterEach(() => void (deferred.length = 0));
 
+  /** Creates the durable file "f", with two sectors full of "a". */
   async function withFile(disk: SimulatedDisk): Promise<LogFile> {
     const mount = disk.mount();
     const file = await mount.open(`${DIR}/f`, "create");
@@ -39,11 +41,11 @@ describe("the simulated disk", () => {
     return file;
   }
 
-  it("owes a sync nothing that was written after it began", async () => {
+  it("a sync does not cover data that was written after it began", async () => {
     const disk = new SimulatedDisk();
     const file = await withFile(disk);
     await write(file, Buffer.alloc(512, "b"), 0);
-    hold(disk);
+    deferOperations(disk);
     const synced = datasync(file);
     void write(file, Buffer.alloc(512, "c"), 512);
     finish(1);
@@ -53,11 +55,11 @@ describe("the simulated disk", () => {
     expect(disk.contents(`${DIR}/f`).toString()).to.equal("b".repeat(512) + "a".repeat(512));
   });
 
-  it("takes nothing back with a sync of the directory that began earlier and ends later", async () => {
+  it("a slow directory sync does not undo an unlink that a later sync has made durable", async () => {
     const disk = new SimulatedDisk();
     await withFile(disk);
     const mount = disk.mount();
-    hold(disk);
+    deferOperations(disk);
     const early = mount.syncDirectory(DIR);
     const unlinked = mount.unlink(`${DIR}/f`);
     finish(1);
@@ -70,7 +72,7 @@ describe("the simulated disk", () => {
     expect(disk.files()).to.deep.equal([]);
   });
 
-  it("after a failed sync shows programs what it may have lost, and loses it with the power (W1, W11)", async () => {
+  it("data whose sync failed stays readable, but is lost at a power loss despite a second sync (W1, W11)", async () => {
     const disk = new SimulatedDisk();
     const file = await withFile(disk);
     await write(file, Buffer.alloc(512, "b"), 0);
@@ -83,7 +85,7 @@ describe("the simulated disk", () => {
     expect(disk.contents(`${DIR}/f`).toString("latin1", 0, 1)).to.equal("a");
   });
 
-  it("does nothing more for a process that is gone, and frees no lock but its own", async () => {
+  it("a killed process can neither change files nor release its successor's lock", async () => {
     const disk = new SimulatedDisk();
     const first = disk.mount();
     const lock = await first.lock(DIR);

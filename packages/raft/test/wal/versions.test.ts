@@ -1,3 +1,5 @@
+// The log's files are append-only, so an overwritten entry has several versions on disk. `entries(from, to, term)`
+// makes the entries [from, to), and `names` prints entries as "term/index".
 import { expect } from "chai";
 import { groupId, logIndex } from "raft-ts";
 import type { Frame, LogBatch, LogWriter } from "raft-ts";
@@ -16,7 +18,7 @@ import {
   readAll,
 } from "./support.js";
 
-/** Without a memtable every read goes to the disk, where the versions that were replaced still stand. */
+/** Without a memtable every read goes to the disk, which still holds the overwritten versions. */
 function open(disk: SimulatedDisk): Promise<LogWriter> {
   return openLog({ fileSystem: disk.mount(), enableMemtable: false });
 }
@@ -74,14 +76,14 @@ describe("several versions of an entry in one batch (W2)", () => {
   }
 
   for (const { what, appends, left } of OVERWRITES) {
-    it(`the last one is read: ${what}`, async () => {
+    it(`a read returns the latest version: ${what}`, async () => {
       const disk = new SimulatedDisk();
       const log = await open(disk);
       await commit(log, batch(entries(1, 4)));
       await expectLeft(disk, log, appends, left);
     });
 
-    it(`the last one is read where the batch begins a segment, behind the state of three groups: ${what}`, async () => {
+    it(`a read returns the latest version if the batch starts a segment of three groups: ${what}`, async () => {
       const disk = new SimulatedDisk();
       const log = await open(disk);
       await commit(log, batch(entries(1, 4)));
@@ -102,7 +104,7 @@ describe("several overwrites that are not on disk yet (R15)", () => {
     [7, 4],
     [5, 5],
   ] as const) {
-    it(`a read gets nothing that one of them replaces: from ${first} on, then from ${second} on`, async () => {
+    it(`a read returns no old version during overwrites from index ${first} and then from ${second}`, async () => {
       const disk = new SimulatedDisk();
       const log = await open(disk);
       await commit(log, batch(entries(1, 9)));
@@ -129,7 +131,7 @@ describe("several overwrites that are not on disk yet (R15)", () => {
     });
   }
 
-  it("a read that is under way begins again at each of them, not only at the first", async () => {
+  it("a read in progress restarts after every overwrite, not only after the log's first", async () => {
     const log = await open(new SimulatedDisk());
     await commit(log, batch(entries(1, 11)));
     for (const inTerm of [2, 3, 4]) {
