@@ -1,3 +1,5 @@
+// Elections: a pre-vote round, then the real vote. A *promise* is a follower's undertaking not to elect another leader
+// while its leader's lease may be running (lease.ts).
 import { maybeCommit } from "./commit.js";
 import { invariant } from "./invariant.js";
 import { isPromised, leaseSettings } from "./lease.js";

@@ -7,6 +7,7 @@ import type { LogIndex } from "./types.js";
 export class Inflights {
   readonly #messagesMax: number;
   readonly #bytesMax: number;
+  /** With `#sizes`, a queue of each append's last index and size. The slots before `#head` are acknowledged. */
   readonly #lastIndexes: LogIndex[] = [];
   readonly #sizes: number[] = [];
   #head = 0;
@@ -39,6 +40,7 @@ export class Inflights {
     this.#bytes += bytes;
   }
 
+  /** Removes the appends that end at or before the acknowledged `index`. */
   release(index: LogIndex): void {
     while (this.#head < this.#lastIndexes.length && (this.#lastIndexes[this.#head] ?? Infinity) <= index) {
       this.#bytes -= this.#sizes[this.#head] ?? 0;

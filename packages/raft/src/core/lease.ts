@@ -1,3 +1,6 @@
+// Leader leases (thesis §6.4.1, R19). A follower that hears from its leader *promises* not to elect another leader for
+// one election timeout, and says so by echoing the heartbeat's timestamp. While the promises of a majority last, the
+// leader holds a lease and may serve reads without a round of heartbeats.
 import { hasCommittedInTerm } from "./commit.js";
 import { invariant } from "./invariant.js";
 import { quorumReached } from "./quorum.js";

@@ -197,6 +197,7 @@ export class Outbox<P extends Proposal> {
     return taken;
   }
 
+  /** Drops the last held-back message if it is an acknowledgement that `message` makes redundant. */
   #dropCoveredAck(message: Extract<Message, { kind: "appendResponse" }>): void {
     const last = this.#heldBack.at(-1);
     if (

@@ -4,6 +4,7 @@ import { isWitness } from "./state.js";
 import type { RaftState } from "./state.js";
 import type { LogIndex } from "./types.js";
 
+/** Appends proposals to the leader's log until the limit on uncommitted bytes is reached, and rejects the rest. */
 export function handlePropose<P extends Proposal>(state: RaftState<P>, proposals: readonly P[]): void {
   if (state.role !== "leader") {
     reject(state, proposals, state.leader === null ? "noLeader" : "notLeader");

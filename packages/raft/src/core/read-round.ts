@@ -1,3 +1,4 @@
+// Decides when, and to whom, the leader sends a *round*: the heartbeats that confirm its leadership for pending reads.
 import { broadcastHeartbeats, sendHeartbeats } from "./heartbeat.js";
 import { quorumReached } from "./quorum.js";
 import type { ReadRound } from "./read-state.js";
@@ -6,13 +7,17 @@ import type { ServerId } from "./types.js";
 
 /** A round that is unconfirmed for this long is slow, and is sent to all members. */
 const SLOW_TICKS = 2;
+/** While rounds overlap, at most this many unconfirmed rounds may have started in the same tick. */
 const ROUNDS_PER_TICK = 4;
 const ROUNDS_MAX = 128;
 
 export const isSlow = ({ ticks }: RaftState, { startTick }: ReadRound): boolean =>
   ticks - startTick >= SLOW_TICKS;
 
-/** Waiting for a fast round gathers reads and saves messages. Waiting for a slow one would add half a round trip. */
+/**
+ * Normally a round starts only after the previous one is confirmed, which batches reads and saves messages. If the last
+ * round was slow, rounds may overlap, because waiting would add half a round trip to the average read.
+ */
 export function mayStartRound({ leaderReads, ticks }: RaftState): boolean {
   const { rounds } = leaderReads;
   if (rounds.length === 0) return true;

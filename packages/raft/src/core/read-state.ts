@@ -7,9 +7,11 @@ export interface RemoteRead {
   readonly bootEpoch: number;
 }
 
+/** One round of heartbeats, and the reads that are granted at `readIndex` once a majority has answered it. */
 export interface ReadRound {
   readonly number: number;
   readonly readIndex: LogIndex;
+  /** The ids of the leader's own reads. */
   readonly local: readonly number[];
   readonly remote: readonly RemoteRead[];
   readonly startTick: number;
@@ -43,5 +45,6 @@ export interface FollowerReads {
   asked: { readonly readId: number; readonly round: number }[];
   /** Reads whose request has not been sent yet. */
   waiting: number[];
+  /** The ticks since the last request was sent. */
   elapsedTicks: number;
 }

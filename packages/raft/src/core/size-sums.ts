@@ -11,10 +11,11 @@ export class SizeSums {
   #starts: number[] = [];
   /** The total size of all entries before each stretch. */
   #before: number[] = [];
+  /** The index after the last entry. */
   #end: number;
   #bytes = 0;
   #stretchBytes = STRETCH_BYTES_MIN;
-  #lookedUp = 0;
+  #lastStretchFound = 0;
 
   constructor(from: number) {
     this.#end = from;
@@ -78,7 +79,7 @@ export class SizeSums {
 
   /** Returns the position of the stretch that contains `index`. The previous result is tried first. */
   #stretchWith(index: number): number {
-    const last = this.#lookedUp;
+    const last = this.#lastStretchFound;
     if ((this.#starts[last] ?? Infinity) <= index && index < (this.#starts[last + 1] ?? Infinity))
       return last;
     let low = 0;
@@ -88,7 +89,7 @@ export class SizeSums {
       if ((this.#starts[middle] ?? Infinity) <= index) low = middle;
       else high = middle - 1;
     }
-    this.#lookedUp = low;
+    this.#lastStretchFound = low;
     return low;
   }
 

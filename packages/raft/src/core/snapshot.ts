@@ -1,3 +1,5 @@
+// Both sides of InstallSnapshot. The core handles only a snapshot's *base*: its last index, term and configuration. The
+// core's caller, the shell, transfers the data.
 import { advanceCommit } from "./commit-index.js";
 import { invariant } from "./invariant.js";
 import type { InstallSnapshot } from "./messages.js";

@@ -9,6 +9,7 @@ import { restartElectionTimer } from "./state.js";
 import type { RaftState } from "./state.js";
 import { logIndex } from "./types.js";
 
+/** Builds a server's initial state, as a follower, from what it recovered from disk. */
 export function startState<P extends Proposal>(options: RaftOptions, restart: RaftRestart): RaftState<P> {
   checkOptions(options);
   const log = new LogShape(restart.base);

@@ -131,6 +131,7 @@ export function heardLeader(state: RaftState, leader: ServerId): void {
   }
 }
 
+/** Updates the leader's `progress` to hold exactly the members of the current configuration. */
 export function trackMembers(state: RaftState): void {
   const now = members(state.log.configuration);
   for (const id of state.progress.keys()) if (!now.includes(id)) state.progress.delete(id);

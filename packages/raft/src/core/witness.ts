@@ -15,7 +15,9 @@ import type { LogIndex, ServerId } from "./types.js";
  */
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;
+  // Of the caught-up voters that failed to take over before, the one whose failure is the oldest.
   let declined: readonly [ServerId, Progress] | null = null;
+  // Whether some lagging voter can catch up from this log, and whether some voter needs compacted entries.
   let canHelp = false;
   let needsCompacted = false;
   for (const [voter, known] of heardVoters(state)) {

@@ -22,6 +22,7 @@ export interface Append extends BatchPart {
   readonly baseLastIndex: LogIndex;
 }
 
+/** A segment file that is part of the log, and how much of it is used. */
 export interface SegmentUse {
   readonly number: number;
   readonly path: string;
@@ -65,6 +66,7 @@ export class WalAppender {
   #use: SegmentUse | null = null;
   #nextBatch: number;
   #lastSeq: number;
+  /** The callback of the batch in progress, or null if there is none. */
   #done: Completion | null = null;
   #failed: Error | null = null;
   #batches = 0;

@@ -1,3 +1,4 @@
+// Verifies and decodes one batch of the write-ahead log. record.ts describes the byte layout and the offsets used here.
 import { groupId } from "../core/types.js";
 import { FRAME_HEADER_BYTES, FrameError, readFrames } from "../frame.js";
 import type { Frame } from "../frame.js";
@@ -151,6 +152,7 @@ function splitRecords(bytes: Buffer, count: number): RawRecord[] | Damage {
   return records;
 }
 
+/** Adds the length and checksum of each entry (frame) in [from, to) to `digest`. */
 function addFrameHeads(bytes: Buffer, from: number, to: number): Damage | null {
   for (let at = from; at < to;) {
     if (to - at < FRAME_HEADER_BYTES) return new Damage(at, "an entry", `${to - at} bytes`);

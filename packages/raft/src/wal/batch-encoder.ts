@@ -1,3 +1,4 @@
+// Encodes one batch of the write-ahead log. record.ts describes the byte layout and the offsets used here.
 import type { Frame } from "../frame.js";
 import { Digest } from "./digest.js";
 import { Gather } from "./gather.js";

@@ -55,6 +55,7 @@ export class EntryReader {
     return walk.frames;
   }
 
+  /** Scans forward from the mark `leg`, across segments, until the walk is full or reaches index `to`. */
   async #readLeg(walk: EntryWalk, leg: Mark, to: LogIndex): Promise<void> {
     let { offset, record } = leg;
     // Iterate over a copy, because compaction may remove segments during the read.

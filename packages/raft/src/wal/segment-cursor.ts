@@ -16,7 +16,7 @@ export interface ReadBytes {
   readonly bytes: Buffer;
 }
 
-/** Reads a file through a window of 1 MiB, or of one batch if that is larger. */
+/** Reads a file through a cached window of 1 MiB, or of one batch if that is larger. */
 export class FileWindow {
   readonly file: LogFile;
   readonly fileBytes: number;
@@ -34,6 +34,7 @@ export class FileWindow {
     this.#reused = keeps ? null : Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, fileBytes));
   }
 
+  /** The cached bytes, with which a later window on the same file can start. */
   get last(): ReadBytes {
     return { offset: this.#offset, bytes: this.#bytes };
   }

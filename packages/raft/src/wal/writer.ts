@@ -36,6 +36,7 @@ import { queueMicrotask } from "../timers.js";
  * the writer is poisoned and rejects all further calls (W1).
  */
 export class LogWriter {
+  /** The writer epoch, which increases each time the log is opened (W6). */
   readonly epoch: number;
   readonly durability: DurabilityNotifier;
   readonly #appender: WalAppender;
@@ -51,6 +52,7 @@ export class LogWriter {
   readonly #sealTimer: SealTimer;
   #lastSeq: number;
   #writing = false;
+  /** Whether the last batch holds no appends, so that no seal is needed (see `#seal`). */
   #sealed = true;
   #ended: WalPoisonedError | WalClosedError | null = null;
   #closing: Promise<void> | null = null;
