@@ -10,9 +10,10 @@ import { RetryingLocation } from "./location/retrying.js";
 import { catalogOf } from "./replay/catalog.js";
 import type { ClusterBackup } from "./replay/catalog.js";
 
-/** A location together with the keys of its objects. */
+/** A backup location (a bucket or a directory), together with the keys that encrypt its objects. */
 export class Destination {
   readonly location: Location;
+  /** The same location as `location`, but without retries. */
   readonly #direct: Location;
   readonly #keys: BackupKeys;
 
@@ -27,13 +28,19 @@ export class Destination {
     return new Folder(this.location, this.#keys, clusterId);
   }
 
-  /** Returns a member's folder twice. The shipper repeats its own requests, so that it can report each failure. */
+  /**
+   * Returns two handles on this member's cluster folder. `retrying` repeats failed reads and listings. `folder` does
+   * not, because the code that ships the log retries by itself and reports each failure.
+   */
   ownFolders(clusterId: string, keptKeyId: () => string | undefined): Record<"folder" | "retrying", Folder> {
     const over = (location: Location): Folder => new Folder(location, this.#keys, clusterId, keptKeyId);
     return { folder: over(this.#direct), retrying: over(this.location) };
   }
 
-  /** Tries every kind of request that a leader makes, and the key. Returns the clusters that have a backup there. */
+  /**
+   * Checks that the location can be listed, written, read and deleted from, and that the keys decrypt the newest
+   * snapshot of this cluster, or of the last one written if `ownClusterId` is null. Returns the clusters found there.
+   */
   async try(ownClusterId: string | null): Promise<ClusterBackup[]> {
     const { location } = this;
     const clusters = await catalogOf(location, "recent");

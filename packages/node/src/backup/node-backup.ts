@@ -26,7 +26,14 @@ export interface NodeBackupHost {
   readonly onFailed: (error: unknown) => void;
 }
 
-/** A node's dealings with `--backup-to` over its life: as an empty founder first, and then as a member. */
+/**
+ * The entry point to a node's continuous backup (`--backup-to`). While the node has no cluster, an `EmptyFounder`
+ * checks the location for a backup to restore. Once the Raft group is open, a `Backup` does a member's share of the
+ * work.
+ *
+ * The *promise* is the cluster's replicated record of what its backup can restore, and with which location, key and
+ * retention (promise/record.ts).
+ */
 export class NodeBackup {
   /** Null without `--backup-to`, on a witness, and until the group is open. */
   member: Backup | null = null;
@@ -55,6 +62,7 @@ export class NodeBackup {
     await this.#founder?.start();
   }
 
+  /** Called when the Raft group has opened. */
   opened(serving: Serving): void {
     const { clusterId } = this.#host.formation.record;
     if (serving.data === null || clusterId === null) return;
@@ -75,11 +83,14 @@ export class NodeBackup {
     );
   }
 
-  /** Makes this member's settings the promise, or ends it if there are none. Returns whether that is committed. */
+  /**
+   * Lets the operator accept the backup as it is. The promise is renewed from this member's settings, or removed if the
+   * member has no `--backup-to`. Returns whether the change was committed.
+   */
   async accept({ appliedIndex, time }: Group): Promise<boolean> {
     const [own = null, nowMs] = [this.member?.recorder.own, Math.round(time.nowMs())];
     if (own !== null && !this.#record?.value) return false;
-    // A promise that is being kept stays as it is, with its verification.
+    // If there is nothing to accept, the record is left unchanged, so that its last verification still counts.
     const isKept = (record: BackupRecord): boolean =>
       this.promise?.findings.length === 0 &&
       damageIn(record).every((name) => indexOf(name) < record.verifiedIndex);

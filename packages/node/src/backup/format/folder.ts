@@ -8,26 +8,33 @@ import { partName } from "./names.js";
 import type { Kind, Stored } from "./names.js";
 import { seal, unseal } from "./seal.js";
 
-/** An object ends once it holds this many bytes. */
+/** The target size of a log object or snapshot part. A new object is started once this size is reached. */
 export const OBJECT_BYTES = 4 * 1024 * 1024;
 
-/** A snapshot's own object. It is written after the parts, and the snapshot counts only then (B1). */
+/** The object that describes a snapshot. It is written after the parts, and marks the snapshot as complete (B1). */
 export interface Manifest {
   readonly parts: number;
   /** The raftkv version that took the snapshot. */
   readonly version: string;
 }
 
-/** One cluster's objects. All names are relative to its folder, so it cannot touch those of another cluster (B7). */
+/**
+ * Reads and writes one cluster's encrypted objects in a backup location: log entries in `log/`, snapshot manifests in
+ * `snapshots/` and snapshot data in `parts/`. All names are relative to its folder, so it cannot touch those of another
+ * cluster (B7).
+ */
 export class Folder {
   readonly clusterId: string;
   readonly location: Location;
-  /** The first is that of the key which encrypts. */
+  /** The fingerprints of the keys. The first key encrypts, and any of them may decrypt. */
   readonly keyIds: readonly [string, ...string[]];
   readonly #keys: BackupKeys;
   readonly #keptKeyId: () => string | undefined;
 
-  /** @param keptKeyId names the key that must restore this backup. For its holder, any other key is damage (B12). */
+  /**
+   * @param keptKeyId returns the id of the key that the cluster has recorded for its backup. If this folder encrypts
+   * with that key, an object that none of its keys decrypts is reported as damaged, not as a missing key (B12).
+   */
   constructor(
     location: Location,
     keys: BackupKeys,

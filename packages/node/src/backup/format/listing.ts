@@ -1,4 +1,4 @@
-// Lists one cluster's objects. None of this needs a key.
+// Lists one cluster's objects in a backup location. Only names and sizes are used, so no encryption key is needed.
 import { namesIn } from "../location/location.js";
 import type { Listing, Location } from "../location/location.js";
 import { CLUSTER_FOLDER, parseName, partName, sortable } from "./names.js";
@@ -33,6 +33,7 @@ export async function listStored(place: Place, kind: Kind, fromIndex = 0): Promi
   const objects: Stored[] = [];
   await visitStored(place, kind, { after: sortable(fromIndex) }, (object) => objects.push(object));
   objects.sort((a, b) => a.index - b.index || (a.name < b.name ? -1 : 1));
+  // A listing may return an object twice.
   return objects.filter(
     ({ id, index }, at) => id !== objects[at - 1]?.id || index !== objects[at - 1]?.index,
   );
@@ -43,6 +44,7 @@ export async function lackingParts(
   { clusterId, location }: Place,
   snapshots: readonly Stored[],
 ): Promise<string[]> {
+  // The sizes of each snapshot's parts by part number, keyed by the name of its first part. Null is an unknown size.
   const sizes = new Map<string, (number | null)[]>(snapshots.map((snapshot) => [partName(snapshot, 1), []]));
   const listing = { after: sortable(snapshots[0]?.index ?? 0), withSizes: true };
   for await (const page of location.pages(`${clusterId}/parts`, listing))

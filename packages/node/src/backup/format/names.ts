@@ -1,7 +1,8 @@
-// An object's name holds all that a listing must know about it, and the encryption authenticates the name.
+// The names of a backup's objects. A name has the form KIND/INDEX-FIRST-REVISION-TIME-BYTES-ID, so a listing yields all
+// of an object's metadata without reading it. The encryption authenticates the name.
 import { randomBytes } from "node:crypto";
 
-/** The cluster had applied `index` by `timeMs`, on the cluster's clock. */
+/** A point in the cluster's history: the cluster had applied `index` by `timeMs`, on the cluster's clock. */
 export interface Mark {
   readonly index: number;
   /** The revision at `index`, or 0 if it was not recorded. */
@@ -38,7 +39,7 @@ export function named(kind: Kind, facts: Omit<Stored, "name">): Stored {
   return { ...facts, name: `${kind}/${[sortable(index), first, revision, timeMs, bytes, id].join("-")}` };
 }
 
-/** Returns null for a file that somebody else has put there. */
+/** Returns null if the name is not that of a backup object. */
 export function parseName(kind: Kind, name: string): Stored | null {
   const [, ...fields] = NAME.exec(name) ?? [];
   const id = fields.pop();

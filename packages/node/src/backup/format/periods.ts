@@ -1,4 +1,4 @@
-// Tells from names alone what a backup can restore.
+// Computes the periods that a backup can restore, from the names of its snapshots and log objects alone.
 import type { Mark, Stored } from "./names.js";
 
 /** Every moment from a snapshot up to `to` can be restored. */
@@ -17,7 +17,8 @@ export function reach(from: Mark, logs: readonly Stored[]): Mark {
   let to: Mark = { index: from.index, revision: from.revision, timeMs: from.timeMs };
   for (const { first, index, revision, timeMs } of inReplayOrder(logs, from.index)) {
     if (first > to.index + 1) break;
-    // An object without a revision does not reach its own time either, because its shipment may have broken off.
+    // The leader may upload several objects in a row with the same time, and only the last has a revision. An object
+    // without one advances only the index, because the rest of its upload may be missing.
     if (index > to.index) to = revision < to.revision ? { ...to, index } : { index, revision, timeMs };
   }
   return to;

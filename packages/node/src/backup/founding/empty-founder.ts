@@ -16,23 +16,34 @@ import type { ClusterBackup } from "../replay/catalog.js";
 import { replayTo } from "../replay/to-point.js";
 import { discardUnfinished, moveIn, stage, stagingOf } from "./restore-in-place.js";
 
-/** Even a cluster that only renews leases ships within this many periods, or within this time at most (B11). */
+/**
+ * A backup counts as abandoned after this many times `backupEveryMs` without a write, capped at `QUIET_MS_MAX`. Even a
+ * cluster that only renews leases writes to its backup within that time (B11).
+ */
 const QUIET_PERIODS = 15;
 const QUIET_MS_MAX = 75_000;
 /** A restore may read the whole backup before it fails, so the pauses between attempts double up to this. */
 const PAUSE_MS_MAX = 3_600_000;
 const POLL_MS = 250;
-/** The members of a living cluster call an empty node within this time, and then its wait needs no explanation. */
-const UNREMARKED_MS = 3_000;
+/**
+ * A running cluster contacts an empty node within this time, so no warning is logged earlier. It also limits how long
+ * `start` and `close` wait.
+ */
+const GRACE_MS = 3_000;
 
 /** The part of the cluster's formation that an empty founder needs. */
 export interface Forming {
   readonly record: NodeRecord;
+  /**
+   * Blocks the founding of a cluster while `reason` is set. `seesCluster` is true if a peer already has a cluster, and
+   * `unheard` lists the members that have not recently said that they have none.
+   */
   readonly hold: {
     reason: string | null;
     readonly seesCluster: boolean;
     unheard(record: NodeRecord): string[];
   };
+  /** Allows the node to found a cluster, either empty (null) or from restored data. */
   release(restored: RestoredFrom | null): void;
 }
 
@@ -44,19 +55,20 @@ export interface FounderHost {
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Ends a restore that is no longer wanted. */
-class Overtaken extends Error {}
+/** Thrown to end a restore that is no longer wanted, for example because the old cluster has reappeared. */
+class RestoreCancelled extends Error {}
 
 /**
- * Keeps an empty node from founding a cluster until it has found the location empty or has restored it (B10, B11). It
- * does not keep the node from joining a cluster that exists.
+ * Runs on a node that has `--backup-to` but no data. It keeps the node from founding a new cluster until the backup
+ * location is found to be empty or, with `--auto-restore`, the backup has been restored (B10, B11). The node may still
+ * join an existing cluster at any time, which ends this work.
  */
 export class EmptyFounder {
   /** Resolves once this founder makes no more requests. It never rejects. */
   ended = Promise.resolve();
   readonly #host: FounderHost;
   readonly #startMs = performance.now();
-  #said: string | null = null;
+  #lastLoggedReason: string | null = null;
   #isClosed = false;
   #failedRestores = 0;
   /** Is not null while a replay has stores open. It never rejects. */
@@ -71,12 +83,12 @@ export class EmptyFounder {
   start(): Promise<void> {
     const first = this.#attempt();
     this.ended = this.#run(first).catch(this.#host.onFailed);
-    return Promise.race([first.then(() => undefined), delay(UNREMARKED_MS, { ref: false })]);
+    return Promise.race([first.then(() => undefined), delay(GRACE_MS, { ref: false })]);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.race([this.#restoring, delay(UNREMARKED_MS, { ref: false })]);
+    await Promise.race([this.#restoring, delay(GRACE_MS, { ref: false })]);
   }
 
   get #isOver(): boolean {
@@ -87,7 +99,7 @@ export class EmptyFounder {
   async #run(first: Promise<ClusterBackup[] | null>): Promise<void> {
     const { formation, options } = this.#host;
     for (let found = await first; !this.#isOver; found = await this.#attempt()) {
-      if (found !== null) await this.#comeBack(found).catch((error: unknown) => this.#failed(error));
+      if (found !== null) await this.#restoreIfAbandoned(found).catch((error: unknown) => this.#failed(error));
       await this.#wait(Math.min(options.backupEveryMs * 2 ** this.#failedRestores, PAUSE_MS_MAX));
       while (!this.#isOver && formation.hold.seesCluster) await this.#wait(POLL_MS);
       if (this.#isOver) return;
@@ -116,7 +128,7 @@ export class EmptyFounder {
   }
 
   /** Restores the backup, unless anything suggests that its cluster still lives (B11). */
-  async #comeBack(clusters: readonly ClusterBackup[]): Promise<void> {
+  async #restoreIfAbandoned(clusters: readonly ClusterBackup[]): Promise<void> {
     const { destination, formation, options } = this.#host;
     const { location } = destination;
     const known = readClusterFile(options);
@@ -125,7 +137,7 @@ export class EmptyFounder {
     );
     if (unlisted !== undefined && unlisted.length > 0) {
       const names = unlisted.map(({ name }) => name).join(", ");
-      return this.#say(`its cluster also had ${names}: list all members in --initial-cluster to restore it`);
+      return this.#reportWaiting(`its cluster also had ${names}: list all members in --initial-cluster to restore it`);
     }
     // An earlier cluster may have been given up for a reason, so only the operator may go back to it.
     const last = known?.clusterId ?? clusters.at(-1)?.clusterId;
@@ -136,14 +148,14 @@ export class EmptyFounder {
       );
     const backup = choose(location.url, clusters, { cluster: known?.clusterId ?? null, point: null });
     const quietMs = Math.min(QUIET_PERIODS * options.backupEveryMs, QUIET_MS_MAX);
-    this.#say(
+    this.#reportWaiting(
       `it restores ${location.url} once nothing has been written there for ${quietMs / 1000} s`,
       "info",
     );
     await this.#wait(quietMs);
     for (let unheard = formation.hold.unheard(formation.record); unheard.length > 0;) {
       if (this.#isOver || formation.hold.seesCluster) return;
-      this.#say(
+      this.#reportWaiting(
         `it restores ${location.url} once ${unheard.join(", ")} can tell that they have no data either`,
       );
       await this.#wait(POLL_MS);
@@ -153,7 +165,7 @@ export class EmptyFounder {
     await this.#demandUnchanged(clusters);
     const restoring = this.#restore(backup, clusters);
     this.#restoring = restoring.catch((error: NodeJS.ErrnoException) => {
-      if (!(error instanceof Overtaken) && error.code !== "BACKUP_UNAVAILABLE") this.#failedRestores += 1;
+      if (!(error instanceof RestoreCancelled) && error.code !== "BACKUP_UNAVAILABLE") this.#failedRestores += 1;
     });
     if (backup !== clusters.at(-1))
       this.#host.logger.warn(
@@ -165,21 +177,21 @@ export class EmptyFounder {
   async #demandUnchanged(clusters: readonly ClusterBackup[]): Promise<void> {
     const { location } = this.#host.destination;
     if (fingerprintOf(await catalogOf(location, "recent")) === fingerprintOf(clusters)) return;
-    this.#say(`a cluster still writes to ${location.url}, so it is not restored`);
-    throw new Overtaken();
+    this.#reportWaiting(`a cluster still writes to ${location.url}, so it is not restored`);
+    throw new RestoreCancelled();
   }
 
   async #restore(backup: ClusterBackup, clusters: readonly ClusterBackup[]): Promise<void> {
     const { destination, formation, logger, options } = this.#host;
     const { dataDir } = options;
     const [{ clusterId }, revision] = [backup, revisionAfter(clusters)];
-    const goOn = (): void => {
-      if (this.#isOver || formation.hold.seesCluster) throw new Overtaken();
+    const throwIfCancelled = (): void => {
+      if (this.#isOver || formation.hold.seesCluster) throw new RestoreCancelled();
     };
     const onProgress = (bytes: number, total: number): void => {
-      goOn();
+      throwIfCancelled();
       const percent = 10 * Math.floor((10 * bytes) / total);
-      this.#say(`it is restoring cluster ${clusterId} from its backup: ${percent}% replayed`, "info");
+      this.#reportWaiting(`it is restoring cluster ${clusterId} from its backup: ${percent}% replayed`, "info");
     };
     const work = {
       directory: join(stagingOf(dataDir), "replay"),
@@ -201,13 +213,13 @@ export class EmptyFounder {
             "BACKUP_AMBIGUOUS",
             `cluster ${clusterId} is a copy of this node's cluster that ran on other machines: restore by hand, with --cluster`,
           );
-        restored = await stage(dataDir, replay.store, { clusterId, revision }, goOn);
+        restored = await stage(dataDir, replay.store, { clusterId, revision }, throwIfCancelled);
       } finally {
         await replay.close();
       }
       // A replay can take an hour, in which the old cluster may have come back.
       await this.#demandUnchanged(clusters);
-      goOn();
+      throwIfCancelled();
       if (!isWitness(formation.record)) moveIn(dataDir);
       formation.release(restored);
       logger.warn(
@@ -221,28 +233,30 @@ export class EmptyFounder {
   }
 
   #failed(error: unknown): void {
-    if (error instanceof Overtaken) return;
+    if (error instanceof RestoreCancelled) return;
     const { code = "INTERNAL", message } = error as NodeJS.ErrnoException;
-    this.#say(`${message} (${code})`, "error");
+    this.#reportWaiting(`${message} (${code})`, "error");
   }
 
-  #say(reason: string, level: "info" | "warn" | "error" = "warn"): void {
+  /** Sets the reason why the node founds no cluster yet, and logs it if it is new. */
+  #reportWaiting(reason: string, level: "info" | "warn" | "error" = "warn"): void {
     const { formation, logger } = this.#host;
     if (this.#isOver) return;
     formation.hold.reason = reason;
-    const isEarly = level !== "info" && performance.now() - this.#startMs < UNREMARKED_MS;
-    if (reason === this.#said || isEarly || formation.hold.seesCluster) return;
-    this.#said = reason;
+    const isEarly = level !== "info" && performance.now() - this.#startMs < GRACE_MS;
+    if (reason === this.#lastLoggedReason || isEarly || formation.hold.seesCluster) return;
+    this.#lastLoggedReason = reason;
     logger[level](`this node has no data, and founds no empty cluster: ${reason}`);
   }
 
-  /** The wait is counted in steps, so that it does not pass while the process stands still. */
+  /** Waits in short steps, so that time during which the process is suspended does not count. */
   async #wait(ms: number): Promise<void> {
     for (let left = ms; left > 0 && !this.#isOver; left -= POLL_MS)
       await delay(Math.min(left, POLL_MS), { ref: false });
   }
 }
 
+/** Returns a text that changes when any cluster extends its backup. */
 function fingerprintOf(clusters: readonly ClusterBackup[]): string {
   return clusters
     .map(({ clusterId, logs, snapshots }) => `${clusterId} ${logs.at(-1)?.name} ${snapshots.at(-1)?.name}`)

@@ -1,3 +1,4 @@
+// The file operations of `--auto-restore`: the restored store is built in a staging folder, and then moved into place.
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { installSnapshot, receiveSnapshot } from "@raftkv/store";
@@ -24,7 +25,10 @@ export function discardUnfinished(dataDir: string, { clusterId, restored }: Node
   syncDirectory(dataDir);
 }
 
-/** Copies a replayed store into the staging folder, as the first store of a cluster that begins at `revision` (B9). */
+/**
+ * Copies a replayed store into the staging folder, as the first store of a cluster that begins at `revision` (B9).
+ * @param goOn is called after each chunk, and throws to cancel the copy.
+ */
 export async function stage(
   dataDir: string,
   store: Store,
@@ -55,7 +59,7 @@ export async function stage(
   }
 }
 
-/** Makes the staged store the node's own. It counts only once node.json says so (B11). */
+/** Makes the staged store the node's own. The restore is complete only once node.json records it (B11). */
 export function moveIn(dataDir: string): void {
   createDirectory(join(dataDir, "groups"));
   renameSync(join(stagingOf(dataDir), "store"), storeOf(dataDir));

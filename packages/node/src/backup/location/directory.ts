@@ -11,8 +11,9 @@ const TEMPORARY = /^\.raftkv-[\da-f]{16}$/;
 const STALE_MS = 3_600_000;
 
 /**
- * A location in a directory that all members share. The directory is never created, because it may be a lost mount.
- * No call has a timeout: a hung call still occupies a thread, so its caller must not be freed to make another (B5).
+ * A backup location in a directory that all members share. The directory is never created, because it may be a lost
+ * mount. No call has a timeout: a hung call still occupies a thread, so its caller must not be freed to make another
+ * (B5).
  */
 export class DirectoryLocation implements Location {
   readonly url: string;
@@ -37,7 +38,7 @@ export class DirectoryLocation implements Location {
         throw error;
       }
       await syncDirectory(folder);
-      // The object is stored, whatever becomes of the leftovers of others.
+      // The object is already stored, so a failure to clean up is ignored.
       await this.#sweep(folder, writtenMs).catch(() => undefined);
     });
   }
@@ -58,7 +59,7 @@ export class DirectoryLocation implements Location {
         if (found !== null && page.push({ name, bytes: found.size }) === PAGE) yield page.splice(0);
       }
     } catch (error) {
-      throw explained(this.url, error as NodeJS.ErrnoException);
+      throw toBackupError(this.url, error as NodeJS.ErrnoException);
     }
     yield page;
   }
@@ -81,13 +82,14 @@ export class DirectoryLocation implements Location {
     const isFirst = !this.#sweptMs.has(join(this.url, ...names));
     let folder = join(this.url);
     for (const name of names) {
-      const made = await mkdir(join(folder, name)).catch(unless(["EEXIST"]));
+      const made = await mkdir(join(folder, name)).catch(ignoring(["EEXIST"]));
       if (made !== false || isFirst) await syncDirectory(folder);
       folder = join(folder, name);
     }
     return folder;
   }
 
+  /** Deletes the temporary files that killed writers left in a folder, at most once per `STALE_MS`. */
   async #sweep(folder: string, nowMs: number): Promise<void> {
     if (nowMs - (this.#sweptMs.get(folder) ?? -Infinity) < STALE_MS) return;
     this.#sweptMs.set(folder, nowMs);
@@ -109,7 +111,7 @@ export class DirectoryLocation implements Location {
     try {
       return await body();
     } catch (error) {
-      throw explained(this.url, error as NodeJS.ErrnoException);
+      throw toBackupError(this.url, error as NodeJS.ErrnoException);
     }
   }
 }
@@ -130,20 +132,21 @@ async function syncDirectory(path: string): Promise<void> {
   const directory = await open(path, "r");
   try {
     // Some network file systems cannot sync a directory.
-    await directory.sync().catch(unless(["EINVAL", "ENOTSUP"]));
+    await directory.sync().catch(ignoring(["EINVAL", "ENOTSUP"]));
   } finally {
     await directory.close();
   }
 }
 
-function unless(codes: readonly string[]): (error: NodeJS.ErrnoException) => false {
+/** Returns an error handler that turns these error codes into `false`, and rethrows all others. */
+function ignoring(codes: readonly string[]): (error: NodeJS.ErrnoException) => false {
   return (error) => {
     if (codes.includes(error.code ?? "")) return false;
     throw error;
   };
 }
 
-function explained(root: string, { code, message }: NodeJS.ErrnoException): BackupError {
+function toBackupError(root: string, { code, message }: NodeJS.ErrnoException): BackupError {
   const saying = (what: string): string => `${root} ${what} (${message})`;
   switch (code ?? "") {
     case "ENOENT":

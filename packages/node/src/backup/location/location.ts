@@ -5,7 +5,7 @@ export interface Listed {
   readonly bytes: number | null;
 }
 
-/** The bounds are exclusive, and need not exist. */
+/** The options of a listing. `after` and `before` are exclusive, and need not name existing objects. */
 export interface Listing {
   readonly after?: string;
   readonly before?: string;
@@ -14,8 +14,9 @@ export interface Listing {
 }
 
 /**
- * A place that stores objects under names such as `a/b/c`. A call settles only once it holds no thread or socket, so
- * a caller that awaits its calls bounds what a hanging location can occupy (B5).
+ * The storage of a backup: an S3 bucket or a directory. It stores objects under names such as `a/b/c`. A call settles
+ * only once it holds no thread or socket, so a caller that awaits its calls bounds what a hanging location can occupy
+ * (B5).
  *
  * Every call rejects with a `BackupError`: BACKUP_MISSING if the bucket or directory does not exist, BACKUP_DENIED,
  * BACKUP_FULL, or else BACKUP_UNAVAILABLE. A rejected `put` or `remove` may have taken effect.

@@ -3,7 +3,7 @@ import { DirectoryLocation } from "./directory.js";
 import type { Location } from "./location.js";
 import { S3Location } from "./s3/s3.js";
 
-/** Makes no request. @param url is a result of `locationOf`. */
+/** Returns the backup location for a URL or path that `locationOf` has validated. It makes no request. */
 export function openLocation(url: string, environment: Environment): Location {
   return url.startsWith("s3://") ? new S3Location(url, environment) : new DirectoryLocation(url);
 }

@@ -8,7 +8,10 @@ const FIRST_RETRY_MS = 3_000;
 const STEP_MS = 50;
 const STEPS_MAX = 100;
 
-/** Repeats the reads and listings that fail for a passing reason, because a restore needs thousands of them (B17). */
+/**
+ * Wraps a backup location, and retries reads and listings that fail with BACKUP_UNAVAILABLE. A restore makes thousands
+ * of them, so some are bound to fail (B17). Writes and deletions are not retried.
+ */
 export class RetryingLocation implements Location {
   readonly url: string;
   readonly isOrdered: boolean;
@@ -40,6 +43,7 @@ export class RetryingLocation implements Location {
         for await (const page of this.#inner.pages(folder, { ...listing, after })) {
           this.#retryMs = RETRY_MS;
           const last = page.at(-1);
+          // An ordered listing can resume after its last name, so each page resets the backoff. Others start over.
           if (this.isOrdered && last !== undefined) [after, backOff] = [last.name, this.#backoff(RETRY_MS)];
           yield page;
         }

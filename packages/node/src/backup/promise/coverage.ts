@@ -1,9 +1,13 @@
-/** Joins log objects, in any order, into runs without a gap. Neighbours merge at once, so a month needs little memory. */
+/**
+ * Tracks which log indexes a backup's log objects cover, as runs without a gap. Objects may be added in any order.
+ * Adjacent ones are merged at once, so a month of objects needs little memory.
+ */
 export class Coverage {
+  /** Maps a run's first index to its last. `#firstOf` is the reverse. */
   readonly #lastOf = new Map<number, number>();
   readonly #firstOf = new Map<number, number>();
 
-  /** An object usually repeats the last entry of the one before it (B2). */
+  /** Adds the entries [first, last]. Adjacent objects share an index, as each repeats its predecessor's last (B2). */
   add(first: number, last: number): void {
     const [from, to] = [this.#firstOf.get(first) ?? first, this.#lastOf.get(last) ?? last];
     this.#firstOf.delete(first);

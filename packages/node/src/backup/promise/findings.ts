@@ -1,3 +1,5 @@
+// The cluster keeps a replicated record of what its backup can restore, called the *promise* (record.ts). This file
+// lists, for a member's status, the ways in which the backup or the member's settings fall short of that record.
 import { formatLongDuration } from "../../base/duration.js";
 import type { BackupRecord, OwnSettings } from "./record.js";
 
@@ -7,13 +9,16 @@ export interface BackupFinding {
   readonly message: string;
 }
 
-/** This status shows the cluster's record of its backup, and how this member finds it kept. */
+/** The cluster's record of its backup, with the problems that this member sees. */
 export interface BackupPromise {
   readonly location: string;
   /** The fingerprint of the key that restores it. */
   readonly keyId: string;
   readonly keepMs: number;
-  /** The first promised moment, and the time of the last verification. Each is null until there is one. */
+  /**
+   * The earliest time that the backup promises to restore, and the time of the last verification. Each is null until
+   * there is one.
+   */
   readonly fromMs: number | null;
   readonly verifiedMs: number | null;
   readonly findings: readonly BackupFinding[];

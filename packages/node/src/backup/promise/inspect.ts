@@ -1,4 +1,6 @@
-// Compares the location with the cluster's record.
+// Three checks of a backup against the cluster's record of it (record.ts). `audit` checks names and sizes, `readBack`
+// downloads and decrypts objects, and `findRivals` looks for other clusters that write to the same location. The
+// *promised period* is the span that the record says can be restored. It starts at the snapshot `fromIndex`.
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
 import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
@@ -7,9 +9,11 @@ import type { Stored } from "../format/names.js";
 import { Coverage } from "./coverage.js";
 import type { BackupRecord } from "./record.js";
 
-/** The record names only this many damaged objects of each kind. The newest decide where the sound period begins. */
+/**
+ * The record names only this many damaged objects of each kind. The newest decide where the restorable period begins.
+ */
 const DAMAGED_MAX = 32;
-/** A directory is read whole for any listing, so a cluster that stays quiet is listed once in this many turns. */
+/** A directory is read whole for any listing, so an inactive cluster is listed once in this many checks for rivals. */
 const QUIET_TURNS = 60;
 
 const newest = (names: readonly string[]): string[] =>
@@ -23,7 +27,10 @@ export interface Audit {
   readonly keys: BackupRecord["keys"];
 }
 
-/** Finds the keys of snapshots that may be older than the record, and the last one that no key opens (B12). */
+/**
+ * Finds out which key encrypted each snapshot, for snapshots that may predate the record (B12). `lockedIndex` is the
+ * index of the last snapshot that none of this member's keys decrypts, or 0.
+ */
 async function inherited(
   folder: Folder,
   snapshots: readonly Stored[],
@@ -62,7 +69,8 @@ export async function audit(folder: Folder, record: BackupRecord, reachedIndex: 
 }
 
 /**
- * Reads all that the last moment needs, all that is new, every manifest, and what was unreadable before (B13).
+ * Reads the newest snapshot and the log after it, every object that no verification has read yet, every manifest, and
+ * the objects that were unreadable before (B13).
  * @param pace is awaited after each object, and may throw to end the work.
  */
 export async function readBack(
@@ -73,9 +81,10 @@ export async function readBack(
   const { clusterId, location } = folder;
   const snapshots = await folder.list("snapshots", record.fromIndex);
   const last = snapshots.at(-1);
-  // This member may only lack the mount, so it must not replace what others have found.
+  // The cause may be a missing mount on this member alone, so fail instead of overwriting other members' results.
   if (last === undefined)
     throw new BackupError("BACKUP_MISSING", `${location.url} shows no snapshot of this cluster`);
+  // If more objects were unreadable than the record could name, everything is read again.
   const doneIndex = record.unnamedIndex >= record.fromIndex ? 0 : record.verifiedIndex;
   const suspects = [last.name, ...record.unreadable];
   let [unreadable, unnamedIndex] = [[] as string[], 0];
@@ -101,7 +110,7 @@ export async function readBack(
 
 /**
  * Finds the clusters that have written to the location since it was first listed (B15). It compares no clocks.
- * @param turn chooses one of the earlier clusters, so that their number does not raise the cost.
+ * @param turn counts the calls. Each call rechecks at most one known cluster, so their number does not raise the cost.
  */
 export async function findRivals(
   { clusterId: ownId, location }: Folder,

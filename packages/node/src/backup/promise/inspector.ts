@@ -11,20 +11,26 @@ import { audit, findRivals, readBack } from "./inspect.js";
 import { beginningAt, damageIn } from "./record.js";
 import type { BackupRecord } from "./record.js";
 
-/** Audits are this many slow periods apart, or so far that they list this many objects for each period (B16). */
+/** Audits are at least this many times `slowMs` apart, and at least one `slowMs` per `AUDIT_OBJECTS` objects (B16). */
 const AUDIT_PERIODS = 10;
 const AUDIT_OBJECTS = 300;
 /** A request costs about as much as decrypting this many bytes. */
 const REQUEST_BYTES = 256 * 1024;
 
-/** Ends a verification on a member that has other work now. */
+/** Thrown to end a verification when the member stops or becomes the leader. */
 class Interrupted extends Error {}
 
-/** The text changes whenever the record's damage does. */
+/** Returns a fingerprint of the damage and loss in the record, for detecting changes. */
 export const stateOf = (record: BackupRecord | null): string =>
   `${record?.loss ?? ""}${damageIn(record).join()}${record?.unnamedIndex || ""}`;
 
-/** Decides when this member audits the backup, reads it back or looks for rivals, and records the results (B13, B15). */
+/**
+ * Schedules the checks of the backup, one at a time, and stores their results in the cluster's replicated record of the
+ * backup (record.ts; B13, B15).
+ * - An *audit* lists the objects and checks their sizes. The leader runs it.
+ * - The search for *rivals* finds other clusters that write to the same location. The leader runs it too.
+ * - A *verification* reads the objects back, and then runs the other two checks. A follower normally runs it.
+ */
 export class Inspector {
   readonly task: SerialTask;
   isStopping = false;
@@ -33,7 +39,9 @@ export class Inspector {
   readonly #next = { audit: 0, reaudit: 0, rivals: 0, verify: 0 };
   /** The record had this state when the last audit began. */
   #audited = "";
+  /** The number of searches for rivals so far. */
   #turn = 0;
+  /** The record's `sinceMs` at the last tick. It changes when the record is made anew. */
   #sinceMs = 0;
   /** The outcome of this member's last verification, and the record that it began with. */
   #tried: { readonly failure: BackupFailure | null; readonly seen: BackupRecord } | null = null;
@@ -55,13 +63,15 @@ export class Inspector {
     this.#next.audit = 0;
   }
 
-  /** Starts a task if one is due. `view` is null unless this member ships. */
+  /** Starts a task if one is due. `view` is null unless this member is the leader that uploads the log. */
   tick(nowMs: number, record: BackupRecord, view: View | null): void {
     if (!this.task.isFree(nowMs)) return;
     const { options, rareMs, slowMs } = this.#host;
     const next = this.#next;
-    // A new promise does not wait for the pause after the last verification.
+    // A renewed record does not wait for the pause after the last verification.
     if (record.sinceMs !== this.#sinceMs) [this.#sinceMs, next.verify] = [record.sinceMs, 0];
+    // An audit is due early if the recorded damage has changed. While the record has no start yet or reports a loss, a
+    // new snapshot or start makes it due as well.
     const isOpen = record.fromMs === 0 || record.loss !== null;
     const state = `${stateOf(record)}${isOpen ? [record.sinceMs, record.fromIndex, view?.snapshot?.name].join() : ""}`;
     const isStale = state !== this.#audited && (record.fromMs === 0 || nowMs >= next.reaudit);
@@ -111,12 +121,15 @@ export class Inspector {
     );
   }
 
-  /** Returns what it has found of the last moment. The result is dropped if the record has changed meanwhile. */
+  /**
+   * Audits the backup and updates the record. Returns "sound" if the latest state can be restored, "lost" if it cannot,
+   * and "dropped" if the result was not stored, for example because the record changed meanwhile.
+   */
   async #audit(reachedIndex: number, verifiedMs: number | null): Promise<"sound" | "lost" | "dropped"> {
     const { record: replicated, retrying, slowMs } = this.#host;
     const seen = replicated.value;
     if (seen?.location !== retrying.location.url) return "dropped";
-    // A suspicion that arises during the listing must outlast it.
+    // If `suspect` is called during the audit, it lowers this value, and the `finally` below keeps the lower one.
     this.#next.audit = Infinity;
     let periods = 1;
     try {
@@ -164,11 +177,12 @@ export class Inspector {
     const unreadable = read.unreadable.filter((name) => indexOf(name) >= (replicated.value?.fromIndex ?? 0));
     const isSound = unreadable.every((name) => indexOf(name) < read.verifiedIndex);
     if (!(await replicated.update(seen, (record) => ({ ...record, ...read, unreadable })))) return;
-    // The leader's next look may be a minute away, and the status must not turn green beside a new copy (B15).
+    // The leader's next search for rivals may be a minute away. The backup must not be reported as verified while a new
+    // copy of the cluster writes to the same location (B15).
     await this.#findRivals(replicated.value ?? seen, retrying);
     const outcome = await this.#audit(0, isSound ? beganMs : null);
     if (outcome === "sound" && isSound) return logger.info("the backup has been read back, and is sound");
-    // The leader mends new damage soon, and lasting damage is not read again and again.
+    // After a first failure, verify again soon, because the leader repairs damage. Repeated failures wait longer.
     if (this.failure(seen) === null)
       this.#next.verify = Math.min(this.#next.verify, performance.now() + AUDIT_PERIODS * slowMs);
     if (outcome !== "dropped")

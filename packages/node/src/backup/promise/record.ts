@@ -1,4 +1,8 @@
-// The cluster's record of its backup is replicated as JSON. Every change keeps the fields that it does not know.
+// The cluster's record of its backup, and pure functions that update it. The record states a *promise*: which period of
+// the cluster's history can be restored, from where, and with which key. Members compare their settings and the stored
+// objects with the record, so that a backup cannot stop or decay unnoticed.
+//
+// The record is replicated as JSON. Every update preserves unknown fields, which a newer version may have added.
 import { backupNoteIn } from "@raftkv/fsm";
 import type { Checkpoint } from "@raftkv/store";
 import { KNOBS } from "../../settings/knobs/knobs.js";
@@ -8,7 +12,7 @@ const ANCESTORS_MAX = 16;
 
 /** The promise is that the key `keyId` restores from `location` every moment from `fromIndex` to `index` (B12). */
 export interface BackupRecord {
-  /** A restored cluster inherits the record of its source, and does not take it for its own. */
+  /** A restored cluster inherits the record of its source cluster. This id shows that the record is not its own. */
   readonly clusterId: string;
   readonly location: string;
   readonly keyId: string;
@@ -18,14 +22,17 @@ export interface BackupRecord {
   /** The first promised snapshot. While its time is 0, the next audit chooses one from that index on. */
   readonly fromIndex: number;
   readonly fromMs: number;
-  /** How far the backup is known to have come. */
+  /** The last log index and revision that are known to be in the backup. */
   readonly index: number;
   readonly revision: number;
-  /** When a member last read back all that the last moment needs, or 0. */
+  /** When a member last read back all objects needed to restore the latest state, or 0. */
   readonly verifiedMs: number;
   /** Every object up to this snapshot has been read back once. */
   readonly verifiedIndex: number;
-  /** The keys that objects of the period may have. `untilIndex` is null for the one in use. */
+  /**
+   * The keys that objects of the period may have. `untilIndex` is null for the one in use. `isKept` is false for a key
+   * that a leader has used although the promise does not include it.
+   */
   readonly keys: readonly {
     readonly id: string;
     readonly untilIndex: number | null;
@@ -33,17 +40,21 @@ export interface BackupRecord {
   }[];
   /** The retentions of the members that ask for less than `keepMs`. */
   readonly shorter: readonly { readonly name: string; readonly keepMs: number }[];
-  /** The objects that a listing, or a reading, has found damaged. */
+  /** The names of damaged objects: `incomplete` ones have the wrong size, and `unreadable` ones failed to read back. */
   readonly incomplete: readonly string[];
   readonly unreadable: readonly string[];
   /** The index of the last unreadable object for which that list had no room, or 0. */
   readonly unnamedIndex: number;
   /** Says which promised moments cannot be restored. */
   readonly loss: string | null;
-  /** The last index of each other cluster in the location when it was first listed, and those that have written since. */
+  /** The last index of each other cluster in the location at the first listing, or null before that listing. */
   readonly neighbours: Readonly<Record<string, number>> | null;
+  /** The other clusters that have written to the location since that listing. */
   readonly rivals: readonly string[];
-  /** A restore needs the names of the standbys, and the peer addresses of this cluster and of its source (B15). */
+  /**
+   * A restore needs the names of the standbys (permanent learners), and the peer addresses of this cluster and of its
+   * source (B15).
+   */
   readonly standbys: readonly string[];
   readonly peers: readonly string[];
   readonly sourcePeers: readonly string[];
@@ -64,7 +75,7 @@ export function parseRecord({ text }: { readonly text: string }): BackupRecord |
   return text === "" ? null : (JSON.parse(text) as BackupRecord);
 }
 
-/** Returns the field of `RestoredFrom` for a snapshot of this cluster (B15). */
+/** Returns the standbys recorded in a snapshot of this cluster, as a field for `RestoredFrom` (B15). */
 export function standbysIn(
   { state }: Checkpoint,
   clusterId: string,
@@ -82,6 +93,7 @@ export function lineageIn({ state }: Checkpoint): string[] {
   return lineageOf(parseRecord(backupNoteIn((name) => state.get(name) ?? null)));
 }
 
+/** Creates a cluster's first record. `source` is the record inherited through a restore, if any. */
 export function newRecord(
   clusterId: string,
   own: OwnSettings,
@@ -99,7 +111,10 @@ export function newRecord(
   return { clusterId, location, keyId, keepMs, keys: [], ...period, ...found, ...members, ...descent };
 }
 
-/** Makes the promise anew from a member's settings. The period begins after the objects whose keys it lacks. */
+/**
+ * Renews the promise from a member's settings, when the operator accepts the backup as it is. The new period begins
+ * after the last object whose key that member lacks.
+ */
 export function accepted(record: BackupRecord, own: OwnSettings, nowMs: number, index: number): BackupRecord {
   const { clusterId, keys, peers, sourcePeers, standbys, unnamedIndex, unreadable } = record;
   const isHeld = ({ id }: { readonly id: string }): boolean => own.keyIds.includes(id);
@@ -119,7 +134,10 @@ export function withKey(record: BackupRecord, id: string, index: number): Backup
   return { ...record, keys: [...others, { id, untilIndex: null, isKept }] };
 }
 
-/** One member lengthens the retention, and only all together shorten it. A forgotten setting asks for nothing (B14). */
+/**
+ * Enters a member's retention. Any one member can lengthen the cluster's retention, but it is shortened only once all
+ * `members` ask for less. A member that merely has the default does not count as asking for less (B14).
+ */
 export function withRetention(
   record: BackupRecord,
   { isKeepGiven, keepMs, name }: OwnSettings,

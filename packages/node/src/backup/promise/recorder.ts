@@ -4,11 +4,15 @@ import type { View } from "../ship/view.js";
 import { beginningAt, newRecord, withKey, withRetention } from "./record.js";
 import type { BackupRecord, OwnSettings } from "./record.js";
 
-/** Enters a member's settings into the record, and on the leader also the backup's progress and the members (B12). */
+/**
+ * Keeps the cluster's replicated record of its backup (record.ts) up to date. Every member with data enters its
+ * retention. The leader also creates the record, and enters its key, the members and the backup's progress (B12).
+ */
 export class Recorder {
   readonly own: OwnSettings;
   readonly #host: BackupHost;
   #nextMs = 0;
+  /** When this member last entered the backup's progress. */
   #progressMs = -Infinity;
   /** When this member first saw a record. */
   #seenMs = Infinity;
@@ -40,7 +44,7 @@ export class Recorder {
     return !this.#host.record.isWritable || nowMs - this.#seenMs >= this.#host.slowMs;
   }
 
-  /** @param view is null unless this member ships. */
+  /** Updates the record periodically. `view` is null unless this member is the leader that uploads the log. */
   tick(nowMs: number, view: View | null): void {
     const { options, record } = this.#host;
     if (nowMs < this.#nextMs || !record.isWritable || (record.value ?? view) === null) return;
@@ -51,7 +55,10 @@ export class Recorder {
       .then(() => (this.#nextMs = nowMs + options.backupEveryMs), this.#host.onFailed);
   }
 
-  /** A leader stores nothing until this has succeeded, so that no object has a key which the cluster does not know. */
+  /**
+   * Records this member's encryption key. A leader uploads nothing until this has succeeded, so that no object has a
+   * key which the cluster does not know.
+   */
   async enterKey(): Promise<boolean> {
     const { record, serving } = this.#host;
     const seen = record.value;
@@ -61,7 +68,7 @@ export class Recorder {
     );
   }
 
-  /** Takes the moments before `kept` out of the promise, and returns whether they may be deleted. */
+  /** Moves the start of the recorded period to the snapshot `kept`. Returns whether older objects may be deleted. */
   async release(kept: Stored, keepMs: number): Promise<boolean> {
     const seen = this.record;
     if (this.keepMs > keepMs) return false;
@@ -72,6 +79,7 @@ export class Recorder {
     return (this.record?.fromIndex ?? 0) >= kept.index;
   }
 
+  /** Returns the record with this member's updates applied. */
   #entered(current: BackupRecord | null, nowMs: number, view: View | null): BackupRecord | null {
     const { rareMs, record: replicated, serving, slowMs } = this.#host;
     const { group } = serving;
@@ -87,7 +95,8 @@ export class Recorder {
       peers: members.map(({ peer }) => peer),
     };
     const { index = 0, revision = 0 } = (record.location === this.own.location && view.end) || {};
-    // The entry is shipped too, so even an idle cluster's backup shows in each rare period that it lives.
+    // This update is itself a log entry that gets uploaded, so even an idle cluster writes to its backup every
+    // `rareMs`.
     const periodMs = revision > record.revision ? slowMs : rareMs;
     if (index <= record.index || nowMs - this.#progressMs < periodMs) return record;
     this.#progressMs = nowMs;

@@ -11,7 +11,10 @@ const ATTEMPTS = 5;
 /** Sends a command through the leader, and resolves to whether this member has applied it. */
 export type Propose = (command: Command) => Promise<boolean>;
 
-/** A member's access to the record. */
+/**
+ * Reads and updates the cluster's record of its backup (record.ts). The state machine stores the record as a versioned
+ * text, the `backupNote`. An update is a compare-and-swap on that version, and is retried if another member wins.
+ */
 export class ReplicatedRecord {
   readonly clusterId: string;
   readonly #serving: Serving;
@@ -30,13 +33,14 @@ export class ReplicatedRecord {
     return (readableData(this.#serving)?.machine.settings.logFormat ?? 0) >= FORMAT;
   }
 
-  /** The record as it was last applied, which may be that of this cluster's source. */
+  /** The record as it was last applied, which may be inherited from the cluster that this one was restored from. */
   get stored(): BackupRecord | null {
     const note = readableData(this.#serving)?.machine.backupNote ?? this.#note;
     if (note !== this.#note) [this.#note, this.#stored] = [note, parseRecord(note)];
     return this.#stored;
   }
 
+  /** This cluster's own record, or null. */
   get value(): BackupRecord | null {
     return this.stored?.clusterId === this.clusterId ? this.stored : null;
   }
@@ -54,7 +58,7 @@ export class ReplicatedRecord {
     return false;
   }
 
-  /** Changes the record only if it is still the promise that `seen` was. */
+  /** Like `replace`, but changes nothing if the record has been removed or made anew since `seen` was read. */
   update(seen: BackupRecord, change: (record: BackupRecord) => BackupRecord): Promise<boolean> {
     return this.replace((record) => (record?.sinceMs === seen.sinceMs ? change(record) : record));
   }

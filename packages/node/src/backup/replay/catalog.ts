@@ -1,4 +1,4 @@
-// Lists the clusters in a location, and chooses the one to restore.
+// Lists the clusters in a backup location, and chooses the one to restore.
 import { BackupError } from "../errors.js";
 import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
 import type { Stored } from "../format/names.js";
@@ -6,7 +6,10 @@ import { markText, periodsOf } from "../format/periods.js";
 import type { Period } from "../format/periods.js";
 import type { Location } from "../location/location.js";
 
-/** A restore jumps to a multiple of this, and leaves a tenth of it above the highest revision in the location (B9). */
+/**
+ * A restored cluster's first revision is a multiple of this step, at least a tenth of a step above the highest revision
+ * in the location (B9).
+ */
 const REVISION_STEP = 100_000_000_000;
 
 export interface ClusterBackup {
@@ -22,7 +25,7 @@ export interface ClusterBackup {
   readonly highestIndex: number;
 }
 
-/** A revision, a time, or null for the last moment. */
+/** The point to restore: a revision, a time, or null for the latest state. */
 export type Point = number | Date | null;
 
 /**
@@ -47,7 +50,7 @@ export async function catalogOf(
         ({ name }, isCut) => isCut && incomplete.add(name),
       );
     const isWhole = ({ name }: Stored): boolean => !incomplete.has(name);
-    // Only the ends are asked for their time, so that a clock that was wrong once does not decide for ever.
+    // Use the times of the lowest and highest index, not the extreme times, which a clock that was once wrong may set.
     const ends = [snapshots[0], logs[0], snapshots.at(-1), logs.at(-1)].filter((end) => end !== undefined);
     const [first, last] = [ends.sort((a, b) => a.index - b.index)[0], ends.at(-1)];
     if (first === undefined || last === undefined) continue;
@@ -73,7 +76,7 @@ export function periodsText(clusters: readonly ClusterBackup[]): string {
 }
 
 /**
- * Returns the cluster with this id or beginning of an id, or else the one that ran at the point.
+ * Returns the cluster with this id or id prefix, or else the one that ran at the point.
  * @throws {BackupError} BACKUP_MISSING, BACKUP_GAP, or BACKUP_AMBIGUOUS if several ran side by side.
  */
 export function choose(
@@ -88,6 +91,7 @@ export function choose(
   }
   const hasBegun = ({ revision, timeMs }: Stored): boolean =>
     point === null || (typeof point === "number" ? revision <= point : timeMs <= point.getTime());
+  // `begun` have a snapshot at or before the point. `holding` can also restore it, if the point is a revision.
   const begun = named.filter(({ snapshots }) => snapshots.some(hasBegun));
   const holding = begun.filter(({ periods }) =>
     periods.some(({ from, to }) => hasBegun(from) && typeof point === "number" && point <= to.revision),

@@ -17,6 +17,7 @@ const PAGE = { maxChanges: 4_096, maxBytes: 4 * 1024 * 1024 };
 export interface ChangesQuery {
   readonly range: KeyRange;
   readonly sinceMs: number;
+  /** If true, only deletions are reported. */
   readonly isDeleted: boolean;
 }
 
@@ -29,6 +30,7 @@ export async function* changesIn(
 ): AsyncGenerator<RevisionSummary, void, void> {
   const start = snapshots.findLast(({ timeMs }) => timeMs <= query.sinceMs) ?? snapshots[0];
   if (start === undefined) return;
+  // The log has a gap between any two periods, so each period is replayed from a snapshot of its own.
   const later = periods.filter(({ to }) => to.index >= start.index);
   const starts = [start, ...later.slice(1).map(({ from }) => from)];
   const used = [...starts, ...logs.filter(({ index }) => index >= start.index)];
@@ -69,6 +71,7 @@ function beforeCompactions(frames: readonly Frame[]): Frame[][] {
   return runs;
 }
 
+/** Summarizes each replayed revision from `fromRevision` on that matches the query. */
 async function* summaries(
   { machine, store }: Replay,
   fromRevision: number,

@@ -15,8 +15,9 @@ export interface Batch {
 }
 
 /**
- * Yields the entries after a snapshot in their order, up to the first one that no intact object has.
- * @param onDamage is told of each damaged object. Another object may still supply its entries.
+ * Reads a backup's log objects, and yields the entries after the snapshot at `start` in order. It stops at the first
+ * entry that no intact object contains.
+ * @param onDamage is called for each damaged object. Another object may still supply its entries.
  * @throws {BackupError} BACKUP_DIVERGED if two objects differ where they overlap (B2).
  */
 export async function* entriesAfter(
@@ -46,6 +47,7 @@ export async function* entriesAfter(
       continue;
     }
     const all = readFrames(read);
+    // Objects overlap. The first `repeated` entries were seen before, and must match what was seen.
     const repeated = last + 1 - object.first;
     checksums = checksums.slice(Math.max(0, checksums.length - repeated));
     for (const frame of all.slice(0, repeated)) {

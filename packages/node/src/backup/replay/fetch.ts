@@ -16,7 +16,7 @@ export interface Fetched extends Mark {
   readonly record: BackupRecord | null;
 }
 
-/** Passes the cluster's state at a point to `take`, in the file format of `raftkv snapshot save`. */
+/** Rebuilds the state at `point` from a backup, and streams it to `take` in the format of `raftkv snapshot save`. */
 export async function fetchSnapshot(
   {
     backup,

@@ -15,11 +15,11 @@ const ANSWER_BYTES_MAX = 4 * 1024 * 1024;
 /** Compacted history is only removed after a checkpoint (S4), so a long replay needs some to stay small. */
 const CHECKPOINT_BYTES = 256 * 1024 * 1024;
 
-/** The surroundings of a replay. */
+/** Where a replay keeps its store, and how it reports progress. */
 export interface Workplace {
   /** A directory for the store. Its contents are deleted. */
   readonly directory: string;
-  /** Is told of each object's size, once it has been used. It may throw to end the work. */
+  /** Is called with each object's size, once it has been used. It may throw to end the work. */
   readonly onBytes: (bytes: number) => void;
 }
 
@@ -82,7 +82,10 @@ export class Replay {
     return this.store.applied.index;
   }
 
-  /** Returns the time that `object` has brought the store to. Only the last object of a shipment reaches its own time. */
+  /**
+   * Returns the time of the store's state after a log object was applied. Objects that were uploaded together share one
+   * time, which is right only for the last of them, the one with a revision. For the others, the entries' time is used.
+   */
   timeAfter({ revision, timeMs }: Stored): number {
     const { calendar, logTimeMs } = this.machine;
     return revision !== 0 || calendar.originMs === 0
@@ -90,7 +93,7 @@ export class Replay {
       : Math.min(timeMs, calendar.originMs + logTimeMs);
   }
 
-  /** Returns how long a key with this lease number had left to live, or null if it has no time of its own (F9). */
+  /** Returns how long a key with this lease number had left to live, or null if it has no TTL of its own (F9). */
   remainingMs(lease: number): number | null {
     const dueMs = dueTimeOf(lease);
     return dueMs === null ? null : dueMs - this.machine.logTimeMs - this.machine.calendar.skippedMs;

@@ -1,3 +1,4 @@
+// Point-in-time restore: loads a snapshot from the backup, and applies the backed-up log up to a revision or a time.
 import { decode } from "@raftkv/fsm";
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
@@ -20,12 +21,12 @@ export interface Work {
 export interface Reached {
   /** The caller must close it. */
   readonly replay: Replay;
-  /** The state is the cluster's at this time, or up to one shipping period earlier. */
+  /** The state is the cluster's at this time, or up to one `--backup-every-ms` earlier. */
   readonly timeMs: number;
 }
 
 /**
- * Rebuilds the cluster's state at a point. A damaged snapshot is bridged by the one before it and their log.
+ * Rebuilds the cluster's state at a point. If a snapshot is damaged, the replay starts from the one before it.
  * @throws {BackupError} BACKUP_GAP or BACKUP_DAMAGED with the last point before the obstacle, and any error of reading.
  */
 export async function replayTo(
@@ -39,6 +40,7 @@ export async function replayTo(
   const damage: BackupError[] = [];
   for (const snapshot of backup.snapshots.filter(isBefore).toReversed()) {
     const logs = backup.logs.filter(({ index }) => index >= snapshot.index);
+    // This estimate of the objects to read serves only the progress report.
     const needed = logs.slice(0, logs.findLastIndex((log) => log.revision !== 0 && isBefore(log)) + 2);
     const total = needed.reduce((sum, { bytes }) => sum + bytes, snapshot.bytes);
     let done = 0;
@@ -61,7 +63,7 @@ export async function replayTo(
   throw damage[0] ?? new BackupError("BACKUP_GAP", `the backup lacks that point: ${periodsText([backup])}`);
 }
 
-interface Way {
+interface ReplayContext {
   readonly folder: Folder;
   readonly backup: ClusterBackup;
   readonly replay: Replay;
@@ -72,7 +74,7 @@ interface Way {
 
 /** Applies the log up to the point, and returns the time that it has reached. */
 async function advance(
-  { backup, damage, folder, onBytes, replay, snapshot }: Way,
+  { backup, damage, folder, onBytes, replay, snapshot }: ReplayContext,
   point: Point,
 ): Promise<number> {
   const revision = typeof point === "number" ? point : Infinity;
@@ -83,25 +85,28 @@ async function advance(
   );
   let cut = null as Cut | null;
   for await (const { frames, object } of batches) {
+    // The wanted time may fall inside this object, so read ahead to find the last entry to apply.
     if (object.timeMs > untilMs) {
       const ahead = (): AsyncIterable<Batch> =>
         entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) => damage.push(error));
       cut ??= await lastIndexAt(untilMs, ahead(), replay);
     }
     const count = Math.min(frames.length, (cut?.index ?? Infinity) - replay.index);
-    // The entries that follow a revision without changing keys belong to it, so the last revision means the very end.
-    const isWithin = object.revision === revision;
-    if (replay.store.revision === revision && !isWithin) return timeMs;
-    await replay.apply(object, frames.slice(0, count), isWithin ? Infinity : revision);
+    // Entries that change no key belong to the revision before them. An object that ends at the wanted revision is
+    // therefore applied in full.
+    const endsAtRevision = object.revision === revision;
+    if (replay.store.revision === revision && !endsAtRevision) return timeMs;
+    await replay.apply(object, frames.slice(0, count), endsAtRevision ? Infinity : revision);
     onBytes(object.bytes);
     if (count < frames.length && cut?.isCertain === false) break;
     if (count < frames.length) return untilMs;
     if (count > 0) timeMs = Math.min(replay.timeAfter(object), untilMs);
-    if (replay.store.revision === revision && !isWithin) return timeMs;
+    if (replay.store.revision === revision && !endsAtRevision) return timeMs;
     if (replay.store.revision > revision) break;
   }
   const isEnd = replay.index >= backup.highestIndex && revision === Infinity;
   if (isEnd || timeMs >= untilMs || replay.store.revision === revision) return timeMs;
+  // The point was not reached. Report the damage that stopped the replay, or else a gap.
   const last = markText({ revision: replay.store.revision, timeMs });
   const cause = reach(snapshot, backup.logs).index > replay.index ? damage.at(-1) : damage[0];
   if (cause === undefined)
@@ -109,15 +114,17 @@ async function advance(
   throw new BackupError("BACKUP_DAMAGED", `${cause.message}; the last point before the damage is ${last}`);
 }
 
+/** The last entry to apply in a restore to a time. */
 interface Cut {
   readonly index: number;
-  /** Is false if the log breaks off before the next entries are dated. */
+  /** False if the log ends before the time of the following entries is known. */
   readonly isCertain: boolean;
 }
 
 /**
- * Returns the index of the last entry that was written by `untilMs`. An entry that was written while the calendar had
- * lapsed is dated by the next agreed time, as its stamp is (B8, F16). That time may be in a later object.
+ * Finds the last entry that was written by `untilMs`. An entry's wall-clock time is its log time plus `originMs`, which
+ * `calendar` commands set. While no origin is in force (0), as at the start of a term, entries are dated by the next
+ * origin, as in the history (B8, F16). That origin may be in a later object.
  */
 async function lastIndexAt(
   untilMs: number,
@@ -142,7 +149,8 @@ async function lastIndexAt(
         index += 1;
       }
     }
-    // Only the last of the objects that were shipped together shows that no time had been agreed when it was named.
+    // An object with a revision is the last of its upload. If entries are still undated there, no origin had been set
+    // by the time of that upload.
     if (undated.length > 0 && object.revision !== 0 && object.timeMs > untilMs)
       return { index, isCertain: true };
   }

@@ -20,7 +20,8 @@ export interface Verdict {
 }
 
 /**
- * Restores each snapshot, and replays the log to the next one, which must have the same state hash (B8).
+ * Verifies a backup. Restores each snapshot, and replays the log to the next one, which must have the same state hash
+ * (B8).
  * @param isAll is false to begin at the second-newest snapshot, and true to read every object.
  */
 export async function verify(
@@ -33,12 +34,13 @@ export async function verify(
   const logs = backup.logs.filter(({ index }) => isAll || index >= (snapshots[0]?.index ?? 0));
   const total = [...snapshots, ...logs].reduce((sum, { bytes }) => sum + bytes, 0);
   const problems = new Map<string, BackupError>();
-  /** The snapshot from which each problem was met, by its message. */
+  /** For each problem's message, the index of the snapshot from which the replay had started. */
   const metFrom = new Map<string, number>();
   let fromIndex = Infinity;
   const unread = new Set(logs);
   let [done, entries, compared] = [0, 0, 0];
   const onBytes = (bytes: number): void => work.onProgress(Math.min((done += bytes), total), total);
+  /** Records an error that is a finding about the backup, and rethrows any other. */
   const note = (error: unknown): undefined => {
     const isFinding =
       isDamage(error) ||
@@ -91,7 +93,7 @@ export async function verify(
     for (const [at, snapshot] of snapshots.entries()) await arriveAt(snapshot, at);
     if (replay !== null) await follow(replay, backup.highestIndex).catch(note);
     const record = replay && parseRecord(replay.machine.backupNote);
-    // The cluster has given up what lies before its promised period (B12).
+    // A problem before the period that the cluster's record promises to restore is only a warning (B12).
     if (!isAll && record?.clusterId === folder.clusterId)
       for (const [message, index] of metFrom)
         if (index < Math.min(record.fromIndex, fromIndex) && problems.delete(message))
@@ -100,7 +102,8 @@ export async function verify(
     await replay?.close();
   }
   for (const problem of problems.values()) if (problem.code === "BACKUP_KEY") throw problem;
-  // Pruning removes a snapshot before the objects that follow it (B7), so nobody misses what was met from there.
+  // The leader may have pruned during the verification. It deletes a snapshot before the objects that follow it (B7),
+  // so problems found in a replay from a snapshot that is now gone are dropped.
   const [oldest] = problems.size === 0 ? [] : await folder.list("snapshots");
   for (const [message, index] of metFrom) if (index < (oldest?.index ?? 0)) problems.delete(message);
   if (fromIndex < (oldest?.index ?? 0))

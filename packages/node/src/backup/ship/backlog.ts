@@ -1,8 +1,11 @@
-/** A step covers this long at least, and a fiftieth of the backlog's age, so an outage of days needs few of them. */
+/**
+ * Changes are grouped by time into steps. A step spans at least `STEP_MS`, and at least a fiftieth of the backlog's
+ * age, so even an outage of days needs few steps.
+ */
 const STEP_MS = 250;
 const STEP_SHARE = 50;
 
-/** Remembers since when this member has had changes that the backup cannot restore (B6). */
+/** Tracks the age of the applied changes that are not yet in the backup. The oldest gives the backup's lag (B6). */
 export class Backlog {
   /** The changes up to `index` were applied at `sinceMs` or later. */
   #steps: { index: number; readonly sinceMs: number }[] = [];
@@ -17,7 +20,10 @@ export class Backlog {
     return this.#steps.at(-1)?.index ?? 0;
   }
 
-  /** @param changes is a count that moves with every entry that a user would miss, unlike a keep-alive or a hash check. */
+  /**
+   * Records that the log is applied up to `index`.
+   * @param changes is a counter of the entries that a user would miss. Keep-alives and hash checks do not advance it.
+   */
   applied(index: number, changes: number, nowMs: number): void {
     if (changes === this.#changes) return;
     this.#changes = changes;
@@ -27,6 +33,7 @@ export class Backlog {
     else this.#steps.push({ index, sinceMs: nowMs });
   }
 
+  /** Forgets the changes up to `index`, which the backup can now restore. */
   restorable(index: number): void {
     this.#steps = this.#steps.filter((step) => step.index > index);
   }

@@ -18,9 +18,9 @@ import type { View } from "./view.js";
 
 /** A stopping leader waits this long for its last object. */
 const STOP_MS = 3_000;
-/** A location may damage every snapshot, so the pauses between them double up to this many rare periods. */
+/** A location may damage every snapshot, so the pauses between them double up to this many times `rareMs`. */
 const MEND_PERIODS_MAX = 24;
-/** The leader soon takes another snapshot, so this is reported for a rare period, even where there is no record yet. */
+/** Reported for up to `rareMs` after the snapshots vanish, because the leader's next snapshot would hide the loss. */
 const LOSS = {
   code: "BACKUP_MISSING",
   message: "the backup's snapshots have vanished. It begins anew, and the earlier moments are lost",
@@ -40,6 +40,11 @@ export interface BackupStatus {
 /**
  * A data member's part in the continuous backup. The leader ships the log, takes snapshots and prunes. Every member
  * lists what has been shipped, and keeps the rest of its log (B4). No write waits for any of this (B5).
+ *
+ * To *ship* is to upload applied log entries. To *look* is to list the location, which yields a `View` of the backup.
+ * The *record* is the cluster's replicated description of the backup, including known damage (promise/record.ts).
+ * `tick` starts whatever is due, in two sequences that each run one task at a time: one lists and ships, and the other
+ * takes snapshots and prunes. `slowMs` is a minute by default, and `rareMs` an hour.
  */
 export class Backup {
   readonly recorder: Recorder;
@@ -65,8 +70,12 @@ export class Backup {
   #listedDamage = "";
   /** The snapshot up to which this member has pruned. */
   #prunedIndex = 0;
-  /** The last snapshot that damage has caused, with the verification or acceptance before it. */
+  /**
+   * The backoff for snapshots that repair damage: when the last one was taken, the pause before the next, and the time
+   * of the record's last verification or renewal before it.
+   */
   #mended = { atMs: -Infinity, pauseMs: 0, soundMs: 0 };
+  /** Whether log compaction is waiting for the backup. A follower then lists the location more often. */
   #isHoldingLog = false;
   #isStopping = false;
 
@@ -144,6 +153,7 @@ export class Backup {
     if (record !== null && this.#snapshotTask.running === null) this.inspector.tick(nowMs, record, view);
   }
 
+  /** Whether a snapshot attempt has ended, or the recorded damage has changed, since the last listing. */
   get #isOutdated(): boolean {
     return this.#last.look < this.#snapshotEndedMs || this.#listedDamage !== stateOf(this.recorder.record);
   }
@@ -238,6 +248,7 @@ export class Backup {
     return view;
   }
 
+  /** Makes a new listing the current view, and reacts if objects have disappeared since the previous one. */
   #take(view: View, startMs: number, damage: string): void {
     if ((view.end?.index ?? 0) < (this.#view?.end?.index ?? 0)) {
       this.#backlog.setBack();
@@ -277,12 +288,14 @@ export class Backup {
     throw error;
   };
 
+  /** Starts a pruning or a snapshot, if one is due. */
   #tendSnapshots(shipper: Shipper, view: View, nowMs: number): void {
     const { rareMs, serving, slowMs } = this.#host;
     const { keepMs, record } = this.recorder;
     const soundIndex = Math.max(record?.fromIndex ?? 0, ...damageIn(record).map((name) => indexOf(name) + 1));
     const isDamaged = damageIn(record).some((name) => indexOf(name) >= (view.snapshot?.index ?? 0));
     const [last, soundMs] = [this.#mended, record?.verifiedMs || (record?.sinceMs ?? 0)];
+    // If damage recurs soon after a repair, with no verification in between, the next repair backs off.
     const isAgain = isDamaged && soundMs === last.soundMs && nowMs - last.atMs < last.pauseMs + 2 * rareMs;
     const isPaused = isAgain && nowMs - last.atMs < last.pauseMs;
     const why =
@@ -317,7 +330,7 @@ export class Backup {
       if (isDamage(error) && kept.index < (record?.fromIndex ?? 0)) return null;
       throw error;
     });
-    // A loss leaves nothing to delete, and it too ends with the retention period.
+    // Advance the recorded period even if nothing was deleted, so that a recorded loss expires with the retention.
     if (objects === null || !(await release())) return;
     this.#prunedIndex = kept.index;
     if (objects > 0) logger.info({ objects }, `pruned ${objects} objects from the backup`);
@@ -329,7 +342,7 @@ export class Backup {
       const reader = await serving.data?.replica.openSnapshot();
       if (reader === undefined) return;
       const { index } = reader.position;
-      // The log is shipped meanwhile, so that the snapshot is continued as soon as it counts.
+      // The log is shipped meanwhile, so that the entries after the snapshot are there when it completes.
       shipper.beginAt(index);
       logger.info({ index }, `the backup gets a snapshot of index ${index}, because ${why}`);
       const whenLogged = (): Promise<void> => this.#shipUpTo(shipper, index);

@@ -4,23 +4,28 @@ import type { NodeOptions } from "../../settings/options.js";
 import type { Folder } from "../format/folder.js";
 import type { ReplicatedRecord } from "../promise/replicated-record.js";
 
+/** `slowMs` is this many times `backupEveryMs`, up to `SLOW_MS_MAX`. `rareMs` is `RARE_PERIODS` times `slowMs`. */
 const SLOW_PERIODS = 12;
 const SLOW_MS_MAX = 60_000;
 const RARE_PERIODS = 60;
 
+/** What the parts of the continuous backup need from their node. */
 export interface BackupHost {
   readonly options: NodeOptions;
   readonly logger: Logger;
+  /** This cluster's folder in the backup location. Failed requests are not retried. */
   readonly folder: Folder;
-  /** The same folder, for work that is too long to begin again after each failed request. */
+  /** The same folder with retries of reads, for work that is too long to restart after each failed request. */
   readonly retrying: Folder;
   readonly record: ReplicatedRecord;
   readonly serving: Serving;
-  /** The period of listings and of the cluster's own entries: a minute by default. */
+  /** The interval of listings, and of uploading entries that hold no user's change: a minute by default. */
   readonly slowMs: number;
   /** The period of complete listings and of pruning: an hour by default. */
   readonly rareMs: number;
-  /** Resolves once the requests that the node made as an empty founder have settled. It never rejects. */
+  /**
+   * Resolves once the requests that `EmptyFounder` made before the node had a cluster have settled. It never rejects.
+   */
   readonly founded: Promise<void>;
   readonly onFailed: (error: unknown) => void;
 }

@@ -18,7 +18,10 @@ export function fillsObject(log: LogWriter, index: number): boolean {
   return log.tailStart(FIRST_GROUP, 0.75 * OBJECT_BYTES) > index + 1;
 }
 
-/** Reads one object's worth of the entries from `first` to `last`, and two at least. Returns null if they are gone. */
+/**
+ * Reads one object's worth of the entries from `first` to `last`, or returns null if they are compacted. It reads at
+ * least two if there are two, because an object's first entry usually repeats the previous object's last (B2).
+ */
 export async function readEntries(log: LogWriter, first: number, last: number): Promise<Entries | null> {
   const pieces: Buffer[] = [];
   let [next, bytes] = [first, 0];

@@ -1,10 +1,12 @@
+// Deletes the backup's objects that are older than the retention period needs.
 import type { Folder } from "../format/folder.js";
 import { indexOfPart, parseName, sortable } from "../format/names.js";
 import type { Stored } from "../format/names.js";
 
 /**
  * Returns the newest snapshot from before the retention period, which is needed to restore that period's beginning. It
- * is never the newest of all (B7). A snapshot that a wrong clock has dated too early does not make its elders old.
+ * is never the newest of all (B7). A snapshot that a wrong clock has dated too early does not cause the snapshots
+ * before it to be pruned.
  */
 export function oldestNeeded(snapshots: readonly Stored[], nowMs: number, keepMs: number): Stored | null {
   let found: Stored | null = null;

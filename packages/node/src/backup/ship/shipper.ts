@@ -14,7 +14,10 @@ const SNAPSHOT_EVERY_MS = 24 * 3_600_000;
 /** A smaller log is replayed in seconds, so it is no reason for a snapshot, however small the store. */
 const SNAPSHOT_AFTER_BYTES = 256 * 1024 * 1024;
 
-/** Copies the log for one term of leadership. */
+/**
+ * Uploads ("ships") the leader's applied log entries to the backup, for one term. `adopt` first checks that the backup
+ * holds this cluster's history and finds its end. `ship` then continues from there.
+ */
 export class Shipper {
   readonly term: number;
   /** The last entry that is in the backup, or null until a snapshot gives the log a place to begin. */
@@ -36,8 +39,9 @@ export class Shipper {
   }
 
   /**
-   * Returns the time for an object's name. A restore to a later time takes all of that object, so no stamp in it may be
-   * later (B8). A deposed leader has only its own wall clock, which may be wrong, so it counts on from its term.
+   * Returns the time for an object's name. A restore to a later time applies the whole object, so no entry in it may
+   * have a later timestamp (B8). A deposed leader's wall clock may be wrong, so it extrapolates the cluster's time from
+   * when it last led.
    */
   nowMs(): number {
     const { group } = this.#serving;
@@ -47,7 +51,10 @@ export class Shipper {
     return Math.round(Math.max(stampMs, performance.now() + this.#offsetMs));
   }
 
-  /** Lets the log begin at a snapshot, unless it continues. It includes the snapshot's entry, for B3 to compare. */
+  /**
+   * Starts shipping at a new snapshot, unless shipping is under way. The snapshot's own last entry is shipped too if
+   * the log still has it, so that a later leader has an entry to compare with its log (B3).
+   */
   beginAt(index: number): void {
     this.shipped ??= Math.max(index - 1, Math.min(index, this.#baseIndex));
   }
@@ -70,8 +77,9 @@ export class Shipper {
     // Only applied entries are compared.
     if (highestIndex > group.appliedIndex) return false;
     if (lastLog !== null && lastLog.name !== this.#agreed) await this.#compare(lastLog);
-    // The log goes on even behind a damaged snapshot, because a replay can start from an older one. Beyond a gap, it
-    // continues a snapshot that an earlier leader may still be storing.
+    // Continue from the last restorable index, or else from the highest stored one, if this log reaches back that far.
+    // The latter is useful after a damaged snapshot, because a replay can start from an older one. It is also useful
+    // after a gap, because an earlier leader may still be uploading the snapshot that closes the gap.
     const from = [end?.index ?? 0, highestIndex].find((index) => index > 0 && index >= this.#baseIndex);
     this.shipped = from ?? this.shipped;
     // An overlapping object bridges a damaged one (B2), which a later leader would not read again.
@@ -80,7 +88,10 @@ export class Shipper {
     return true;
   }
 
-  /** A restore takes the cluster that wrote last, so only a cluster that continues another may join it there (B3, F12). */
+  /**
+   * Throws if the location holds another cluster's backup, because a restore takes the cluster that wrote last. A
+   * cluster that continues another's data, which a nonzero `leaseBase` shows, is exempt (B3, F12).
+   */
   async #demandOwnLocation(): Promise<void> {
     if ((readableData(this.#serving)?.machine.settings.leaseBase ?? 0) !== 0) return;
     const [other] = await this.#folder.neighbours();
@@ -91,6 +102,7 @@ export class Shipper {
     );
   }
 
+  /** Throws BACKUP_DIVERGED if a log object's entries differ from this member's log. */
   async #compare({ index, name }: Stored): Promise<void> {
     const { group, log } = this.#serving;
     try {
@@ -104,7 +116,7 @@ export class Shipper {
     this.#agreed = name;
   }
 
-  /** Returns why the backup needs a snapshot, or null. Objects before `soundIndex` are known to be damaged. */
+  /** Returns why the backup needs a snapshot, or null. A snapshot before `soundIndex` is unusable because of damage. */
   whySnapshot({ end, logBytes, snapshot }: View, keepMs: number, soundIndex: number): string | null {
     const { group } = this.#serving;
     if (snapshot === null || end === null) return "it has none";
@@ -116,7 +128,9 @@ export class Shipper {
     return isOld && group.appliedIndex > snapshot.index ? "the last one is old" : null;
   }
 
-  /** Stores the entries that have been applied so far (B1). Each object begins with the one before it (B2). */
+  /**
+   * Stores the entries that have been applied so far (B1). Each object repeats the last entry of the previous one (B2).
+   */
   async ship(store: Store, onStored: (object: Stored) => void): Promise<void> {
     const { log } = this.#serving;
     const [{ index: applied }, { revision }] = [store.applied, store];

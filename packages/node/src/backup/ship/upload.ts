@@ -22,7 +22,9 @@ export interface Upload {
   readonly whenLogged: () => Promise<void>;
 }
 
-/** Stores a snapshot in parts, and then the manifest that makes it count (B1). It closes `reader`. */
+/**
+ * Uploads a snapshot to the backup in parts, and then the manifest that marks it as complete (B1). It closes `reader`.
+ */
 export async function upload(
   { folder, reader, timeMs, whenLogged }: Upload,
   { backupEveryMs, name: node, snapshotBytesPerSecond }: NodeOptions,

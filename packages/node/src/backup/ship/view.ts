@@ -46,9 +46,10 @@ export async function look(folder: Folder, known: View | null, damaged: readonly
   return withLogs(begun, (await folder.list("log", highestIndex)).filter(isSound));
 }
 
+/** Returns the view extended by newly listed or uploaded log objects. */
 export function withLogs(view: View, logs: readonly Stored[]): View {
   const added = logs.filter(({ index }) => index > view.highestIndex);
-  // An object that ends at the snapshot adds nothing, but it shows whose history this is (B3).
+  // An object that ends at the snapshot adds nothing, but a new leader can compare it with its own log (B3).
   const lastLog = logs.findLast(({ index }) => index >= view.highestIndex) ?? view.lastLog;
   return {
     snapshot: view.snapshot,

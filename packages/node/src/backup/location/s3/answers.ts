@@ -1,9 +1,11 @@
-// The library's parser takes tens of milliseconds for a page of a listing (B16), and accepts one that is cut short.
+// Parses S3's XML responses. The minio library's parser is not used, because it takes tens of milliseconds for a page
+// of a listing (B16), and accepts one that is cut short.
 import type { Listed } from "../location.js";
 import { bodyOf } from "./requests.js";
 
 const ENTITIES: Readonly<Record<string, string>> = { amp: "&", lt: "<", gt: ">", quot: '"', apos: "'" };
 
+/** Returns the text of the first element `tag` with its entities decoded, or "" if there is none. */
 function textOf(xml: string, tag: string): string {
   const at = xml.indexOf(`<${tag}>`);
   if (at === -1) return "";
@@ -14,7 +16,7 @@ function textOf(xml: string, tag: string): string {
     );
 }
 
-/** Returns the body of a successful answer. S3 may send its status before it has met an error. */
+/** Returns a response's body. Throws if the body is an error, which S3 may send even after a success status. */
 export async function successOf(response: AsyncIterable<Buffer>): Promise<Buffer> {
   const body = await bodyOf(response);
   const head = body.toString("utf8", 0, 4096);

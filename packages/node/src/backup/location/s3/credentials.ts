@@ -1,3 +1,5 @@
+// Obtains credentials for S3, from environment variables or from an IAM role.
+//
 // minio 8.0.7 has a provider for roles, which is not used. It reads `AccessKeyID` where Amazon sends `AccessKeyId`,
 // refuses a container's answer for lacking `Code`, and cannot be pointed at another token service for a test.
 import { readFile } from "node:fs/promises";
@@ -16,7 +18,7 @@ export interface Credentials {
   readonly expiresMs: number;
 }
 
-/** A Secret that was made from a file often ends with a newline. */
+/** Returns a variable's trimmed value, because a Kubernetes Secret made from a file often ends with a newline. */
 export const variableOf = (environment: Environment, name: string): string => environment[name]?.trim() ?? "";
 
 export const amazonHost = (service: string, region: string): string =>
@@ -34,7 +36,10 @@ export function keyCredentials(environment: Environment, url: string): Credentia
   );
 }
 
-/** Asks for the role of a Kubernetes service account, of a container or of an EC2 instance, as Amazon's variables say. */
+/**
+ * Fetches temporary credentials for the role of a Kubernetes service account, a container or an EC2 instance. The
+ * standard AWS_* variables decide which.
+ */
 export async function roleCredentials(
   environment: Environment,
   region: string,

@@ -1,7 +1,7 @@
 import { BackupError } from "../../errors.js";
 import type { BackupErrorCode } from "../../errors.js";
 
-/** An error of the library, of a socket, or of one key in a batch. */
+/** An error from the minio library, from a socket, or for one key of a batch deletion. */
 export interface S3Failure {
   readonly code?: unknown;
   readonly message?: unknown;
@@ -30,6 +30,7 @@ const CAUSES: readonly (readonly [RegExp, BackupErrorCode, string])[] = [
 ];
 
 /**
+ * Converts a failure into a `BackupError` that names the likely cause and remedy.
  * @param doing begins the message, as in `cannot list s3://bucket`.
  * @param secrets are blanked, because a server may quote the request in its answer.
  */

@@ -5,7 +5,10 @@ import { Agent as SecureAgent } from "node:https";
 /** Servers close idle connections after five seconds or more. Closing them first keeps a request from racing with that. */
 const KEEP_ALIVE = { keepAlive: true, timeout: 3000 };
 
-/** The requests of one call to a location. */
+/**
+ * Tracks the HTTP requests of one call to an S3 location, such as one `put`, so that they can be ended together. The
+ * minio library uses this object as its transport.
+ */
 export class Requests {
   /** The status of the last response, or 0 before its head arrives. */
   status = 0;
@@ -26,7 +29,7 @@ export class Requests {
     this.status = 0;
     const request = httpRequest({ ...options, agent, timeout: idleMs }, (response) => {
       this.status = response.statusCode ?? 0;
-      // The library would drop the body of a status that it can retry, and the server's code with it.
+      // For a retryable status, minio would discard the body with the server's error code. It is shown 400 instead.
       if (this.status >= 408) response.statusCode = 400;
       respond(response);
     });

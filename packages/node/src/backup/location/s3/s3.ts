@@ -19,16 +19,21 @@ import { Connections } from "./requests.js";
 import type { Requests } from "./requests.js";
 
 const IDLE_MS = 30_000;
-/** The library builds the request for a batch of deletions in one event-loop turn (B16). */
+/**
+ * The number of objects per deletion request. It is small, because minio builds the request in one event-loop turn
+ * (B16).
+ */
 const BATCH = 200;
+/** Matches the error codes of servers that do not support batch deletion. */
 const NO_BATCHES =
   /NotImplemented|MethodNotAllowed|NotSupported|Unsupported|Invalid(?:Argument|Request)|Malformed/;
 /** An object is hashed and sent in slices, so that the node keeps serving and the idle timeout sees the progress. */
 const SLICE_BYTES = 256 * 1024;
+/** A role's credentials are renewed this long before they expire. `RENEW_AGAIN_MS` is the pause after a failure. */
 const RENEW_BEFORE_MS = 4 * 60_000;
 const RENEW_AGAIN_MS = 10_000;
 
-/** A location in a bucket. The library signs requests. It neither retries nor looks up a region. */
+/** A backup location in an S3 bucket. The minio library signs the requests, without retries or region lookups. */
 export class S3Location implements Location {
   readonly url: string;
   readonly isOrdered = true;
@@ -84,7 +89,8 @@ export class S3Location implements Location {
   async *pages(folder: string, listing: Listing = {}): AsyncGenerator<Listed[], void, void> {
     const prefix = this.#key(folder === "" ? "" : `${folder}/`);
     const { after = "", before } = listing;
-    // rclone omits the wrong objects if it is told to start after one that exists. No name of ours has a "!".
+    // rclone omits the wrong objects if it is told to start after one that exists. The appended "!" avoids that,
+    // because no backup object has one in its name.
     let from = after === "" ? "" : `&start-after=${escaped(`${prefix}${after}!`)}`;
     for (;;) {
       const page = await this.#call("list", async (client) => {
@@ -144,6 +150,7 @@ export class S3Location implements Location {
     return this.#address.prefix === "" ? name : `${this.#address.prefix}/${name}`;
   }
 
+  /** Runs `body` with a new client, and converts any failure into a `BackupError`. `verb` is for its message. */
   #call<T>(verb: string, body: (client: Client, requests: Requests) => Promise<T>): Promise<T> {
     return this.#connections.call(async (requests) => {
       // A role service that falls silent must not end the requests to the bucket.
