@@ -26,10 +26,11 @@ import type { CertificateEnd } from "./settings/certificate-end.js";
 import { segmentBytes } from "./settings/limits.js";
 import type { NodeOptions } from "./settings/options.js";
 
-/** The parts reach the node only through these calls. */
-interface Life {
+/** The calls through which the assembled parts read the node's state and report events to it. */
+interface NodeCallbacks {
+  /** Returns the open Raft group with its log and store, or null before it is open. */
   readonly serving: () => Serving | null;
-  /** Is null also while the node must not serve. */
+  /** Like `serving`, but also returns null while the node must not serve requests. */
   readonly servingNow: () => Serving | null;
   readonly ticker: () => Ticker | null;
   readonly failure: () => Error | null;
@@ -42,14 +43,17 @@ interface Life {
 
 export type Assembly = ReturnType<typeof assemble>;
 
-/** Creates and connects the parts that a node has before its Raft group opens. */
+/**
+ * Creates and connects the parts that a node has before its Raft group opens. The parts depend on each other in cycles,
+ * so many are passed as functions that refer to a part created further down.
+ */
 export function assemble(
   options: NodeOptions,
   parts: NodeParts,
   { logger, log, timings }: { readonly logger: Logger; readonly log: LogWriter; readonly timings: Timings },
-  life: Life,
+  callbacks: NodeCallbacks,
 ) {
-  const { failure, onFailed, onFormed, onMembers, onRemoved, serving, ticker } = life;
+  const { failure, onFailed, onFormed, onMembers, onRemoved, serving, ticker } = callbacks;
   const recovered = log.recovered(FIRST_GROUP);
   const formation: Formation = new Formation(options, openRecord(options, log.groups().length > 0), {
     logFormat: parts.logFormat ?? LOG_FORMAT,
@@ -144,7 +148,7 @@ export function assemble(
     logger,
     clusterId: () => formation.record.clusterId ?? "",
     users: () => serving()?.data?.replica.users ?? null,
-    serving: life.servingNow,
+    serving: callbacks.servingNow,
     whyNot,
   });
   const frontend: Frontend = new Frontend({
@@ -157,7 +161,7 @@ export function assemble(
     space,
     clusterSpace,
     group: () => serving()?.group ?? null,
-    serving: life.servingNow,
+    serving: callbacks.servingNow,
     whyNot,
     status: async (hash) => forAnybody(await nodeStatus(source, hash), authority),
     peers: transport,
@@ -167,7 +171,7 @@ export function assemble(
       authority,
       metrics: () => metrics.registry,
       service: () => frontend.service,
-      isStopping: life.isStopping,
+      isStopping: callbacks.isStopping,
       linkTo: (name) => transport.linkTo(name),
     }),
     onFailed,

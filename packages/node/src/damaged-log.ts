@@ -60,7 +60,7 @@ export async function retireDamagedServer(
     throw Object.assign(damage, { mayPass: true });
   }
   await whileLocked(options, parts, () => {
-    // Another process may have taken the lock during the roll call, and done all this.
+    // Another process may have taken the lock while this one was asking the other members, and moved the files already.
     if (openRecordOf(options.dataDir).serverId !== record.serverId) return;
     beginMoveAside(options.dataDir);
     const aside = finishMoveAside(options);

@@ -266,10 +266,12 @@ export class Frontend {
     for (const protocol of this.#protocols) protocol.flush?.();
   }
 
+  /** Serves the node's own HTTP endpoints, such as `/health`. */
   readonly #page = (request: IncomingMessage, response: ServerResponse): void =>
     this.#frontend.onPage(request, response, this.address.handler);
 }
 
+/** Adapts the deprecated `lendTo` interface of 0.2.0 to `Protocol`. */
 function protocolOf(borrower: Borrower): Protocol {
   return {
     ...(borrower.guest === undefined ? {} : { handler: borrower.guest }),

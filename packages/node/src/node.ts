@@ -23,7 +23,10 @@ import { formatHostPort } from "./settings/host-port.js";
 import type { NodeOptions } from "./settings/options.js";
 import { startTicks } from "./ticks.js";
 
-/** A node's life, from listening to closing or failing. `startNode` opens the write-ahead log and then creates this object. */
+/**
+ * Manages a node's life cycle. `startNode` opens the write-ahead log and creates this object. The node then listens,
+ * waits until its cluster has formed, opens its Raft group (`#serving`), and serves until it is closed or fails.
+ */
 export class Node implements RunningNode {
   readonly name: string;
   readonly ended: Promise<void>;
@@ -79,7 +82,7 @@ export class Node implements RunningNode {
     return this.#serving?.group.term ?? this.#log.recovered(FIRST_GROUP)?.hardState.currentTerm ?? 0;
   }
 
-  /** @param listensFirst whether to wait for calls of an existing cluster before forming one (R33). */
+  /** @param listensFirst whether to wait for an existing cluster to contact this node before it forms one (R33). */
   async listen(listensFirst: boolean): Promise<void> {
     await this.#parts.space.watch();
     const quarantine = readQuarantine(this.#options.dataDir);
@@ -302,8 +305,8 @@ export class Node implements RunningNode {
     await this.#log.close();
     this.#logger.info("stopped");
     // If the node failed earlier, `ended` is already rejected and these calls have no effect.
-    const isToldWhy = this.#formation.record.removed || this.#failure instanceof ReplicaDiffersError;
-    if (isToldWhy) this.#end.reject(this.#failure);
+    const endsWithFailure = this.#formation.record.removed || this.#failure instanceof ReplicaDiffersError;
+    if (endsWithFailure) this.#end.reject(this.#failure);
     else this.#end.resolve();
   }
 }

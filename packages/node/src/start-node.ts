@@ -23,7 +23,7 @@ import { requireWritable } from "./data-dir/writable-directory.js";
 
 /**
  * Starts a node: locks its directory, recovers its log and listens. It serves requests once its cluster has formed.
- * @param mayHaveCluster whether a cluster may live on that this node once belonged to. A test's nodes have none.
+ * @param mayHaveCluster whether a cluster that this node once belonged to may still be running. It is false in tests.
  * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
 export async function startNode(

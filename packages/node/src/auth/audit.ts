@@ -36,11 +36,15 @@ export class Audit {
       this.#lines.warn(`refused: ${code}`, { audit: code, ...this.actor(login) }, `refused: ${message}`);
   }
 
+  /** Logs a command's result if the state machine denied the command. */
   applied(login: Login, result: CommandResult): void {
     if (result.kind === "refused" && isDenial(result.code)) this.refused(login, denialOf(result));
   }
 
-  /** Logs a change. These lines are not rate-limited, because an attacker could then hide one change among many. */
+  /**
+   * Logs a change. `isKnown` is false if its outcome is unknown. These lines are not rate-limited, because an attacker
+   * could then hide one change among many.
+   */
   changed(actor: Actor, change: AuthChange, isKnown: boolean): void {
     const line = `${isKnown ? "changed" : "may have changed"} the users: ${described(change)}`;
     this.#logger.info({ audit: change.kind, ...actor }, line);

@@ -41,7 +41,13 @@ export interface AuthorityOptions {
   readonly whyNot: () => string;
 }
 
-/** Authenticates the clients of all protocols on this node. */
+/**
+ * Authenticates the clients of all protocols on this node.
+ *
+ * Users are replicated state, so this member's copy may be outdated. To *catch up* is to wait for a linearizable read,
+ * after which the copy is current. A *ticket* is a signed, expiring proof of a login (tickets.ts). `Authenticator`
+ * documents the methods that the protocols use.
+ */
 export class Authority implements Authenticator {
   readonly audit: Audit;
   readonly own: Login = new OwnLogin();
@@ -55,7 +61,7 @@ export class Authority implements Authenticator {
   #caughtUp = { fromMs: -Infinity, isConfirmed: false };
   /** False until a leader first confirms that this node has caught up. Until then, `users()` may be outdated. */
   #wasCurrent = false;
-  #tryAtMs = 0;
+  #nextCatchUpMs = 0;
 
   constructor(parts: AuthorityOptions) {
     const { logRepeatMs, maxWaitingLogins, passwordCost, ticketTtlMs } = parts.options;
@@ -70,6 +76,7 @@ export class Authority implements Authenticator {
     return this.users()?.enabled === true;
   }
 
+  /** Whether a leader confirmed the latest completed catch-up. */
   get isConfirmed(): boolean {
     return this.#caughtUp.isConfirmed;
   }
@@ -231,16 +238,17 @@ export class Authority implements Authenticator {
     return commandOf(change, this.#passwords, { address: login.address, isWanted });
   }
 
+  /** Returns the refusal for a request that needs the users while this node has no store to read them from. */
   noUsers(): RequestRefusal {
     return readRefusal(this.#options.serving(), this.#options.whyNot);
   }
 
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
-    if (this.#wasCurrent || nowMs < this.#tryAtMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
+    if (this.#wasCurrent || nowMs < this.#nextCatchUpMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
     // A node can check tickets only after it has caught up with a leader once. Do that now instead of when the first
     // ticket arrives, because there may be no leader then.
-    this.#tryAtMs = nowMs + CATCH_UP_MS;
+    this.#nextCatchUpMs = nowMs + CATCH_UP_MS;
     void this.catchUp();
   }
 
@@ -249,6 +257,7 @@ export class Authority implements Authenticator {
     this.audit.close();
   }
 
+  /** Verifies a ticket against the users as applied here, and returns its login or null. */
   #checked(base: Login, ticket: string): Login | null {
     const users = this.users();
     const user = users === null ? null : userOfTicket(ticket, users, this.#options.clusterId(), Date.now());

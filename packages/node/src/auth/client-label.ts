@@ -17,8 +17,8 @@ export function clientLabel(name: string, address: string): string {
 }
 
 /**
- * Returns the `client` for a write's envelope. A command that changes no key needs none.
- * @param withoutData is for a node that cannot look the client up, such as a witness.
+ * Returns the reference to the client that a write records as its author, or 0 if the command records none.
+ * @param withoutData is returned on a node that cannot look the client up, such as a witness.
  */
 export function clientOf(
   { kind }: Command,

@@ -31,7 +31,10 @@ export async function httpRefusal(
   return login instanceof Login ? null : login;
 }
 
-/** Returns the request's login if that has the access level. This member catches up before it denies that (A2). */
+/**
+ * Returns the request's login if it has the access level `need`, and otherwise a refusal. Before it denies access, this
+ * member catches up with the leader, because its copy of the permissions may be outdated (A2).
+ */
 export async function httpUser(
   request: IncomingMessage,
   authority: Authority,

@@ -26,9 +26,12 @@ export class Login {
     return this.#certified ?? this.proven;
   }
 
-  /** Returns a login from the same address that names no user. A rejected proof must not leave the certificate's (A5). */
+  /**
+   * Returns an anonymous login from the same address. It is used after a password or ticket was rejected, because the
+   * request must not fall back to the user of the connection's certificate (A5).
+   */
   anonymous(): Login {
-    // The queue of passwords knows a connection by its login, so each connection must keep one (A7).
+    // The result is cached, because the password queue identifies a connection by its login object (A7).
     return (this.#anonymous ??= new Login(this.address, 0));
   }
 

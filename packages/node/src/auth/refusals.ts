@@ -22,6 +22,7 @@ export const NOT_CURRENT = unavailable(
 );
 export const BEHIND = unavailable("this node is behind its leader, and may not know the latest permissions");
 
+/** The wording for each kind of missing permission. It completes "the user may not …". */
 const LACKS: Readonly<Record<string, string>> = {
   read: "read the key",
   write: "write the key",
@@ -48,6 +49,7 @@ export function denialOf({ code, facts, key }: Refused): RequestRefusal {
   return { code: "PERMISSION_DENIED", message: `the user may not ${what}${hint}` };
 }
 
+/** Builds the message for a change to users or roles that the state machine has refused. */
 export function changeRefusalOf({ code, facts }: Refused): RequestRefusal {
   const forRoot = "authentication needs a user root with the role root";
   if ("root" in facts)

@@ -1,4 +1,4 @@
-// Parses a point in time as people type or paste it, for the command and the console.
+// Parses a point in time as people type or paste it, for the command line and the web console.
 import { millisecondsOf } from "./duration.js";
 
 const DAY = /(\d{4}-\d\d-\d\d|today|yesterday)/.source;
@@ -16,9 +16,13 @@ const MONTHS = "january february march april may june july august september octo
 );
 const WEEKDAY =
   /^(?:mon|tues?|wed(?:nes)?|thu(?:rs)?|fri|sat(?:ur)?|sun)(?:day)?,? (?=\d{4}|\d+[ /-][a-z]{3}|[a-z]{3,9} \d)/i;
+/** Matches "5 Mar" or "March 5", an optional year, and the rest of the text. */
 const NAMED_DAY =
   /^(?:(\d\d?)[ /-]([a-z]{3,9})|([a-z]{3,9}) (\d\d?)\b),?(?:[ /-](\d{4})[,:]?)?(?: at)? ?(.*)$/i;
-/** `date` prints these. Names that several zones share, such as CST, IST and BST, are left out. */
+/**
+ * The UTC offsets of the zone names that `date` prints. Names that several zones share, such as CST, IST and BST, are
+ * left out.
+ */
 const ZONES: Readonly<Record<string, string>> = Object.fromEntries(
   "WET+00 WEST+01 CET+01 CEST+02 EET+02 EEST+03 MSK+03 JST+09 KST+09 AEST+10 AEDT+11 EST-05 EDT-04 MST-07 MDT-06 PST-08 PDT-07"
     .split(" ")
@@ -49,7 +53,7 @@ export function agoMsOf(pasted: string): number | null {
   return agoMs >= 1 && agoMs <= AGO_MS_MAX ? agoMs : null;
 }
 
-/** Returns what to add to an upper bound, so that a whole second includes its changes, as the history prints them. */
+/** Returns 999 if the text ends at whole seconds, or else 0. Added to an upper bound, it includes that whole second. */
 export function lastMsOf(pasted: string): number {
   return /\d:\d\d:\d\d(?![.,:]\d)/.test(pasted) ? 999 : 0;
 }
@@ -66,6 +70,7 @@ function inIsoOrder(text: string, nowMs: number): string {
     NAMED_DAY.exec(plain) ?? [];
   const number = MONTHS.findIndex((name) => name.startsWith(month?.toLowerCase() ?? "?")) + 1;
   if (number === 0) return plain;
+  // `date` and git print the year after the time of day.
   const lateYear = year === undefined ? / (\d{4})\b/.exec(rest) : null;
   const date = [year ?? lateYear?.[1] ?? new Date(nowMs).getFullYear(), number, day];
   return `${date.map((part) => String(part).padStart(2, "0")).join("-")} ${rest.replace(lateYear?.[0] ?? "", "")}`.trim();
@@ -104,6 +109,7 @@ export function meansYesterday(pasted: string, nowMs: number, localZone?: string
   return momentOf(`today ${bare(pasted)}`, nowMs, localZone) > nowMs + AHEAD_MS_MAX;
 }
 
+/** Returns a 24-hour time. `rest` is the text after the hour, such as ":30:15", and `half` is "am", "pm" or "". */
 function clockOf(hour = "0", rest = "", half = ""): string {
   if (half !== "" && (Number(hour) < 1 || Number(hour) > 12)) return "invalid";
   const hours = half === "" ? Number(hour) : (Number(hour) % 12) + (/^p/i.test(half) ? 12 : 0);

@@ -1,4 +1,7 @@
-/** A level names the writes for which a disk still has room (W12). Each level includes the lower ones. The numbers are sent to other members. */
+/**
+ * The levels of free disk space. Each names the kind of writes that still fit, and includes the lower levels (W12). The
+ * numbers are sent to other members.
+ */
 export const ROOM = {
   none: 0,
   /** The last reserve, which is for compactions, sessions and renewals. */
@@ -18,7 +21,10 @@ export interface RoomReport {
   readonly storeBytes: number;
 }
 
-/** A watermark's ping has 16 bytes, and earlier releases ignore a ping of any other length. */
+/**
+ * A report travels in a ping between members: the level (1 byte), then `headroomBytes` and `storeBytes` as doubles. The
+ * length tells it from the 16-byte ping that carries a log position (R27). Earlier releases ignore other lengths.
+ */
 const PING_BYTES = 17;
 
 export function encodeRoomPing({ headroomBytes, room, storeBytes }: RoomReport): Buffer {

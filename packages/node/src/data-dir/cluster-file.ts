@@ -6,7 +6,10 @@ import { replaceFileDurably } from "./durable-file.js";
 import { createDirectory } from "./identity.js";
 import type { MemberRecord, NodeRecord } from "./identity.js";
 
-/** The revision is only needed to show the jump of a restore, and rounding it keeps elections from writing the file. */
+/**
+ * The stored revision is rounded down to a multiple of this, so that the file is not rewritten at every election. It
+ * only has to show the much larger jump in revisions that a restore causes.
+ */
 const REVISION_STEP = 1_000_000_000;
 
 export interface KnownCluster {
@@ -54,8 +57,8 @@ export class ClusterFile {
   }
 
   /**
-   * Records the cluster and its members. The first call must wait for a leader, because founders that have elected
-   * none may still have to start over (R31).
+   * Records the cluster and its members. Nothing is written until a leader has been seen, because founding members that
+   * have elected none may still have to start over (R31).
    */
   keep({ clusterId, members }: NodeRecord, hasLeader: boolean, revision: number): void {
     this.#hasSeenLeader ||= hasLeader;

@@ -32,13 +32,19 @@ export const COPIES = 3;
 /** To prevent flapping, recovery requires free space to exceed the threshold by this fraction. */
 const HYSTERESIS = 1 / 16;
 
-/** People need more time than the node does, so they are warned at this part of the disk, unless that is still much. */
+/** Operators need time to react, so they are warned when a tenth of the disk is free, or 4 GiB if that is less. */
 const WARNING = { part: 1 / 10, bytesMax: 4 * 1024 ** 3 };
 
-/** Inodes have the thresholds of bytes, with a reserve for the files that a few checkpoints and merges create. */
+/**
+ * The thresholds for inodes use the same formula as those for bytes, so these are counts of files. The reserve is for
+ * the files that a few checkpoints and merges create.
+ */
 const INODES = { reserveBytes: 256, segmentBytes: 2 };
 
-/** The free space that optional data needs, each level of `ROOM`, and the next chunk of a snapshot. */
+/**
+ * The free bytes that each use of the disk requires, from most to least: optional data (`spare`), client writes,
+ * deletions, compactions and renewals (`upkeep`), and the next chunk of an incoming snapshot.
+ */
 export type SpaceThresholds = Readonly<Record<(typeof USES)[number], number>>;
 const USES = ["spare", "writes", "deletes", "upkeep", "snapshot"] as const;
 
@@ -48,8 +54,8 @@ const USES = ["spare", "writes", "deletes", "upkeep", "snapshot"] as const;
  * all of its data.
  *
  * `spare` leaves time for a checkpoint to free space before writes are rejected. A follower takes all entries down to
- * `upkeep`, so that it can store whatever the leader accepted before it knew. A snapshot may take more, because it is
- * the only way in which a member that has stopped there can shrink.
+ * `upkeep`, so that it can store whatever the leader accepted before it learned of the shortage. A snapshot may use
+ * even more of the disk, because a member that no longer takes entries has no other way to shrink its store.
  */
 export function watermarks(
   totalBytes: number,
@@ -81,6 +87,7 @@ export class DiskSpace {
   readonly #allows = { spare: true, writes: true, deletes: true, upkeep: true, snapshot: true };
   /** The disk is checked at once if the estimate of its free space falls below this. */
   #nextBytes = -Infinity;
+  /** The free bytes above the `upkeep` threshold at the last check. */
   #bytesForEntries = Infinity;
   /** It is null if the file system has no limit. */
   #inodes: { readonly free: number; readonly needed: number; readonly areLow: boolean } | null = null;
@@ -167,6 +174,7 @@ export class DiskSpace {
     return this.#inodes !== null && this.#inodes.free < this.#inodes.needed && !this.admits;
   }
 
+  /** Accounts for `bytes` of new writes, and checks the disk at once if they may have crossed a threshold. */
   spend(bytes: number): void {
     this.#spentBytes += bytes * COPIES;
     this.#hasWritten = true;
@@ -219,7 +227,8 @@ export class DiskSpace {
     const admitted = this.admits;
     this.#nextBytes = -Infinity;
     for (const use of USES) {
-      // Otherwise the allocation of one segment could take the disk past several thresholds at once.
+      // The lower thresholds omit the next log segment once it is allocated. Otherwise that allocation could take the
+      // disk past several thresholds at once.
       const isAllocated = use !== "spare" && use !== "writes" && hasNextSegment();
       const bytes = this.#thresholds[use] - (isAllocated ? segmentBytes : 0);
       if (use === "upkeep") this.#bytesForEntries = left - bytes;

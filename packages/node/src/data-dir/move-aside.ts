@@ -11,8 +11,9 @@ import {
   saveRecord,
 } from "./identity.js";
 
-// The data directory is often a mount point, and may hold certificates, so the node's files are moved one by one into
-// a subdirectory. The caller must hold the directory lock.
+// Moves the files of a node with a damaged log aside, so that the node can rejoin its cluster as a new, empty server.
+// The data directory is often a mount point, and may hold certificates, so the node's files are moved one by one into a
+// subdirectory. The caller must hold the directory lock.
 
 const PREFIX = "damaged-";
 /** A restore sets a node's data aside in a directory whose name begins like this. */

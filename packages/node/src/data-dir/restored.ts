@@ -1,4 +1,4 @@
-// These checks compare a restored directory, before its cluster has formed, with the settings that are to start it.
+// Start-up checks for a data directory that was restored from a snapshot and whose new cluster has not formed yet.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DataDirectoryError } from "../base/errors.js";
@@ -7,7 +7,10 @@ import { ConfigurationError } from "../settings/settings.js";
 import { clusterIdOf, readRecord, recordPath } from "./identity.js";
 import type { NodeRecord } from "./identity.js";
 
-/** `snapshot restore --config` builds the node's new data here, and the folder shows that it has not succeeded. */
+/**
+ * `snapshot restore --config` builds the node's new data in this folder. If the folder remains, the restore did not
+ * finish.
+ */
 export const restoringOf = (dataDir: string): string => join(dataDir, "restoring");
 
 /** @throws {DataDirectoryError} UNFINISHED if the node would start empty although a restore was meant to fill it. */
@@ -20,7 +23,7 @@ export function requireNoUnfinishedRestore(dataDir: string): void {
   );
 }
 
-/** Returns whether a node has data, or a cluster from which it gets them, so that it founds no empty one. */
+/** Whether the node has a cluster, restored data or a cluster to rejoin, and so will not found an empty cluster. */
 export function hasOrigin(record: NodeRecord | null): boolean {
   return (
     record !== null && (record.clusterId !== null || record.restored !== null || record.rejoins !== undefined)

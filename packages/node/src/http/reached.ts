@@ -10,12 +10,13 @@ export interface ReachedSource {
 }
 
 /**
- * Decides whether all live voters and this member have reached each other, so that the next one may be stopped. A stale
- * DNS cache can keep two followers apart while both follow the leader, and they could then not elect its successor.
+ * Implements the `/reached` probe, which passes once this member and every live voter are connected in both directions.
+ * A rolling restart may then stop the next member. A stale DNS cache can keep two followers apart while both follow the
+ * leader, and they could then not elect its successor.
  */
 export class Reached {
   readonly #source: ReachedSource;
-  /** The answer stays, so that another member's restart does not make this one unready. */
+  /** Once the probe has passed it keeps passing, so that another member's restart does not make this one unready. */
   #hasPassed = false;
   #asking: Promise<string | null> | null = null;
 

@@ -1,3 +1,4 @@
+// Resumable downloads of `/v1/snapshot`. A *save* is one snapshot that is being streamed to a client.
 import { randomBytes } from "node:crypto";
 import type { ServerResponse } from "node:http";
 import { clearTimeout, setTimeout } from "@raftkv/protocol/timers";
@@ -70,7 +71,7 @@ interface Connection {
   at: number;
 }
 
-/** The bytes of one save, on their way over one connection after another. */
+/** Sends one save over a series of connections, and retains its latest bytes so that the client can resume. */
 class Download {
   #onClosed: () => void = () => undefined;
   readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
@@ -94,14 +95,14 @@ class Download {
   }
 
   attach(response: ServerResponse, at: number): void {
-    // The client may notice a dead connection first.
+    // The previous connection may still look open here, if the client noticed its failure first.
     const before = this.#connection;
     this.#connection = { response, receiver: new Receiver(response, this.#idleMs), at };
     if (before !== null) cut(before);
     this.#wake?.(true);
   }
 
-  /** @throws if the client is gone and does not return in time. */
+  /** Sends the next piece. @throws if the client is gone and does not return in time. */
   async take(bytes: Uint8Array): Promise<void> {
     this.#kept.push({ at: this.#bytes, bytes });
     this.#bytes += bytes.length;
@@ -110,7 +111,10 @@ class Download {
     while ((this.#kept[1]?.at ?? Infinity) <= keptFrom) this.#kept.shift();
   }
 
-  /** Ends the response, and those of a client that returns for the last bytes. It throws once none has returned. */
+  /**
+   * Ends the response. The last bytes may still get lost, so it then waits for the client to resume, and serves it
+   * again. It always finishes by throwing, once the client has not returned in time.
+   */
   async end(): Promise<never> {
     for (;;) {
       const connection = await this.#write();
@@ -131,7 +135,7 @@ class Download {
     this.#onClosed();
   }
 
-  /** Returns the connection that has been given every byte so far. */
+  /** Writes all pending bytes, waiting for the client to resume if necessary. Returns the connection that took them. */
   async #write(): Promise<Connection> {
     for (;;) {
       const connection = this.#connection;
@@ -156,7 +160,10 @@ class Download {
   }
 }
 
-/** A response that has ended may still be on its way, or its connection may serve another request. */
+/**
+ * Aborts an unfinished response. One that has ended is left alone, because it may still be on its way, or its
+ * connection may serve another request.
+ */
 function cut({ receiver, response }: Connection): void {
   receiver.close();
   if (!response.writableEnded) response.destroy();

@@ -1,3 +1,4 @@
+// Registers Prometheus metrics whose values are obtained from a `read` function at each scrape.
 import { Counter, Gauge } from "prom-client";
 import type { Registry } from "prom-client";
 

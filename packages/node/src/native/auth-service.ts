@@ -26,7 +26,7 @@ export interface AuthServiceOptions {
 export class AuthService {
   readonly #options: AuthServiceOptions;
   readonly #loggingIn = new WeakSet<Requester>();
-  /** The certificate's login of each connection whose other logins have all failed. */
+  /** Remembers a connection's certificate login from its first password or ticket attempt until one succeeds. */
   readonly #certified = new WeakMap<Requester, Login>();
 
   constructor(options: AuthServiceOptions) {
@@ -34,8 +34,9 @@ export class AuthService {
   }
 
   /**
-   * A failed login leaves the connection's current login unchanged, unless that came from another user's certificate.
-   * Clients send requests after a login that failed for a passing reason, and those must not run as that user (A5).
+   * Serves a login request. A failed login normally leaves the connection's current login unchanged. If that login came
+   * from a certificate and the request names another user, the connection becomes anonymous instead. Clients keep
+   * sending requests after a temporary login failure, and those must not run as the certificate's user (A5).
    */
   login(request: LoginRequest, requester: Requester): void {
     const { authority, onFailed } = this.#options;
@@ -56,7 +57,7 @@ export class AuthService {
       .catch(onFailed);
   }
 
-  /** A ticket in the hello that was not accepted counts as a login that has failed (A5). */
+  /** Called if the ticket in the client's hello was not accepted, which counts as a failed login (A5). */
   passedOver(ticket: string, requester: Requester): void {
     this.#begin({ kind: "ticket", ticket }, requester);
   }
@@ -121,11 +122,15 @@ export class AuthService {
     }
   }
 
-  /** Sets the certificate aside if the proof names another user, and returns the login that the attempt starts from. */
+  /**
+   * Makes the connection anonymous if the proof names another user than its certificate. Returns the login that the
+   * attempt starts from.
+   */
   #begin(proof: LoginProof, requester: Requester): Login {
     const current = requester.login ?? ANONYMOUS;
     if (proof.kind === "connection") return current;
     const base = this.#certified.get(requester) ?? current;
+    // `Login.proof` is a string, the common name, only if the login comes from a certificate.
     if (typeof base.proof !== "string") return base;
     this.#certified.set(requester, base);
     const isOwn =

@@ -115,7 +115,7 @@ export function missingSessionMessage(request: WriteRequest): string | null {
     : null;
 }
 
-/** Tells the writes from the reads in a client's load. Requests about logins, members and watches count as reads. */
+/** Classifies a request for the per-client statistics. Requests about logins, members and watches count as reads. */
 export function isWrite(request: ClientRequest): boolean {
   const kind = OP_KINDS[request.op];
   return request.op === Op.txn ? !isReadOnly(request) : kind === "write" || kind === "controlWrite";

@@ -40,6 +40,7 @@ import type { ThrottledSocket } from "../net/socket-throttle.js";
 import { resultReply } from "./replies.js";
 import { refusalReply } from "../service/refusals.js";
 
+/** How long a client has to complete the close handshake. */
 const CUT_MS = 1_000;
 /** The maximum size of the reason in a close frame (RFC 6455, 5.5). `ws` throws on a longer one. */
 const WHY_BYTES_MAX = 123;
@@ -78,17 +79,20 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #inbox: Inbox;
   readonly #keptRequests: KeptRequests;
   #greeted = false;
-  /** Null until the hello has named the client. */
+  /** Counts this client's requests and bytes. Null until the hello has named the client. */
   #meter: Meter | null = null;
+  /** Whether the client's protocol version is too old to receive warnings. */
   isOld = true;
   /** Buffers output until the end of the turn, because one socket write costs as much as a dozen small frames. */
   readonly #outbox: Outbox;
   #isTurnEndWanted = false;
+  /** The number of replies in this event-loop turn. */
   #answers = 0;
   #closed = false;
+  /** True while the inbox has requests that cannot start yet. The socket is paused meanwhile. */
   #isFull = false;
   /** True while the socket throttle has paused this connection so that others are read first. */
-  #isHeld = false;
+  #isPausedByThrottle = false;
 
   constructor(webSocket: WebSocket, socket: Socket, origin: ClientOrigin, host: ConnectionHost) {
     this.#host = host;
@@ -199,8 +203,9 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     return this.#isFull ? 0 : this.#keepAlive.partialBytes;
   }
 
+  /** Called by the socket throttle to pause or resume reading. */
   hold(isHeld: boolean): void {
-    this.#isHeld = isHeld;
+    this.#isPausedByThrottle = isHeld;
     this.#pauseOrResume();
   }
 
@@ -214,6 +219,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#flushIfLarge();
   }
 
+  /** Queues events for one of the client's watches. */
   tell(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
     if (this.#closed) return;
     this.#wantTurnEnd();
@@ -243,7 +249,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     this.#keepAlive.allowPings();
     if (this.#closed || !this.#greeted) return;
-    if (this.#isFull || this.#isHeld) {
+    if (this.#isFull || this.#isPausedByThrottle) {
       this.#keepAlive.notListening(nowMs);
       return;
     }
@@ -260,7 +266,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   #pauseOrResume(): void {
-    if (this.#isFull || this.#isHeld) this.#webSocket.pause();
+    if (this.#isFull || this.#isPausedByThrottle) this.#webSocket.pause();
     else this.#webSocket.resume();
   }
 
@@ -293,6 +299,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     }
   }
 
+  /** Handles the client's first frame, the hello, and accepts or refuses the client. */
   #greet(bytes: Buffer): void {
     const hello = decodeHello(bytes);
     clearTimeout(this.#helloTimer);
@@ -344,6 +351,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#meter?.of(this.login).sent(bytes);
   }
 
+  /** Logs why the connection is being closed, and closes it with a close handshake. */
   #cut(kind: string, detail: string | null, code = CLOSE_PROTOCOL_ERROR): void {
     if (this.#closed) return;
     const why = detail ?? kind;
@@ -358,7 +366,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#end();
     // A paused socket would never read the client's close frame.
     this.#isFull = false;
-    this.#isHeld = false;
+    this.#isPausedByThrottle = false;
     this.#pauseOrResume();
     this.#webSocket.close(code, why);
     setTimeout(() => this.#webSocket.terminate(), CUT_MS).unref();

@@ -41,6 +41,7 @@ export interface NativeDispatcherOptions extends ReadsOptions, NativeWatchesOpti
   readonly timings: Timings;
 }
 
+/** Routes each decoded request of raftkv's own client protocol to the part that serves it, and proposes the writes. */
 export class NativeDispatcher {
   readonly #options: NativeDispatcherOptions;
   readonly #reads: Reads;

@@ -17,6 +17,7 @@ const LEADERS_OPS: ReadonlySet<number> = new Set([
   Op.leaderTransfer,
 ]);
 
+/** Returns the function with which the leader serves the requests that a member forwards for its clients. */
 export function forwardedRequests(dispatcher: NativeDispatcher): ForwardHandlerOptions["serveRequests"] {
   // The read path keeps a queue for each requester, so reuse one requester for each member and user.
   const requesters = new WeakMap<ForwardingMember, Map<number, Requester & NativeSink>>();

@@ -37,6 +37,7 @@ export class KeepAlive {
     this.#readAtMessage = this.#socket.bytesRead;
   }
 
+  /** Returns false if the client has sent too many unsolicited pongs. */
   heardPong(data: Buffer): boolean {
     if (this.#unansweredPings === 0) return this.#heardUnsolicited(data);
     this.#unansweredPings -= 1;
@@ -55,6 +56,7 @@ export class KeepAlive {
     this.#ping = null;
   }
 
+  /** Resets the count that `PINGS_MAX` limits. Called at each liveness check. */
   allowPings(): void {
     this.#pings = 0;
   }

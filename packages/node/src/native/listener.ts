@@ -26,7 +26,7 @@ const DIALLED_BY_MEMBER =
   "a member dialled this node's client address instead of its peer address; " +
   "correct the address with `raftkv member update NAME --peer HOST:PORT`, or in --initial-cluster if the cluster is new";
 
-/** An upgrade with this header asks for one page of the named member, and not for a WebSocket. */
+/** An upgrade with this header asks for a *page* (an HTTP endpoint such as `/health`) of the named member. */
 const MEMBER_HEADER = "x-raftkv-member";
 
 export interface NativeListenerOptions {
@@ -46,6 +46,7 @@ export class NativeListener implements UpgradeHandler {
   readonly #relays: Relays;
   readonly #sockets: WebSocketServer;
   readonly #host: ConnectionHost;
+  /** The connections whose hello was accepted. */
   readonly #greeted = new Set<ClientConnection>();
   #toFlush: ClientConnection[] = [];
   #flushScheduled = false;

@@ -10,8 +10,9 @@ import { createHttpServer } from "../net/http-server.js";
 const UPGRADED = "HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: websocket\r\n\r\n";
 
 /**
- * Serves one request for a page, such as `/health`, inside an upgraded connection. An operator who reaches only one
- * member can thus ask every member, which checks the login and answers as it does at its own address (C13).
+ * Serves one HTTP request for a page, such as `/health`, tunnelled through an upgraded connection. Members relay such
+ * connections to each other, so an operator who reaches only one member can query all. The target member checks the
+ * login and answers as it does at its own address (C13).
  */
 export class RelayedPages {
   readonly #address: ClientAddress;

@@ -8,7 +8,10 @@ import type { MonitoredConnection } from "../net/connection-monitor.js";
 import { refuseUpgrade, refuseWithStatus } from "../net/refuse-upgrade.js";
 import type { ForwardLane } from "../peer/forward-lane.js";
 
-/** The limit keeps a crowd of clients from evicting the members' own handshakes at the leader's peer address. */
+/**
+ * The number of relays per queue that may be connecting at once. The limit keeps a crowd of clients from evicting the
+ * members' own handshakes at the leader's peer address.
+ */
 const DIALING_MAX = 16;
 const UPGRADED = "HTTP/1.1 101";
 const TO_LEADER = Symbol("to the leader");
@@ -23,7 +26,7 @@ export interface RelaysOptions {
 /**
  * Relays the connections of clients that cannot reach the leader (C13). This node copies bytes and reads no frame, so
  * the leader authenticates, limits and serves a relayed client as it does any other. A request for another member's
- * page travels in the same way.
+ * page (an HTTP endpoint such as `/health`) is relayed in the same way.
  */
 export class Relays {
   readonly #options: RelaysOptions;
@@ -69,6 +72,7 @@ export class Relays {
     for (const relay of this.#all) relay.drop();
   }
 
+  /** Creates and queues a relay. `key` is the client's WebSocket key, or "" for a page. */
   #begin(socket: Socket, head: Buffer, { key, to }: { readonly to: string; readonly key: string }): void {
     const { address, laneTo, name } = this.#options;
     if (!address.admit(socket)) return void socket.destroy();
@@ -117,7 +121,11 @@ interface RelayOptions {
   readonly onEnded: () => void;
 }
 
-/** One client's connection, and the connection to the leader that continues it. */
+/**
+ * One client's connection, and the connection to the leader that continues it. For a page, `#leader` is the connection
+ * to the requested member. The relay is `queued` until it may connect, `dialing` until the upgrade is answered, and
+ * then `copying`. It is `over` once refused or dropped.
+ */
 class Relay implements MonitoredConnection {
   readonly #client: Socket;
   readonly #head: Buffer;
@@ -175,7 +183,10 @@ class Relay implements MonitoredConnection {
     refuseWithStatus(this.#client, status);
   }
 
-  /** The leader pings a quiet client, so a relay on which nothing moves has lost the leader, the client or both. */
+  /**
+   * The periodic liveness check. The leader pings a quiet client, so a relay on which nothing moves has lost the
+   * leader, the client or both.
+   */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     const bytesRead = this.#client.bytesRead + (this.#leader?.bytesRead ?? 0);
     const silentMs = nowMs - this.#movedAtMs;

@@ -22,6 +22,7 @@ import type { WireReply } from "@raftkv/protocol";
 import { InvariantViolation } from "raft-ts";
 import { refusalOf, refusalReply } from "../service/refusals.js";
 
+/** Converts the state machine's result of a command into the native protocol's reply. */
 export function resultReply(requestId: number, result: CommandResult): WireReply {
   switch (result.kind) {
     case "put":

@@ -7,7 +7,7 @@ import type { Reader } from "../service/reads/read-path.js";
 export interface Requester extends Reader, WriteOrigin {
   /** Absent for an anonymous client. */
   login?: Login;
-  /** See `clientLabel`. */
+  /** The client's address and name, as `clientLabel` formats them. */
   readonly label?: string;
   /** Whether the client speaks the protocol of 0.2.0 or earlier. */
   readonly isOld?: boolean;

@@ -32,6 +32,7 @@ export interface NativeWatchesOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
+/** Serves the native protocol's watch requests through the node's `Watches`. */
 export class NativeWatches {
   readonly #options: NativeWatchesOptions;
   /** Each promise settles once the connection's waiting watch requests have been answered. */
@@ -61,6 +62,8 @@ export class NativeWatches {
       this.#serveNow(request, sink);
       return;
     }
+    // `behind` is the retryable refusal that replaces a denial, or null if a leader has confirmed the catch-up. `late`
+    // is the refusal for a replay that timed out.
     const served: Promise<void> = Promise.all([before, isDenied() ? this.#catchUp() : BEHIND, replay])
       .then(([, behind, late]) => {
         if (this.#waiting.get(sink) === served) this.#waiting.delete(sink);

@@ -49,16 +49,22 @@ export interface ClientAddressOptions {
   readonly logger: Logger;
   /** Serves the node's own pages, such as `/health`. */
   readonly onPage: (request: IncomingMessage, response: ServerResponse) => void;
+  /** Called at each periodic check of the connections. */
   readonly onLook: (nowMs: number) => void;
 }
 
-/** The port, TLS and connection limits that all protocols share (C5, C7). */
+/**
+ * The listener for clients: the port, TLS and connection limits that all protocols share (C5, C7). `ProtocolHost`
+ * documents the methods that protocols call.
+ */
 export class ClientAddress implements Entrance {
   readonly limits: ClientAddressLimits;
   readonly kept: KeptBytes;
   readonly lines: RepeatedLines;
   readonly throttle = new SocketThrottle();
+  /** The connections that are checked periodically for silence and memory use. */
   readonly monitored = new Set<MonitoredConnection>();
+  /** The connections that protocols have registered with `enter`, by socket. */
   readonly entered = new WeakMap<Socket, ProtocolConnection>();
   readonly gate: ConnectionGate;
   handler: CombinedHandler = combineHandlers([]);
@@ -70,9 +76,10 @@ export class ClientAddress implements Entrance {
   readonly #monitor: ConnectionMonitor;
   /** The client sockets of all protocols except the native one. */
   readonly #sockets = new Set<Socket>();
+  /** The sockets whose clients offered HTTP/1.1 through ALPN. */
   readonly #offeredBoth = new WeakSet<Socket>();
   #native: UpgradeHandler | null = null;
-  #keys: ProtocolHandler = {};
+  #kvHandler: ProtocolHandler = {};
   #http: Server | null = null;
   #checkTimer: Periodic | null = null;
   #isStopping = false;
@@ -136,7 +143,7 @@ export class ClientAddress implements Entrance {
   ): Promise<HostPort> {
     const { certificates, onLook } = this.#options;
     this.#native = native;
-    this.#keys = keys;
+    this.#kvHandler = keys;
     this.handler = combineHandlers([...handlers, keys]);
     const chooseProtocol = this.handler.speaksHttp2 ? this.#chooseProtocol : null;
     this.#http = createHttpServer(this.limits.handshakeMs, certificates, chooseProtocol);
@@ -182,7 +189,7 @@ export class ClientAddress implements Entrance {
   }
 
   page(request: IncomingMessage, response: ServerResponse): void {
-    if (this.#keys.isCall?.(request) === true) this.#keys.call?.(request, response, this);
+    if (this.#kvHandler.isCall?.(request) === true) this.#kvHandler.call?.(request, response, this);
     else this.gate.page(request, response);
   }
 

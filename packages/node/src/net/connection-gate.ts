@@ -67,6 +67,9 @@ const CERTIFICATE_FLAGS = { clients: "--cert-file", members: "--peer-cert-file" 
 /**
  * Limits HTTP requests and connections that have not finished their handshake (C7). When too many connections are
  * waiting, the oldest is evicted. A genuine client finishes its handshake quickly, so it is rarely the oldest.
+ *
+ * The gate also routes HTTP requests. A *call* belongs to a protocol, such as etcd's JSON gateway, and its connection
+ * counts as a client. Any other request asks for a *page*, one of the node's own endpoints such as `/health`.
  */
 export class ConnectionGate {
   readonly #options: ConnectionGateOptions;
@@ -127,6 +130,7 @@ export class ConnectionGate {
     this.#entered(socket);
   }
 
+  /** Marks a connection's handshake as finished, so that it can no longer be evicted. */
   admitted(socket: Duplex): void {
     this.#waiting.delete(socket);
   }
@@ -264,6 +268,7 @@ export class ConnectionGate {
     for (const socket of this.#waiting) socket.destroy();
   }
 
+  /** Called periodically. Closes the connections whose responses have gone unread for `unreadMs`. */
   look(nowMs: number): void {
     const { lines, unreadMs } = this.#options;
     for (const [socket, activity] of this.#active) {
@@ -295,6 +300,7 @@ export class ConnectionGate {
     this.#active.delete(socket);
   }
 
+  /** After a TLS handshake, replaces the waiting TCP socket with the TLS socket that wraps it. */
   #secured(socket: Socket): void {
     for (const below of this.#waiting) {
       if (!wraps(below as Socket, socket)) continue;
@@ -362,7 +368,10 @@ export class ConnectionGate {
     else refuseUpgrade(socket, `HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
   }
 
-  /** A client would take any status for the answer to its whole call, which may be a write that takes effect (C1). */
+  /**
+   * Whether a fully received call may still be unanswered. No error status may be sent then, because the client would
+   * take it for the answer to that call, which may be a write that still takes effect (C1).
+   */
   #owesAnswer(socket: Duplex): boolean {
     const call = this.#calls.get(socket);
     return call !== undefined && (this.#pipelined.get(socket as Socket) ?? 0) > (call.complete ? 0 : 1);

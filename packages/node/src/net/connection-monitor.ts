@@ -2,7 +2,9 @@ import { performance } from "@raftkv/protocol/timers";
 
 export interface MonitoredConnection {
   readonly unsentBytes: number;
+  /** The bytes received of messages that are still incomplete. */
   readonly partialBytes: number;
+  /** The periodic liveness check. `wasAsleep` is true if this process was stalled since the last check. */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void;
   /** Destroys the connection without a close handshake. */
   drop(why: string): void;

@@ -87,6 +87,7 @@ export class JsonReader {
   /** Removes and parses the object that `hasObject` found. Long integers become strings. @throws {JsonError} */
   take(): unknown {
     const bytes = this.#bytes.view();
+    // Cutting the text at both ends of each long integer, and joining with quotes, turns the integer into a string.
     const bounds = [0, ...this.#longIntegers, this.#at];
     const decoded = bounds
       .slice(1)

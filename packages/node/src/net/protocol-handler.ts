@@ -4,7 +4,10 @@ import type { KeptBytes } from "../pace/kept-bytes.js";
 import type { MonitoredConnection } from "./connection-monitor.js";
 import type { ThrottledSocket } from "./socket-throttle.js";
 
-/** A protocol's hooks into the client address. If several protocols claim a connection or request, the first wins. */
+/**
+ * A protocol's hooks into the client address. If several protocols claim a connection or request, the first wins. A
+ * *call* is a request of the protocol's API. A *page* is a plain HTTP endpoint, such as `/version`.
+ */
 export interface ProtocolHandler {
   /**
    * Takes over an HTTP/2 connection. `head` holds the bytes already read. A non-null `refusal` explains why the

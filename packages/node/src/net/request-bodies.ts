@@ -25,7 +25,7 @@ export type BodyOutcome = { readonly json: object } | BodyRefusal;
 
 type Host = Pick<ClientAddress, "limits" | "monitored" | "received" | "throttle">;
 
-/** Reads the bodies of page requests within the limits that the node applies to every client's frames (C5, C7). */
+/** Reads HTTP request bodies within the limits that the node applies to every client's frames (C5, C7). */
 export class RequestBodies {
   readonly #host: Host;
   readonly #bySender = new Map<string, Set<Body>>();
@@ -47,6 +47,7 @@ export class RequestBodies {
   /** Resolves with the body as it is. One that announces too many bytes is refused at once. */
   async readBytes({ req }: ServerResponse, sender: string, bytesMax: number): Promise<Buffer | BodyRefusal> {
     const body = new Body(req, bytesMax, null);
+    // Appending nothing runs the check of Content-Length.
     body.append(Buffer.alloc(0));
     if (body.refusal === null) await this.#receive(req, sender, body);
     return body.refusal ?? (req.readableEnded ? body.raw.view() : CUT_OFF);
@@ -74,6 +75,7 @@ export class RequestBodies {
   }
 }
 
+/** One body that is being received. It acts as a connection, so that the node's memory limit and throttle cover it. */
 class Body implements MonitoredConnection, ThrottledSocket {
   readonly unsentBytes = 0;
   turn = 0;

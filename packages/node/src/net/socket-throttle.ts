@@ -28,8 +28,9 @@ export class SocketThrottle {
   #turn = 1;
   #bytes = 0;
   #bytesMax = TURN_BYTES;
+  /** When a turn last exceeded `TURN_BYTES` or had paused sockets. */
   #fullAtMs: number;
-  #held: ThrottledSocket[] = [];
+  #paused: ThrottledSocket[] = [];
   #isScheduled = false;
 
   constructor(nowMs = (): number => performance.now()) {
@@ -50,20 +51,21 @@ export class SocketThrottle {
       pauseAfterTurn(() => this.#next());
     }
     if (this.#bytes <= this.#bytesMax || socket.turnBytes <= SMALL_BYTES) return;
-    this.#held.push(socket);
+    this.#paused.push(socket);
     socket.hold(true);
   }
 
+  /** Starts a new turn, and resumes as many paused sockets as one turn has room for. */
   #next(): void {
-    if (this.#bytes > TURN_BYTES || this.#held.length > 0) this.#fullAtMs = this.#nowMs();
+    if (this.#bytes > TURN_BYTES || this.#paused.length > 0) this.#fullAtMs = this.#nowMs();
     this.#bytesMax = TURN_BYTES;
     this.#turn += 1;
     this.#bytes = 0;
     this.#isScheduled = false;
-    if (this.#held.length === 0) return;
-    const next = this.#held.splice(0, TURN_BYTES / CHUNK_BYTES);
+    if (this.#paused.length === 0) return;
+    const next = this.#paused.splice(0, TURN_BYTES / CHUNK_BYTES);
     for (const socket of next) socket.hold(false);
-    if (this.#held.length === 0) return;
+    if (this.#paused.length === 0) return;
     this.#isScheduled = true;
     pauseAfterTurn(() => this.#next());
   }

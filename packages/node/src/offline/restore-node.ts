@@ -21,7 +21,10 @@ import { clusterOfFile, restoreSnapshot } from "./restore.js";
 import type { RestoreOptions, Restored } from "./restore.js";
 
 const GROUP = String(FIRST_GROUP);
-/** The identity comes first, because the old server must never start with a part of its log (R25). */
+/**
+ * The files that a restore moves aside, in order. The identity (node.json) comes first, because the old server must
+ * never start with a part of its log (R25).
+ */
 const OWN_FILES = ["node.json", "node.json.damaged", "floors.json", "quarantine.json", "root-reset.json"];
 
 export interface RestoredNode extends Restored {
@@ -39,7 +42,10 @@ export function formerClusterOf(options: NodeOptions): string | null {
   return recordIn(options.dataDir)?.clusterId ?? readClusterFile(options)?.clusterId ?? null;
 }
 
-/** Spares the operator a replay that would be refused at its end. @throws {WalLockedError} if the node is running. */
+/**
+ * Checks early that the directory can be restored into, so that a long replay of a backup is not wasted.
+ * @throws {WalLockedError} if the node is running.
+ */
 export async function requireStopped({ dataDir }: Pick<NodeOptions, "dataDir">): Promise<void> {
   demandMounted(dataDir);
   requireWritable(dataDir);
@@ -61,7 +67,7 @@ export function membersToRestore(options: NodeOptions): readonly InitialMember[]
     (isEmpty ? null : parseMembers(record.members.map(entryOf).join())) ??
     readClusterFile(options)?.members ??
     [];
-  // A node that has been given another address is being restored into other surroundings.
+  // A node that has been given another address is being restored elsewhere, so its old member list does not apply.
   const isItself = (member: InitialMember): boolean =>
     member.name === name && formatHostPort(member) === formatHostPort(advertisePeer);
   if (known.some(isItself)) {
@@ -82,7 +88,8 @@ export function membersToRestore(options: NodeOptions): readonly InitialMember[]
 
 /**
  * Restores a stopped node in place. Its earlier data is set aside, and only after the snapshot has proved sound.
- * @param approve may throw. It gets the snapshot's cluster, and the node's own with its known ancestors (B15).
+ * @param approve throws to cancel. It gets the snapshot's cluster id, and the ids of the node's own cluster and of
+ * those from which that one was restored (B15).
  * @throws {WalLockedError} if the node is running, and the errors of `restoreSnapshot`.
  */
 export async function restoreNode(
@@ -136,7 +143,7 @@ export async function restoreNode(
       };
     } finally {
       rmSync(staging, { recursive: true, force: true });
-      // The empty folder keeps the node from founding an empty cluster, as it would after a reboot.
+      // If the restore failed, an empty staging folder keeps the next start from founding an empty cluster.
       if (!hasOrigin(recordIn(dataDir))) createDirectory(staging);
       await lock.release();
     }
@@ -145,7 +152,7 @@ export async function restoreNode(
   }
 }
 
-/** A damaged record is no obstacle, since damage is a reason to restore. */
+/** Reads node.json. Returns null if it is missing or damaged, since damage is a reason to restore. */
 function recordIn(dataDir: string): NodeRecord | null {
   try {
     return openRecordOf(dataDir);
@@ -154,7 +161,7 @@ function recordIn(dataDir: string): NodeRecord | null {
   }
 }
 
-/** A witness has only a log. */
+/** Lists the log segments and store folders. Both are checked, because a witness has only a log. */
 function namesOfData(dataDir: string): string[] {
   const parts = ["wal", "groups"].map((part) => join(dataDir, part)).filter((path) => existsSync(path));
   return parts.flatMap((path) => readdirSync(path)).filter((name) => /^\d+$|\.wal$/.test(name));
@@ -176,7 +183,10 @@ function setAside(dataDir: string, old: NodeRecord | null): string | null {
   return null;
 }
 
-/** Root usually restores for a service that runs as the owner of the data directory, or of the directory above it. */
+/**
+ * If run as root, changes the owner of the restored files. Root usually restores for a service that runs as the owner
+ * of the data directory, or of the directory above it.
+ */
 function giveToOwner(existing: string, dataDir: string, made: string | null): void {
   if (process.getuid?.() !== 0) return;
   const places = existing === dataDir ? [dataDir, dirname(dataDir)] : [existing];

@@ -177,7 +177,8 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
   const { control, file, onProgress } = options;
   const total = statSync(file).size;
   const stores = pending.filter(({ writer }) => writer !== null).length;
-  // The control reads the file once and each store once, and each of these takes about as long as writing a store.
+  // Verification (`control`) reads the file once and each store once, and each of these takes about as long as writing
+  // a store.
   const passes = control ? 2 * stores + 1 : stores;
   const passed = (done: number): void => onProgress(Math.round((total * done) / Math.max(passes, 1)), total);
   const inspected = control ? await inspectSnapshot(file, (bytes) => passed(bytes / total)) : null;

@@ -41,9 +41,11 @@ export class CpuThrottle {
   readonly #clock: ProcessorClock;
   #share = SHARE_MAX;
   #shareMin = SHARE_MIN;
+  /** The three clocks' readings at the start of the current window. */
   #windowMs: number;
   #windowRanMs: number;
   #windowWaitedMs: number;
+  /** When the last pause ends. `#pausedRanMs` is the CPU time that had been used before that pause. */
   #pausedMs: number;
   #pausedRanMs: number;
 

@@ -52,7 +52,9 @@ export class Ticker {
   readonly #options: TickerOptions;
   readonly #clock: TickClock;
   #timer: Timer | null = null;
+  /** The number of ticks that the current sleep was meant to last. It is 1 on a busy node. */
   #planned = 1;
+  /** The number of ticks that the timer is set for, which `hurry` can make lower than `#planned`. */
   #timerTicks = 1;
   #stopped = false;
 
@@ -81,7 +83,7 @@ export class Ticker {
     this.#sleep(1);
   }
 
-  /** Shortens a long sleep to the usual one because a client's request has come. No tick is dropped (R34). */
+  /** Shortens a long sleep to `heardTicks`, because a client's request has come. No tick is dropped (R34). */
   hurry(): void {
     const { heardTicks } = this.#options;
     if (this.#timerTicks > heardTicks + 1) this.#arm(heardTicks);

@@ -1,15 +1,17 @@
-// `raftkv status` and the console judge the backup with these functions, so that they agree.
+// Derives warnings about the backup from the members' statuses. `raftkv status` and the console both use them, so that
+// they agree.
 import type { NodeStatus } from "./status.js";
 import type { BackupFinding, BackupPromise } from "../backup/promise/findings.js";
 import type { BackupStatus } from "../backup/ship/backup.js";
 
-/** This is the limit of contrib/prometheus/alerts.yaml. */
+/** A backup that lags by more than this is reported, as in contrib/prometheus/alerts.yaml. */
 const LAG_MS_MAX = 120_000;
 
-const SAME = "Give every member the same backup settings, and restart those that change, one at a time.";
+const SAME_SETTINGS_ADVICE = "Give every member the same backup settings, and restart those that change, one at a time.";
 const ACCEPT = "`raftkv backup accept`";
-const OR_ACCEPT = `${SAME} If the change is meant, make it on all members, and run ${ACCEPT}.`;
+const OR_ACCEPT = `${SAME_SETTINGS_ADVICE} If the change is meant, make it on all members, and run ${ACCEPT}.`;
 
+/** For each kind of finding: whether it concerns one member, the predicate of its title, and the advice. */
 // prettier-ignore
 const FINDINGS: Readonly<Record<BackupFinding["kind"], readonly [isOfMember: boolean, is: string, advice: string]>> = {
   stopped: [true, "has no backup", `Restart it with backup-to and backup-key-file. To end the backup, remove those from all members, and run ${ACCEPT}.`],
@@ -70,7 +72,7 @@ export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[]
         name,
         "has no backup",
         "nothing is backed up while it leads",
-        backup === undefined ? "Upgrade it, and give it the same backup-to." : SAME,
+        backup === undefined ? "Upgrade it, and give it the same backup-to." : SAME_SETTINGS_ADVICE,
       );
     if (!backup) continue;
     if (backup.failure !== null)
@@ -81,7 +83,7 @@ export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[]
         "It keeps trying, and the cluster keeps serving.",
       );
     if (main.promise === null && backup.location !== main.location)
-      add(name, "backs up elsewhere", `its location is ${backup.location}, and not ${main.location}`, SAME);
+      add(name, "backs up elsewhere", `its location is ${backup.location}, and not ${main.location}`, SAME_SETTINGS_ADVICE);
     else if (backup.failure === null && backup.lagMs > LAG_MS_MAX && main.lagMs <= LAG_MS_MAX)
       add(
         name,

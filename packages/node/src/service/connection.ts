@@ -1,3 +1,6 @@
+// Implements `ServiceConnection` (service.ts), through which protocols other than the native one, such as etcd's API
+// and `/kv`, read, write and watch. A request first waits for room in the client's `share` of the node. A write then
+// takes a permit from the write budget, and is forwarded to the leader.
 import type { Command, CommandLimits, CommandResult, UsersView } from "@raftkv/fsm";
 import { REPLY_ERROR, REQUEST_OVERHEAD_BYTES } from "@raftkv/protocol";
 import type { AuthChange, AuthQuery, AuthView, Limits, Reply, WireRequest } from "@raftkv/protocol";

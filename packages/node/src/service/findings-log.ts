@@ -5,7 +5,9 @@ import type { NodeStatus } from "./status.js";
 const LOOK_MS = 10_000;
 const REPEAT_MS = 3_600_000;
 
-/** Logs the findings in this node's own status when they appear, and then once an hour. */
+/**
+ * Logs the findings (problems that need an operator) in this node's own status when they appear, and then once an hour.
+ */
 export class FindingsLog {
   readonly #status: () => Promise<NodeStatus>;
   readonly #logger: Logger;

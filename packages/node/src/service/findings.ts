@@ -1,11 +1,15 @@
-// `raftkv health` and `status`, the console and each node's log take their findings from here, so that they agree.
-// The advice follows docs/troubleshoot.md. Where a node has worded its own diagnosis, that text is passed on.
+// Derives *findings*, problems that need an operator, from the members' statuses. `raftkv health` and `status`, the
+// console and each node's log take their findings from here, so that they agree. The advice follows
+// docs/troubleshoot.md. Where a node has worded its own diagnosis, that text is passed on.
 import { backupConcerns } from "./backup-concerns.js";
 import type { NodeStatus } from "./status.js";
 
-/** This is the limit of contrib/prometheus/alerts.yaml. */
+/** A certificate is reported this long before it expires, as in contrib/prometheus/alerts.yaml. */
 const CERTIFICATE_MS = 7 * 86_400_000;
-/** The statuses are not read at one moment, and a busy cluster commits thousands of entries between two of them. */
+/**
+ * A member lags if it lacks more entries than this. The limit is high because the statuses are not read at one moment,
+ * and a busy cluster commits thousands of entries between two of them.
+ */
 const LAG_ENTRIES = 20_000;
 const FREE_SPACE =
   "Free or add disk space, or delete keys and discard the history with `raftkv admin compact now`. " +
@@ -21,7 +25,7 @@ export interface Finding {
   /** A lowercase clause. */
   readonly reason: string;
   readonly advice: string;
-  /** Stands for the title in a line of text. Scripts may look for these words of earlier releases. */
+  /** Replaces the title in `findingLine`. It keeps the wording of earlier releases, which scripts may match. */
   readonly label?: string;
 }
 
@@ -31,7 +35,7 @@ interface Circumstances {
   readonly excessiveLag?: (name: string) => number | null;
 }
 
-/** Returns what the statuses say is wrong. Those of earlier releases lack some fields. */
+/** Returns the problems that the statuses show. A status from an earlier release lacks some fields. */
 export function findingsOf(
   statuses: readonly NodeStatus[],
   { excessiveLag, nowMs }: Circumstances,

@@ -43,6 +43,7 @@ export function clientsOf(service: Service): Promise<ClientLoads> {
   return (service as NodeService).clients();
 }
 
+/** Implements `Service`, the interface through which protocols use the node. service.ts documents its members. */
 export class NodeService implements Service {
   readonly options: NodeOptions;
   readonly limits: Limits;
@@ -120,7 +121,10 @@ export class NodeService implements Service {
     return this.save(take, () => snapshotRefusal(this.#parts.authority, () => login));
   }
 
-  /** Saves this node's present state. `whyNot` is asked once the snapshot is open, as permissions may change (A2). */
+  /**
+   * Streams a snapshot of this node's state to `take`. `whyNot` authorizes the request once the snapshot is open, as
+   * permissions may change (A2).
+   */
   async save(
     take: TakePiece,
     whyNot: () => Promise<RequestRefusal | null>,

@@ -42,6 +42,7 @@ export async function prepareRootReset(
   }
 }
 
+/** Proposes the password from the reset file, if there is one, until it is applied. It then deletes the file. */
 export class RootReset {
   readonly #dataDir: string;
   readonly #forwarder: Pick<Forwarder, "add">;

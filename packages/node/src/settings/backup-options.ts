@@ -9,7 +9,7 @@ export interface BackupOptions {
   readonly backupTo?: string;
   /** The absolute path of the keys that encrypt the backup. `backupTo` needs it. */
   readonly backupKeyFile?: string;
-  /** Whether empty founders restore the backup at `backupTo` by themselves. It needs `auto`. */
+  /** Whether founding members without data restore the backup at `backupTo` by themselves. It needs `auto`. */
   readonly autoRestore?: boolean;
 }
 
@@ -39,7 +39,8 @@ export function readBackupOptions(
   if (keyFile === null) throw new ConfigurationError(flagOf("backupKeyFile"), null, KEY_FILE_ALLOWED);
   const backupKeyFile = keyFileOf(keyFile, around);
   const [key] = readBackupKeys(backupKeyFile, keyFile.setting);
-  // A variable that was set for the commands must not make a node encrypt with a key that nobody has kept.
+  // The variable may have been set only for the backup commands. If it overrides the settings file with another key,
+  // refuse to start, or the node might encrypt with a key that nobody has kept.
   const overridden = keyFile.setting.startsWith("RAFTKV_") ? settings.inFile("backupKeyFile") : null;
   const ownFile = overridden === null ? null : keyFileOf(overridden, around);
   if (ownFile !== null && existsSync(ownFile) && !readBackupKeys(ownFile)[0].equals(key))

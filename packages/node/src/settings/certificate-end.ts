@@ -9,12 +9,13 @@ export interface CertificateEnd {
 }
 
 /**
- * Returns the end of the node's own chain, or of a trusted CA if that comes first. An old CA in a bundle does not count
- * beside a successor of the same subject, or if it had ended before the node's certificate began.
+ * Returns when the node's own certificate chain expires, or a trusted CA if that comes first. A CA in the bundle is
+ * ignored if another with the same subject outlasts it, or if it expired before the node's certificate became valid.
  */
 export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): CertificateEnd {
   const [own, ...sent] = parseAll(chainPem) as [X509Certificate, ...X509Certificate[]];
   const trusted = trustedPem === null ? [] : parseAll(trustedPem);
+  /** Returns the first expiry along the certificate's longest-lived chain of issuers from `pool`. */
   const endOf = (certificate: X509Certificate, pool: readonly X509Certificate[]): CertificateEnd => {
     const { subject, validTo } = certificate;
     const end = {
@@ -29,6 +30,7 @@ export function certificateEndOf(chainPem: Buffer, trustedPem: Buffer | null): C
     return earlier(end, latest((known.length > 0 ? known : all).map((issuer) => endOf(issuer, rest))));
   };
   const ends = trusted.map((one) => endOf(one, trusted));
+  // Take the earliest of: each trusted subject's last expiry, the node's chain, and the last expiry of any CA.
   return trusted
     .map(({ subject }) => latest(ends.filter((_, at) => trusted[at]?.subject === subject)))
     .filter((end) => end !== null && end.atMs > Date.parse(own.validFrom))

@@ -1,3 +1,4 @@
+// Sizes the node's caches as shares of its memory limit, which comes from `--memory-bytes` or from the container.
 import { MIB } from "./knobs/knob.js";
 import { KNOBS } from "./knobs/knobs.js";
 import type { KnobName } from "./knobs/knobs.js";

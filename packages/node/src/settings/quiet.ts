@@ -1,9 +1,11 @@
+// The longer intervals that an idle node uses, so that it wakes up less often.
 import { KNOBS } from "./knobs/knobs.js";
 import type { NodeOptions } from "./options.js";
 
 /**
- * Two such pauses fit the default election timeout with room to spare. One also stays below the third of that timeout
- * for which a follower sleeps, so the heartbeat wakes the follower before its own timer does.
+ * The heartbeat interval of an idle leader. Two intervals fit well into the default election timeout. An idle follower
+ * sleeps for a third of that timeout, which is longer than this, so the heartbeat wakes the follower before its own
+ * timer does.
  */
 const QUIET_MS = 140;
 
@@ -16,7 +18,10 @@ export function quietMsOf({ electionTimeoutMs, heartbeatMs, isHeartbeatGiven }: 
   return isDefault && electionTimeoutMs >= KNOBS.electionTimeoutMs.default ? QUIET_MS : 0;
 }
 
-/** A node that writes nothing cannot run out of space, so it checks with the pings, unless the operator chose a pace. */
+/**
+ * Returns how often an idle node checks its free disk space. It uses up none itself, so it checks once a second, along
+ * with its pings, unless the operator has changed the interval.
+ */
 export function idleSpaceCheckMs({ spaceCheckMs }: NodeOptions): number {
   return spaceCheckMs === KNOBS.spaceCheckMs.default ? 1_000 : spaceCheckMs;
 }

@@ -25,7 +25,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
   for (let tried = 0; ports.length < count; tried += 1) {
     if (tried === BLOCK) throw new Error(`no ${count} free ports from ${from} to ${from + BLOCK}`);
     const port = from + 1 + (given++ % (BLOCK - 1));
-    const server = await hold(port);
+    const server = await tryListen(port);
     if (server === null) continue;
     await new Promise((resolve) => server.close(resolve));
     ports.push(port);
@@ -38,7 +38,7 @@ async function claimBlock(): Promise<number> {
   const first = Math.floor(Math.random() * blocks);
   for (let tried = 0; tried < blocks; tried += 1) {
     const from = FROM + ((first + tried) % blocks) * BLOCK;
-    const guard = await hold(from);
+    const guard = await tryListen(from);
     if (guard === null) continue;
     guard.unref();
     return from;
@@ -49,7 +49,7 @@ async function claimBlock(): Promise<number> {
   );
 }
 
-function hold(port: number): Promise<Server | null> {
+function tryListen(port: number): Promise<Server | null> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(null));

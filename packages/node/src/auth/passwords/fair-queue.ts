@@ -58,6 +58,7 @@ export class FairQueue<Item extends Queued> {
     return this.#taken(branch.line.shift());
   }
 
+  /** Moves the item's address, group and name to the back of their round-robin orders. */
   passTurn(item: Item): void {
     let { forks } = this.#root;
     for (const key of pathOf(item)) {
@@ -82,6 +83,7 @@ export class FairQueue<Item extends Queued> {
     return removed;
   }
 
+  /** Updates the sizes along the path of an item that has left its line, and removes empty branches. */
   #taken(item: Item | undefined): Item | null {
     if (item === undefined) return null;
     let branch = this.#root;

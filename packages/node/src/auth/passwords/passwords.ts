@@ -70,10 +70,13 @@ export class Passwords {
   /** The connections that have a non-suspect login in the queue. Their further logins are queued as suspect. */
   readonly #trusted = new WeakSet<object>();
   readonly #digestKey = randomBytes(32);
+  /** Caches the result of `#standIn` until the users change. */
   readonly #costliest = new WeakMap<UsersView, { readonly changes: number; readonly hash: string }>();
   #isRunning = false;
   #closed = false;
+  /** Whether the current job has computed a hash. Only then does it use up its turn in the queue. */
   #hasHashed = false;
+  /** The pause that follows the current job. */
   #restMs = 0;
   #sweepAtMs = 0;
   #lastWrongMs = -Infinity;
@@ -107,6 +110,7 @@ export class Passwords {
     return this.#enqueue(request, async () => newSecret(await this.#hash(newSetting(this.#cost), password)));
   }
 
+  /** Periodically refuses the queued jobs whose clients no longer wait for them. */
   tick(nowMs: number): void {
     if (!this.#isRunning || nowMs < this.#sweepAtMs) return;
     this.#sweepAtMs = nowMs + SWEEP_MS;
@@ -129,6 +133,7 @@ export class Passwords {
     const forms = [password, legacyForm]
       .filter((form) => form !== null)
       .filter((form) => !isEmptyPassword(form));
+    // The legacy form of a password may match only a hash that 0.2.0 created.
     const counts = (form: Uint8Array): boolean => own !== null && (form === password || isLegacyHash(own));
     const proven = user === null ? undefined : this.#proven.get(user.secret);
     if (forms.some((form) => proven?.equals(this.#digestOf(form)) === true && counts(form))) return user;
@@ -140,6 +145,7 @@ export class Passwords {
         this.#proven.set(user.secret, this.#digestOf(form));
         return user;
       }
+      // Pad a cheaper hash with extra work, so that every failure takes as long as the costliest hash.
       const difference = settingForDifference(standIn, hash);
       if (difference !== null) await this.#hash(difference, form);
     }

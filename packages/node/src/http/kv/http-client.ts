@@ -5,11 +5,15 @@ import { performance } from "@raftkv/protocol/timers";
 import type { MonitoredConnection } from "../../net/connection-monitor.js";
 import type { KeptAccount, Service, ServiceClient, ServiceConnection } from "../../service/service.js";
 
-/** One socket with requests to `/kv`, as the service and the node's limits see it (C5, C7). */
+/**
+ * The state of one connection that sends requests to `/kv`. It accounts for the connection's memory, and drops a client
+ * that has stalled (C5, C7).
+ */
 export class HttpClient implements ServiceClient, MonitoredConnection {
   readonly name = "http";
   /** `RequestBodies` accounts for the bodies. */
   readonly partialBytes = 0;
+  /** This connection's share of the node's limit on buffered bytes. */
   readonly kept: KeptAccount;
   readonly connection: ServiceConnection;
   /** The number of requests whose replies are not yet sent. */
@@ -38,10 +42,10 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
     return this.#socket.destroyed ? 0 : (this.#http2?.unsentBytes ?? this.#socket.writableLength);
   }
 
-  /** The requests wait in the service, and `unanswered` limits their number. */
+  /** No backpressure is needed here: the requests wait in the service, and `unanswered` limits their number. */
   onFull(): void {}
 
-  /** Charges a value until `release`, or returns why it does not fit. */
+  /** Charges a value's size to `kept` until `release`. Returns null, or the reason why the value does not fit. */
   keep(value: Buffer): string | null {
     const whyNot = this.#socket.destroyed ? "the client has gone" : this.kept.whyNoRoom(value.length);
     if (whyNot !== null) return whyNot;
@@ -59,6 +63,10 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
     for (const value of this.#values) this.release(value);
   }
 
+  /**
+   * Called periodically. Drops the connection if it has waited `silenceMs` for the client to send or read. `wasAsleep`
+   * means that this process was stalled, which does not count against the client.
+   */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     const socket = this.#socket;
     const hasMoved = this.#progress.hasMoved(socket) || socket.bytesRead !== this.#bytesRead;
@@ -68,7 +76,7 @@ export class HttpClient implements ServiceClient, MonitoredConnection {
     else if (nowMs - this.#movedMs >= silenceMs) this.drop();
   }
 
-  /** An HTTP/2 connection is closed by its own server. */
+  /** Closes an HTTP/1.1 connection once it is idle. An HTTP/2 connection is closed by its own server. */
   goAway(): void {
     this.isClosing = true;
     if (this.latest !== null && this.requests === 0) this.#socket.destroySoon();

@@ -17,7 +17,7 @@ import { Refusal } from "./replies.js";
 import type { Reply } from "./replies.js";
 import { KV_PATH } from "./target.js";
 
-/** No browser may run a value, and no cache may answer a read (C16). */
+/** Sent with every reply, so that no browser executes a stored value and no cache answers a read (C16). */
 const HEADERS = {
   ...NOT_EMBEDDABLE,
   "content-security-policy": "default-src 'none'; sandbox",
@@ -48,6 +48,7 @@ export class KvRoutes implements ProtocolHandler {
     const client = this.#clientOf(request);
     client.requests += 1;
     const ended = new Promise((over) => response.once("close", over)).then(() => (client.requests -= 1));
+    // Pipelined HTTP/1.1 requests must take effect in order, so each waits for the previous reply.
     const turn = client.latest?.ended ?? Promise.resolve();
     if (request.httpVersionMajor === 1) client.latest = { request, ended };
     turn
@@ -85,7 +86,7 @@ export class KvRoutes implements ProtocolHandler {
 
   async #serve(client: HttpClient, request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { options } = this.#service;
-    // A program's own protocol may have had pages at these paths before raftkv did.
+    // A program that embeds the node may have served these paths before `/kv` existed, so its pages take precedence.
     const { handler } = this.#address;
     if (handler.ownPage(request, response)) return;
     const denial = guardKeys(request, options);
@@ -108,6 +109,7 @@ export class KvRoutes implements ProtocolHandler {
     }
   }
 
+  /** Wraps the connection's reads and writes in promises. A read that is refused during an election is retried. */
   #accessOf(connection: ServiceConnection, response: ServerResponse): Omit<Access, "body"> {
     return {
       read: (needs, isLarge, run) =>

@@ -1,4 +1,4 @@
-// This file says what each method does with a key (docs/reference/configuration.md).
+// Implements GET, HEAD, PUT and DELETE for `/kv/KEY` (docs/reference/configuration.md).
 import { isUtf8 } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import type { Command, CommandResult } from "@raftkv/fsm";
@@ -24,7 +24,7 @@ const FAILED = new Refusal({
   message: "the key is not as If-Match or If-None-Match demands, and was not changed: read it again",
 }).reply;
 
-/** The cluster as one request's user may use it. Each method rejects with a `Refusal`. */
+/** Reads and writes with the permissions of the request's user. Each method rejects with a `Refusal`. */
 export interface Access {
   read(range: KeyRange, isLarge: boolean, run: (data: ServiceData) => Reply | Promise<Reply>): Promise<Reply>;
   write(command: Command): Promise<CommandResult>;
@@ -137,6 +137,7 @@ async function remove(target: Target, conditions: Preconditions, access: Access)
 
 type TxnResult = Extract<CommandResult, { kind: "txn" }>;
 
+/** Runs `op` in a transaction. The result has no `results` if the preconditions failed. */
 function commit({ key }: Target, conditions: Preconditions, op: TxnOp, access: Access): Promise<TxnResult> {
   return access.write({ kind: "txn", ...guarded(conditions, key, op) }) as Promise<TxnResult>;
 }

@@ -1,4 +1,5 @@
-// A key's entity tag is the revision of its last change (RFC 9110, 13.1).
+// Parses If-Match and If-None-Match, and turns them into a transaction. A key's entity tag is the revision of its last
+// change (RFC 9110, 13.1).
 import type { IncomingHttpHeaders } from "node:http";
 import { singleKey } from "@raftkv/protocol";
 import type { Compare, Txn, TxnOp } from "@raftkv/protocol";
@@ -38,10 +39,11 @@ export function guarded({ match, noneMatch }: Preconditions, key: Buffer, op: Tx
   const range = singleKey(key);
   const isNot = (operand: number): Compare => ({ range, target: "mod", relation: "!=", operand });
   if (match !== null && match !== "*") {
-    // Compares have no "or", so the operation stands in the branch in which one of the inequalities has failed.
+    // Compares are joined by "and". To test "equals any tag", test "differs from all tags" and use the else branch.
     const allowed = match.filter((revision) => !includes(noneMatch, revision));
     return { compares: allowed.map(isNot), then: [], else: [op] };
   }
+  // A key that does not exist has the revision 0.
   const others = noneMatch === "*" ? [{ ...isNot(0), relation: "=" } as const] : (noneMatch ?? []).map(isNot);
   return { compares: match === "*" ? [isNot(0), ...others] : others, then: [op], else: [] };
 }

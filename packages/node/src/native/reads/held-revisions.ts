@@ -1,7 +1,10 @@
 import type { HeldRevision, RangeList, RangeQuery, Store } from "@raftkv/store";
 import { performance } from "@raftkv/protocol/timers";
 
-/** A hold is released if the client does not request the next page within this time. */
+/**
+ * A *hold* pins one revision for one client. It is released if the client does not request the next page within this
+ * time.
+ */
 const IDLE_MS = 60_000;
 /** The maximum lifetime of a hold, so that a client that keeps rereading a revision cannot pin history forever. */
 const HELD_MS = 24 * 60 * 60 * 1_000;
@@ -12,6 +15,7 @@ const CHECK_MS = 1_000;
 interface Hold {
   readonly held: HeldRevision;
   readonly sinceMs: number;
+  /** The number of page reads in progress. `readMs` is when the last one ended. */
   reading: number;
   readMs: number;
 }

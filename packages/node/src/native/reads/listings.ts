@@ -15,6 +15,7 @@ const DUE_BYTES = 8;
 
 export type ListingRequest = StreamInfoRequest | StreamListRequest | ExpiryListRequest;
 
+/** Answers a request for one stream's details, a page of the streams, or a page of the keys that have a TTL. */
 export async function listingReply(
   request: ListingRequest,
   data: ServingData,

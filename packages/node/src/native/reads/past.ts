@@ -9,6 +9,7 @@ const NO_TIMES: RequestRefusal = {
   message: "changes have times only once every member is upgraded: until then, name a revision",
 };
 
+/** Answers a request about the store's history: a list of changes, the revision at a time, or the check of an undo. */
 export async function pastReply(
   request: PastRequest,
   { group, machine }: ServingData,

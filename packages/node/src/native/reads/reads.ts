@@ -77,6 +77,10 @@ export interface ReadsOptions {
   readonly clients: () => Promise<ClientLoads>;
 }
 
+/**
+ * Serves the read requests of the native protocol. `serve` passes each to the node's `ReadPath`, which confirms, queues
+ * and authorizes it, and then calls `NativeRead.run` to compute the reply.
+ */
 export class Reads {
   readonly #options: ReadsOptions;
   readonly #held = new HeldRevisions<Requester>();
@@ -198,7 +202,7 @@ export class Reads {
       ? this.#options.clients()
       : store.usage({ prefix, sampleBytes, isWanted: () => context.isWanted() }));
     if (!context.isWanted()) return TOO_LATE;
-    // Both lists begin with their largest rows, so a report that exceeds a small frame loses the least.
+    // Halve the number of rows until the report fits into a frame. The largest rows come first, and so are kept.
     for (
       let rows = 512;
       rows > 0 && replyBytes(usageReply(requestId, report)) > this.#options.limits.frameBytes;
@@ -228,6 +232,7 @@ export class Reads {
   }
 }
 
+/** Adapts one request to `ReadPath`. It answers a get itself, and leaves all other reads to `Reads.answerTo`. */
 class NativeRead implements PathRead<Answer> {
   readonly linearizable: boolean;
   readonly isLarge: boolean;

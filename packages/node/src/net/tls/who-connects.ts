@@ -1,3 +1,4 @@
+// Checks the certificates of incoming TLS connections, and describes failed handshakes for the log.
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { tlsFaultOf } from "@raftkv/protocol";
@@ -18,6 +19,7 @@ export function wraps(below: Socket, secure: Socket): boolean {
   );
 }
 
+/** Returns why the other side's certificate is not acceptable, or null if it is. */
 export function certificateFault(socket: Socket, who: CertificateFiles["who"]): string | null {
   // `authorized` is not enough: Node.js sets it for a resumed session even if no certificate was ever presented.
   const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;

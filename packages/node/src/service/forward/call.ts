@@ -10,9 +10,10 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import type { WriteAnswer } from "../service.js";
 import type { BudgetedWrite } from "../writes/write-budget.js";
 
+/** The client on whose behalf this node forwards a call to the leader. */
 export interface Caller {
   readonly closed: boolean;
-  /** Called when the write has its permit, and may be sent to the leader. */
+  /** Called when the write has its permit from the write budget, and may be sent to the leader. */
   permitted(call: WriteCall): void;
   ended(): void;
 }
@@ -92,7 +93,7 @@ export class WriteCall extends LeaderCall implements BudgetedWrite {
     return this.command.kind !== "leaseKeepAlive" && this.command.kind !== "sessionOpen";
   }
 
-  /** Makes the write readable for a leader of an older version (F10). */
+  /** Removes the client's label, which a leader of an older version cannot decode (F10). */
   dropClient(): void {
     this.client = 0;
     this.commandBytes = encodedSize(this.command, forwardedEnvelope(this));

@@ -4,10 +4,13 @@ import type { ForwardCalls, PackedFrame } from "@raftkv/protocol";
 import { RequestCall, WriteCall, forwardedEnvelope } from "./call.js";
 import type { Call } from "./call.js";
 
-/** Each command is preceded by four varints. */
+/** Each command is preceded by four varints: the call's id, its sequence number, its time left and its size. */
 const HEAD_BYTES_MAX = 4 * 8;
 
-/** Encodes calls that have been assigned ids. The writes' sequence numbers belong to the session in `head`. */
+/**
+ * Encodes the frame in which a member forwards calls to the leader. The calls must have been assigned ids. The writes'
+ * sequence numbers belong to the session in `head`.
+ */
 export function callsFrame(
   calls: readonly Call[],
   head: Omit<ForwardCalls, "writes" | "requests" | "users">,

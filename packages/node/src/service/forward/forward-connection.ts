@@ -31,6 +31,7 @@ export class ForwardConnection implements ForwardingMember {
     (message) => new ProtocolError(`the forwarded writes are malformed: ${message}`),
   );
   #results: { readonly id: number; readonly index: number; readonly result: CommandResult }[] = [];
+  /** A writer without a buffer, which only measures the encoded size of `#results`. */
   readonly #counter = new ByteWriter(null, 0);
   #replies: WireReply[] = [];
 

@@ -57,7 +57,8 @@ export class ForwardHandler {
   write(id: number, command: Command, sent: Envelope, expiresAtMs: number): void {
     const { admission, serving, whyNot } = this.#options;
     const now = serving();
-    // A member without data sends its client's label, and does not know whether the log may hold one (F10).
+    // A member without data sends its client's label, without knowing whether the log's format allows labels yet. If it
+    // does not, the label is dropped here (F10).
     const isEarly = typeof sent.client === "string" && now?.data?.replica.machine.past.hasStamps !== true;
     const envelope = isEarly ? { ...sent, client: 0 } : sent;
     const refusal = now === null ? unavailable(whyNot()) : refusalOf(command, envelope, now);

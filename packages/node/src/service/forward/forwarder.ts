@@ -21,7 +21,7 @@ const FRAME_BYTES = 1024 * 1024;
 const EXPIRY_INTERVAL_MS = 50;
 
 const NO_LEADER = unavailable("no leader is known");
-const NO_WAY = unavailable("the leader could not be reached in time");
+const LEADER_UNREACHABLE = unavailable("the leader could not be reached in time");
 const NO_SESSION_LEFT = overloaded(
   "this node needs a session to pass writes on, and the cluster has --max-sessions",
 );
@@ -113,9 +113,10 @@ export class Forwarder {
     // Resend the calls that were sent in an earlier term, except for membership requests. A membership request, such as
     // a leadership transfer, may itself have caused the election, so the old leader may still answer it.
     this.#giveUpCopies((call) => call.term !== leader.term && isRepeatable(call));
-    this.#endRest();
+    this.#requeueResting();
   }
 
+  /** Called when the connection to `member` has dropped. */
   wayLost(member: string): void {
     this.#giveUpCopies((call) => call.sentTo === member);
   }
@@ -125,17 +126,17 @@ export class Forwarder {
   }
 
   tick(nowMs: number): void {
-    this.#endRest();
+    this.#requeueResting();
     this.answered.look(nowMs);
     if (nowMs - this.#lastExpiryMs < EXPIRY_INTERVAL_MS) return;
     this.#lastExpiryMs = nowMs;
-    this.#end((call) => call.expiresAtMs <= nowMs, this.#leader === null ? NO_LEADER : NO_WAY);
+    this.#end((call) => call.expiresAtMs <= nowMs, this.#leader === null ? NO_LEADER : LEADER_UNREACHABLE);
   }
 
   /** Fails every pending call, with OUTCOME_UNKNOWN if it may have taken effect (C4). */
   stop(): void {
     this.#stopped = true;
-    this.#endRest();
+    this.#requeueResting();
     this.#end(() => true, STOPPING);
     this.answered.look(Infinity);
   }
@@ -166,7 +167,7 @@ export class Forwarder {
   #succeed(call: WriteCall, result: CommandResult, index: number): void {
     this.#session?.remove(call);
     this.answered.note(index, "revision" in result ? result.revision : 0);
-    if (isToldAtOnce(result)) call.succeed(result);
+    if (mayAcknowledgeBeforeApply(result)) call.succeed(result);
     else {
       const succeed = (): void => call.succeed(result);
       // This kind of write is acknowledged only after this node has applied it, so that later reads here see it. If the
@@ -201,6 +202,7 @@ export class Forwarder {
     call.refused(call.mayBeDone ? UNKNOWN : refusal);
   }
 
+  /** Treats the matching sent calls as lost. Each is queued again, or fails if it must not be repeated. */
   #giveUpCopies(isLost: (call: Call) => boolean): void {
     for (const call of this.#sent.values(isLost)) {
       this.#sent.delete(call.id);
@@ -211,11 +213,12 @@ export class Forwarder {
     this.wake();
   }
 
-  #endRest(): void {
+  #requeueResting(): void {
     if (this.#resting.length > 0) this.#waiting = [...this.#resting.splice(0), ...this.#waiting];
     this.wake();
   }
 
+  /** Fails the matching calls, whether they were sent or are still waiting. */
   #end(isOver: (call: Call) => boolean, refusal: RequestRefusal): void {
     for (const call of this.#sent.values(isOver)) {
       this.#sent.delete(call.id);
@@ -262,7 +265,7 @@ export class Forwarder {
     }
     const latest = this.#waiting.at(-1);
     if (latest !== undefined) this.#openSession(latest.expiresAtMs);
-    for (const call of ended) this.#fail(call, NO_WAY);
+    for (const call of ended) this.#fail(call, LEADER_UNREACHABLE);
     return ready;
   }
 
@@ -368,7 +371,7 @@ function isToBeSentAgain({ mayBeDone }: Call, result: CommandResult): boolean {
  * to keys, because later reads of keys wait until the write is applied. Lookups of other state, such as leases, the
  * compaction floor and alarms, do not wait, so a write that changes such state must be applied first.
  */
-function isToldAtOnce({ kind }: CommandResult): boolean {
+function mayAcknowledgeBeforeApply({ kind }: CommandResult): boolean {
   return (
     kind === "put" ||
     kind === "txn" ||

@@ -6,7 +6,7 @@ import type { Forwarder } from "./forwarder.js";
 
 const TIMEOUT_MS = 5_000;
 
-/** Writes on this member's own behalf, and resolves to whether it has applied the command. */
+/** Sends a command to the leader on this member's own behalf. Resolves to whether it succeeded and was applied here. */
 export function writeAsMember(forwarder: Forwarder, command: Command): Promise<boolean> {
   return new Promise((resolve) => {
     const expiresAtMs = performance.now() + TIMEOUT_MS;

@@ -5,7 +5,10 @@ import type { Service } from "../service.js";
 
 const RETRY_MS = 25;
 
-/** Lets reads wait for an election as long as writes do. It serves the protocols whose clients do not retry (E4). */
+/**
+ * Retries a read that was refused for lack of a leader, until the request timeout, as the node does for writes. It is
+ * for the protocols whose clients do not retry (E4).
+ */
 export class ElectionWait {
   readonly #service: Service;
   readonly #endsMs = new WeakMap<object, number>();
@@ -21,13 +24,13 @@ export class ElectionWait {
     const endMs = this.#endsMs.get(read) ?? nowMs + this.#service.options.requestTimeoutMs;
     if (nowMs >= endMs) return false;
     this.#endsMs.set(read, endMs);
-    this.#whenLed(endMs, again);
+    this.#whenLeaderKnown(endMs, again);
     return true;
   }
 
-  #whenLed(endMs: number, again: () => void): void {
+  #whenLeaderKnown(endMs: number, again: () => void): void {
     setTimeout(() => {
-      if (this.#service.leader === null && performance.now() < endMs) this.#whenLed(endMs, again);
+      if (this.#service.leader === null && performance.now() < endMs) this.#whenLeaderKnown(endMs, again);
       else again();
     }, RETRY_MS).unref();
   }

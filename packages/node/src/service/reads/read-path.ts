@@ -259,6 +259,7 @@ class Attempt implements ReadRequest, ReadContext {
   }
 }
 
+/** Whether the client has had no reply yet, or recently had a large one. Its reads then go through the queue. */
 function mayReadMuch({ largeAnswerAtMs }: Reader): boolean {
   if (largeAnswerAtMs === null) return true;
   return largeAnswerAtMs > 0 && performance.now() - largeAnswerAtMs < LARGE_MS;

@@ -4,6 +4,7 @@ import { pauseAfterTurn } from "../../pace/pause.js";
 /** Other clients count as active for this long after their last request. */
 const OTHERS_MS = 100;
 
+/** A queue's array is trimmed once it holds this many started reads, if they are at least half of it. */
 const BEGUN_MAX = 64;
 
 /** One connection's reads in arrival order. The reads before `next` have started. */

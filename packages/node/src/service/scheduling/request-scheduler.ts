@@ -55,6 +55,7 @@ export class RequestWindow {
   #bytes = 0;
   #isBusy = false;
   #isThrottled = false;
+  /** The number of requests in progress that were started through the throttle. */
   #throttled = 0;
 
   constructor(scheduler: RequestScheduler, busyChanged: (change: 1 | -1) => void) {
@@ -102,6 +103,7 @@ export class RequestWindow {
     this.#scheduler.throttle.wait(connection);
   }
 
+  /** Called when the connection has no queued requests. Throttling ends if none is in progress either. */
   noMore(): void {
     if (this.#requests === 0) this.#isThrottled = false;
   }

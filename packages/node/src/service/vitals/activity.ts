@@ -14,7 +14,10 @@ export interface ActivitySource {
   readonly isDiskFull: () => boolean;
 }
 
-/** Remembers this node's last ten minutes. It reads existing counters once a second, so requests pay nothing for it. */
+/**
+ * Records this node's last ten minutes for the console: a *sample* of the requests in each second, and a *mark* for
+ * each event such as an election. It reads existing counters once a second, so requests pay nothing for it.
+ */
 export class Activity {
   readonly #source: ActivitySource;
   /** The samples are aligned with the wall clock's seconds, so that those of all members line up. */
@@ -98,6 +101,7 @@ export class Activity {
   }
 }
 
+/** Returns the increase of each histogram bucket, without trailing zeros. */
 function growth(before: readonly number[], now: readonly number[]): number[] {
   const counts = now.map((count, at) => count - (before[at] ?? 0));
   return counts.slice(0, counts.findLastIndex((count) => count > 0) + 1);

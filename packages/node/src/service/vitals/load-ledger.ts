@@ -1,9 +1,11 @@
+// Per-client load statistics. An *author* is a combination of user, client name and address, and has one `Tally`.
 import { splitLabel } from "@raftkv/fsm";
 import type { UsersView } from "@raftkv/fsm";
 import type { ClientLoad } from "@raftkv/protocol/internal";
 import type { Login } from "../../auth/login.js";
 import { shownName } from "../../auth/names.js";
 
+/** Authors beyond this number share a single tally. */
 const AUTHORS_MAX = 1_000;
 const ROUND_MS = 10_000;
 /** A full ledger forgets the authors that have been idle for this many rounds. */
@@ -36,7 +38,9 @@ export class Tally {
   }
 }
 
-/** Counts the requests and bytes of this node's own clients by author. A forwarded write counts where its client is. */
+/**
+ * Counts the requests and bytes of this node's own clients by author. A forwarded write counts on the client's node.
+ */
 export class LoadLedger {
   /** A connection looks its tally up once in each round, which tells the ledger who is still active. */
   round = 0;

@@ -23,7 +23,7 @@ import type { Activity } from "./activity.js";
 import type { LoadLedger } from "./load-ledger.js";
 import type { MemberVitals, Vitals } from "./vitals.js";
 
-/** A member that is stopped or overloaded delays the others' vitals by this long. */
+/** How long to wait for a member's response. */
 const ANSWER_MS = 400;
 /** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
 const CLIENTS_FORMAT = 8;
@@ -47,9 +47,13 @@ export interface VitalsExchangeOptions {
   readonly onFailed: (error: unknown) => void;
 }
 
-/** Asks the other members for their vitals, and answers their requests. Neither needs a leader or a majority. */
+/**
+ * Asks the other members for their vitals (a member's report on its status and recent load), and answers their
+ * requests. Neither needs a leader or a majority.
+ */
 export class VitalsExchange {
   readonly #options: VitalsExchangeOptions;
+  /** The callbacks of the unanswered requests, by request number (`poll`). */
   readonly #waiting = new Map<number, (json: string) => void>();
   /** The numbers start at the wall clock, so that a response to this node's previous process matches no request. */
   #lastPoll = Math.max(0, Math.floor(Date.now()));
@@ -58,6 +62,7 @@ export class VitalsExchange {
     this.#options = options;
   }
 
+  /** Returns every member's vitals, this node's first, with the activity of the last `seconds`. */
   gather(seconds: number): Promise<MemberVitals[]> {
     const { members, record } = this.#options.formation;
     const others = members.filter(({ name }) => name !== record.name);
@@ -85,6 +90,7 @@ export class VitalsExchange {
     });
   }
 
+  /** Collects the per-client load from all members, and names the members that did not supply theirs. */
   async clients(): Promise<ClientLoads> {
     const { formation, ledger, peers } = this.#options;
     const missing: string[] = [];
@@ -155,6 +161,7 @@ export class VitalsExchange {
     return answer;
   }
 
+  /** Builds a member's entry from its report, with the times of its activity converted to this node's clock. */
   #answered(name: string, { nowMs, wallMs, ...vitals }: Report, askedMs: number): MemberVitals {
     const { authority } = this.#options;
     // The member read its clocks at some time between the request and now, so only an offset beyond that is certain.

@@ -13,6 +13,7 @@ export interface Sample {
   readonly readTimes: readonly number[];
 }
 
+/** A notable event on a member's timeline. */
 export interface Mark {
   readonly second: number;
   readonly kind: "start" | "election" | "snapshot" | "alarm";

@@ -75,9 +75,9 @@ export class CatchingUp {
   }
 
   async #run(): Promise<void> {
-    for (let isLast = false; ; isLast = !isLast) {
+    for (let servesFurthestBehind = false; ; servesFurthestBehind = !servesFurthestBehind) {
       await nextTurn();
-      const first = isLast ? this.#furthestBehind() : this.#watchers.values().next().value;
+      const first = servesFurthestBehind ? this.#furthestBehind() : this.#watchers.values().next().value;
       const store = this.#options.store();
       if (first === undefined || store === null) return;
       const { revision: from, takesFloor: fromFloor } = first;

@@ -50,19 +50,19 @@ export class IntervalTree<Item> {
       branch.left = left;
       if (left.priority > branch.priority) {
         branch.left = left.right;
-        left.right = reaching(branch);
-        return reaching(left);
+        left.right = withUpdatedReach(branch);
+        return withUpdatedReach(left);
       }
     } else {
       const right = this.#insert(branch.right, start, end, item);
       branch.right = right;
       if (right.priority > branch.priority) {
         branch.right = right.left;
-        right.left = reaching(branch);
-        return reaching(right);
+        right.left = withUpdatedReach(branch);
+        return withUpdatedReach(right);
       }
     }
-    return reaching(branch);
+    return withUpdatedReach(branch);
   }
 }
 
@@ -75,7 +75,7 @@ function without<Item>(branch: Tree<Item>, start: string, end: string | null, it
   }
   if (order < 0) branch.left = without(branch.left, start, end, item);
   else branch.right = without(branch.right, start, end, item);
-  return reaching(branch);
+  return withUpdatedReach(branch);
 }
 
 /** Merges two trees. Every range in `low` must sort before every range in `high`. */
@@ -84,10 +84,10 @@ function joined<Item>(low: Tree<Item>, high: Tree<Item>): Tree<Item> {
   if (high === null) return low;
   if (low.priority > high.priority) {
     low.right = joined(low.right, high);
-    return reaching(low);
+    return withUpdatedReach(low);
   }
   high.left = joined(low, high.left);
-  return reaching(high);
+  return withUpdatedReach(high);
 }
 
 function visitAround<Item>(branch: Tree<Item>, name: string, visit: (item: Item) => void): void {
@@ -98,7 +98,7 @@ function visitAround<Item>(branch: Tree<Item>, name: string, visit: (item: Item)
   visitAround(branch.right, name, visit);
 }
 
-function reaching<Item>(branch: Branch<Item>): Branch<Item> {
+function withUpdatedReach<Item>(branch: Branch<Item>): Branch<Item> {
   branch.reach = further(further(branch.end, branch.left), branch.right);
   return branch;
 }

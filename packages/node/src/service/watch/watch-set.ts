@@ -23,6 +23,7 @@ export interface WatchSetOptions {
   readonly onClosed: (set: WatchSet) => void;
 }
 
+/** Implements `WatchGroup` (service.ts): a protocol's group of watches whose events go to one sink. */
 export class WatchSet implements WatchGroup, EventSink {
   readonly #options: WatchSetOptions;
   readonly #sink: WatchSink;

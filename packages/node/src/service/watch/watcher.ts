@@ -27,7 +27,7 @@ export interface EventForm<Event = unknown> {
   readonly takesFloor: boolean;
   eventOf(change: Change, events: ChangeEvents, wantPrevious: boolean): Event;
   bytesOf(event: Event): number;
-  /** `moreOfRevision` means that the last transaction continues in the next call. */
+  /** Sends events. `moreOfRevision` means that the last transaction continues in the next call. */
   tell(events: readonly Event[], moreOfRevision: boolean): void;
   /** Reports that no event at or below `revision` will follow. */
   progress(revision: number): void;

@@ -35,6 +35,9 @@ export interface WriteSpace {
  * Decides on the leader whether a client's write may enter the log. The write waits until all members support its log
  * format (F10) and, if it needs a timestamp, until the leader knows the cluster's time (F11). It is refused if the disk
  * is full (W12). Reads and replicated entries bypass admission.
+ *
+ * A write passes `FormatGate`, `CalendarGate`, `DeleteGate`, the check for space in `#accept` and the write budget, in
+ * that order, and is then proposed.
  */
 export class WriteAdmission {
   readonly budget: WriteBudget;
@@ -69,7 +72,8 @@ export class WriteAdmission {
   }
 
   admit(proposal: LogProposal): void {
-    // Without any room the calendar is not kept, so a write would wait for it instead of being refused.
+    // On a completely full disk the leader does not record the cluster's time, so a write would wait at the gates. It
+    // skips them, and `#accept` refuses it.
     if (this.#space.room === ROOM.none) this.#accept(proposal);
     else this.#formatGate.pass(proposal);
   }
@@ -143,7 +147,7 @@ export class WriteAdmission {
     return replica?.damage === null && replica.machine.streams.has(name);
   };
 
-  /** The other writes in the queue are on their way to whoever leads, so they go on waiting. */
+  /** Refuses only `ClientProposal`s. The queue's other writes will be forwarded to any leader, so they keep waiting. */
   #refuseWaiting(matches: (write: ClientProposal) => boolean, refusal: RequestRefusal): void {
     this.budget.refuseWaiting((write) => write instanceof ClientProposal && matches(write), refusal);
   }

@@ -27,6 +27,7 @@ export class CalendarGate {
 
   pass(proposal: LogProposal): void {
     const { command } = proposal;
+    // With an empty queue, any write that needs no time passes. Otherwise only keep-alives may overtake the queue.
     if (this.#waiting.length === 0 ? !needsCalendar(command) : isRenewal(command)) this.#admit(proposal);
     else if (this.#waiting.length === 0 && this.#isOpen()) this.#release(proposal);
     else if (this.#waitingBytes > WAITING_BYTES_MAX)

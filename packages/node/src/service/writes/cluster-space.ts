@@ -1,3 +1,5 @@
+// A disk's *room* is a level that says which kinds of writes still fit (base/room.ts). Its *headroom* is the number of
+// free bytes beyond those that client writes require. Every member reports both to the others.
 import type { RaftStatus, ServerId } from "raft-ts";
 import { ROOM } from "../../base/room.js";
 import type { Room, RoomReport } from "../../base/room.js";
@@ -30,18 +32,22 @@ export interface ClusterSpaceOptions {
 type Voter = RoomReport & { readonly id: ServerId };
 
 /**
- * Knows what the leader and a majority of the voters have room for (W14). An entry that a majority cannot store would
- * block the log, and with it the compaction that frees space.
+ * Reports this member's disk space and, on the leader, tracks which writes both it and a majority of the voters can
+ * store (W14). An entry that a majority cannot store would block the log, and with it the compaction that frees space.
  */
 export class ClusterSpace implements WriteSpace {
   readonly #options: ClusterSpaceOptions;
-  /** Members of earlier releases report nothing, so their room is derived from their vitals. */
+  /**
+   * Members of earlier releases report nothing, so their room is derived from their status (vitals), which is polled.
+   * `atMs` is Infinity while a poll is in flight.
+   */
   readonly #asked = new Map<ServerId, { report: RoomReport; atMs: number; spentBytes: number }>();
   /** The members that can help to commit, the roomiest first. It is empty on a follower. */
   #voters: readonly Voter[] = [];
-  /** The report of the fullest member of the roomiest majority. */
+  /** The report of the fullest member within the majority that has the most space. */
   #majority = UNKNOWN;
   #reported: RoomReport | null = null;
+  /** The last two samples of the commit index, taken `LAG_MS` apart. A member that lacks `older` is lagging. */
   #commits = { older: 0, newer: 0, atMs: -Infinity };
   #spentBytes = 0;
 
@@ -115,6 +121,7 @@ export class ClusterSpace implements WriteSpace {
     if (this.#majority.room < before) this.#options.onLess();
   }
 
+  /** Returns the reports of the leader and of the reachable members that are not lagging. */
   #inStep({ id: self, progress }: RaftStatus): Voter[] {
     const { peers } = this.#options;
     const others = progress.flatMap(({ id, matchIndex }) => {
@@ -127,6 +134,7 @@ export class ClusterSpace implements WriteSpace {
     return [{ ...UNKNOWN, id: self }, ...others];
   }
 
+  /** Sends this member's report to the others, if it has changed enough. */
   #report(storeBytes: number): void {
     const { disk, peers } = this.#options;
     const { headroomBytes, room } = disk;
@@ -171,6 +179,7 @@ export class ClusterSpace implements WriteSpace {
   }
 }
 
+/** Sorts reports from the most space to the least. */
 function byRoom(a: RoomReport, b: RoomReport): number {
   return b.room - a.room || b.headroomBytes - a.headroomBytes || 0;
 }

@@ -7,14 +7,20 @@ import { detachFromFrame } from "../../group/writes/log-proposal.js";
 import type { LogProposal } from "../../group/writes/log-proposal.js";
 import { WAITING_BYTES_MAX, isRenewal } from "./calendar-gate.js";
 
-/** No range is measured while there is this much room, in all or for each key of the store. */
+/** No range is measured while the space for deletions is at least `inAll`, or `perKey` for each key in the store. */
 const AMPLE_BYTES = { inAll: 256 * 1024 * 1024, perKey: 8 * 1024 };
 /** A deletion stores a change and a tombstone, each with the key and about this much more. */
 const RECORD_BYTES = 16;
 const PAGE_KEYS = 1_000;
-/** Deletions show in the free space only after a checkpoint and a report, so they are charged for a while. */
+/**
+ * Admitted deletions show in the free space only after a checkpoint and a report. Until then their estimated size is
+ * counted against it, and this charge decays with the following half-life.
+ */
 const HALF_LIFE_MS = 2_000;
-/** A client repeats a refused delete, and other writes wait while it is measured. A refusal stands for this many scans. */
+/**
+ * A refusal is cached for this many times the duration of its scan, because clients retry a refused delete, and other
+ * writes wait during each scan.
+ */
 const REFUSAL_SCANS = 10;
 const TOO_MANY = noSpace(
   "the disk has no room for the history of so many deletions",
@@ -22,8 +28,8 @@ const TOO_MANY = noSpace(
 );
 
 /**
- * Measures range deletes on a nearly full disk, because one short command could take the last reserve (W12). Later
- * writes queue behind them to preserve the order.
+ * On a nearly full disk, scans the keys of each range delete, and refuses the delete if its history would not fit. One
+ * short command could otherwise take the last reserve (W12). Later writes queue behind the scan to preserve the order.
  */
 export class DeleteGate {
   readonly #store: () => Store | null;
@@ -42,6 +48,7 @@ export class DeleteGate {
 
   pass(proposal: LogProposal): void {
     const { bytes, command } = proposal;
+    // With an empty queue, any write that needs no scan passes. Otherwise only keep-alives may overtake the queue.
     if (this.#waitingBytes === 0 ? !this.#mayNotFit(command) : isRenewal(command))
       return this.#admit(proposal);
     if (this.#waitingBytes > WAITING_BYTES_MAX)
@@ -62,6 +69,7 @@ export class DeleteGate {
     return this.#roomBytes() < ampleBytes && rangesOf(command).length > 0;
   }
 
+  /** Estimates the space that deleting `ranges` takes. If that fits, adds it to `#charged` and returns true. */
   async #charge(ranges: KeyRange[]): Promise<boolean> {
     const [store, atMs] = [this.#store(), performance.now()];
     if (store === null) return true;

@@ -3,8 +3,9 @@ import { ROOM } from "../../base/room.js";
 import type { Room } from "../../base/room.js";
 
 /**
- * Returns the room that a write needs (W12). Only a compaction frees space, so deletions must leave room for it, and
- * for the session that sends it. Keep-alives share that reserve, so that a live client does not lose its lease (F5).
+ * Returns the level of free disk space that a write needs (W12). Only a compaction frees space, so deletions must leave
+ * room for it, and for the session that sends it. Keep-alives share that reserve, so that a live client does not lose
+ * its lease (F5).
  */
 export function roomNeededBy(command: Command, hasStream: (name: Uint8Array) => boolean): Room {
   switch (command.kind) {

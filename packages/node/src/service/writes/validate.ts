@@ -4,7 +4,10 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import { commandLimits } from "../../settings/limits.js";
 import type { NodeOptions } from "../../settings/options.js";
 
-/** etcd nests transactions more deeply and grants longer leases than the native protocol, and batches all renewals. */
+/**
+ * Returns the limits on commands from non-native protocols. They are looser, because etcd nests transactions more
+ * deeply and grants longer leases than the native protocol, and batches all renewals.
+ */
 export function serviceLimits(options: NodeOptions): CommandLimits {
   return { ...commandLimits(options), nestingMax: 128, leasesMax: Infinity, ttlMsMin: 1, ttlMsMax: 9e12 };
 }
