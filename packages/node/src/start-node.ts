@@ -55,7 +55,7 @@ async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolea
   let node: Node | null = null;
   const context = (): LogContext => ({ group: FIRST_GROUP, term: node?.term ?? 0 });
   const logger = createLogger(options.logLevel, options.name, context, options);
-  for (const remark of prepareDirectory(options)) logger.warn(remark);
+  for (const warning of prepareDirectory(options)) logger.warn(warning);
   const lines = new OpeningLines(logger);
   const log = await LogWriter.open({
     ...(parts.fileSystem === undefined ? {} : { fileSystem: parts.fileSystem }),

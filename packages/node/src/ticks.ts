@@ -31,6 +31,8 @@ export function startTicks(group: Group, parts: Ticked): Ticker {
       recovery.tick(nowMs, group);
       clusterSpace.tick(nowMs, group, recovery.storeBytes);
       const roomier = clusterSpace.betterLeader(group);
+      // A leader hands over if another member has more disk space for writes, or if its own disk is stalled. A node
+      // that has space and no reason to hand over resets the backoff between transfers.
       if (roomier !== null || space.admits || group.isStalled)
         handOver.tick(nowMs, roomier === null && !group.isStalled, roomier);
       frontend.tick(nowMs, space.hasSpare);

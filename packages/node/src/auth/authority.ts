@@ -245,7 +245,8 @@ export class Authority implements Authenticator {
 
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
-    if (this.#wasCurrent || nowMs < this.#nextCatchUpMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER) return;
+    if (this.#wasCurrent || nowMs < this.#nextCatchUpMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER)
+      return;
     // A node can check tickets only after it has caught up with a leader once. Do that now instead of when the first
     // ticket arrives, because there may be no leader then.
     this.#nextCatchUpMs = nowMs + CATCH_UP_MS;

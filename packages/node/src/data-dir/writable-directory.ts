@@ -26,7 +26,7 @@ const READ_AND_WRITE = constants.R_OK | constants.W_OK | constants.X_OK;
 export function requireWritable(dataDir: string, setting = "--data-dir"): string {
   let at = dataDir;
   while (!existsSync(at)) at = dirname(at);
-  const demand = (what: string, act: () => void, mayBeMissing: boolean): void => {
+  const requireAllowed = (what: string, act: () => void, mayBeMissing: boolean): void => {
     const code = denialOf(act);
     if (code === null || (code === "ENOENT" && mayBeMissing)) return;
     const allowed = `a directory that this user can make and write to: ${what} fails with ${code}`;
@@ -38,12 +38,12 @@ export function requireWritable(dataDir: string, setting = "--data-dir"): string
     mkdirSync(probe);
     rmdirSync(probe);
   };
-  demand(making, makeOne, false);
+  requireAllowed(making, makeOne, false);
   for (const name of ["wal", "groups"])
-    demand(`writing to ${name}`, () => accessSync(join(dataDir, name), READ_AND_WRITE), true);
+    requireAllowed(`writing to ${name}`, () => accessSync(join(dataDir, name), READ_AND_WRITE), true);
   // Try to open the files, because a node that was once run as root may have left some that this user cannot read.
   for (const name of ["node.json", ...logFiles(dataDir)])
-    demand(`opening ${name}`, () => closeSync(openSync(join(dataDir, name), "r")), true);
+    requireAllowed(`opening ${name}`, () => closeSync(openSync(join(dataDir, name), "r")), true);
   return at;
 }
 

@@ -84,12 +84,12 @@ export async function checkStart(
         ]),
     ...warningsAboutName(options.dataDir),
     ...warningsAboutMounts(options.dataDir),
-    ...(await spaceRemarks(options, existing, statfsOf)),
-    ...(await addressRemarks(options.listenClient)),
-    ...(await addressRemarks(options.listenPeer)),
-    ...(await backupRemarks(options, resumes, environment)),
-    ...certificateRemarks(options.clientCertificates, options.advertiseClient),
-    ...certificateRemarks(options.peerCertificates, options.advertisePeer),
+    ...(await spaceWarnings(options, existing, statfsOf)),
+    ...(await addressWarnings(options.listenClient)),
+    ...(await addressWarnings(options.listenPeer)),
+    ...(await backupWarnings(options, resumes, environment)),
+    ...certificateWarnings(options.clientCertificates, options.advertiseClient),
+    ...certificateWarnings(options.peerCertificates, options.advertisePeer),
   ];
   const given = OPTIONS.flatMap((option) => {
     const found = settings.given(option);
@@ -98,7 +98,7 @@ export async function checkStart(
   return { options, resumes, given, remarks };
 }
 
-async function spaceRemarks(
+async function spaceWarnings(
   { spaceReserveBytes, walSegmentBytes }: NodeOptions,
   path: string,
   statfsOf: Statfs,
@@ -111,7 +111,7 @@ async function spaceRemarks(
 }
 
 /** @throws {ListenError} if the address does not belong to this machine, or this user may not bind it. */
-async function addressRemarks(address: HostPort): Promise<string[]> {
+async function addressWarnings(address: HostPort): Promise<string[]> {
   try {
     await tryAddress(address);
   } catch (error) {
@@ -123,7 +123,7 @@ async function addressRemarks(address: HostPort): Promise<string[]> {
 }
 
 /** @throws {BackupError} if a leader could not keep the backup. */
-async function backupRemarks(
+async function backupWarnings(
   { autoRestore, backupKeyFile, backupTo, dataDir }: NodeOptions,
   resumes: boolean,
   environment: Environment,
@@ -139,7 +139,7 @@ async function backupRemarks(
   ];
 }
 
-function certificateRemarks(files: CertificateFiles | null, advertised: HostPort): readonly string[] {
+function certificateWarnings(files: CertificateFiles | null, advertised: HostPort): readonly string[] {
   return files === null ? [] : warningsAbout(files, readCertificates(files), advertised.host);
 }
 

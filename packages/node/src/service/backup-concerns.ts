@@ -7,7 +7,8 @@ import type { BackupStatus } from "../backup/ship/backup.js";
 /** A backup that lags by more than this is reported, as in contrib/prometheus/alerts.yaml. */
 const LAG_MS_MAX = 120_000;
 
-const SAME_SETTINGS_ADVICE = "Give every member the same backup settings, and restart those that change, one at a time.";
+const SAME_SETTINGS_ADVICE =
+  "Give every member the same backup settings, and restart those that change, one at a time.";
 const ACCEPT = "`raftkv backup accept`";
 const OR_ACCEPT = `${SAME_SETTINGS_ADVICE} If the change is meant, make it on all members, and run ${ACCEPT}.`;
 
@@ -83,7 +84,12 @@ export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[]
         "It keeps trying, and the cluster keeps serving.",
       );
     if (main.promise === null && backup.location !== main.location)
-      add(name, "backs up elsewhere", `its location is ${backup.location}, and not ${main.location}`, SAME_SETTINGS_ADVICE);
+      add(
+        name,
+        "backs up elsewhere",
+        `its location is ${backup.location}, and not ${main.location}`,
+        SAME_SETTINGS_ADVICE,
+      );
     else if (backup.failure === null && backup.lagMs > LAG_MS_MAX && main.lagMs <= LAG_MS_MAX)
       add(
         name,

@@ -76,14 +76,14 @@ export function warningsAbout(
   { certificate }: Certificates,
   advertisedHost: string,
 ): readonly string[] {
-  const remarks: string[] = [];
+  const warnings: string[] = [];
   if (expiryOf(certificate) <= Date.now())
-    remarks.push(`the certificate in ${cert.path} expired on ${certificate.validTo}: ${who} refuse it`);
+    warnings.push(`the certificate in ${cert.path} expired on ${certificate.validTo}: ${who} refuse it`);
   const host = advertisedHost.replace(/\.$/, "");
   const name = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
   if (name === undefined)
-    remarks.push(`the certificate in ${cert.path} is not for ${host}, where ${who} connect: they refuse it`);
-  return remarks;
+    warnings.push(`the certificate in ${cert.path} is not for ${host}, where ${who} connect: they refuse it`);
+  return warnings;
 }
 
 /** Returns true if the certificate allows server use (serverAuth), as every member's certificate must. */

@@ -164,23 +164,23 @@ function leastFrameBytes({ maxKeyBytes, maxValueBytes }: KnobValues): number {
 
 /** Checks the constraints between knobs. Their individual ranges have already been checked. */
 function checkKnobs(settings: Settings, knobs: KnobValues): void {
-  const demand = (holds: boolean, name: KnobName, allowed: string): void => {
+  const requireThat = (holds: boolean, name: KnobName, allowed: string): void => {
     if (!holds) throw new ConfigurationError(settings.nameOf(name), String(knobs[name]), allowed);
   };
-  demand(knobs.heartbeatMs >= knobs.tickMs, "heartbeatMs", `at least --tick-ms (${knobs.tickMs})`);
-  demand(
+  requireThat(knobs.heartbeatMs >= knobs.tickMs, "heartbeatMs", `at least --tick-ms (${knobs.tickMs})`);
+  requireThat(
     // With fewer than three heartbeats per timeout, one lost heartbeat could start an election.
     knobs.electionTimeoutMs >= 3 * knobs.heartbeatMs,
     "electionTimeoutMs",
     `at least three times --heartbeat-ms (${knobs.heartbeatMs})`,
   );
   const largestPut = knobs.maxKeyBytes + knobs.maxValueBytes;
-  demand(
+  requireThat(
     knobs.maxFrameBytes >= leastFrameBytes(knobs),
     "maxFrameBytes",
     `larger than --max-key-bytes plus --max-value-bytes (${largestPut}) by a sixteenth and 4096 at least`,
   );
-  demand(knobs.maxTtlMs >= knobs.minTtlMs, "maxTtlMs", `at least --min-ttl-ms (${knobs.minTtlMs})`);
+  requireThat(knobs.maxTtlMs >= knobs.minTtlMs, "maxTtlMs", `at least --min-ttl-ms (${knobs.minTtlMs})`);
 }
 
 /** Listening on a network without TLS exposes all data, so it requires --insecure (C9). */

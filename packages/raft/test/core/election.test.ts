@@ -17,7 +17,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
   it("three servers elect one leader, whose empty entry is committed (§6.4)", () => {
     const cluster = new Cluster(["a", "b", "c"]);
     cluster.elect("a");
-    for (const { status } hasKind cluster.servers.values()) {
+    for (const { status } of cluster.servers.values()) {
       expect(status.leader).to.equal("a");
       expect(status.currentTerm).to.equal(1);
       expect(status.commitIndex).to.equal(1);
@@ -147,7 +147,7 @@ describe("elections (thesis §3.4, §9.6)", () => {
       logs: { a: [1, 1, 1, 1, 1], b: [1, 2], c: [1, 2, 2] },
       terms: { a: 2, b: 2, c: 2 },
     });
-    for (const loser hasKind ["a", "b"]) {
+    for (const loser of ["a", "b"]) {
       cluster.cut(loser, loser === "a" ? "b" : "a");
       cluster.timeout(loser);
       cluster.settle();

@@ -49,7 +49,7 @@ describe("fast failover (R4)", () => {
     [["a", "b", "c", "d", "e"], true],
     [["a", "b", "c"], false],
   ] as const)
-    it(`a split vote among ${names.length} is resolved within one timeout, after ${seesDrop ? "a drop" : "silence"}`, () => {
+    it(`a split vote among ${names.length} ends within one timeout, after ${seesDrop ? "a drop" : "silence"}`, () => {
       for (let seed = 1; seed <= 20; seed += 1) {
         const cluster = new Cluster(names, {
           options: { electionTimeoutTicks: TIMEOUT_TICKS },

@@ -119,34 +119,31 @@ describe("the crash matrix: 200 records over 3 segments of 16 KiB (W2, W3)", () 
     },
   );
 
-  itLong(
-    "the last batch is dropped entirely if any subset of its sectors is missing",
-    async () => {
-      const disk = await crashed();
-      const sectors = disk.pending();
-      expect(sectors.length).to.be.within(8, 12);
-      const found = { whole: 0, none: 0 };
-      for (let kept = 0; kept < 2 ** sectors.length; kept += 1) {
-        const after = disk.clone();
-        after.powerLoss({
-          ...LOSE_ALL,
-          sector: (path, sector) => {
-            const bit = sectors.findIndex((pending) => pending.path === path && pending.sector === sector);
-            return (kept & (2 ** bit)) !== 0;
-          },
-        });
-        const result = await outcome(after).catch((error: unknown) => {
-          throw new Error(`sectors ${kept.toString(2)} kept`, { cause: error });
-        });
-        found[result] += 1;
-      }
-      say(
-        `${found.whole + found.none} subsets of ${sectors.length} sectors: ${found.none} without the last batch, ${found.whole} with it`,
-      );
-      expect(found.whole, "all of them there").to.equal(1);
-      expect(found.none).to.equal(2 ** sectors.length - 1);
-    },
-  );
+  itLong("the last batch is dropped entirely if any subset of its sectors is missing", async () => {
+    const disk = await crashed();
+    const sectors = disk.pending();
+    expect(sectors.length).to.be.within(8, 12);
+    const found = { whole: 0, none: 0 };
+    for (let kept = 0; kept < 2 ** sectors.length; kept += 1) {
+      const after = disk.clone();
+      after.powerLoss({
+        ...LOSE_ALL,
+        sector: (path, sector) => {
+          const bit = sectors.findIndex((pending) => pending.path === path && pending.sector === sector);
+          return (kept & (2 ** bit)) !== 0;
+        },
+      });
+      const result = await outcome(after).catch((error: unknown) => {
+        throw new Error(`sectors ${kept.toString(2)} kept`, { cause: error });
+      });
+      found[result] += 1;
+    }
+    say(
+      `${found.whole + found.none} subsets of ${sectors.length} sectors: ${found.none} without the last batch, ${found.whole} with it`,
+    );
+    expect(found.whole, "all of them there").to.equal(1);
+    expect(found.none).to.equal(2 ** sectors.length - 1);
+  });
 
   it("a flipped bit anywhere before the final seal gives WalCorruptError, never a shorter log", async () => {
     const disk = new SimulatedDisk();

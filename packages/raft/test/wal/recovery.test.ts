@@ -445,7 +445,7 @@ describe("recovery of segments", () => {
     }
   });
 
-  it("an unused segment is deleted after the next one is created, and two torn segments are corrupt (W3, W6)", async () => {
+  it("an unused segment is deleted once the next one exists, and two torn segments are corrupt (W3, W6)", async () => {
     const disk = new SimulatedDisk();
     const log = await openLog({ fileSystem: disk.mount(), segmentBytes: 4096 });
     for (let index = 1; index <= 15; index += 1) await commit(log, batch([entry(index, 1, 60)]));

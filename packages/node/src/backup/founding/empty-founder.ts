@@ -99,7 +99,8 @@ export class EmptyFounder {
   async #run(first: Promise<ClusterBackup[] | null>): Promise<void> {
     const { formation, options } = this.#host;
     for (let found = await first; !this.#isOver; found = await this.#attempt()) {
-      if (found !== null) await this.#restoreIfAbandoned(found).catch((error: unknown) => this.#failed(error));
+      if (found !== null)
+        await this.#restoreIfAbandoned(found).catch((error: unknown) => this.#failed(error));
       await this.#wait(Math.min(options.backupEveryMs * 2 ** this.#failedRestores, PAUSE_MS_MAX));
       while (!this.#isOver && formation.hold.seesCluster) await this.#wait(POLL_MS);
       if (this.#isOver) return;
@@ -137,7 +138,9 @@ export class EmptyFounder {
     );
     if (unlisted !== undefined && unlisted.length > 0) {
       const names = unlisted.map(({ name }) => name).join(", ");
-      return this.#reportWaiting(`its cluster also had ${names}: list all members in --initial-cluster to restore it`);
+      return this.#reportWaiting(
+        `its cluster also had ${names}: list all members in --initial-cluster to restore it`,
+      );
     }
     // An earlier cluster may have been given up for a reason, so only the operator may go back to it.
     const last = known?.clusterId ?? clusters.at(-1)?.clusterId;
@@ -162,10 +165,11 @@ export class EmptyFounder {
       unheard = formation.hold.unheard(formation.record);
     }
     if (this.#isOver || formation.hold.seesCluster) return;
-    await this.#demandUnchanged(clusters);
+    await this.#requireUnchanged(clusters);
     const restoring = this.#restore(backup, clusters);
     this.#restoring = restoring.catch((error: NodeJS.ErrnoException) => {
-      if (!(error instanceof RestoreCancelled) && error.code !== "BACKUP_UNAVAILABLE") this.#failedRestores += 1;
+      if (!(error instanceof RestoreCancelled) && error.code !== "BACKUP_UNAVAILABLE")
+        this.#failedRestores += 1;
     });
     if (backup !== clusters.at(-1))
       this.#host.logger.warn(
@@ -174,7 +178,7 @@ export class EmptyFounder {
     await restoring;
   }
 
-  async #demandUnchanged(clusters: readonly ClusterBackup[]): Promise<void> {
+  async #requireUnchanged(clusters: readonly ClusterBackup[]): Promise<void> {
     const { location } = this.#host.destination;
     if (fingerprintOf(await catalogOf(location, "recent")) === fingerprintOf(clusters)) return;
     this.#reportWaiting(`a cluster still writes to ${location.url}, so it is not restored`);
@@ -191,7 +195,10 @@ export class EmptyFounder {
     const onProgress = (bytes: number, total: number): void => {
       throwIfCancelled();
       const percent = 10 * Math.floor((10 * bytes) / total);
-      this.#reportWaiting(`it is restoring cluster ${clusterId} from its backup: ${percent}% replayed`, "info");
+      this.#reportWaiting(
+        `it is restoring cluster ${clusterId} from its backup: ${percent}% replayed`,
+        "info",
+      );
     };
     const work = {
       directory: join(stagingOf(dataDir), "replay"),
@@ -218,7 +225,7 @@ export class EmptyFounder {
         await replay.close();
       }
       // A replay can take an hour, in which the old cluster may have come back.
-      await this.#demandUnchanged(clusters);
+      await this.#requireUnchanged(clusters);
       throwIfCancelled();
       if (!isWitness(formation.record)) moveIn(dataDir);
       formation.release(restored);

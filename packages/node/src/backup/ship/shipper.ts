@@ -65,7 +65,7 @@ export class Shipper {
    */
   async adopt({ end, highestIndex, lastLog }: View): Promise<boolean> {
     const { group } = this.#serving;
-    if (highestIndex === 0) await this.#demandOwnLocation();
+    if (highestIndex === 0) await this.#requireOwnLocation();
     const isConfirmed = await new Promise<boolean>((resolve) =>
       group.readByMajority({ granted: () => resolve(true), refused: () => resolve(false) }),
     );
@@ -92,7 +92,7 @@ export class Shipper {
    * Throws if the location holds another cluster's backup, because a restore takes the cluster that wrote last. A
    * cluster that continues another's data, which a nonzero `leaseBase` shows, is exempt (B3, F12).
    */
-  async #demandOwnLocation(): Promise<void> {
+  async #requireOwnLocation(): Promise<void> {
     if ((readableData(this.#serving)?.machine.settings.leaseBase ?? 0) !== 0) return;
     const [other] = await this.#folder.neighbours();
     if (other === undefined) return;

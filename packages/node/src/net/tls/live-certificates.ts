@@ -115,10 +115,10 @@ export class LiveCertificates {
 
   /** Logs each new warning once, for example when the certificate expires while the node runs. */
   #logWarnings(): void {
-    const remarks = warningsAbout(this.#files, this.#certificates, this.#advertisedHost);
-    for (const remark of remarks)
-      if (!this.#warnings.includes(remark)) this.#logger.warn({ path: this.#files.cert.path }, remark);
-    this.#warnings = remarks;
+    const warnings = warningsAbout(this.#files, this.#certificates, this.#advertisedHost);
+    for (const warning of warnings)
+      if (!this.#warnings.includes(warning)) this.#logger.warn({ path: this.#files.cert.path }, warning);
+    this.#warnings = warnings;
   }
 }
 
