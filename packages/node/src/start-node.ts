@@ -23,7 +23,7 @@ import { requireWritable } from "./data-dir/writable-directory.js";
 
 /**
  * Starts a node: locks its directory, recovers its log and listens. It serves requests once its cluster has formed.
- * @param mayHaveCluster whether a cluster may live on that this node once belonged to. A test's nodes have none.
+ * @param mayHaveCluster whether a cluster that this node once belonged to may still be running. It is false in tests.
  * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
 export async function startNode(
@@ -55,7 +55,7 @@ async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolea
   let node: Node | null = null;
   const context = (): LogContext => ({ group: FIRST_GROUP, term: node?.term ?? 0 });
   const logger = createLogger(options.logLevel, options.name, context, options);
-  for (const remark of prepareDirectory(options)) logger.warn(remark);
+  for (const warning of prepareDirectory(options)) logger.warn(warning);
   const lines = new OpeningLines(logger);
   const log = await LogWriter.open({
     ...(parts.fileSystem === undefined ? {} : { fileSystem: parts.fileSystem }),
