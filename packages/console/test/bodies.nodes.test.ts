@@ -1,6 +1,6 @@
 import { connect } from "node:net";
 import type { Socket } from "node:net";
-import { closeWithTest, until } from "@raftkv/kit";
+import { closeWithTest, itLong, until } from "@raftkv/kit";
 import type { Cluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
@@ -65,15 +65,18 @@ describe("the bodies of the console's calls (C5, C7)", () => {
     expect(await (await visit(cluster))("put", densest)).to.include({ isDone: true });
   });
 
-  it("one user's unfinished bodies get only a share of the memory budget, so another's put succeeds", async () => {
-    const { cluster, ticket } = await withAnn({ maxPartialBytes: "64MiB" });
-    const puts = Array.from({ length: 8 }, () => new Unfinished(cluster, ticket, 9 * MIB));
-    await Promise.all(puts.map(({ sent }) => sent));
-    expect(await (await visit(cluster, { user: "root" }))("put", PUT)).to.include({ isDone: true });
-    const codes = await Promise.all(puts.map((put) => put.finish()));
-    // A body that was kept to its end is parsed, and its value is then found too large.
-    expect(new Set(codes)).to.deep.equal(new Set(["OVERLOADED", "TOO_LARGE"]));
-  });
+  itLong(
+    "one user's unfinished bodies get only a share of the memory budget, so another's put succeeds",
+    async () => {
+      const { cluster, ticket } = await withAnn({ maxPartialBytes: "64MiB" });
+      const puts = Array.from({ length: 8 }, () => new Unfinished(cluster, ticket, 9 * MIB));
+      await Promise.all(puts.map(({ sent }) => sent));
+      expect(await (await visit(cluster, { user: "root" }))("put", PUT)).to.include({ isDone: true });
+      const codes = await Promise.all(puts.map((put) => put.finish()));
+      // A body that was kept to its end is parsed, and its value is then found too large.
+      expect(new Set(codes)).to.deep.equal(new Set(["OVERLOADED", "TOO_LARGE"]));
+    },
+  );
 
   it("one user's stalled calls cannot take all request slots from another user", async () => {
     const { cluster, ticket } = await withAnn({ maxHttpRequests: 16 });

@@ -1,5 +1,5 @@
 import { request } from "node:http";
-import { Random, closeWithTest, seed, until } from "@raftkv/kit";
+import { Random, closeWithTest, itLong, seed, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";
 import { PASSWORD, addAnn, codeOf, visit } from "./support/visit.js";
@@ -57,7 +57,7 @@ describe("the console's calls for keys", () => {
       );
   });
 
-  it("reaches the keys behind many deleted ones, and pages large values without a gap", async () => {
+  itLong("reaches the keys behind many deleted ones, and pages large values without a gap", async () => {
     const cluster = await startConsole();
     const [client, call] = [await cluster.connect(), await visit(cluster)];
     await Promise.all(Array.from({ length: 20_000 }, (_, at) => client.put(`a/${at}`, "")));

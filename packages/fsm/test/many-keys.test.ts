@@ -85,7 +85,7 @@ describe("An entry that deletes many keys", () => {
     }
   });
 
-  it("C5: yields even if its transaction has already written in the range", async () => {
+  itLong("C5: yields even if its transaction has already written in the range", async () => {
     await putAll(KEYS, 0);
     const count = get("a", "z", { countOnly: true });
     for (const ops of [

@@ -3,7 +3,7 @@
 import { expect } from "chai";
 import { RaftKvError, Txn } from "@raftkv/client";
 import type { Client, ErrorCode } from "@raftkv/client";
-import { closeWithTest, until } from "@raftkv/kit";
+import { closeWithTest, itLong, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import {
   APPEND_BYTES_MAX,
@@ -127,17 +127,22 @@ describe("durableStreams: writes", () => {
     expect(await one.text("log")).to.equal("old 01");
   });
 
-  it("lets a limited number of far-ahead requests wait for their epoch to start, then answers 400", async () => {
-    const site = new Site(node.client);
-    await site.send("PUT", "log", TEXT);
-    await site.send("POST", "log", producer(0, 0), "old ");
-    const early = failureOf(site.send("POST", "log", producer(1, 5), "x"));
-    await site.send("POST", "log", producer(1, 0), "0");
-    expect(await early).to.equal("409 PRODUCER_GAP");
-    const many = Array.from({ length: 200 }, (_, at) => site.status("POST", "log", producer(2, 5 + at), "x"));
-    expect(await Promise.all(many)).to.include.members([400, 409]);
-    expect(await site.text("log")).to.equal("old 0");
-  });
+  itLong(
+    "lets a limited number of far-ahead requests wait for their epoch to start, then answers 400",
+    async () => {
+      const site = new Site(node.client);
+      await site.send("PUT", "log", TEXT);
+      await site.send("POST", "log", producer(0, 0), "old ");
+      const early = failureOf(site.send("POST", "log", producer(1, 5), "x"));
+      await site.send("POST", "log", producer(1, 0), "0");
+      expect(await early).to.equal("409 PRODUCER_GAP");
+      const many = Array.from({ length: 200 }, (_, at) =>
+        site.status("POST", "log", producer(2, 5 + at), "x"),
+      );
+      expect(await Promise.all(many)).to.include.members([400, 409]);
+      expect(await site.text("log")).to.equal("old 0");
+    },
+  );
 
   it("serves a producer while it shuts down, and waits for the appends in progress", async () => {
     const [leaving, staying] = [new Site(node.client), new Site(node.client)];

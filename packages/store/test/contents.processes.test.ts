@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { Store, StoreError, StoreOpenError } from "@raftkv/store";
-import { byTier } from "@raftkv/kit";
+import { byTier, itLong } from "@raftkv/kit";
 import { isPack } from "../dist/disk/change-packs.js";
 import { PACK_REVISIONS } from "../dist/record/change-ref.js";
 import { isNote } from "../dist/disk/pack-notes.js";
@@ -108,7 +108,7 @@ describe("Store's contents", () => {
     expect(revision).to.equal(store.revision);
   });
 
-  it("stay within the memory limits for cached values and for unwritten changes", async () => {
+  itLong("stay within the memory limits for cached values and for unwritten changes", async () => {
     const options = { cacheBytes: 2_000_000, unwrittenBytesMax: 500_000, memtableBytesMax: 300_000 };
     const store = await openWithGroup(await makeDirectory(), options);
     const value = Buffer.alloc(1_000);

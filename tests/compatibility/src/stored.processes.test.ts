@@ -187,8 +187,9 @@ function storedTests(release: Release): void {
     });
 
     if (release.queueLayout !== null)
-      it("has its jobs in every state, and a worker runs each once", async () =>
-        withClient(await start(), expectJobsGoOn));
+      itLong("has its jobs in every state, and a worker runs each once", async () =>
+        withClient(await start(), expectJobsGoOn),
+      );
   });
 
   describe("a saved snapshot", () => {

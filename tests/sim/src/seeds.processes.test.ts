@@ -47,7 +47,7 @@ describe("The simulator of whole nodes", () => {
     expect(new Set(tracesOf(first)).size).to.equal(SEEDS);
   });
 
-  it("gives a seed the same trace when another process replays it alone and with its log", async () => {
+  itLong("gives a seed the same trace when another process replays it alone and with its log", async () => {
     const { output } = await run("main.js", "--whole", "--seed", from + SEEDS - 1, "--log");
     expect(output).to.include("the faults are over");
     expect(/^trace (\w+)$/m.exec(output)?.[1])

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { planCluster, startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { backupPlace, shipped } from "../support/backed-up.js";
@@ -61,28 +61,31 @@ describe("the commands on a continuous backup", () => {
     }
   });
 
-  it("`backup changes` names who deleted keys, and `export --snapshot` reads the state just before", async () => {
-    const found = await place.run(
-      "backup",
-      "changes",
-      place.location,
-      "--prefix",
-      "orders/",
-      "--deleted",
-      "--json",
-    );
-    const [change, ...others] = linesOf(found.out);
-    expect(others).to.deep.equal([]);
-    expect(change).to.deep.include({ revision: deleted, deletes: 2, puts: 0 });
-    expect(change?.["author"]).to.include({ client: "shop" });
-    const justBefore = new Date(Date.parse(change?.["time"] as string) - 1).toISOString();
-    const both = ["orders/1=tea", "orders/2=secret-cake"];
-    expect(await exported(place.location, "--at", justBefore)).to.deep.equal(both);
-    expect(await exported(place.location, "--at", change?.["time"] as string)).not.to.include(both[0]);
-    expect(await exported(place.location, "--revision", `${before}`)).to.deep.equal(both);
-    expect(await exported(place.location, "--revision", `${before - 1}`)).to.deep.equal([both[0]]);
-    expect(await exported(place.location)).to.deep.equal(["orders/3=jam"]);
-  });
+  itLong(
+    "`backup changes` names who deleted keys, and `export --snapshot` reads the state just before",
+    async () => {
+      const found = await place.run(
+        "backup",
+        "changes",
+        place.location,
+        "--prefix",
+        "orders/",
+        "--deleted",
+        "--json",
+      );
+      const [change, ...others] = linesOf(found.out);
+      expect(others).to.deep.equal([]);
+      expect(change).to.deep.include({ revision: deleted, deletes: 2, puts: 0 });
+      expect(change?.["author"]).to.include({ client: "shop" });
+      const justBefore = new Date(Date.parse(change?.["time"] as string) - 1).toISOString();
+      const both = ["orders/1=tea", "orders/2=secret-cake"];
+      expect(await exported(place.location, "--at", justBefore)).to.deep.equal(both);
+      expect(await exported(place.location, "--at", change?.["time"] as string)).not.to.include(both[0]);
+      expect(await exported(place.location, "--revision", `${before}`)).to.deep.equal(both);
+      expect(await exported(place.location, "--revision", `${before - 1}`)).to.deep.equal([both[0]]);
+      expect(await exported(place.location)).to.deep.equal(["orders/3=jam"]);
+    },
+  );
 
   it("`backup fetch` writes an ordinary snapshot, whose export equals the cluster's", async () => {
     const fetched = await place.run("backup", "fetch", place.location, "shop.snap");
@@ -113,32 +116,37 @@ describe("the commands on a continuous backup", () => {
     }
   });
 
-  it("`snapshot restore` on each member gives one cluster, whose revisions exceed all earlier ones (B9)", async () => {
-    await cluster.stop("n1");
-    let highest = deleted + 1;
-    for (const point of [["--revision", `${before}`], ["--revision", `${before}`], []]) {
-      const next = await planCluster({ settings: place.settings });
-      for (const name of next.names) {
-        const where = [
-          "--name",
-          name,
-          "--data-dir",
-          next.dataDir(name),
-          "--initial-cluster",
-          next.options.map(({ name: member, listenPeer }) => `${member}=127.0.0.1:${listenPeer.port}`).join(),
-        ];
-        const { code, err } = await place.run("snapshot", "restore", place.location, ...where, ...point);
-        expect(code, err).to.equal(0);
+  itLong(
+    "`snapshot restore` on each member gives one cluster, whose revisions exceed all earlier ones (B9)",
+    async () => {
+      await cluster.stop("n1");
+      let highest = deleted + 1;
+      for (const point of [["--revision", `${before}`], ["--revision", `${before}`], []]) {
+        const next = await planCluster({ settings: place.settings });
+        for (const name of next.names) {
+          const where = [
+            "--name",
+            name,
+            "--data-dir",
+            next.dataDir(name),
+            "--initial-cluster",
+            next.options
+              .map(({ name: member, listenPeer }) => `${member}=127.0.0.1:${listenPeer.port}`)
+              .join(),
+          ];
+          const { code, err } = await place.run("snapshot", "restore", place.location, ...where, ...point);
+          expect(code, err).to.equal(0);
+        }
+        await next.start();
+        const restored = await next.connect();
+        expect((await restored.get("orders/2"))?.text()).to.equal("secret-cake");
+        const { revision } = await restored.put("after", "v");
+        expect(revision).to.be.above(highest + 1e10);
+        highest = await shipped(next);
+        await next.close();
       }
-      await next.start();
-      const restored = await next.connect();
-      expect((await restored.get("orders/2"))?.text()).to.equal("secret-cake");
-      const { revision } = await restored.put("after", "v");
-      expect(revision).to.be.above(highest + 1e10);
-      highest = await shipped(next);
-      await next.close();
-    }
-  });
+    },
+  );
 
   it("an older cluster's backup is used only with --cluster, even if the newest one lacks the point", async () => {
     await cluster.stop("n1");

@@ -1,6 +1,6 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { Random, seed, until } from "@raftkv/kit";
+import { Random, itLong, seed, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { backupPlace, shipped } from "../support/backed-up.js";
@@ -97,7 +97,7 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
       expect(await valueAt("--revision", `${revision}`)).to.equal(value);
   });
 
-  it("verify detects a flipped bit in any object", async () => {
+  itLong("verify detects a flipped bit in any object", async () => {
     const random = new Random(seed());
     for (const path of place.objects()) {
       const bytes = readFileSync(path);
@@ -107,7 +107,7 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
     }
   });
 
-  it("verify detects any truncated object", async () => {
+  itLong("verify detects any truncated object", async () => {
     const random = new Random(seed());
     for (const path of place.objects()) {
       const bytes = readFileSync(path);
@@ -115,7 +115,7 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
     }
   });
 
-  it("verify detects two objects that were swapped", async () => {
+  itLong("verify detects two objects that were swapped", async () => {
     const paths = place.objects();
     for (const [at, path] of paths.slice(1).entries()) {
       const other = paths[at] ?? "";
@@ -129,14 +129,17 @@ describe("raftkv backup verify and export --snapshot, on a damaged backup", () =
     }
   });
 
-  it("verify detects a missing snapshot part, and a missing log object before the last (B2)", async () => {
-    for (const path of place.objects("parts")) await withHarm(new Map([[path, null]]), "BACKUP_DAMAGED");
-    // The next object repeats one entry, so an object that adds only one can be spared.
-    const isNeeded = (path: string): boolean => indexOf(path) - Number(basename(path).split("-")[1]) > 1;
-    const needed = place.objects("log").slice(0, -1).filter(isNeeded);
-    expect(needed).not.to.deep.equal([]);
-    for (const path of needed) await withHarm(new Map([[path, null]]), "BACKUP_GAP");
-  });
+  itLong(
+    "verify detects a missing snapshot part, and a missing log object before the last (B2)",
+    async () => {
+      for (const path of place.objects("parts")) await withHarm(new Map([[path, null]]), "BACKUP_DAMAGED");
+      // The next object repeats one entry, so an object that adds only one can be spared.
+      const isNeeded = (path: string): boolean => indexOf(path) - Number(basename(path).split("-")[1]) > 1;
+      const needed = place.objects("log").slice(0, -1).filter(isNeeded);
+      expect(needed).not.to.deep.equal([]);
+      for (const path of needed) await withHarm(new Map([[path, null]]), "BACKUP_GAP");
+    },
+  );
 
   it("export replays from the older snapshot to the end, if only the newer snapshot is damaged", async () => {
     const [, part = ""] = place.objects("parts").sort((a, b) => indexOf(a) - indexOf(b));

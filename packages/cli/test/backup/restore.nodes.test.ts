@@ -11,7 +11,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { closeWithTest, until } from "@raftkv/kit";
+import { closeWithTest, itLong, until } from "@raftkv/kit";
 import { freePorts, parseNodeOptions, startNode } from "@raftkv/node";
 import { expect } from "chai";
 import { backupPlace } from "../support/backed-up.js";
@@ -64,68 +64,82 @@ describe("the backup of a cluster from `raftkv setup`", () => {
     rmSync(place.cwd, { recursive: true, force: true });
   });
 
-  it("`backup verify` takes the key from a variable, --config or the setup folder, and checks --max-age", async () => {
-    expect(await run("status", PATIENTLY)).to.match(/^0: backup: .*, back to .*; verified \d.*\nNAME/);
-    await node.close();
-    expect((await place.run("backup", "verify", place.location)).code).to.equal(0);
-    expect((await raftkv(["backup", "verify", place.location, "--config", config("shop")])).code).to.equal(0);
-    expect(await run("backup", "verify", place.location, "--max-age", "2h")).to.match(/^0: /);
-    expect(await run("backup", "verify", place.location, "--max-age", "1ms")).to.match(/^1: .*BACKUP_STALE/);
-    truncateSync(place.objects("parts")[0] ?? "", 70);
-    expect(await run("backup", "list", place.location)).to.match(/^1: .*without all parts/);
-  });
+  itLong(
+    "`backup verify` takes the key from a variable, --config or the setup folder, and checks --max-age",
+    async () => {
+      expect(await run("status", PATIENTLY)).to.match(/^0: backup: .*, back to .*; verified \d.*\nNAME/);
+      await node.close();
+      expect((await place.run("backup", "verify", place.location)).code).to.equal(0);
+      expect((await raftkv(["backup", "verify", place.location, "--config", config("shop")])).code).to.equal(
+        0,
+      );
+      expect(await run("backup", "verify", place.location, "--max-age", "2h")).to.match(/^0: /);
+      expect(await run("backup", "verify", place.location, "--max-age", "1ms")).to.match(
+        /^1: .*BACKUP_STALE/,
+      );
+      truncateSync(place.objects("parts")[0] ?? "", 70);
+      expect(await run("backup", "list", place.location)).to.match(/^1: .*without all parts/);
+    },
+  );
 
-  it("`backup restore` refuses a running node, and needs --cluster once the location has a copy (B15)", async () => {
-    expect(await restore("shop")).to.match(/^\d+: error: n1 is running/);
-    const { clusterId, members } = await node.status();
-    await node.close();
-    await setup("staging", "--backup-key-file", place.keyFile);
-    expect(await restore("staging")).to.match(/^0: [^]*Fencing tokens go on above/);
-    await (await start("staging")).close();
-    expect(await restore("shop")).to.match(/^2: .*this node belonged to.*BACKUP_AMBIGUOUS/);
-    for (const lost of ["data", "state"]) rmSync(join(config("shop"), "..", lost), { recursive: true });
-    expect(await restore("shop")).to.match(/^2: .*a copy of this node's cluster.*BACKUP_AMBIGUOUS/);
-    const byHand = ["--name", "n1", "--data-dir", "by-hand", "--initial-cluster", `n1=${members[0]?.peer}`];
-    expect(await run("snapshot", "restore", place.location, ...byHand)).to.match(/^2: .*BACKUP_AMBIGUOUS/);
-    expect(await restore("shop", "--cluster", clusterId ?? "")).to.match(/^0: /);
+  itLong(
+    "`backup restore` refuses a running node, and needs --cluster once the location has a copy (B15)",
+    async () => {
+      expect(await restore("shop")).to.match(/^\d+: error: n1 is running/);
+      const { clusterId, members } = await node.status();
+      await node.close();
+      await setup("staging", "--backup-key-file", place.keyFile);
+      expect(await restore("staging")).to.match(/^0: [^]*Fencing tokens go on above/);
+      await (await start("staging")).close();
+      expect(await restore("shop")).to.match(/^2: .*this node belonged to.*BACKUP_AMBIGUOUS/);
+      for (const lost of ["data", "state"]) rmSync(join(config("shop"), "..", lost), { recursive: true });
+      expect(await restore("shop")).to.match(/^2: .*a copy of this node's cluster.*BACKUP_AMBIGUOUS/);
+      const byHand = ["--name", "n1", "--data-dir", "by-hand", "--initial-cluster", `n1=${members[0]?.peer}`];
+      expect(await run("snapshot", "restore", place.location, ...byHand)).to.match(/^2: .*BACKUP_AMBIGUOUS/);
+      expect(await restore("shop", "--cluster", clusterId ?? "")).to.match(/^0: /);
 
-    const from = ["--restore-from", place.location, "--backup-key-file", place.keyFile];
-    expect(await setup("new", ...from)).to.match(/^2: .*holds the clusters.*BACKUP_AMBIGUOUS/);
-    expect(await setup("new", ...from, "--cluster", clusterId ?? "")).to.contain(`--cluster ${clusterId} `);
-    const wrong = ["--restore-from", place.location, "--backup-key-file", "wrong.key"];
-    writeFileSync(join(place.cwd, "wrong.key"), "5a".repeat(32));
-    expect(await setup("odd", ...wrong, "--cluster", clusterId ?? "")).to.match(/^2: .*BACKUP_KEY/);
-    // A node that backs up to another location is restored with only a warning, as 0.4.0 allowed, even if its address
-    // once belonged to the cluster in the backup.
-    writeFileSync(
-      config("shop"),
-      readFileSync(config("shop"), "utf8").replace(/^backup-to:.*/m, "backup-to: /other"),
-    );
-    expect(await restore("shop")).to.match(/^0: warning: cluster/);
-  });
+      const from = ["--restore-from", place.location, "--backup-key-file", place.keyFile];
+      expect(await setup("new", ...from)).to.match(/^2: .*holds the clusters.*BACKUP_AMBIGUOUS/);
+      expect(await setup("new", ...from, "--cluster", clusterId ?? "")).to.contain(`--cluster ${clusterId} `);
+      const wrong = ["--restore-from", place.location, "--backup-key-file", "wrong.key"];
+      writeFileSync(join(place.cwd, "wrong.key"), "5a".repeat(32));
+      expect(await setup("odd", ...wrong, "--cluster", clusterId ?? "")).to.match(/^2: .*BACKUP_KEY/);
+      // A node that backs up to another location is restored with only a warning, as 0.4.0 allowed, even if its address
+      // once belonged to the cluster in the backup.
+      writeFileSync(
+        config("shop"),
+        readFileSync(config("shop"), "utf8").replace(/^backup-to:.*/m, "backup-to: /other"),
+      );
+      expect(await restore("shop")).to.match(/^0: warning: cluster/);
+    },
+  );
 
-  it("`backup restore` replaces a node's data without --cluster only from an ancestor cluster (B15)", async () => {
-    await node.close();
-    const backupTo = join(place.cwd, "elsewhere");
-    mkdirSync(backupTo);
-    await setup("staging", "--backup-key-file", place.keyFile);
-    await restore("staging");
-    node = await start("staging", { backupTo });
-    const { clusterId } = await node.status();
-    await node.close();
-    expect(await restore("staging"))
-      .to.match(/^0: /)
-      .and.not.contain("warning");
-    await run("backup", "fetch", backupTo, "copy.snap");
-    cpSync(join(place.cwd, "shop"), join(place.cwd, "twin"), { recursive: true });
-    const take = (...args: string[]) => run("backup", "restore", ...args, "--config", config("shop"));
-    for (const from of [backupTo, "copy.snap"]) expect(await take(from)).to.match(/^2: [^]*BACKUP_AMBIGUOUS/);
-    expect(await take("copy.snap", "--cluster", "other")).to.match(/^2: .*BACKUP_MISSING/);
-    expect(await take("copy.snap", "--cluster", clusterId ?? "")).to.match(/^0: /);
-    expect(await run("snapshot", "restore", "copy.snap", "--config", config("twin"))).to.match(
-      /^0: warning: .*not known to descend/,
-    );
-  });
+  itLong(
+    "`backup restore` replaces a node's data without --cluster only from an ancestor cluster (B15)",
+    async () => {
+      await node.close();
+      const backupTo = join(place.cwd, "elsewhere");
+      mkdirSync(backupTo);
+      await setup("staging", "--backup-key-file", place.keyFile);
+      await restore("staging");
+      node = await start("staging", { backupTo });
+      const { clusterId } = await node.status();
+      await node.close();
+      expect(await restore("staging"))
+        .to.match(/^0: /)
+        .and.not.contain("warning");
+      await run("backup", "fetch", backupTo, "copy.snap");
+      cpSync(join(place.cwd, "shop"), join(place.cwd, "twin"), { recursive: true });
+      const take = (...args: string[]) => run("backup", "restore", ...args, "--config", config("shop"));
+      for (const from of [backupTo, "copy.snap"])
+        expect(await take(from)).to.match(/^2: [^]*BACKUP_AMBIGUOUS/);
+      expect(await take("copy.snap", "--cluster", "other")).to.match(/^2: .*BACKUP_MISSING/);
+      expect(await take("copy.snap", "--cluster", clusterId ?? "")).to.match(/^0: /);
+      expect(await run("snapshot", "restore", "copy.snap", "--config", config("twin"))).to.match(
+        /^0: warning: .*not known to descend/,
+      );
+    },
+  );
 
   it("`backup accept` refuses a missing location; after it accepts a new key, the old key is not needed", async () => {
     await node.close();

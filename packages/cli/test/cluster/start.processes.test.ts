@@ -118,15 +118,18 @@ describe("a new cluster of real processes", () => {
     },
   );
 
-  it("`cluster start-node` succeeds without a quorum, and reads exit with 3 until there is one", async () => {
-    for (const { name } of here.nodes()) await here.must(`cluster kill ${name}`);
-    await here.must("cluster start-node n2");
-    const { code, err } = await here.run("kv get greeting --timeout 1s");
-    expect(err).to.match(/^error: /);
-    expect(code).to.equal(3);
-    await here.must("cluster start-node n1");
-    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
-  });
+  itLong(
+    "`cluster start-node` succeeds without a quorum, and reads exit with 3 until there is one",
+    async () => {
+      for (const { name } of here.nodes()) await here.must(`cluster kill ${name}`);
+      await here.must("cluster start-node n2");
+      const { code, err } = await here.run("kv get greeting --timeout 1s");
+      expect(err).to.match(/^error: /);
+      expect(code).to.equal(3);
+      await here.must("cluster start-node n1");
+      expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
+    },
+  );
 
   it("`cluster start` suggests `start-node` when only some nodes are running", async () => {
     const { code, err } = await here.run("cluster start");
@@ -134,7 +137,7 @@ describe("a new cluster of real processes", () => {
     expect(code).to.equal(2);
   });
 
-  it("stops also when a node is paused, and then no process is left", async () => {
+  itLong("stops also when a node is paused, and then no process is left", async () => {
     await here.must("cluster kill n1 --signal SIGSTOP");
     const { out } = await here.must("cluster stop");
     expect(out.toString()).to.equal("stopped n1, n2\n");
@@ -159,7 +162,7 @@ describe("a new cluster of real processes", () => {
 });
 
 describe("a local cluster's console", () => {
-  it("stays off when a node is started again, and is back after a start without the flag", async () => {
+  itLong("stays off when a node is started again, and is back after a start without the flag", async () => {
     const here = closeWithTest(new ClusterFolder());
     const start = async (flags: string): Promise<unknown> => {
       const { out } = await here.must(`cluster start --detach --json --nodes 1${flags}`);

@@ -1,6 +1,6 @@
 import { connect } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
-import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, itLong, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
@@ -16,7 +16,7 @@ describe("raftkv import of queues and streams, which span several keys", () => {
     input: Buffer.from((await must(`export ${from} --prefix`)).replaceAll(`"${from}`, `"${to}`)),
   });
 
-  it("gives running workers each job once with its data, and frees the ids (C15)", async () => {
+  itLong("gives running workers each job once with its data, and frees the ids (C15)", async () => {
     const client = await connected();
     const [old, now] = [client.namespace("a/").queue("sync"), client.namespace("b/").queue("sync")];
     const padding = "x".repeat(2_000);

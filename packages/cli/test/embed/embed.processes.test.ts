@@ -65,7 +65,7 @@ describe("embedNode (C14)", () => {
     expect(await response.json()).to.include({ state: "admitted", isReadOnly: true });
   });
 
-  it("does not wait for the other members, and hands leadership over when it is closed", async () => {
+  itLong("does not wait for the other members, and hands leadership over when it is closed", async () => {
     const all = await planMembers(3);
     const first = await embed(all[0]);
     const early = await first.node.client(PATIENTLY);
@@ -108,23 +108,26 @@ describe("embedNode (C14)", () => {
     expect(error.message).to.contain("ENOTDIR");
   });
 
-  it("client() does not connect to another service's cluster that has the same ports and member name", async () => {
-    const [shop] = await planMembers(1);
-    const [{ dataDir }] = await planMembers(1);
-    // A second service, the blog, tries the shop's ports: first with data of its own, then with an empty directory.
-    const earlier = await embed({ ...shop, dataDir });
-    await earlier.node.ready(PATIENTLY);
-    await earlier.node.close();
-    const { node } = await embed(shop);
-    await node.ready(PATIENTLY);
-    for (const directory of [dataDir, `${dataDir}-new`]) {
-      const blog = await embed({ ...shop, dataDir: directory });
-      expect(await failureOf(blog.node.client({ timeoutMs: 2_000 })), directory).to.include({
-        code: "UNAVAILABLE",
-      });
-      await blog.node.close();
-    }
-  });
+  itLong(
+    "client() does not connect to another service's cluster that has the same ports and member name",
+    async () => {
+      const [shop] = await planMembers(1);
+      const [{ dataDir }] = await planMembers(1);
+      // A second service, the blog, tries the shop's ports: first with data of its own, then with an empty directory.
+      const earlier = await embed({ ...shop, dataDir });
+      await earlier.node.ready(PATIENTLY);
+      await earlier.node.close();
+      const { node } = await embed(shop);
+      await node.ready(PATIENTLY);
+      for (const directory of [dataDir, `${dataDir}-new`]) {
+        const blog = await embed({ ...shop, dataDir: directory });
+        expect(await failureOf(blog.node.client({ timeoutMs: 2_000 })), directory).to.include({
+          code: "UNAVAILABLE",
+        });
+        await blog.node.close();
+      }
+    },
+  );
 
   itLong("gives a member that has lost its disk a client of its cluster before it is replaced", async () => {
     const all = await planMembers(3);
@@ -147,14 +150,17 @@ describe("embedNode (C14)", () => {
     expect(lines.map(({ message }) => message).join()).to.contain("give each a directory of its own");
   });
 
-  it("close() resolves only once the standby worker's node is voting, which a rolling reload needs", async () => {
-    const [a] = await planMembers(1);
-    const [old, fresh] = [await embed(a), await embed(a)];
-    await fresh.node.ready(PATIENTLY);
-    expect(fresh.node.state).to.equal("standby");
-    await old.node.close();
-    expect((await httpGet(a.members["a"]?.client ?? "", "/voting")).ok).to.equal(true);
-  });
+  itLong(
+    "close() resolves only once the standby worker's node is voting, which a rolling reload needs",
+    async () => {
+      const [a] = await planMembers(1);
+      const [old, fresh] = [await embed(a), await embed(a)];
+      await fresh.node.ready(PATIENTLY);
+      expect(fresh.node.state).to.equal("standby");
+      await old.node.close();
+      expect((await httpGet(a.members["a"]?.client ?? "", "/voting")).ok).to.equal(true);
+    },
+  );
 
   itLong("runs from the files that a tracer ships, as a standalone build of Next.js has them", async () => {
     const [a] = await planMembers(1);

@@ -50,7 +50,7 @@ async function write({ members, name }: EmbedOptions): Promise<void> {
 }
 
 describe("a service with an embedded node (C14)", () => {
-  it("leaves no node behind when it is killed, even while the node starts", async () => {
+  itLong("leaves no node behind when it is killed, even while the node starts", async () => {
     const [a] = await planMembers(1);
     for (const moment of ["starting", "running"]) {
       const service = startService(a);
@@ -81,7 +81,7 @@ describe("a service with an embedded node (C14)", () => {
     );
   });
 
-  it("keeps its node through signals until it calls close(), and then exits by itself", async () => {
+  itLong("keeps its node through signals until it calls close(), and then exits by itself", async () => {
     const [a] = await planMembers(1);
     const service = startService(a);
     await service.printed("wrote");

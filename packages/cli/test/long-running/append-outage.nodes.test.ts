@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { Command } from "./running.js";
@@ -12,42 +12,48 @@ async function linesIn(client: Client, name: string): Promise<string[]> {
 }
 
 describe("stream append from a pipe that stays open", () => {
-  it("waits out a lost majority and appends each line exactly once (F3), unless --timeout is given", async () => {
-    const cluster = await startCluster({ nodes: 2 });
-    const client = await cluster.connect();
-    const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join(",") };
-    const [patient, limited] = [
-      new Command("stream append log", env),
-      new Command("stream append other --timeout 4s", env),
-    ];
-    const lines: string[] = [];
-    const write = (count: number): void => {
-      for (let left = count; left > 0; left -= 1)
-        patient.input.write(`line ${lines.push(`line ${lines.length + 1}`)}\n`);
-    };
-    write(1);
-    limited.input.write("one\n");
-    for (const name of ["log", "other"]) await until(`${name} has begun`, () => client.stream(name).info());
+  itLong(
+    "waits out a lost majority and appends each line exactly once (F3), unless --timeout is given",
+    async () => {
+      const cluster = await startCluster({ nodes: 2 });
+      const client = await cluster.connect();
+      const env = { RAFTKV_ENDPOINTS: cluster.endpoints.join(",") };
+      const [patient, limited] = [
+        new Command("stream append log", env),
+        new Command("stream append other --timeout 4s", env),
+      ];
+      const lines: string[] = [];
+      const write = (count: number): void => {
+        for (let left = count; left > 0; left -= 1)
+          patient.input.write(`line ${lines.push(`line ${lines.length + 1}`)}\n`);
+      };
+      write(1);
+      limited.input.write("one\n");
+      for (const name of ["log", "other"]) await until(`${name} has begun`, () => client.stream(name).info());
 
-    // With the follower dead, the next lines reach the leader's log but are not acknowledged.
-    const { name: leader } = await cluster.leader();
-    await cluster.kill(leader === "n1" ? "n2" : "n1");
-    for (let batches = 0; batches < 20; batches += 1) {
-      write(50);
-      await nextTurn();
-    }
-    limited.input.write("two\n");
-    await patient.printed(/the cluster is unavailable or overloaded; waiting to append \d+ lines/);
-    expect(await limited.ended()).to.be.oneOf([3, 4]);
-    expect(limited.said).to.include("the first line was appended");
-    write(100);
-    await cluster.restart();
-    await until("all lines are there", async () => (await client.stream("log").tail()).next === lines.length);
-    patient.input.end();
+      // With the follower dead, the next lines reach the leader's log but are not acknowledged.
+      const { name: leader } = await cluster.leader();
+      await cluster.kill(leader === "n1" ? "n2" : "n1");
+      for (let batches = 0; batches < 20; batches += 1) {
+        write(50);
+        await nextTurn();
+      }
+      limited.input.write("two\n");
+      await patient.printed(/the cluster is unavailable or overloaded; waiting to append \d+ lines/);
+      expect(await limited.ended()).to.be.oneOf([3, 4]);
+      expect(limited.said).to.include("the first line was appended");
+      write(100);
+      await cluster.restart();
+      await until(
+        "all lines are there",
+        async () => (await client.stream("log").tail()).next === lines.length,
+      );
+      patient.input.end();
 
-    expect(await patient.ended(), patient.said).to.equal(0);
-    expect(await linesIn(client, "log")).to.deep.equal(lines);
-  });
+      expect(await patient.ended(), patient.said).to.equal(0);
+      expect(await linesIn(client, "log")).to.deep.equal(lines);
+    },
+  );
 
   it("gives up in an outage once its producer has ended, even with megabytes unread", async () => {
     const cluster = await startCluster({ nodes: 1 });

@@ -1,5 +1,6 @@
 import { execFile } from "node:child_process";
 import { readdirSync } from "node:fs";
+import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import { PATIENTLY } from "../support/captured.js";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
@@ -32,7 +33,7 @@ describe("a backup through pipes", () => {
     `{ ${SAVE} >(raftkv snapshot inspect - >&3) >&2; } 3>&1`,
     `mkfifo pipe; ${SAVE} pipe >&2 & raftkv snapshot inspect pipe; wait; rm pipe`,
   ])
-    it(`arrives whole, and leaves no file: ${script}`, async () => {
+    itLong(`arrives whole, and leaves no file: ${script}`, async () => {
       await must("kv put large -", { input: Buffer.alloc(900_000, "x") });
       const { err, out } = await bash(script);
       expect(out, err).to.match(/^sound /);

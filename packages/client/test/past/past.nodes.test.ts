@@ -1,6 +1,6 @@
 import { del, put } from "@raftkv/client";
 import type { Client, UndoProgress } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { failure } from "../support/help.js";
 import { realCluster } from "../support/real-cluster.js";
@@ -134,7 +134,7 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
     await lease.revoke();
   });
 
-  it("counts and reverts a deletion that takes several pages and steps", async () => {
+  itLong("counts and reverts a deletion that takes several pages and steps", async () => {
     await fill(21_000);
     const { revision } = await client.delete(ALL);
     await client.put("k5", "new");

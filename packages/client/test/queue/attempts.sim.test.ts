@@ -1,12 +1,12 @@
 import { PermanentError } from "@raftkv/client";
 import type { RaftKvError } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, abortOf, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
 
 describe("a queue's Worker, ending an attempt (C18)", () => {
-  it(
+  itLong(
     "fails an attempt at timeLimitMs, frees its slot, and discards the writes of a handler that continues",
     onOneNode(async ({ client, jobs }) => {
       await jobs.add("hangs", { id: "hangs", attempts: 2, backoffMs: 0 });

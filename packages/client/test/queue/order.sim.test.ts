@@ -1,5 +1,5 @@
 import type { Client, RaftKvError } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
@@ -31,7 +31,7 @@ describe("the priorities of a queue (C17)", () => {
     }),
   );
 
-  it(
+  itLong(
     "apply across many pages of jobs, and among workers that choose at random",
     onOneNode(async ({ cluster, jobs }) => {
       for (const priority of ["low", "high"] as const)
@@ -165,7 +165,7 @@ describe("the rate limit of a queue (C20)", () => {
   const fill = (client: Client, count: number) =>
     Promise.all(Array.from({ length: count }, (_, at) => client.queue("jobs").add(at)));
 
-  it("is kept in every window by three workers across a leader's death, and is nearly reached", () =>
+  itLong("is kept in every window by three workers across a leader's death, and is nearly reached", () =>
     simulate({ nodes: 3 }, async (cluster, leader) => {
       const client = await cluster.connect();
       await fill(client, 3_200);
@@ -186,7 +186,8 @@ describe("the rate limit of a queue (C20)", () => {
         perWindow.set(window, (perWindow.get(window) ?? 0) + 1);
       expect(Math.max(...perWindow.values())).to.equal(50);
       expect(starts.length / 61).to.be.at.least(45);
-    }));
+    }),
+  );
 
   it(
     "does not add permits that an outage has delayed to those of a later window",

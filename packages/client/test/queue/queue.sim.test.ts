@@ -1,5 +1,5 @@
 import type { Client, Job, Queue, RaftKvError, Schema } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -197,7 +197,7 @@ describe("a work queue (C15)", () => {
       }),
     );
 
-    it(
+    itLong(
       "seldom compete for the same job among sixteen workers",
       onOneNode(async ({ client, cluster, jobs }) => {
         await fill(client, jobs, 300);

@@ -1,5 +1,5 @@
 import type { Queue } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, onOneNode, reaches, storedKeys } from "./scene.js";
@@ -112,7 +112,7 @@ describe("a job's handler (C21)", () => {
 });
 
 describe("a rate limit with a very long window (C20)", () => {
-  it(
+  itLong(
     "is used up exactly while workers compete, close, crash and get a higher limit",
     onOneNode(async ({ cluster, jobs }) => {
       let runs = 0;

@@ -1,5 +1,5 @@
 import type { Queue } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, all, codeOf, onOneNode } from "./scene.js";
@@ -28,7 +28,7 @@ function expectGapless(runs: readonly Run[]): void {
 }
 
 describe("a schedule (C19)", () => {
-  it("adds one job for each time, never early, with three workers and a killed leader", () =>
+  itLong("adds one job for each time, never early, with three workers and a killed leader", () =>
     simulate({ nodes: 3 }, async (cluster, leader) => {
       const client = await cluster.connect();
       await client.queue("jobs").schedule("tick", { cron: EVERY_10_S });
@@ -46,7 +46,8 @@ describe("a schedule (C19)", () => {
       expect(entries.map((kv) => kv.text())).to.deep.equal(entries.map(() => "1"));
       expectGapless(entries.map(({ key }) => ({ atMs: Number(key.slice(4)), missed: 0, data: null })));
       expect(earlyMs).to.be.at.most(5);
-    }));
+    }),
+  );
 
   it(
     "runs once after a downtime or a pause, and reports how many times were missed",

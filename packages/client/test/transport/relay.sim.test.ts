@@ -1,6 +1,6 @@
 // A member can relay a client's connection to the leader. Most tests force that by advertising a useless address.
 import type { Client } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { addBalancer, deadAddress, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster, Socket } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -130,7 +130,7 @@ describe("a client that cannot reach the leader (C13)", () => {
       expect(error.message).to.contain(`as a relay: node ${follower} knows of no leader`);
     }));
 
-  it("is relayed beside 39 others, and the relay buffers little for it when it stops reading (C7)", () =>
+  itLong("is relayed beside 39 others, and the relay buffers little for it when it stops reading (C7)", () =>
     simulate({ settings: { clientSilenceMs: 3_000 } }, async (cluster) => {
       const [follower] = cluster.others(await advertise(cluster, deadAddress(cluster, false)));
       const options = { endpoints: [cluster.endpoint(follower!)], silenceTimeoutMs: 600_000 };
@@ -150,5 +150,6 @@ describe("a client that cannot reach the leader (C13)", () => {
       const ofFollower = sockets.filter(({ owner }) => owner.machine.name === follower);
       expect(Math.max(...ofFollower.map(({ writableLength }) => writableLength))).to.be.within(1, 500_000);
       await until("the relay is dropped", () => relays(cluster).length === 0);
-    }));
+    }),
+  );
 });

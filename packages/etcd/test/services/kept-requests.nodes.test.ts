@@ -7,7 +7,7 @@ import { gzipSync } from "node:zlib";
 import * as wire from "@raftkv/etcd";
 import { Election, GrpcClient, KV, Lock, Watch, encode, etcdApi } from "@raftkv/etcd";
 import type { Init, MessageType, Method } from "@raftkv/etcd";
-import { closeWithTest, metricOf, until } from "@raftkv/kit";
+import { closeWithTest, itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { expect } from "chai";
 import { bytes, failureOf } from "../support/served.js";
@@ -85,21 +85,24 @@ describe("the limits on the memory that etcd requests keep (C7)", () => {
     expect(await keptBytes()).to.equal(0);
   });
 
-  it("let a waiting call retain neither its request's buffer nor the values that it has read", async () => {
-    const client = newClient();
-    const session = newSession();
-    const name = bytes("office");
-    await client.call(Election.Campaign, { name, value: Buffer.alloc(MIB) });
-    const before = buffersInUse();
-    // An unknown field, number 15, makes each message 1 MiB long once it is inflated.
-    const padding = Buffer.concat([Buffer.of(0x7a, 0x80, 0x80, 0x40), Buffer.alloc(MIB)]);
-    const body = prefixed(gzipSync(Buffer.concat([encode(Lock.Lock.request, { name }), padding])), 1);
-    for (const method of [Election.Observe, Election.Campaign, Lock.Lock])
-      for (let calls = 0; calls < 12; calls += 1)
-        begin(session, method, { "grpc-encoding": "gzip" }).resume().end(body);
-    await until("all wait", async () => (await metricOf(endpoint, "raftkv_watches")) === 36);
-    await until("the node keeps little", () => buffersInUse() - before < 8 * MIB);
-  });
+  itLong(
+    "let a waiting call retain neither its request's buffer nor the values that it has read",
+    async () => {
+      const client = newClient();
+      const session = newSession();
+      const name = bytes("office");
+      await client.call(Election.Campaign, { name, value: Buffer.alloc(MIB) });
+      const before = buffersInUse();
+      // An unknown field, number 15, makes each message 1 MiB long once it is inflated.
+      const padding = Buffer.concat([Buffer.of(0x7a, 0x80, 0x80, 0x40), Buffer.alloc(MIB)]);
+      const body = prefixed(gzipSync(Buffer.concat([encode(Lock.Lock.request, { name }), padding])), 1);
+      for (const method of [Election.Observe, Election.Campaign, Lock.Lock])
+        for (let calls = 0; calls < 12; calls += 1)
+          begin(session, method, { "grpc-encoding": "gzip" }).resume().end(body);
+      await until("all wait", async () => (await metricOf(endpoint, "raftkv_watches")) === 36);
+      await until("the node keeps little", () => buffersInUse() - before < 8 * MIB);
+    },
+  );
 
   it("allow one connection's watches half of the total, and free it when they end", async () => {
     await until("nothing is kept", async () => (await keptBytes()) === 0);

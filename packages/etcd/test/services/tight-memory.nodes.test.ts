@@ -1,6 +1,6 @@
 import { KV } from "@raftkv/etcd";
 import type { KeyValue } from "@raftkv/etcd";
-import { Random, seed } from "@raftkv/kit";
+import { Random, itLong, seed } from "@raftkv/kit";
 import { expect } from "chai";
 import { Served, prefix } from "../support/served.js";
 
@@ -35,7 +35,7 @@ describe("etcd's KV service on a node with little memory", () => {
   }
 
   for (const [sort_target, name] of ["key", "version", "creation", "last change", "value"].entries())
-    it(`answers concurrent ranges that are sorted by ${name} (C7)`, () =>
+    itLong(`answers concurrent ranges that are sorted by ${name} (C7)`, () =>
       expectEqual(({ client }) =>
         Promise.all(
           [
@@ -53,7 +53,8 @@ describe("etcd's KV service on a node with little memory", () => {
             return [count, more, shown(kvs)];
           }),
         ),
-      ));
+      ),
+    );
 
   it("returns everything that a transaction has read and deleted (C7)", () =>
     expectEqual(async ({ client }) => {

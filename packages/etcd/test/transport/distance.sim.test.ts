@@ -1,5 +1,6 @@
 // A message that exceeds HTTP/2's flow-control window costs an extra round trip. After a connection's first long
 // message, the node widens its windows if memory allows. The tests count round trips in simulated time.
+import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import type * as Etcd from "@raftkv/etcd";
 import { pause, simulate } from "@raftkv/kit/sim";
@@ -61,14 +62,15 @@ describe("etcd's API over long links", () => {
       expect(await second.twoLongPuts()).to.deep.equal([2, 2]);
     }));
 
-  it("narrows the windows for a burst that exceeds the node's memory, and completes it (E5)", () =>
+  itLong("narrows the windows for a burst that exceeds the node's memory, and completes it (E5)", () =>
     simulate(ONE_WIDE_CONNECTION, async (cluster) => {
       const { put, twoLongPuts } = await farClient(cluster);
       expect(await twoLongPuts()).to.deep.equal([2, 1]);
       await Promise.all(Array.from({ length: 28 }, () => put(1e6)));
       await pause(10_000);
       expect((await twoLongPuts())[1]).to.equal(1);
-    }));
+    }),
+  );
 
   it("answers 256 concurrent writers after one round trip to the leader and one to a follower", () =>
     simulate({}, async (cluster) => {
@@ -81,7 +83,7 @@ describe("etcd's API over long links", () => {
       expect(Math.max(...trips) / 3).to.be.below(2.5);
     }));
 
-  it("sends a restarted follower megabytes in each round trip", () =>
+  itLong("sends a restarted follower megabytes in each round trip", () =>
     simulate({ settings: { walSegmentBytes: "4MiB" } }, async (cluster) => {
       const { leader, put } = await farClient(cluster);
       const follower = cluster.others(leader)[0] as string;
@@ -93,5 +95,6 @@ describe("etcd's API over long links", () => {
       while ((await cluster.status(follower).catch(() => null))?.revision !== revision) await pause(5);
       // The 24 MiB are three windows. The rest is the start, the handshakes and the probe.
       expect((cluster.world.nowMs - fromMs) / TRIP_MS).to.be.below(16);
-    }));
+    }),
+  );
 });

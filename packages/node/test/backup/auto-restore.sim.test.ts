@@ -1,4 +1,4 @@
-import { byTier, until } from "@raftkv/kit";
+import { byTier, itLong, until } from "@raftkv/kit";
 import { CLUSTER_FILE, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster, SimulatedClusterOptions } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -87,7 +87,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     "cluster files": { settings: WITH_FILE },
   };
   for (const [kind, options] of Object.entries(kinds)) {
-    it(`is restored twice in a row with ${kind}, and repeats no revision`, () =>
+    itLong(`is restored twice in a row with ${kind}, and repeats no revision`, () =>
       simulate(options, async (cluster) => {
         for (const value of ["first", "second"]) {
           const seen = await writeAndLoseAll(cluster, value);
@@ -95,9 +95,10 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
           await expectRestored(cluster, value, seen);
         }
         expect(await cluster.backup.catalog()).to.have.length(3);
-      }));
+      }),
+    );
 
-    it(`is restored with ${kind} although the power fails during the restores`, () =>
+    itLong(`is restored with ${kind} although the power fails during the restores`, () =>
       simulate(options, async (cluster) => {
         const seen = await writeAndLoseAll(cluster, "value");
         sabotage(cluster, byTier(4, 10));
@@ -107,7 +108,8 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
         await pause(100);
         expect(linesLike(cluster, /loses power/), "power losses").to.be.above(0);
         await expectRestored(cluster, "value", seen);
-      }));
+      }),
+    );
   }
 
   it("is restored with cluster files and join: true", () =>
@@ -133,32 +135,35 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     }));
 
   for (const isKept of [true, false])
-    it(`discards an unfinished restore, and ${isKept ? "restores again" : "begins empty without the backup"}`, () =>
-      simulate({ settings: RESTORING }, async (cluster) => {
-        const seen = await writeAndLoseAll(cluster, "value");
-        // The crash must fall after the store is moved into place and before node.json is written. The simulator cannot
-        // cut the power within one callback, so the test copies the disk at that moment instead.
-        const { disk } = cluster.machine("n1");
-        const rename = disk.rename.bind(disk);
-        let crashed = null as typeof disk | null;
-        disk.rename = (from, to) => {
-          rename(from, to);
-          if (from.endsWith("auto-restore/store")) crashed = disk.copy();
-        };
-        cluster.backup.bucket.impair({
-          kind: "fails",
-          hits: ({ kind, machine }) => crashed === null && kind === "get" && machine.name !== "n1",
-        });
-        launchAll(cluster);
-        const found = await until("n1 has moved its store in", () => crashed, SLOWLY);
-        for (const name of cluster.names) cluster.wipe(name);
-        cluster.machine("n1").disk = found;
-        if (!isKept) cluster.backup.bucket.objects.clear();
-        launchAll(cluster);
-        if (isKept) return expectRestored(cluster, "value", seen);
-        await allVote(cluster);
-        expect((await cluster.converged()).map(({ keys }) => keys)).to.deep.equal([0, 0, 0]);
-      }));
+    itLong(
+      `discards an unfinished restore, and ${isKept ? "restores again" : "begins empty without the backup"}`,
+      () =>
+        simulate({ settings: RESTORING }, async (cluster) => {
+          const seen = await writeAndLoseAll(cluster, "value");
+          // The crash must fall after the store is moved into place and before node.json is written. The simulator cannot
+          // cut the power within one callback, so the test copies the disk at that moment instead.
+          const { disk } = cluster.machine("n1");
+          const rename = disk.rename.bind(disk);
+          let crashed = null as typeof disk | null;
+          disk.rename = (from, to) => {
+            rename(from, to);
+            if (from.endsWith("auto-restore/store")) crashed = disk.copy();
+          };
+          cluster.backup.bucket.impair({
+            kind: "fails",
+            hits: ({ kind, machine }) => crashed === null && kind === "get" && machine.name !== "n1",
+          });
+          launchAll(cluster);
+          const found = await until("n1 has moved its store in", () => crashed, SLOWLY);
+          for (const name of cluster.names) cluster.wipe(name);
+          cluster.machine("n1").disk = found;
+          if (!isKept) cluster.backup.bucket.objects.clear();
+          launchAll(cluster);
+          if (isKept) return expectRestored(cluster, "value", seen);
+          await allVote(cluster);
+          expect((await cluster.converged()).map(({ keys }) => keys)).to.deep.equal([0, 0, 0]);
+        }),
+    );
 
   it("is restored although the location fails some requests for a while", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
@@ -183,7 +188,7 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     }));
 
   for (const [kind, settings] of Object.entries({ without: RESTORING, with: WITH_FILE }))
-    it(`does not fall back on an older cluster's backup, ${kind} cluster files`, () =>
+    itLong(`does not fall back on an older cluster's backup, ${kind} cluster files`, () =>
       simulate({ settings }, async (cluster) => {
         const { bucket } = cluster.backup;
         const seen = await writeAndLoseAll(cluster, "first");
@@ -197,7 +202,8 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
         expect(await probe(cluster, "n1", "/ready")).to.contain(
           `no complete snapshot of cluster ${clusterId}`,
         );
-      }));
+      }),
+    );
 
   it("starts over if an object arrives during the replay", () =>
     simulate({ nodes: 1, settings: RESTORING }, async (cluster) => {
@@ -216,13 +222,14 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
 
 describe("empty founders with --backup-to (B10)", () => {
   for (const [flag, settings] of Object.entries({ "--auto": WAITING, "--init": SHORT_PERIODS }))
-    it(`form no cluster with ${flag} if the location has a backup, and report BACKUP_EXISTS`, () =>
+    itLong(`form no cluster with ${flag} if the location has a backup, and report BACKUP_EXISTS`, () =>
       simulate({ settings }, async (cluster) => {
         await writeAndLoseAll(cluster, "value");
         launchAll(cluster);
         await expectNoCluster(cluster, ...cluster.names);
         expect(await probe(cluster, "n1", "/ready")).to.match(/^503 .*backup restore.*BACKUP_EXISTS/);
-      }));
+      }),
+    );
 
   it("form no single-node cluster if the location has a backup", () =>
     simulate({ nodes: 1, settings: WAITING }, async (cluster) => {

@@ -1,6 +1,6 @@
 // A backup must never mix two histories of a cluster, as rolled-back or cloned machines would produce. A backup
 // consists of snapshots and of "log objects", each of which holds a range of log entries.
-import { failure, until } from "@raftkv/kit";
+import { failure, itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -37,7 +37,7 @@ async function write(cluster: SimulatedCluster, value: string, count: number): P
 
 describe("machines that were rolled back (B3)", () => {
   for (const last of ["log", "snapshot"])
-    it(`report BACKUP_DIVERGED and add nothing to a backup that ends in a later ${last}`, () =>
+    itLong(`report BACKUP_DIVERGED and add nothing to a backup that ends in a later ${last}`, () =>
       simulate({ settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } }, async (cluster) => {
         const { bucket } = cluster.backup;
         await backedUp(cluster);
@@ -66,7 +66,8 @@ describe("machines that were rolled back (B3)", () => {
         expect(backup?.lagMs).to.be.above(2_000);
         expect(bucket.names()).to.deep.equal(names);
         expect(await restoredValue(cluster, null, "history")).to.equal("first");
-      }));
+      }),
+    );
 });
 
 describe("a deposed leader whose listing of the backup is slow (B3)", () => {

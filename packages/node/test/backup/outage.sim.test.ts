@@ -1,4 +1,4 @@
-import { byTier, until } from "@raftkv/kit";
+import { byTier, itLong, until } from "@raftkv/kit";
 import { File, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -29,47 +29,50 @@ async function lagSeconds(cluster: SimulatedCluster): Promise<number> {
 
 describe("a cluster whose backup location is unavailable", () => {
   for (const kind of byTier<("hangs" | "fails")[]>(["hangs"], ["hangs", "fails"]))
-    it(`alerts, serves and leaves no gap if it ${kind} for ten minutes, with two elections (B4, B5, B6)`, () =>
-      simulate({ settings: { ...DEFAULT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
-        const client = await cluster.connect({ timeoutMs: 20_000 });
-        await writeFor(cluster, client, 30_000);
-        expect(await lagSeconds(cluster)).to.be.below(ALERT_SECONDS);
-        expect(linesLike(cluster, COMPACTED)).to.be.above(0);
+    itLong(
+      `alerts, serves and leaves no gap if it ${kind} for ten minutes, with two elections (B4, B5, B6)`,
+      () =>
+        simulate({ settings: { ...DEFAULT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
+          const client = await cluster.connect({ timeoutMs: 20_000 });
+          await writeFor(cluster, client, 30_000);
+          expect(await lagSeconds(cluster)).to.be.below(ALERT_SECONDS);
+          expect(linesLike(cluster, COMPACTED)).to.be.above(0);
 
-        const end = cluster.backup.bucket.impair({ kind });
-        const beganMs = cluster.world.nowMs;
-        const marks: number[] = [];
-        const neverKilled = new Set(cluster.names);
-        for (let minute = 1; minute <= 10; minute += 1) {
-          await writeFor(cluster, client, MINUTE_MS, 3_000);
-          marks.push((await client.put("minute", String(minute))).revision);
-          if (minute === 3 || minute === 7) {
-            const { name, term } = await cluster.leader();
-            cluster.kill(name);
-            neverKilled.delete(name);
-            await until("another member leads", async () => (await cluster.leader()).term > term, SLOWLY);
-            await cluster.start();
+          const end = cluster.backup.bucket.impair({ kind });
+          const beganMs = cluster.world.nowMs;
+          const marks: number[] = [];
+          const neverKilled = new Set(cluster.names);
+          for (let minute = 1; minute <= 10; minute += 1) {
+            await writeFor(cluster, client, MINUTE_MS, 3_000);
+            marks.push((await client.put("minute", String(minute))).revision);
+            if (minute === 3 || minute === 7) {
+              const { name, term } = await cluster.leader();
+              cluster.kill(name);
+              neverKilled.delete(name);
+              await until("another member leads", async () => (await cluster.leader()).term > term, SLOWLY);
+              await cluster.start();
+            }
+            const [lag, outSeconds] = [await lagSeconds(cluster), (cluster.world.nowMs - beganMs) / 1000];
+            for (const name of minute >= 3 ? neverKilled : [])
+              expect(await cluster.metric(name, LAG), `${name} after ${minute} minutes`).to.be.above(
+                ALERT_SECONDS,
+              );
+            // A follower may count from its last listing, a minute before the outage.
+            expect(lag).to.be.within(outSeconds - 10, outSeconds + 70);
           }
-          const [lag, outSeconds] = [await lagSeconds(cluster), (cluster.world.nowMs - beganMs) / 1000];
-          for (const name of minute >= 3 ? neverKilled : [])
-            expect(await cluster.metric(name, LAG), `${name} after ${minute} minutes`).to.be.above(
-              ALERT_SECONDS,
-            );
-          // A follower may count from its last listing, a minute before the outage.
-          expect(lag).to.be.within(outSeconds - 10, outSeconds + 70);
-        }
 
-        end();
-        await backedUp(cluster);
-        await until("no member has a lag", async () => (await lagSeconds(cluster)) === 0, {
-          ...SLOWLY,
-          limitMs: 70_000,
-        });
-        await expectSound(cluster);
-        expect((await cluster.backup.latest()).snapshots).to.have.length(1);
-        for (const at of [0, 2, 3, 7, 9])
-          expect(await restoredValue(cluster, marks[at] ?? 0, "minute")).to.equal(String(at + 1));
-      }));
+          end();
+          await backedUp(cluster);
+          await until("no member has a lag", async () => (await lagSeconds(cluster)) === 0, {
+            ...SLOWLY,
+            limitMs: 70_000,
+          });
+          await expectSound(cluster);
+          expect((await cluster.backup.latest()).snapshots).to.have.length(1);
+          for (const at of [0, 2, 3, 7, 9])
+            expect(await restoredValue(cluster, marks[at] ?? 0, "minute")).to.equal(String(at + 1));
+        }),
+    );
 
   it("reports the lag while the log is shipped but no snapshot is stored (B6)", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
@@ -85,7 +88,7 @@ describe("a cluster whose backup location is unavailable", () => {
     }));
 
   for (const limit of ["--log-keep-snapshot-bytes", "the disk's spare room"])
-    it(`compacts unshipped entries beyond ${limit}, and resumes the backup after a gap (B4)`, () => {
+    itLong(`compacts unshipped entries beyond ${limit}, and resumes the backup after a gap (B4)`, () => {
       const isDisk = !limit.startsWith("--");
       const settings = isDisk
         ? { spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 }

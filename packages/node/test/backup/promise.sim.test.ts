@@ -3,7 +3,7 @@
 // accepts it. `finds` waits until a member has exactly the given findings.
 //
 // The key file /other.key has a new key, and /both.key has that key followed by the usual one.
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -277,7 +277,7 @@ describe("audits and verifications of a backup (B13)", () => {
 });
 
 describe("the retention (B14)", () => {
-  it("is the longest of any member, and falls once all ask for less", () =>
+  itLong("is the longest of any member, and falls once all ask for less", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const first = await fillBackup(cluster);
       await restart(cluster, ["n1", "n2"], { backupKeepMs: 1_000 });
@@ -292,7 +292,8 @@ describe("the retention (B14)", () => {
       await writeFor(cluster, await cluster.connect(), 6_000);
       await finds(cluster, "n1");
       expect((await cluster.backup.latest()).snapshots[0]?.revision).to.be.above(first);
-    }));
+    }),
+  );
 
   it("falls to the default only if that is set explicitly, not if the setting is omitted", () =>
     simulate({ nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: "30d" } }, async (cluster) => {

@@ -1,4 +1,5 @@
 import type { Client } from "@raftkv/client";
+import { itLong } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -28,7 +29,7 @@ async function untilSecondSnapshot(
 }
 
 describe("pruning a backup (B7)", () => {
-  it("keeps the retention period restorable, and leaves another cluster's folder alone", () =>
+  itLong("keeps the retention period restorable, and leaves another cluster's folder alone", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first } = await untilSecondSnapshot(cluster);
@@ -44,9 +45,10 @@ describe("pruning a backup (B7)", () => {
       expect(bucket.names()).not.to.include(first);
       expect(bucket.names("f".repeat(32))).to.have.length(foreign.length);
       await expectSound(cluster);
-    }));
+    }),
+  );
 
-  it("deletes nothing early while all clocks disagree, or while the leader's alone is weeks ahead", () =>
+  itLong("deletes nothing early while all clocks disagree, or while the leader's alone is weeks ahead", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first } = await untilSecondSnapshot(cluster);
@@ -63,9 +65,10 @@ describe("pruning a backup (B7)", () => {
       await writeFor(cluster, client, 2 * KEEP_MS);
       expect(bucket.names()).not.to.include(first);
       await expectSound(cluster);
-    }));
+    }),
+  );
 
-  it("keeps the snapshot before a damaged one, until an intact one is old enough", () =>
+  itLong("keeps the snapshot before a damaged one, until an intact one is old enough", () =>
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first, second } = await untilSecondSnapshot(cluster);
@@ -80,9 +83,10 @@ describe("pruning a backup (B7)", () => {
       expect(bucket.names()).not.to.include(second);
       await leaderReports(cluster, null);
       await expectSound(cluster);
-    }));
+    }),
+  );
 
-  it("is not taken for damage by a verification that listed the backup before it", () =>
+  itLong("is not taken for damage by a verification that listed the backup before it", () =>
     simulate(OPTIONS, async (cluster) => {
       const { backup, product } = cluster;
       const { client, first } = await untilSecondSnapshot(cluster);
@@ -96,7 +100,8 @@ describe("pruning a backup (B7)", () => {
         work,
       );
       expect([problems.length, last?.index]).to.deep.equal([0, listed.highestIndex]);
-    }));
+    }),
+  );
 
   it("leaves no snapshot without its parts when a removal breaks off", () =>
     simulate(OPTIONS, async (cluster) => {

@@ -1,4 +1,4 @@
-import { codeOf, until } from "@raftkv/kit";
+import { codeOf, itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import type { NodeStatus } from "@raftkv/node";
@@ -231,13 +231,14 @@ describe("a member whose disk is too small for the history (W15)", () => {
     [1, "beside"],
     [50, "only in place of"],
   ] as const)
-    it(`recovers after a compaction, if the snapshot fits ${how} its store`, () =>
+    itLong(`recovers after a compaction, if the snapshot fits ${how} its store`, () =>
       simulate({ settings }, async (cluster, { name }) => {
         const { client, revision, small } = await outgrow(cluster, name, keys);
         await client.compact(revision);
         await until("it has room", async () => !(await cluster.status(small)).diskFull, SLOWLY);
         await expectEqual(cluster, revision);
-      }));
+      }),
+    );
 
   /** Whether the member has given up its store to make room for a snapshot. It marks the store as damaged to do so. */
   const hasGivenUp = (cluster: SimulatedCluster, name: string): boolean =>
@@ -247,7 +248,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
       .some((path) => path.endsWith("damaged.json"));
 
   for (const step of [1, 20])
-    it(`recovers from a power loss at disk operation ${step} of giving up its store`, () =>
+    itLong(`recovers from a power loss at disk operation ${step} of giving up its store`, () =>
       simulate({ settings }, async (cluster, { name }) => {
         const { client, revision, small } = await outgrow(cluster, name, 50);
         const machine = cluster.machine(small);
@@ -263,9 +264,10 @@ describe("a member whose disk is too small for the history (W15)", () => {
         await cluster.start(small);
         await until("it is back", async () => (await cluster.status(small)).revision === revision, SLOWLY);
         await expectEqual(cluster, revision);
-      }));
+      }),
+    );
 
-  it("keeps its store while another member is down, since it is the only spare copy", () =>
+  itLong("keeps its store while another member is down, since it is the only spare copy", () =>
     simulate({ settings }, async (cluster, { name }) => {
       const { client, revision, small } = await outgrow(cluster, name, 50);
       const [, other = ""] = cluster.others(name);
@@ -275,9 +277,10 @@ describe("a member whose disk is too small for the history (W15)", () => {
       expect(await cluster.status(small)).to.include({ diskFull: true, healing: null, keys: 50 });
       await cluster.start(other);
       await until("it is back", async () => (await cluster.status(small)).revision === revision, SLOWLY);
-    }));
+    }),
+  );
 
-  it("loses nothing if two of five give up their stores, and the leader is lost meanwhile", () =>
+  itLong("loses nothing if two of five give up their stores, and the leader is lost meanwhile", () =>
     simulate(
       { nodes: 5, settings: { ...settings, snapshotBytesPerSecond: "128KiB" } },
       async (cluster, { name }) => {
@@ -294,9 +297,10 @@ describe("a member whose disk is too small for the history (W15)", () => {
         );
         expect(await cluster.settled()).to.include({ keys: 50, revision });
       },
-    ));
+    ),
+  );
 
-  it("keeps its store beside a witness, where only one other member has the data", () =>
+  itLong("keeps its store beside a witness, where only one other member has the data", () =>
     simulate({ settings, witnesses: 1 }, async (cluster, { name }) => {
       const { client, revision, small } = await outgrow(cluster, name, 50);
       await client.compact(revision);
@@ -305,5 +309,6 @@ describe("a member whose disk is too small for the history (W15)", () => {
       const deleted = await client.delete({ prefix: "key/" });
       await client.compact(deleted.revision);
       await until("it is back", async () => (await cluster.status(small)).keys === 0, SLOWLY);
-    }));
+    }),
+  );
 });

@@ -1,4 +1,4 @@
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { CLUSTER_FILE, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -21,7 +21,7 @@ async function foreignTo(cluster: SimulatedCluster, name: string): Promise<strin
 
 describe("an empty node of a cluster that has grown (R33)", () => {
   for (const downMs of [0, 30_000]) {
-    it(`is replaced after ${downMs} ms, although it lists only itself`, () =>
+    itLong(`is replaced after ${downMs} ms, although it lists only itself`, () =>
       simulate(GROWN, async (cluster, { clusterId }) => {
         await (await cluster.connect()).put("k", "v");
         cluster.wipe("n1");
@@ -30,7 +30,8 @@ describe("an empty node of a cluster that has grown (R33)", () => {
         await allVote(cluster);
         expect(await clusterIds(cluster)).to.deep.equal([clusterId, clusterId, clusterId]);
         expect(await cluster.settled()).to.include({ keys: 1 });
-      }));
+      }),
+    );
   }
 
   it("waits with --init once another member has called, and forms a cluster when it is restarted without that one", () =>

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { nextTurn } from "../../dist/bytes/turns.js";
 import type { LevelTable } from "../../dist/leveldb/level-manifest.js";
@@ -23,7 +23,7 @@ const filesIn = (location: string, kind: RegExp): string[] =>
 describe("LevelUpkeep", () => {
   afterEach(removeDirectories);
 
-  it("S20: merges the small tables that checkpoints leave, including an earlier release's", async () => {
+  itLong("S20: merges the small tables that checkpoints leave, including an earlier release's", async () => {
     const directory = await makeDirectory();
     const tables = (): number => filesIn(join(directory, "store-1"), /\.ldb$/).length;
     const puts = Array.from({ length: 800 }, (_, at): Operation => ({

@@ -1,7 +1,7 @@
 import { readdirSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { CheckedLevel } from "../../dist/check/checked-level.js";
 import { openDatabase, openLevel } from "../../dist/disk/database.js";
 import type { Records } from "../../dist/disk/database.js";
@@ -34,7 +34,7 @@ async function write(
 describe("UnmappedReads, which reads single changes directly from LevelDB's table files", () => {
   afterEach(removeDirectories);
 
-  it("S11: agrees with LevelDB after overwrites and deletions, and misses if a file is truncated", () =>
+  itLong("S11: agrees with LevelDB after overwrites and deletions, and misses if a file is truncated", () =>
     withSeeds(1, async (random) => {
       const location = join(await makeDirectory(), "level");
       const level = new CheckedLevel(await openLevel(location, OPTIONS));
@@ -71,7 +71,8 @@ describe("UnmappedReads, which reads single changes directly from LevelDB's tabl
         if (name.endsWith(".ldb")) truncateSync(join(location, name), 10);
       expect(all((key) => reads.change(key)).filter(Boolean).length).to.be.below(10);
       await reads.forget();
-    }));
+    }),
+  );
 
   it("S3: does not return a change that a rollback has undone", async () => {
     const database = await openDatabase(join(await makeDirectory(), "level"), OPTIONS);

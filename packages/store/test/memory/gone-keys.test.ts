@@ -1,3 +1,4 @@
+import { itLong } from "@raftkv/kit";
 import { expect } from "chai";
 import type { MutationBatch, Store } from "@raftkv/store";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
@@ -60,25 +61,28 @@ describe("Store's in-memory key index and value cache", () => {
   });
 
   for (const isCompacted of [false, true]) {
-    it(`S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction`, async () => {
-      await open({ headerBytesMax: 2 ** 20 });
-      const empty = await indexBytes(store);
-      for (let round = 0; round < 3; round++) {
-        const keys = keysFrom(round * 6_000, 6_000);
-        await putAll(store, keys);
-        const putAt = store.revision;
-        expect(await indexBytes(store)).to.be.above(3 * empty);
-        await deleteAll(store, keys.slice(10));
-        if (isCompacted) await entry(store, (batch) => batch.compact(batch.revision));
-        await store.checkpoint(durableNow);
-        if (isCompacted) await whenCollected(store);
-        expect(await indexBytes(store)).to.equal(empty);
-        expect(store.get(keys[0] as Buffer)).to.include({ modRevision: putAt });
-        expect(store.get(keys[10] as Buffer)).to.equal(null);
-        if (!isCompacted)
-          expect(store.get(keys[10] as Buffer, { revision: putAt })?.value).to.deep.equal(VALUE);
-      }
-    });
+    itLong(
+      `S15: the index shrinks after deletions, ${isCompacted ? "with" : "without"} compaction`,
+      async () => {
+        await open({ headerBytesMax: 2 ** 20 });
+        const empty = await indexBytes(store);
+        for (let round = 0; round < 3; round++) {
+          const keys = keysFrom(round * 6_000, 6_000);
+          await putAll(store, keys);
+          const putAt = store.revision;
+          expect(await indexBytes(store)).to.be.above(3 * empty);
+          await deleteAll(store, keys.slice(10));
+          if (isCompacted) await entry(store, (batch) => batch.compact(batch.revision));
+          await store.checkpoint(durableNow);
+          if (isCompacted) await whenCollected(store);
+          expect(await indexBytes(store)).to.equal(empty);
+          expect(store.get(keys[0] as Buffer)).to.include({ modRevision: putAt });
+          expect(store.get(keys[10] as Buffer)).to.equal(null);
+          if (!isCompacted)
+            expect(store.get(keys[10] as Buffer, { revision: putAt })?.value).to.deep.equal(VALUE);
+        }
+      },
+    );
   }
 
   it("S15: the index does not grow when deleted keys are read after a restart", async () => {
@@ -137,7 +141,7 @@ describe("Store's in-memory key index and value cache", () => {
     expect(store.cachedBytes).to.be.below(liveBytes / 4);
   });
 
-  it("S15: shrinking changes no read, at the current or at an old revision", async () => {
+  itLong("S15: shrinking changes no read, at the current or at an old revision", async () => {
     await withSeeds(2, async (random) => {
       directory = await makeDirectory();
       const options = { headerBytesMax: random.pick([3_000, 30_000]), memtableBytesMax: 8_000 };

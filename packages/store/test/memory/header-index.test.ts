@@ -234,7 +234,7 @@ describe("HeaderIndex and HeaderCache", () => {
     expect(kept.length).to.be.above(11_500);
   });
 
-  it("the index grows as keys are added, and keeps nearly all of them while below its limit", () => {
+  itLong("the index grows as keys are added, and keeps nearly all of them while below its limit", () => {
     const index = new HeaderIndex(2 ** 30, "a test");
     const begun = index.bytes;
     expect(begun).to.be.at.most(2 ** 20);

@@ -118,7 +118,7 @@ describe("Store's range reads, leases and change listener", () => {
     }
   });
 
-  it("C7: a range with few matches does not keep its read buffers alive", async () => {
+  itLong("C7: a range with few matches does not keep its read buffers alive", async () => {
     const store = await openWithGroup(await makeDirectory(), { memtableBytesMax: 0 });
     // The keys are put in scattered order, so only a few keys of each table block match.
     const puts = Array.from({ length: 50_000 }, (_, i) => {

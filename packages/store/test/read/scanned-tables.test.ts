@@ -5,7 +5,7 @@ import { readFile, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import type { RangeQuery, Store, StoreOptions } from "@raftkv/store";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { ScanWaste } from "../../dist/tables/scan-waste.js";
 import type { TableSize } from "../../dist/tables/table-writer.js";
 import { makeDirectory, removeDirectories } from "../support/directory.js";
@@ -100,37 +100,40 @@ describe("Ranges over the sorted tables", () => {
     await removeDirectories();
   });
 
-  it("S8: repeated ranges trigger a merge that inlines their small values and changes no read", async () => {
-    const before = { revision: filled.store.revision, entries: filled.expected() };
-    await filled.write(2, (number) => number % 2 === 0);
-    await filled.write(0, (number) => number % 7 === 0);
-    await filled.reopen();
-    const { hash } = await filled.store.hash();
-    expectEqual(
-      await filled.found({ range: { start: keyOf(0), end: keyOf(1_500) } }),
-      filled.expected().filter(([key]) => key.compare(keyOf(1_500)) < 0),
-    );
-    expect(await filled.tables(), "one range is no reason to merge").to.have.length(2);
+  itLong(
+    "S8: repeated ranges trigger a merge that inlines their small values and changes no read",
+    async () => {
+      const before = { revision: filled.store.revision, entries: filled.expected() };
+      await filled.write(2, (number) => number % 2 === 0);
+      await filled.write(0, (number) => number % 7 === 0);
+      await filled.reopen();
+      const { hash } = await filled.store.hash();
+      expectEqual(
+        await filled.found({ range: { start: keyOf(0), end: keyOf(1_500) } }),
+        filled.expected().filter(([key]) => key.compare(keyOf(1_500)) < 0),
+      );
+      expect(await filled.tables(), "one range is no reason to merge").to.have.length(2);
 
-    const table = await filled.scanUntilInlined(
-      { range: { start: keyOf(0), end: keyOf(1_500) } },
-      valueOf(1_499, 1),
-    );
-    expect(table.includes(valueOf(2, 2)), "a newer value").to.equal(true);
-    expect(table.includes(valueOf(100, 2)), "a large value").to.equal(false);
-    expect(table.includes(valueOf(1_501, 1)), "a key that nobody scanned").to.equal(false);
-    await filled.reopen();
-    const { cachedBytes } = filled.store;
-    await filled.found({ range: { start: keyOf(1), end: keyOf(100) } });
-    expect(filled.store.cachedBytes, "no value is looked up").to.equal(cachedBytes);
-    await filled.store.verify();
-    expect((await filled.store.hash()).hash).to.equal(hash);
-    await filled.write(3, (number) => number % 5 === 0);
-    expectEqual(await filled.found(), filled.expected());
-    expectEqual(await filled.found({ order: "descending" }), filled.expected().reverse());
-    expectEqual(await filled.found({ revision: before.revision }), before.entries);
-    expectEqual(filled.store.get(keyOf(2))?.value, valueOf(2, 2));
-  });
+      const table = await filled.scanUntilInlined(
+        { range: { start: keyOf(0), end: keyOf(1_500) } },
+        valueOf(1_499, 1),
+      );
+      expect(table.includes(valueOf(2, 2)), "a newer value").to.equal(true);
+      expect(table.includes(valueOf(100, 2)), "a large value").to.equal(false);
+      expect(table.includes(valueOf(1_501, 1)), "a key that nobody scanned").to.equal(false);
+      await filled.reopen();
+      const { cachedBytes } = filled.store;
+      await filled.found({ range: { start: keyOf(1), end: keyOf(100) } });
+      expect(filled.store.cachedBytes, "no value is looked up").to.equal(cachedBytes);
+      await filled.store.verify();
+      expect((await filled.store.hash()).hash).to.equal(hash);
+      await filled.write(3, (number) => number % 5 === 0);
+      expectEqual(await filled.found(), filled.expected());
+      expectEqual(await filled.found({ order: "descending" }), filled.expected().reverse());
+      expectEqual(await filled.found({ revision: before.revision }), before.entries);
+      expectEqual(filled.store.get(keyOf(2))?.value, valueOf(2, 2));
+    },
+  );
 
   it("the merge inlines values only up to scanValueBytesMax", async () => {
     await filled.reopen({ scanValueBytesMax: 120 });

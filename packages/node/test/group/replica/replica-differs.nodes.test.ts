@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
-import { metricOf, until } from "@raftkv/kit";
+import { itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import type { LocalNodes } from "@raftkv/kit/cluster";
 import { REPLY_ERROR, getRequest } from "@raftkv/protocol";
@@ -75,77 +75,80 @@ describe("background hash checks", () => {
       return hashComparedIndex > above ? hashComparedIndex : null;
     });
 
-  it("quarantine a replica that differs, for good, while the others name it and keep serving", async () => {
-    await started(3);
-    // Equal replicas raise no alarm, even under writes.
-    let index = 0;
-    for (let round = 0; round < 2; round += 1) {
-      await put(300);
-      index = await compared("n2", index);
-    }
-    for (const name of ["n1", "n2", "n3"]) await compared(name, 0);
-    for (const status of await nodes.statuses()) {
-      expect(status).to.include({ hashAlarm: null, failure: null });
-      expect(await metricOf(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
-    }
-    // One replica gets a wrong value.
-    const bad = (await nodes.leader()).name;
-    const good = ["n1", "n2", "n3"].filter((name) => name !== bad);
-    await nodes.stop(bad);
-    await tamper(nodes.option(bad).dataDir, "key 77");
-    await nodes.launch(bad);
-
-    const expectStopped = async (): Promise<void> => {
-      const status = await until(`${bad} knows that it differs`, async () => {
-        const now = await statusOf(nodes.endpoint(bad));
-        return now.failure === null ? null : now;
-      });
-      expect(status).to.include({ role: "failed", leader: null });
-      expect(status.failure?.code).to.equal("REPLICA_DIFFERS");
-      expect(status.failure?.message).to.contain(good.join(", ")).and.to.contain("must be replaced");
-      for (const path of ["/ready", "/health"]) {
-        const response = await ask(nodes.endpoint(bad), path);
-        expect(response.status, path).to.equal(503);
-        expect(JSON.parse(response.text), path).to.include({ code: "REPLICA_DIFFERS" });
+  itLong(
+    "quarantine a replica that differs, for good, while the others name it and keep serving",
+    async () => {
+      await started(3);
+      // Equal replicas raise no alarm, even under writes.
+      let index = 0;
+      for (let round = 0; round < 2; round += 1) {
+        await put(300);
+        index = await compared("n2", index);
       }
-      expect(await metricOf(nodes.endpoint(bad), "raftkv_failed")).to.equal(1);
-      expect(await metricOf(nodes.endpoint(bad), "raftkv_hash_differs")).to.equal(1);
-      const client = await RawClient.greeted(nodes.endpoint(bad));
-      const reply = await client.one(getRequest(1, 0, Buffer.from("key 77"), false, 0));
-      expect(reply, "serializable reads too").to.include({
-        op: REPLY_ERROR,
-        code: "UNAVAILABLE",
-        retryable: true,
-      });
-      client.close();
-    };
-    await expectStopped();
-    expect(existsSync(join(nodes.option(bad).dataDir, "quarantine.json"))).to.equal(true);
-    for (const name of good) {
-      const status = await until(`${name} knows of it`, async () => {
-        const now = await statusOf(nodes.endpoint(name));
-        // A node that receives the wrong hash before the other correct one first reports a tie.
-        return now.hashAlarm === null || now.hashAlarm.includes("no majority says yet") ? null : now;
-      });
-      expect(status).to.include({ hashAlarm: `${bad} differs from the majority`, failure: null });
-      expect(await metricOf(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
-    }
-    await until("the others have a leader", async () =>
-      (await nodes.statuses()).some(({ role }) => role === "leader"),
-    );
-    await put(10);
+      for (const name of ["n1", "n2", "n3"]) await compared(name, 0);
+      for (const status of await nodes.statuses()) {
+        expect(status).to.include({ hashAlarm: null, failure: null });
+        expect(await metricOf(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
+      }
+      // One replica gets a wrong value.
+      const bad = (await nodes.leader()).name;
+      const good = ["n1", "n2", "n3"].filter((name) => name !== bad);
+      await nodes.stop(bad);
+      await tamper(nodes.option(bad).dataDir, "key 77");
+      await nodes.launch(bad);
 
-    // The quarantine survives a restart, and the node no longer counts towards a majority.
-    await nodes.stop(bad);
-    await nodes.launch(bad);
-    await expectStopped();
-    const { lastIndex } = await nodes.leader();
-    await nodes.stop(good[0] ?? "");
-    await until("the last one leads no more: the wrong one votes for nobody", async () =>
-      (await nodes.statuses()).some(({ role }) => role === "leader") ? null : true,
-    );
-    expect((await statusOf(nodes.endpoint(bad))).lastIndex).to.be.at.most(lastIndex);
-  });
+      const expectStopped = async (): Promise<void> => {
+        const status = await until(`${bad} knows that it differs`, async () => {
+          const now = await statusOf(nodes.endpoint(bad));
+          return now.failure === null ? null : now;
+        });
+        expect(status).to.include({ role: "failed", leader: null });
+        expect(status.failure?.code).to.equal("REPLICA_DIFFERS");
+        expect(status.failure?.message).to.contain(good.join(", ")).and.to.contain("must be replaced");
+        for (const path of ["/ready", "/health"]) {
+          const response = await ask(nodes.endpoint(bad), path);
+          expect(response.status, path).to.equal(503);
+          expect(JSON.parse(response.text), path).to.include({ code: "REPLICA_DIFFERS" });
+        }
+        expect(await metricOf(nodes.endpoint(bad), "raftkv_failed")).to.equal(1);
+        expect(await metricOf(nodes.endpoint(bad), "raftkv_hash_differs")).to.equal(1);
+        const client = await RawClient.greeted(nodes.endpoint(bad));
+        const reply = await client.one(getRequest(1, 0, Buffer.from("key 77"), false, 0));
+        expect(reply, "serializable reads too").to.include({
+          op: REPLY_ERROR,
+          code: "UNAVAILABLE",
+          retryable: true,
+        });
+        client.close();
+      };
+      await expectStopped();
+      expect(existsSync(join(nodes.option(bad).dataDir, "quarantine.json"))).to.equal(true);
+      for (const name of good) {
+        const status = await until(`${name} knows of it`, async () => {
+          const now = await statusOf(nodes.endpoint(name));
+          // A node that receives the wrong hash before the other correct one first reports a tie.
+          return now.hashAlarm === null || now.hashAlarm.includes("no majority says yet") ? null : now;
+        });
+        expect(status).to.include({ hashAlarm: `${bad} differs from the majority`, failure: null });
+        expect(await metricOf(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
+      }
+      await until("the others have a leader", async () =>
+        (await nodes.statuses()).some(({ role }) => role === "leader"),
+      );
+      await put(10);
+
+      // The quarantine survives a restart, and the node no longer counts towards a majority.
+      await nodes.stop(bad);
+      await nodes.launch(bad);
+      await expectStopped();
+      const { lastIndex } = await nodes.leader();
+      await nodes.stop(good[0] ?? "");
+      await until("the last one leads no more: the wrong one votes for nobody", async () =>
+        (await nodes.statuses()).some(({ role }) => role === "leader") ? null : true,
+      );
+      expect((await statusOf(nodes.endpoint(bad))).lastIndex).to.be.at.most(lastIndex);
+    },
+  );
 
   it("raise an alarm but stop neither of two differing replicas, as a witness has no hash (R24)", async () => {
     await started(3, 1);

@@ -1,3 +1,4 @@
+import { itLong } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import {
@@ -11,7 +12,7 @@ import { putMany } from "../../support/simulated.js";
 
 describe("a snapshot that is interrupted on its way", () => {
   for (const [what, interrupt] of Object.entries(INTERRUPTIONS)) {
-    it(`R23: goes on after ${what}`, async () => {
+    itLong(`R23: goes on after ${what}`, async () => {
       expect(await interrupted(3, interrupt)).to.equal("went on");
     });
   }
@@ -30,7 +31,7 @@ describe("a snapshot that is interrupted on its way", () => {
     expect(outcome).to.equal("went on");
   });
 
-  it("tells its progress, and sends a client that knows only its receiver to the leader", async () => {
+  itLong("tells its progress, and sends a client that knows only its receiver to the leader", async () => {
     const outcome = await interrupted(1, async ({ cluster, receiver, sender }) => {
       const client = await cluster.connect({ endpoints: [cluster.endpoint(receiver)], timeoutMs: 1_000 });
       const mend = cluster.cut(sender, receiver, "snapshot");
@@ -43,7 +44,7 @@ describe("a snapshot that is interrupted on its way", () => {
     expect(outcome).to.equal("went on");
   });
 
-  it("R23: is replaced by the next leader's if its sender has died", async () => {
+  itLong("R23: is replaced by the next leader's if its sender has died", async () => {
     const outcome = await interrupted(2, async ({ cluster, sender }) => {
       cluster.kill(sender);
       await cluster.leader();

@@ -1,5 +1,5 @@
 import { constants } from "node:fs";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -195,7 +195,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
 
 describe("a node whose received snapshot is spoiled just before its installation (S12)", () => {
   for (const what of SPOILED) {
-    it(`fetches another one, without a restart, after ${what}`, () =>
+    itLong(`fetches another one, without a restart, after ${what}`, () =>
       withReceiver(async (receiver, revision) => {
         const { cluster, name } = receiver;
         const release = await receiver.receiveAll();
@@ -205,9 +205,10 @@ describe("a node whose received snapshot is spoiled just before its installation
         await expectEqual(cluster, revision);
         await expectEqual(cluster, await putMany(cluster, 50));
         await until("the other stores are removed", () => receiver.stores.length === 1);
-      }));
+      }),
+    );
 
-    it(`goes on healing after ${what} in the snapshot that was to heal it`, () =>
+    itLong(`goes on healing after ${what} in the snapshot that was to heal it`, () =>
       withReceiver(async (receiver, revision) => {
         const { cluster, name } = receiver;
         const release = await receiver.receiveAll();
@@ -219,9 +220,10 @@ describe("a node whose received snapshot is spoiled just before its installation
         receiver.spoil(what);
         await expectEqual(cluster, revision);
         expect(await cluster.metric(name, "raftkv_snapshots_received_total")).to.equal(3);
-      }));
+      }),
+    );
 
-    it(`heals after a crash that follows ${what}`, () =>
+    itLong(`heals after a crash that follows ${what}`, () =>
       withReceiver(async (receiver, revision) => {
         const { cluster, name } = receiver;
         const release = await receiver.receiveAll();
@@ -231,6 +233,7 @@ describe("a node whose received snapshot is spoiled just before its installation
         receiver.kill();
         cluster.launch(name);
         await expectEqual(cluster, revision);
-      }));
+      }),
+    );
   }
 });

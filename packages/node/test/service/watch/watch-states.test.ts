@@ -2,7 +2,7 @@
 // history. In the fake store, `apply` makes changes readable and `tell` publishes them.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { itLong, until } from "@raftkv/kit";
 import { Op, prefixRange, singleKey } from "@raftkv/protocol";
 import type { KeyRange, WatchRequest } from "@raftkv/protocol";
 import type { Change } from "@raftkv/store";
@@ -97,7 +97,7 @@ describe("Watches (F6)", () => {
     checkFrames(1, store.all);
   });
 
-  it("does not match a huge transaction against all lagging watches in one pass (C7)", async () => {
+  itLong("does not match a huge transaction against all lagging watches in one pass (C7)", async () => {
     let unsentBytes = 0;
     Object.defineProperty(sink, "unsentBytes", { get: () => unsentBytes });
     store.apply([Array.from({ length: 60_000 }, (_, i): Write => [`k${i}`, small])]);
