@@ -99,11 +99,19 @@ function refusePasswords(args: readonly string[]): void {
   }
 }
 
+/** These flags take only `true` and `false`. Released versions let the others be turned off with `=no` or `=` too. */
+const STRICT_FLAGS = new Set(
+  "json detach init join insecure witness client-cert-auth prefix from-key keys-only count-only prev put delete once learner force yes all check control mark-compacted hash listen no-wait command-only follow backwards verbatim require-fence skip-trimmed clear new chunks no-password create-root auth-without-peer-tls".split(
+    " ",
+  ),
+);
+
 /** yargs reads every value of a flag but `true` as false, so `--dry-run=yes` would write. */
 function refuseMisreadFlags(args: readonly string[], parsed: Readonly<Record<string, unknown>>): void {
   for (const arg of args) {
     const [, flag = "", name = "", value = ""] = /^(--?([\w-]+))=(.*)$/s.exec(arg) ?? [];
-    if (parsed[name] === false && value !== "true" && !/^(?:false|no?|off|0|)$/i.test(value))
+    const meansFalse = STRICT_FLAGS.has(name) ? value === "false" : /^(?:false|no?|off|0|)$/i.test(value);
+    if (parsed[name] === false && value !== "true" && !meansFalse)
       throw usageError(`${flag} is "${unescapeText(value)}", but takes no value, or true or false`);
   }
 }

@@ -1,3 +1,4 @@
+import { existsSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
 import { locationOf } from "@raftkv/node/internal/light";
@@ -26,7 +27,7 @@ import {
   newBackup,
   setBackup,
 } from "../setup/backup.js";
-import { BACKUP_KEY, INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
+import { BACKUP_KEY, EMBEDDED, INSTALLER, SETTINGS_FILE } from "../setup/folders.js";
 import { kubernetesInstall, kubernetesNamespace, kubernetesRenewal } from "../setup/kubernetes.js";
 import { addressOf, isLocal, parseHost, parseMachines, wordsOf } from "../setup/machines.js";
 import type { Machine } from "../setup/machines.js";
@@ -56,7 +57,7 @@ interface Arguments {
   readonly json: boolean;
 }
 
-interface Job extends Target {
+interface SetupRequest extends Target {
   /** The positional arguments, joined by spaces. */
   readonly text: string;
   readonly extraHosts: readonly string[];
@@ -79,7 +80,7 @@ interface Outcome {
   readonly notes?: readonly string[];
 }
 
-function startCommand({ raftkv, restore, shown }: Job, machine: Machine): string {
+function startCommand({ raftkv, restore, shown }: SetupRequest, machine: Machine): string {
   const file = (name: string): string => shellWord(join(shown, "nodes", machine.name, name));
   if (!isLocal(machine))
     return `${file(INSTALLER)} ${restore === null ? "" : `--restore ${restore} `}root@${machine.host}`;
@@ -89,7 +90,7 @@ function startCommand({ raftkv, restore, shown }: Job, machine: Machine): string
     : `${raftkv} backup restore ${restore} --config ${file(SETTINGS_FILE)} && { ${start} }`;
 }
 
-function backupNotes({ backupTo, raftkv, shown }: Job): string[] {
+function backupNotes({ backupTo, raftkv, shown }: SetupRequest): string[] {
   if (backupTo === null)
     return [
       `this cluster has no backup: \`${raftkv} setup backup s3://BUCKET/PREFIX\`, or a shared directory, gives it one`,
@@ -108,90 +109,95 @@ function backupNotes({ backupTo, raftkv, shown }: Job): string[] {
 }
 
 /** An embedded node takes its settings from the program, so its machine needs only the certificates. */
-function copyCommand({ shown }: Job, { host, name }: Machine): string {
+function copyCommand({ shown }: SetupRequest, { host, name }: Machine): string {
   const target = host.includes(":") ? `[${host}]:` : `${host}:`;
   return `scp ${shellWord(join(shown, "nodes", name))}/{ca,cert,key}.pem ${shellWord(target)}`;
 }
 
-function firstSteps(job: Job, members: readonly Machine[]): string[] {
-  if (job.isEmbedded)
-    return members.filter((member) => !isLocal(member)).map((member) => copyCommand(job, member));
+function deployCommand(request: SetupRequest, machine: Machine): string {
+  return request.isEmbedded ? copyCommand(request, machine) : startCommand(request, machine);
+}
+
+function firstSteps(request: SetupRequest, members: readonly Machine[]): string[] {
+  if (request.isEmbedded)
+    return members.filter((member) => !isLocal(member)).map((member) => copyCommand(request, member));
   const namespace = kubernetesNamespace(members);
   // The manifests need a backup's location, and restore only from that one.
-  if (namespace !== null && job.backupTo !== null && job.restore === null)
-    return kubernetesInstall(job.shown, namespace);
+  if (namespace !== null && request.backupTo !== null && request.restore === null)
+    return kubernetesInstall(request.shown, namespace, request.backupTo);
   return [
-    ...members.map((member) => startCommand(job, member)),
-    `export RAFTKV_CLIENT_DIR=${shellWord(join(job.directory, "clients", "root"))}`,
-    ...(job.restore === null ? [`${job.raftkv} auth enable --create-root --timeout 1m`] : []),
+    ...members.map((member) => startCommand(request, member)),
+    `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
+    ...(request.restore === null ? [`${request.raftkv} auth enable --create-root --timeout 1m`] : []),
   ];
 }
 
-async function forCluster(job: Job): Promise<Outcome> {
-  const members = parseMachines(job.text);
-  const next = firstSteps(job, members);
+async function forCluster(request: SetupRequest): Promise<Outcome> {
+  const members = parseMachines(request.text);
+  const next = firstSteps(request, members);
   const issued = await createSetup(
-    job,
+    request,
     members,
-    job.extraHosts,
-    job.backupTo === null ? null : newBackup(job.backupTo, job.keyFile),
+    request.extraHosts,
+    request.backupTo === null ? null : newBackup(request.backupTo, request.keyFile),
   );
-  const notes = job.isEmbedded
+  if (request.isEmbedded) writeFileSync(join(request.directory, EMBEDDED), "");
+  const notes = request.isEmbedded
     ? ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"]
-    : backupNotes(job);
-  if (job.backupTo !== null && job.keyFile === null && holdsBackup(job.backupTo))
+    : backupNotes(request);
+  if (request.backupTo !== null && request.keyFile === null && holdsBackup(request.backupTo))
     notes.push(
-      `${job.backupTo} holds a backup, which this new key does not open. To restore it, run setup with --restore-from and --backup-key-file. To change its cluster's CA, run \`${job.raftkv} setup renew --new-ca\` in the old directory`,
+      `${request.backupTo} holds a backup, which this new key does not open. To restore it, run setup with --restore-from and --backup-key-file. To change its cluster's CA, run \`${request.raftkv} setup renew --new-ca\` in the old directory`,
     );
   return { issued, members, next, notes };
 }
 
-async function forBackup(job: Job): Promise<Outcome> {
-  if (job.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
-  const members = await readMembers(job.directory);
-  setBackup(job.directory, members, job.backupTo, job.keyFile);
-  const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(job, member));
-  const notes = [...backupNotes(job), "nodes that are running need a restart afterwards, one at a time"];
+async function forBackup(request: SetupRequest): Promise<Outcome> {
+  if (request.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
+  const members = await readMembers(request.directory);
+  setBackup(request.directory, members, request.backupTo, request.keyFile);
+  const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(request, member));
+  const notes = [...backupNotes(request), "nodes that are running need a restart afterwards, one at a time"];
   return { issued: [], members, next, notes };
 }
 
-async function forMember(job: Job): Promise<Outcome> {
-  const [word = "", ...more] = wordsOf(job.text);
+async function forMember(request: SetupRequest): Promise<Outcome> {
+  const [word = "", ...more] = wordsOf(request.text);
   if (more.length > 0) throw usageError("give one member: a cluster adds its members one at a time");
   // A name may be listed already, if the user has deleted that member's folder in order to get a new one.
-  const others = (await readMembers(job.directory)).filter(({ name }) => !word.startsWith(`${name}=`));
+  const others = (await readMembers(request.directory)).filter(({ name }) => !word.startsWith(`${name}=`));
   const members = parseMachines(word, others);
   const [machine] = members as [Machine];
   const { host, name, peerPort, witness } = machine;
   const peer = shellWord(addressOf(host, peerPort));
-  const add = `${job.raftkv} member add ${name} --peer ${peer}${witness ? " --witness" : ""}`;
-  const issued = await addMember(job, others, machine, job.extraHosts);
-  return { issued: [issued], members, next: [add, startCommand(job, machine)] };
+  const add = `${request.raftkv} member add ${name} --peer ${peer}${witness ? " --witness" : ""}`;
+  const issued = await addMember(request, others, machine, request.extraHosts);
+  return { issued: [issued], members, next: [add, deployCommand(request, machine)] };
 }
 
-async function forClient(job: Job): Promise<Outcome> {
-  const issued = await addClient(job, job.text);
-  const next = issued.name === "root" ? [] : [`${job.raftkv} user add ${issued.name} --no-password`];
+async function forClient(request: SetupRequest): Promise<Outcome> {
+  const issued = await addClient(request, request.text);
+  const next = issued.name === "root" ? [] : [`${request.raftkv} user add ${issued.name} --no-password`];
   return { issued: [issued], members: [], next };
 }
 
-async function forRenewal(job: Job): Promise<Outcome> {
-  const members = await readMembers(job.directory);
-  const running = job.isNewCa ? await runningIn(job.directory, members) : [];
-  const issued = await renew(job, wordsOf(job.text), job.isNewCa, running);
+async function forRenewal(request: SetupRequest): Promise<Outcome> {
+  const members = await readMembers(request.directory);
+  const running = request.isNewCa ? await runningIn(request.directory, members) : [];
+  const issued = await renew(request, wordsOf(request.text), request.isNewCa, running);
   const isRenewed = (member: Machine): boolean =>
     issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
   // A node on this machine reads its certificate from the setup directory, so it needs no copy.
   const remote = members.filter((member) => isRenewed(member) && !isLocal(member));
-  if (!job.isNewCa && kubernetesNamespace(remote) !== null)
-    return { issued, members, next: [kubernetesRenewal(job.shown)] };
-  const next = remote.map((member) => startCommand(job, member));
-  if (!job.isNewCa) return { issued, members, next };
+  if (!request.isNewCa && kubernetesNamespace(remote) !== null)
+    return { issued, members, next: [kubernetesRenewal(request.shown)] };
+  const next = remote.map((member) => deployCommand(request, member));
+  if (!request.isNewCa) return { issued, members, next };
   for (const name of running) {
-    const path = (file: string): string => shellWord(join(job.shown, "nodes", name, file));
+    const path = (file: string): string => shellWord(join(request.shown, "nodes", name, file));
     next.push(["key.pem", "cert.pem"].map((file) => `mv ${path(`new-${file}`)} ${path(file)}`).join(" && "));
   }
-  const ca = shellWord(join(job.shown, "ca", "ca.pem"));
+  const ca = shellWord(join(request.shown, "ca", "ca.pem"));
   const trust = remote.map(
     ({ host, name }) => `ssh root@${host} 'cat >> /etc/raftkv/${name}/ca.pem' < ${ca}`,
   );
@@ -202,12 +208,17 @@ async function forRenewal(job: Job): Promise<Outcome> {
   return { issued, members, next: next.length === 0 ? [] : [...trust, "sleep 30", ...next], notes };
 }
 
-async function report(context: Context, job: Job, json: boolean, outcome: Outcome): Promise<void> {
+async function report(
+  context: Context,
+  request: SetupRequest,
+  json: boolean,
+  outcome: Outcome,
+): Promise<void> {
   const { issued, members, next, notes = [] } = outcome;
   const folders = issued.map(({ expires, kind, name }) => {
     const member = members.find((one) => kind === "nodes" && one.name === name);
     return {
-      path: join(json ? job.directory : job.shown, kind, name),
+      path: join(json ? request.directory : request.shown, kind, name),
       client: member === undefined ? null : addressOf(member.host, member.clientPort),
       peer: member === undefined ? null : addressOf(member.host, member.peerPort),
       expires: expires.toISOString(),
@@ -215,7 +226,7 @@ async function report(context: Context, job: Job, json: boolean, outcome: Outcom
   });
   if (json) return sayJson(context, { folders, next });
   const rows = folders.map(({ client, expires, path, peer }) => [path, client, peer, expires.slice(0, 10)]);
-  if (rows.length === 0) say(context, `updated ${job.shown}`);
+  if (rows.length === 0) say(context, `updated ${request.shown}`);
   else await sayTable(context, ["folder", "client", "peer", "expires"], rows);
   for (const note of notes) context.err.write(`note: ${note}\n`);
   if (next.length > 0) say(context, ["\nNext, run:", ...next].join("\n  "));
@@ -245,7 +256,7 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
 
 const dirOption = { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" };
 
-async function jobOf(context: Context, argv: Arguments, commandWords: number): Promise<Job> {
+async function requestOf(context: Context, argv: Arguments, commandWords: number): Promise<SetupRequest> {
   const { backupKeyFile, restoreFrom: location } = argv;
   const urlOf = (text: string): string =>
     locationOf({ setting: "the backup's location", text: unescapeText(text) }, context);
@@ -275,7 +286,7 @@ async function jobOf(context: Context, argv: Arguments, commandWords: number): P
             urlOf(location),
             urlOf(location) !== backupTo,
           ),
-    isEmbedded: argv.embed === true,
+    isEmbedded: argv.embed === true || existsSync(join(directory, EMBEDDED)),
     isNewCa: argv.newCa === true,
     raftkv: context.commandName ?? "raftkv",
     // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
@@ -305,10 +316,10 @@ const keyOption = {
 } as const;
 
 export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
-  const choose = (work: (job: Job) => Promise<Outcome>, argv: Arguments): void =>
+  const choose = (work: (request: SetupRequest) => Promise<Outcome>, argv: Arguments): void =>
     chosen.runs(async (context) => {
-      const job = await jobOf(context, argv, work === forCluster ? 1 : 2);
-      await report(context, job, argv.json, await work(job));
+      const request = await requestOf(context, argv, work === forCluster ? 1 : 2);
+      await report(context, request, argv.json, await work(request));
       return EXIT.done;
     })(argv);
   const subcommands = (setup: Argv): Argv =>

@@ -8,6 +8,8 @@ import type { Machine } from "./machines.js";
 import type { Folder } from "./write-all.js";
 
 export const SETTINGS_FILE = "raftkv.yaml";
+/** `setup --embed` leaves this empty file, so that later commands suggest no installer. */
+export const EMBEDDED = "embedded";
 export const INSTALLER = "install.sh";
 export const BACKUP_KEY = "backup.key";
 export const VERIFY_EVERY = "1d";

@@ -1,7 +1,7 @@
 // The commands that bring a setup directory to the manifests in contrib/kubernetes.
 import { join } from "node:path";
 import { shellWord } from "../output/shell-word.js";
-import { BACKUP_VARIABLES } from "./backup.js";
+import { BACKUP_VARIABLES, needsVariables } from "./backup.js";
 import { BACKUP_KEY } from "./folders.js";
 import type { Machine } from "./machines.js";
 
@@ -16,14 +16,17 @@ function createCertificateSecret(directory: string): string {
   return `kubectl create secret generic raftkv-members --from-file=${folder}/{ca,cert,key}.pem`;
 }
 
-export function kubernetesInstall(directory: string, namespace: string): string[] {
+export function kubernetesInstall(directory: string, namespace: string, location: string): string[] {
   const path = (file: string): string => shellWord(join(directory, file));
+  const createCredentials = `kubectl create secret generic raftkv-backup-env --from-env-file=${path(BACKUP_VARIABLES)}`;
+  const setNamespace = `sed -i.bak 's/^namespace: .*/namespace: ${namespace}/' contrib/kubernetes/kustomization.yaml`;
   return [
+    ...(namespace === "raftkv" ? [] : [setNamespace]),
     `kubectl create namespace ${namespace}`,
     `kubectl config set-context --current --namespace ${namespace}`,
     createCertificateSecret(directory),
     `kubectl create secret generic raftkv-backup-key --from-file=${path(BACKUP_KEY)}`,
-    `kubectl create secret generic raftkv-backup-env --from-env-file=${path(BACKUP_VARIABLES)}`,
+    ...(needsVariables(location) ? [createCredentials] : []),
     `kubectl create configmap raftkv --from-literal RAFTKV_BACKUP_TO="$(cat ${path("backup-to")})" --from-literal RAFTKV_AUTO_RESTORE=true`,
     "kubectl apply --kustomize contrib/kubernetes",
     "kubectl rollout status statefulset raftkv",

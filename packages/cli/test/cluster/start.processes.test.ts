@@ -2,7 +2,7 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
-import { closeWithTest, httpGet, itLong, until } from "@raftkv/kit";
+import { byTier, closeWithTest, httpGet, itLong, until } from "@raftkv/kit";
 import { ClusterFolder, FREE_PORTS } from "../support/cluster-folder.js";
 
 // Each test goes on with the cluster as the one before has left it.
@@ -101,35 +101,29 @@ describe("a new cluster of real processes", () => {
     expect((await here.run(`cluster start-node ${leader}`)).code).to.equal(2);
   });
 
-  itLong(
-    "starts a node again in the moment in which it was killed: its ports may be open a little longer",
-    async () => {
-      for (let round = 0; round < 5; round++) {
-        process.kill(here.nodes().find(({ name }) => name === "n2")?.pid ?? Number.NaN, "SIGKILL");
-        // Until the kernel has delivered the signal, the command correctly answers ALREADY_RUNNING.
-        const isStarted = async (): Promise<boolean> => {
-          const { code, err } = await here.run("cluster start-node n2");
-          if (err.includes("ALREADY_RUNNING")) return false;
-          expect(code, err).to.equal(0);
-          return true;
-        };
-        await until("n2 is started", isStarted);
-      }
-    },
-  );
+  it("starts a node again in the moment in which it was killed: its ports may be open a little longer", async () => {
+    for (let round = 0; round < byTier(1, 5); round++) {
+      process.kill(here.nodes().find(({ name }) => name === "n2")?.pid ?? Number.NaN, "SIGKILL");
+      // Until the kernel has delivered the signal, the command correctly answers ALREADY_RUNNING.
+      const isStarted = async (): Promise<boolean> => {
+        const { code, err } = await here.run("cluster start-node n2");
+        if (err.includes("ALREADY_RUNNING")) return false;
+        expect(code, err).to.equal(0);
+        return true;
+      };
+      await until("n2 is started", isStarted);
+    }
+  });
 
-  itLong(
-    "`cluster start-node` succeeds without a quorum, and reads exit with 3 until there is one",
-    async () => {
-      for (const { name } of here.nodes()) await here.must(`cluster kill ${name}`);
-      await here.must("cluster start-node n2");
-      const { code, err } = await here.run("kv get greeting --timeout 1s");
-      expect(err).to.match(/^error: /);
-      expect(code).to.equal(3);
-      await here.must("cluster start-node n1");
-      expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
-    },
-  );
+  it("`cluster start-node` succeeds without a quorum, and reads exit with 3 until there is one", async () => {
+    for (const { name } of here.nodes()) await here.must(`cluster kill ${name}`);
+    await here.must("cluster start-node n2");
+    const { code, err } = await here.run("kv get greeting --timeout 1s");
+    expect(err).to.match(/^error: /);
+    expect(code).to.equal(3);
+    await here.must("cluster start-node n1");
+    expect((await here.must("kv get greeting")).out.toString()).to.equal("hello");
+  });
 
   it("`cluster start` suggests `start-node` when only some nodes are running", async () => {
     const { code, err } = await here.run("cluster start");
@@ -137,7 +131,7 @@ describe("a new cluster of real processes", () => {
     expect(code).to.equal(2);
   });
 
-  itLong("stops also when a node is paused, and then no process is left", async () => {
+  it("stops also when a node is paused, and then no process is left", async () => {
     await here.must("cluster kill n1 --signal SIGSTOP");
     const { out } = await here.must("cluster stop");
     expect(out.toString()).to.equal("stopped n1, n2\n");

@@ -14,10 +14,22 @@ describe("the next steps of raftkv setup", () => {
     const page = readFileSync(new URL("../../../../docs/kubernetes.md", import.meta.url), "utf8");
     const unwrapped = page.replaceAll(/\\\n +/g, "");
     const cwd = temporaryDirectory();
-    const install = await nextSteps("setup members=raftkv.raftkv.svc --backup-to backups", cwd);
+    const install = await nextSteps("setup members=raftkv.raftkv.svc --backup-to s3://acme/shop", cwd);
     expect(unwrapped).to.contain(["```sh", ...install, "```"].join("\n"));
     const renewal = await nextSteps("setup renew", cwd);
     expect(unwrapped).to.contain(["raftkv setup renew", ...renewal, "```"].join("\n"));
+  });
+
+  it("set another namespace in the manifests, and name no credentials for a directory", async () => {
+    const steps = await nextSteps("setup members=raftkv.prod.svc --backup-to backups", temporaryDirectory());
+    expect(steps[0]).to.contain("namespace: prod");
+    expect(steps.join()).not.to.contain("backup.env");
+  });
+
+  it("copy the certificates again when those of embedded nodes are renewed", async () => {
+    const cwd = temporaryDirectory();
+    const first = await nextSteps("setup --embed a=a.test", cwd);
+    expect(await nextSteps("setup renew", cwd)).to.deep.equal(first);
   });
 
   it("only copy the certificates with --embed", async () => {

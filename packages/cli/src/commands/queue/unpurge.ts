@@ -77,7 +77,7 @@ export async function unpurge(
   };
   // Without the lock, two commands could both find a job purged, and the second could restore it after it has run.
   await withClient(context, argv, (client, timeoutMs) =>
-    client.withLock(`${prefix}unpurge`, (lock) => restore(client, timeoutMs, lock)),
+    client.withLock(`${prefix}unpurge`, (lock) => restore(client, timeoutMs, lock), { timeoutMs }),
   );
   if (argv.json) sayJson(context, { restored });
   else say(context, `${counted(restored, "job")} brought back`);
