@@ -42,9 +42,9 @@ export function checkAppenders(history: readonly AppenderOperation[]): AppenderR
         continue;
       }
       submitted += 1;
-      const own = appenders.get(operation.appender) ?? [];
-      appenders.set(operation.appender, own);
-      own.push(operation);
+      const appenderSubmits = appenders.get(operation.appender) ?? [];
+      appenders.set(operation.appender, appenderSubmits);
+      appenderSubmits.push(operation);
     }
     reads += logs.length;
     for (const [appender, submits] of appenders) checkAnswers(key, appender, submits, findings);
@@ -76,7 +76,11 @@ const nameOf = (appender: string, sequence: number): string => `${appender}:${se
 
 /** Tracks, for each element, the point in the history after which every read must contain the element. */
 class CertainElements {
-  readonly #from = new Map<string, { at: number; why: string; appender: string; sequence: number }>();
+  /** By element name: the position (`at`) of the first response that proved the element to be stored. */
+  readonly #earliestProofs = new Map<
+    string,
+    { at: number; why: string; appender: string; sequence: number }
+  >();
 
   constructor(appenders: ReadonlyMap<string, readonly Submit[]>, logs: readonly ReadLog[]) {
     for (const [appender, submits] of appenders)
@@ -93,13 +97,15 @@ class CertainElements {
     call: number,
     present: ReadonlySet<string>,
   ): Generator<{ appender: string; sequence: number; why: string }> {
-    for (const [name, element] of this.#from) if (element.at < call && !present.has(name)) yield element;
+    for (const [name, element] of this.#earliestProofs)
+      if (element.at < call && !present.has(name)) yield element;
   }
 
   #note(appender: string, sequence: number, at: number, why: string): void {
     const name = nameOf(appender, sequence);
-    const known = this.#from.get(name);
-    if (known === undefined || at < known.at) this.#from.set(name, { at, why, appender, sequence });
+    const earlierProof = this.#earliestProofs.get(name);
+    if (earlierProof === undefined || at < earlierProof.at)
+      this.#earliestProofs.set(name, { at, why, appender, sequence });
   }
 }
 
@@ -113,36 +119,44 @@ interface LogCheck {
 
 function checkLog({ appenders, certain, findings, key, log }: LogCheck): void {
   const present = new Set<string>();
-  const latest = new Map<string, number>();
-  const find = (kind: AppenderFinding["kind"], appender: string, sequence: number, reason: string): void => {
+  const highestByAppender = new Map<string, number>();
+  const report = (
+    kind: AppenderFinding["kind"],
+    appender: string,
+    sequence: number,
+    reason: string,
+  ): void => {
     findings.push({ kind, key, appender, sequence, operation: log, reason });
   };
   for (const [appender, sequence] of log.entries ?? []) {
     const name = nameOf(appender, sequence);
-    const before = latest.get(appender) ?? 0;
+    const highestBefore = highestByAppender.get(appender) ?? 0;
     if (present.has(name)) {
-      find("repeated", appender, sequence, "it is there twice");
+      report("repeated", appender, sequence, "it is there twice");
       continue;
     }
     present.add(name);
-    const submit = appenders.get(appender)?.find((one) => one.sequence === sequence);
-    if (submit === undefined) find("unexpected", appender, sequence, "nobody submitted it");
-    else if (submit.outcome === "fail") find("unexpected", appender, sequence, "it failed");
+    const submit = appenders.get(appender)?.find((candidate) => candidate.sequence === sequence);
+    if (submit === undefined) report("unexpected", appender, sequence, "nobody submitted it");
+    else if (submit.outcome === "fail") report("unexpected", appender, sequence, "it failed");
     else if (submit.call > (log.return ?? 0))
-      find("unexpected", appender, sequence, `it was submitted at ${submit.call} only`);
-    if (sequence < before) find("out of order", appender, sequence, `it stands behind ${before}`);
-    latest.set(appender, Math.max(before, sequence));
+      report("unexpected", appender, sequence, `it was submitted at ${submit.call} only`);
+    if (sequence < highestBefore)
+      report("out of order", appender, sequence, `it stands behind ${highestBefore}`);
+    highestByAppender.set(appender, Math.max(highestBefore, sequence));
   }
-  const reported = new Set<string>();
+  const reportedAsLost = new Set<string>();
   for (const { appender, sequence, why } of certain.missing(log.call, present)) {
-    find("lost", appender, sequence, why);
-    reported.add(nameOf(appender, sequence));
+    report("lost", appender, sequence, why);
+    reportedAsLost.add(nameOf(appender, sequence));
   }
-  for (const [appender, highest] of latest) {
+  // A gap is a missing element, acknowledged or not, whose appender has a later element in the log.
+  for (const [appender, highest] of highestByAppender) {
     for (const { outcome, sequence } of appenders.get(appender) ?? []) {
       const name = nameOf(appender, sequence);
-      if (sequence >= highest || outcome === "fail" || present.has(name) || reported.has(name)) continue;
-      find("gap", appender, sequence, `it is missing, though ${highest} is there`);
+      if (sequence >= highest || outcome === "fail" || present.has(name) || reportedAsLost.has(name))
+        continue;
+      report("gap", appender, sequence, `it is missing, though ${highest} is there`);
     }
   }
 }

@@ -39,22 +39,22 @@ export function checkBank(history: readonly BankOperation[], opening: OpeningBal
     for (const read of operations) {
       if (read.op !== "balances" || read.outcome !== "ok" || read.balances === null) continue;
       reads += 1;
-      const found = checkRead(read, opening) ?? bounds.check(read);
-      if (found !== null) findings.push({ key, read, ...found });
+      const finding = checkRead(read, opening) ?? bounds.check(read);
+      if (finding !== null) findings.push({ key, read, ...finding });
     }
   }
   return { ok: findings.length === 0 && reads > 0, findings, transfers, reads };
 }
 
-type Found = Pick<BankFinding, "kind" | "reason"> | null;
+type FindingOrNull = Pick<BankFinding, "kind" | "reason"> | null;
 
-function checkRead(read: ReadBalances, opening: OpeningBalances): Found {
+function checkRead(read: ReadBalances, opening: OpeningBalances): FindingOrNull {
   const balances = read.balances ?? {};
   const accounts = Object.keys(opening).sort().join(", ");
-  const shown = Object.keys(balances).sort().join(", ");
-  if (shown !== accounts)
-    return { kind: "wrong accounts", reason: `it shows ${shown}; there are ${accounts}` };
-  const debtor = Object.entries(balances).find(([, held]) => held < 0);
+  const accountsRead = Object.keys(balances).sort().join(", ");
+  if (accountsRead !== accounts)
+    return { kind: "wrong accounts", reason: `it shows ${accountsRead}; there are ${accounts}` };
+  const debtor = Object.entries(balances).find(([, balance]) => balance < 0);
   if (debtor !== undefined) return { kind: "negative", reason: `${debtor[0]} holds ${debtor[1]}` };
   const [sum, expected] = [sumOf(balances), sumOf(opening)];
   if (sum !== expected) return { kind: "wrong sum", reason: `the sum is ${sum}, but ${expected} was there` };
@@ -62,50 +62,52 @@ function checkRead(read: ReadBalances, opening: OpeningBalances): Found {
 }
 
 function sumOf(balances: OpeningBalances): number {
-  return Object.values(balances).reduce((sum, held) => sum + held, 0);
+  return Object.values(balances).reduce((sum, balance) => sum + balance, 0);
 }
 
 /** Computes the lowest and highest balance that each account can have during a read. */
 class Bounds {
   readonly #opening: OpeningBalances;
   /** The transfers that may have happened, in call order, and those that certainly did, in return order. */
-  readonly #may: { at: number; from: string; to: string; amount: number }[] = [];
-  readonly #must: { at: number; from: string; to: string; amount: number }[] = [];
+  readonly #possibleTransfers: { at: number; from: string; to: string; amount: number }[] = [];
+  readonly #certainTransfers: { at: number; from: string; to: string; amount: number }[] = [];
 
   constructor(opening: OpeningBalances, operations: readonly BankOperation[]) {
     this.#opening = opening;
     for (const operation of operations) {
       if (operation.op !== "transfer" || operation.outcome === "fail" || operation.done === false) continue;
       const { amount, call, done, from, to } = operation;
-      this.#may.push({ at: call, from, to, amount });
+      this.#possibleTransfers.push({ at: call, from, to, amount });
       if (operation.return !== null && done === true)
-        this.#must.push({ at: operation.return, from, to, amount });
+        this.#certainTransfers.push({ at: operation.return, from, to, amount });
     }
-    this.#must.sort((a, b) => a.at - b.at);
+    this.#certainTransfers.sort((a, b) => a.at - b.at);
   }
 
-  check(read: ReadBalances): Found {
+  check(read: ReadBalances): FindingOrNull {
     const least = new Map(Object.entries(this.#opening));
     const most = new Map(least);
-    const add = (row: Map<string, number>, account: string, amount: number): void => {
-      row.set(account, (row.get(account) ?? 0) + amount);
+    const add = (bounds: Map<string, number>, account: string, amount: number): void => {
+      bounds.set(account, (bounds.get(account) ?? 0) + amount);
     };
-    for (const { amount, at, from, to } of this.#may) {
+    // A transfer that may precede the read widens the bounds of both its accounts.
+    for (const { amount, at, from, to } of this.#possibleTransfers) {
       if (at > (read.return ?? 0)) break;
       add(least, from, -amount);
       add(most, to, amount);
     }
-    for (const { amount, at, from, to } of this.#must) {
+    // A certain transfer was also counted above. Moving the opposite bounds as well turns the widening into a shift.
+    for (const { amount, at, from, to } of this.#certainTransfers) {
       if (at >= read.call) break;
       add(least, to, amount);
       add(most, from, -amount);
     }
-    for (const [account, held] of Object.entries(read.balances ?? {})) {
+    for (const [account, balance] of Object.entries(read.balances ?? {})) {
       const [low, high] = [least.get(account) ?? 0, most.get(account) ?? 0];
-      if (held >= low && held <= high) continue;
+      if (balance >= low && balance <= high) continue;
       return {
         kind: "impossible balance",
-        reason: `${account} holds ${held}; it must be between ${low} and ${high}`,
+        reason: `${account} holds ${balance}; it must be between ${low} and ${high}`,
       };
     }
     return null;

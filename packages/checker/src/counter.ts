@@ -18,6 +18,7 @@ export interface CounterResult {
   readonly totals: number;
 }
 
+/** A total that a read or an increment returned. `call` and `end` are the operation's positions in the history. */
 interface Reading {
   readonly operation: CounterOperation;
   readonly total: number;
@@ -41,14 +42,14 @@ export function checkCounter(history: readonly CounterOperation[]): CounterResul
   let increments = 0;
   let totals = 0;
   for (const [key, operations] of splitByKey(history)) {
-    const added = operations.filter(
+    const possibleIncrements = operations.filter(
       (operation): operation is Increment => operation.op === "increment" && operation.outcome !== "fail",
     );
     const readings = operations.flatMap(readingOf);
-    increments += added.length;
+    increments += possibleIncrements.length;
     totals += readings.length;
-    checkBounds(key, added, readings, findings);
-    if (added.every((increment) => increment.by > 0)) checkOrder(key, readings, findings);
+    checkBounds(key, possibleIncrements, readings, findings);
+    if (possibleIncrements.every((increment) => increment.by > 0)) checkOrder(key, readings, findings);
   }
   return { ok: findings.length === 0 && totals > 0, findings, increments, totals };
 }
@@ -63,21 +64,23 @@ function readingOf(operation: CounterOperation): Reading[] {
 
 function checkBounds(
   key: string,
-  added: readonly Increment[],
+  possibleIncrements: readonly Increment[],
   readings: readonly Reading[],
   findings: CounterFinding[],
 ): void {
-  const called = new RunningSums(added.map((increment) => [increment.call, increment.by]));
+  const called = new RunningSums(possibleIncrements.map((increment) => [increment.call, increment.by]));
   const acknowledged = new RunningSums(
-    added.flatMap((increment) =>
+    possibleIncrements.flatMap((increment) =>
       increment.return === null ? [] : [[increment.return, increment.by] as const],
     ),
   );
   for (const { operation, total, call, end, own } of readings) {
-    const must = acknowledged.before(call);
-    const may = called.before(end);
-    const least = must.positive + may.negative + Math.max(own, 0);
-    const most = may.positive + must.negative + Math.min(own, 0);
+    const certainSums = acknowledged.before(call);
+    const possibleSums = called.before(end);
+    // The lowest total has only the certain additions and every possible subtraction; the highest has the opposite. The
+    // operation's own amount is certain too, but so far it is only among the possible ones.
+    const least = certainSums.positive + possibleSums.negative + Math.max(own, 0);
+    const most = possibleSums.positive + certainSums.negative + Math.min(own, 0);
     if (total >= least && total <= most) continue;
     const reason = `it must be between ${least} and ${most}: acknowledged before and called by then`;
     findings.push({ kind: "out of bounds", key, operation, total, reason });
@@ -87,18 +90,19 @@ function checkBounds(
 /** Checks that totals are monotonic and distinct. All increments must be positive. */
 function checkOrder(key: string, readings: readonly Reading[], findings: CounterFinding[]): void {
   const byEnd = [...readings].sort((a, b) => a.end - b.end);
-  let ended = 0;
-  let highest = 0;
+  let returnedCount = 0;
+  let highestEarlierTotal = 0;
   for (const { operation, total, call, own } of readings) {
-    for (; ended < byEnd.length && (byEnd[ended] as Reading).end < call; ended += 1)
-      highest = Math.max(highest, (byEnd[ended] as Reading).total);
-    if (total - own >= highest) continue;
-    const reason = `${highest} had been told before it was called`;
+    for (; returnedCount < byEnd.length && (byEnd[returnedCount] as Reading).end < call; returnedCount += 1)
+      highestEarlierTotal = Math.max(highestEarlierTotal, (byEnd[returnedCount] as Reading).total);
+    if (total - own >= highestEarlierTotal) continue;
+    const reason = `${highestEarlierTotal} had been told before it was called`;
     findings.push({ kind: "not monotone", key, operation, total, reason });
   }
-  const counted = readings.filter(({ own }) => own !== 0).sort((a, b) => a.total - b.total);
-  for (const [index, { operation, total, own }] of counted.entries()) {
-    const previous = counted[index - 1];
+  // Each increment took the counter from `total - own` to `total`. No two of these intervals may overlap.
+  const incrementReadings = readings.filter(({ own }) => own !== 0).sort((a, b) => a.total - b.total);
+  for (const [index, { operation, total, own }] of incrementReadings.entries()) {
+    const previous = incrementReadings[index - 1];
     if (previous === undefined || total - own >= previous.total) continue;
     const reason = `process ${previous.operation.process} was told ${previous.total} for an increment of its own`;
     findings.push({ kind: "told twice", key, operation, total, reason });

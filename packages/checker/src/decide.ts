@@ -11,14 +11,14 @@ import { weaken } from "./weaken.js";
  * operations it may place in a row. A low limit makes the search much cheaper but may hide a valid order, so the limits
  * are tried in turn until a search reaches a verdict.
  */
-const RUNS = [1, 3, Number.POSITIVE_INFINITY];
-const NARROW_RUNS = [1, 3];
+const OPEN_RUN_LIMITS = [1, 3, Number.POSITIVE_INFINITY];
+const QUICK_OPEN_RUN_LIMITS = [1, 3];
 /**
  * The budget for phase 1 of `decide`, in search steps per operation. A step is one attempt to place an operation. Most
  * histories need only one or two steps per operation.
  */
-const NARROW_STEPS_EACH = 50;
-const NARROW_STEPS_MIN = 500_000;
+const QUICK_STEPS_PER_OPERATION = 50;
+const QUICK_STEPS_MIN = 500_000;
 /** The numbers of completed operations in a window, which is a slice of the history. Small windows are cheapest. */
 const WINDOW_SIZES = [4, 12, 48];
 const WINDOW_STEPS = 100_000;
@@ -34,32 +34,38 @@ export function decide<O extends Operation, State>(
   model: Model<O, State>,
   limit: SearchLimit,
 ): SearchResult<O> {
-  const whole = { operations, isFromStart: true };
-  const few = Math.min(limit.steps, Math.max(NARROW_STEPS_MIN, NARROW_STEPS_EACH * operations.length));
-  const first = searchPart(whole, model, { ...limit, steps: few }, NARROW_RUNS);
-  if (first.verdict !== "unknown") return first;
-  const found = findWrongWindow(operations, model, { ...limit, steps: limit.steps - first.steps });
-  const steps = first.steps + found.steps;
-  if (found.window !== null) return { verdict: "not linearizable", steps, order: first.order };
-  const rest = searchPart(whole, model, { ...limit, steps: limit.steps - steps });
-  return { ...rest, steps: steps + rest.steps };
+  const wholeHistory = { operations, isFromStart: true };
+  const quickSteps = Math.min(
+    limit.steps,
+    Math.max(QUICK_STEPS_MIN, QUICK_STEPS_PER_OPERATION * operations.length),
+  );
+  const quickSearch = searchPart(wholeHistory, model, { ...limit, steps: quickSteps }, QUICK_OPEN_RUN_LIMITS);
+  if (quickSearch.verdict !== "unknown") return quickSearch;
+  const windowSearch = findWrongWindow(operations, model, {
+    ...limit,
+    steps: limit.steps - quickSearch.steps,
+  });
+  const steps = quickSearch.steps + windowSearch.steps;
+  if (windowSearch.window !== null) return { verdict: "not linearizable", steps, order: quickSearch.order };
+  const fullSearch = searchPart(wholeHistory, model, { ...limit, steps: limit.steps - steps });
+  return { ...fullSearch, steps: steps + fullSearch.steps };
 }
 
-/** Searches part of a history once for each limit in `runs` (see `RUNS`), until the verdict is definite. */
+/** Searches part of a history once for each of `openRunLimits`, until the verdict is definite. */
 export function searchPart<O extends Operation, State>(
   part: Part<O>,
   model: Model<O, State>,
   limit: SearchLimit,
-  runs: readonly number[] = RUNS,
+  openRunLimits: readonly number[] = OPEN_RUN_LIMITS,
 ): SearchResult<O> {
   const keyModel: KeyModel<O, State> = model.forKey(part.operations);
   const initial = part.isFromStart ? keyModel.initial : keyModel.anything;
   let result: SearchResult<O> = { verdict: "unknown", steps: 0, order: [] };
-  for (const openRunMax of runs) {
+  for (const openRunMax of openRunLimits) {
     const options = { limit: { ...limit, steps: limit.steps - result.steps }, initial, openRunMax };
-    const next = new Search(keyModel, part.operations, options).run();
-    const order = next.order.length >= result.order.length ? next.order : result.order;
-    result = { verdict: next.verdict, steps: result.steps + next.steps, order };
+    const attempt = new Search(keyModel, part.operations, options).run();
+    const order = attempt.order.length >= result.order.length ? attempt.order : result.order;
+    result = { verdict: attempt.verdict, steps: result.steps + attempt.steps, order };
     if (result.verdict !== "unknown" || result.steps > limit.steps) break;
   }
   return result;
@@ -88,24 +94,26 @@ export function findWrongWindow<O extends Operation, State>(
  * includes every other operation that may have taken effect during the window, but without its response.
  */
 export function* windows<O extends Operation>(operations: readonly O[], size: number): Generator<Part<O>> {
-  const done = operations.filter((operation) => operation.outcome === "ok");
+  const completed = operations.filter((operation) => operation.outcome === "ok");
   const open = operations.filter((operation) => operation.outcome === "unknown");
   /**
-   * `latest[i]` is the latest return among `done[0..i]`. If it precedes a window, none of those operations overlap it.
+   * `latestReturns[i]` is the latest return among `completed[0..i]`. If it precedes a window, none of those operations
+   * overlap the window.
    */
-  const latest: number[] = [];
-  for (const operation of done) latest.push(Math.max(latest.at(-1) ?? 0, endOf(operation)));
-  for (let from = 0; from < done.length; from += size >>> 1) {
-    const window = done.slice(from, from + size);
-    const begin = (done[from] as O).call;
+  const latestReturns: number[] = [];
+  for (const operation of completed)
+    latestReturns.push(Math.max(latestReturns.at(-1) ?? 0, endOf(operation)));
+  for (let from = 0; from < completed.length; from += size >>> 1) {
+    const window = completed.slice(from, from + size);
+    const begin = (completed[from] as O).call;
     const end = Math.max(...window.map(endOf));
     const overlapping: O[] = [];
-    for (let index = from - 1; index >= 0 && (latest[index] as number) >= begin; index -= 1)
-      if (endOf(done[index] as O) >= begin) overlapping.push(done[index] as O);
-    for (let index = from + size; index < done.length && (done[index] as O).call <= end; index += 1)
-      overlapping.push(done[index] as O);
-    const earlier = open.filter((operation) => operation.call <= end);
-    const parts = [...window, ...earlier, ...overlapping.map(weaken)];
-    yield { operations: parts.sort((a, b) => a.call - b.call), isFromStart: from === 0 };
+    for (let index = from - 1; index >= 0 && (latestReturns[index] as number) >= begin; index -= 1)
+      if (endOf(completed[index] as O) >= begin) overlapping.push(completed[index] as O);
+    for (let index = from + size; index < completed.length && (completed[index] as O).call <= end; index += 1)
+      overlapping.push(completed[index] as O);
+    const openSoFar = open.filter((operation) => operation.call <= end);
+    const members = [...window, ...openSoFar, ...overlapping.map(weaken)];
+    yield { operations: members.sort((a, b) => a.call - b.call), isFromStart: from === 0 };
   }
 }

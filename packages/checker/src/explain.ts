@@ -34,7 +34,10 @@ export interface Violation<O extends Operation = Operation> {
 /** The step budget for each phase of an explanation. It does not affect the verdict. */
 const EXPLAIN_STEPS = 2_000_000;
 
-/** `operations` are one key's non-failed operations in call order. They must not be linearizable. */
+/**
+ * Narrows a violation down to a few operations. `operations` are one key's non-failed operations in call order. They
+ * must be "wrong", which in this file means not linearizable.
+ */
 export function explain<O extends Operation, State>(
   key: string,
   operations: readonly O[],
@@ -43,28 +46,30 @@ export function explain<O extends Operation, State>(
 ): Violation<O> {
   const limit = { steps: EXPLAIN_STEPS, configurations };
   const search = new BudgetedSearch(model, limit);
-  const found = findWrongWindow(operations, model, limit).window ?? { operations, isFromStart: true };
-  const { part, at } = shortestWrongPrefix(found, search);
-  const rest = shortestWrongSuffix(part, search);
-  const window = minimize(rest, search);
+  const wrongPart = findWrongWindow(operations, model, limit).window ?? { operations, isFromStart: true };
+  const { part, at } = shortestWrongPrefix(wrongPart, search);
+  const trimmedPart = shortestWrongSuffix(part, search);
+  const window = minimize(trimmedPart, search);
+  // A last search, with at most one open operation in a row, shows how far a valid order gets before `at`.
   const prefix = cutAt(operations, endOf(at));
   const { order } = searchPart({ operations: prefix, isFromStart: true }, model, limit, [1]);
   const placed = new Set<Operation>(order);
-  const finished = prefix.filter((operation) => operation.outcome === "ok" && !placed.has(operation));
-  const deadline = Math.min(...finished.map(endOf));
+  const unplaced = prefix.filter((operation) => operation.outcome === "ok" && !placed.has(operation));
+  const firstUnplacedReturn = Math.min(...unplaced.map(endOf));
   return {
     key,
     at,
     window,
     isMinimal: !search.isInconclusive,
-    since: rest.isFromStart ? null : (window[0]?.call ?? null),
-    others: rest.operations.length - window.length,
+    since: trimmedPart.isFromStart ? null : (window[0]?.call ?? null),
+    others: trimmedPart.operations.length - window.length,
     placed: order,
     stateAfter: replay(model.forKey(prefix), order),
-    notPlaced: finished.filter((operation) => operation.call <= deadline),
+    notPlaced: unplaced.filter((operation) => operation.call <= firstUnplacedReturn),
   };
 }
 
+/** Runs several searches that share one budget of steps. */
 class BudgetedSearch<O extends Operation, State> {
   readonly #model: Model<O, State>;
   readonly #limit: SearchLimit;
@@ -114,7 +119,7 @@ function shortestWrongSuffix<O extends Operation, State>(
   const calls = part.operations
     .filter((operation) => operation.outcome === "ok")
     .map((operation) => operation.call);
-  const endFrom = (index: number): Part<O> => ({
+  const suffixFrom = (index: number): Part<O> => ({
     operations: cutBefore(part.operations, calls[index] as number),
     isFromStart: false,
   });
@@ -122,26 +127,29 @@ function shortestWrongSuffix<O extends Operation, State>(
   let high = calls.length - 1;
   while (low < high) {
     const middle = (low + high + 1) >>> 1;
-    if (search.isWrong(endFrom(middle))) low = middle;
+    if (search.isWrong(suffixFrom(middle))) low = middle;
     else high = middle - 1;
   }
-  return low < 0 ? part : endFrom(low);
+  return low < 0 ? part : suffixFrom(low);
 }
 
 /** Drops responses as long as the rest stays non-linearizable, in chunks that halve in size (delta debugging). */
 function minimize<O extends Operation, State>(part: Part<O>, search: BudgetedSearch<O, State>): O[] {
   const { operations, isFromStart } = part;
-  let kept = new Set<O>(operations.filter((operation) => operation.outcome === "ok"));
-  for (let size = kept.size >>> 1; size >= 1; size >>>= 1) {
-    const all = [...kept];
-    for (let start = 0; start < all.length; start += size) {
-      const fewer = new Set(kept);
-      for (const operation of all.slice(start, start + size)) fewer.delete(operation);
-      const weakened = operations.map((operation) => (fewer.has(operation) ? operation : weaken(operation)));
-      if (fewer.size > 0 && search.isWrong({ operations: weakened, isFromStart })) kept = fewer;
+  let suspects = new Set<O>(operations.filter((operation) => operation.outcome === "ok"));
+  for (let size = suspects.size >>> 1; size >= 1; size >>>= 1) {
+    const roundSuspects = [...suspects];
+    for (let start = 0; start < roundSuspects.length; start += size) {
+      const withoutChunk = new Set(suspects);
+      for (const operation of roundSuspects.slice(start, start + size)) withoutChunk.delete(operation);
+      const weakened = operations.map((operation) =>
+        withoutChunk.has(operation) ? operation : weaken(operation),
+      );
+      if (withoutChunk.size > 0 && search.isWrong({ operations: weakened, isFromStart }))
+        suspects = withoutChunk;
     }
   }
-  return [...kept];
+  return [...suspects];
 }
 
 function replay<O extends Operation, State>(model: KeyModel<O, State>, order: readonly O[]): string {

@@ -27,64 +27,66 @@ type Fields = Readonly<Record<string, unknown>>;
 export class HistoryParser {
   readonly #history: Fields[] = [];
   /** The line number of each operation, or of its `invoke` event. */
-  readonly #lines: number[] = [];
-  readonly #running = new Map<unknown, { operation: Record<string, unknown>; line: number }>();
-  #line = 0;
+  readonly #operationLines: number[] = [];
+  readonly #pendingByProcess = new Map<unknown, { operation: Record<string, unknown>; line: number }>();
+  #lineNumber = 0;
+  /** The first non-empty line decides the form. Null until then. */
   #form: "operations" | "events" | null = null;
 
   /** @throws {HistoryError} the line is invalid. */
   add(line: string): void {
-    this.#line += 1;
+    this.#lineNumber += 1;
     if (line.trim() === "") return;
-    const record = parseLine(line, this.#line);
+    const record = parseLine(line, this.#lineNumber);
     const form = "type" in record ? "events" : "operations";
     if (this.#form !== null && this.#form !== form)
       throw new HistoryError(
         "operations and events are mixed; a history is written in one of the two forms",
-        this.#line,
+        this.#lineNumber,
       );
     this.#form = form;
     if (form === "events") this.#addEvent(record);
-    else this.#push(complete(record));
+    else this.#push(withDefaults(record));
   }
 
   /** @throws {HistoryError} for the first line with an invalid operation. */
   finish(): Operation[] {
     const history = this.#history as unknown as Operation[];
-    validateHistory(history, undefined, this.#lines);
+    validateHistory(history, undefined, this.#operationLines);
     return history;
   }
 
   #addEvent({ type, ...fields }: Fields): void {
     const { process } = fields;
-    const current = this.#running.get(process);
+    const pending = this.#pendingByProcess.get(process);
     const who = `process ${JSON.stringify(process) ?? "(none given)"}`;
     if (type === "invoke") {
-      if (current !== undefined)
+      if (pending !== undefined)
         throw new HistoryError(
-          `${who} is still waiting for an answer to what it asked on line ${current.line}`,
-          this.#line,
+          `${who} is still waiting for an answer to what it asked on line ${pending.line}`,
+          this.#lineNumber,
         );
-      const operation = { ...complete(fields), call: this.#line, return: null, outcome: "unknown" };
+      // Line numbers serve as history positions. The outcome stays unknown unless a later event completes the call.
+      const operation = { ...withDefaults(fields), call: this.#lineNumber, return: null, outcome: "unknown" };
       this.#push(operation);
-      this.#running.set(process, { operation, line: this.#line });
+      this.#pendingByProcess.set(process, { operation, line: this.#lineNumber });
     } else if (type === "ok" || type === "fail" || type === "unknown" || type === "info") {
-      if (current === undefined) throw new HistoryError(`${who} waits for no answer`, this.#line);
-      this.#running.delete(process);
+      if (pending === undefined) throw new HistoryError(`${who} waits for no answer`, this.#lineNumber);
+      this.#pendingByProcess.delete(process);
       if (type === "unknown" || type === "info") return;
-      const answer = type === "ok" ? responseFields(rename(fields), current.operation) : {};
-      Object.assign(current.operation, answer, { return: this.#line, outcome: type });
+      const answer = type === "ok" ? responseFields(fromJepsen(fields), pending.operation) : {};
+      Object.assign(pending.operation, answer, { return: this.#lineNumber, outcome: type });
     } else {
       throw new HistoryError(
         `type is ${JSON.stringify(type)}; allowed: invoke, ok, fail, unknown`,
-        this.#line,
+        this.#lineNumber,
       );
     }
   }
 
   #push(operation: Fields): void {
     this.#history.push(operation);
-    this.#lines.push(this.#line);
+    this.#operationLines.push(this.#lineNumber);
   }
 }
 
@@ -101,8 +103,8 @@ function parseLine(line: string, at: number): Fields {
 }
 
 /** Sets omitted response fields to null, so that all operations of one kind have the same shape. */
-function complete(record: Fields): Fields {
-  const renamed = rename(record);
+function withDefaults(record: Fields): Fields {
+  const renamed = fromJepsen(record);
   const fields = operationFields[renamed["op"] as Operation["op"]] as
     | (typeof operationFields)[Operation["op"]]
     | undefined;
@@ -111,7 +113,7 @@ function complete(record: Fields): Fields {
 }
 
 /** Translates Jepsen's field names and value shapes to the ones used here. */
-function rename(record: Fields): Fields {
+function fromJepsen(record: Fields): Fields {
   const { f, ...rest } = record;
   const renamed: Record<string, unknown> =
     f === undefined || "op" in record ? { ...record } : { ...rest, op: f };
@@ -126,11 +128,11 @@ function rename(record: Fields): Fields {
     delete renamed["value"];
     renamed["steps"] = value;
   }
-  if (Array.isArray(renamed["steps"])) renamed["steps"] = renamed["steps"].map(renameStep);
+  if (Array.isArray(renamed["steps"])) renamed["steps"] = renamed["steps"].map(stepFromJepsen);
   return renamed;
 }
 
-function renameStep(step: unknown): unknown {
+function stepFromJepsen(step: unknown): unknown {
   if (!Array.isArray(step)) return step;
   const [kind, key, ...rest] = step as unknown[];
   return [kind === "r" ? "read" : kind, typeof key === "number" ? String(key) : key, ...rest];

@@ -45,14 +45,15 @@ export function checkLeases(history: readonly LeaseOperation[], options: LeaseOp
   let looks = 0;
   let expired = 0;
   for (const [key, operations] of splitByKey(history)) {
-    const happened = operations.filter(({ outcome }) => outcome !== "fail");
-    const lease = new LeaseFacts(happened, options);
-    const found = happened.flatMap(observationOf);
-    looks += found.length;
-    if (found.some(({ isThere }) => !isThere) && !happened.some(({ op }) => op === "revoke")) expired += 1;
-    for (const observation of found) {
+    const possibleOperations = operations.filter(({ outcome }) => outcome !== "fail");
+    const lease = new LeaseFacts(possibleOperations, options);
+    const observations = possibleOperations.flatMap(observationOf);
+    looks += observations.length;
+    if (observations.some(({ isThere }) => !isThere) && !possibleOperations.some(({ op }) => op === "revoke"))
+      expired += 1;
+    for (const observation of observations) {
       const finding = observation.isThere
-        ? lease.checkAlive(observation, found)
+        ? lease.checkAlive(observation, observations)
         : lease.checkGone(observation);
       if (finding !== null) findings.push({ key, operation: observation.operation, ...finding });
     }
@@ -67,8 +68,9 @@ function observationOf(operation: LeaseOperation): Observation[] {
   return isThere === null || returnMs === null ? [] : [{ operation, isThere, callMs, returnMs }];
 }
 
-type Found = Pick<LeaseFinding, "kind" | "reason"> | null;
+type FindingOrNull = Pick<LeaseFinding, "kind" | "reason"> | null;
 
+/** Checks observations against the operations on one lease. An extension is a grant or a renewal. */
 class LeaseFacts {
   readonly #options: LeaseOptions;
   readonly #grants: readonly Grant[];
@@ -85,48 +87,54 @@ class LeaseFacts {
   }
 
   /** A lease may be gone only if it may have been revoked, or its TTL has passed since the last grant or renewal. */
-  checkGone({ operation, returnMs }: Observation): Found {
+  checkGone({ operation, returnMs }: Observation): FindingOrNull {
     if (this.#revokes.some(({ call }) => call < endOf(operation))) return null;
     const ttlMs = Math.min(...this.#grants.map((grant) => grant.ttlMs));
-    let last: Grant | Renew | null = null;
-    for (const given of [...this.#grants, ...this.#renewals])
-      if (endOf(given) < operation.call && (last === null || given.callMs > last.callMs)) last = given;
-    if (last === null) return null;
-    const least = ttlMs / (1 + (this.#options.driftRatio ?? 0));
-    const passedMs = returnMs - last.callMs;
-    if (passedMs >= least) return null;
-    const reason = `at most ${passedMs} ms after it was given ${ttlMs} ms by process ${last.process} (call ${last.call})`;
+    let lastExtension: Grant | Renew | null = null;
+    for (const extension of [...this.#grants, ...this.#renewals])
+      if (
+        endOf(extension) < operation.call &&
+        (lastExtension === null || extension.callMs > lastExtension.callMs)
+      )
+        lastExtension = extension;
+    if (lastExtension === null) return null;
+    const lifetimeMinMs = ttlMs / (1 + (this.#options.driftRatio ?? 0));
+    const passedMs = returnMs - lastExtension.callMs;
+    if (passedMs >= lifetimeMinMs) return null;
+    const reason = `at most ${passedMs} ms after it was given ${ttlMs} ms by process ${lastExtension.process} (call ${lastExtension.call})`;
     return { kind: "expired early", reason };
   }
 
-  checkAlive(observation: Observation, looks: readonly Observation[]): Found {
+  checkAlive(observation: Observation, observations: readonly Observation[]): FindingOrNull {
     const { operation } = observation;
-    const begun = this.#grants.filter(({ call }) => call < endOf(operation));
-    if (begun.length === 0) return { kind: "never granted", reason: "nobody had asked for it yet" };
-    const gone = looks.find(({ isThere, operation: other }) => !isThere && endOf(other) < operation.call);
+    const grantsSoFar = this.#grants.filter(({ call }) => call < endOf(operation));
+    if (grantsSoFar.length === 0) return { kind: "never granted", reason: "nobody had asked for it yet" };
+    const earlierAbsence = observations.find(
+      ({ isThere, operation: other }) => !isThere && endOf(other) < operation.call,
+    );
     // The lease may reappear if a grant could have taken effect after the lease was seen to be gone.
-    const isAnew = (other: Alive | Renew): boolean =>
+    const mayBeRegrantedAfter = (other: Alive | Renew): boolean =>
       this.#grants.some((grant) => endOf(grant) > other.call && grant.call < endOf(operation));
-    if (gone !== undefined && !isAnew(gone.operation))
+    if (earlierAbsence !== undefined && !mayBeRegrantedAfter(earlierAbsence.operation))
       return {
         kind: "came back",
-        reason: `process ${gone.operation.process} had seen it gone (call ${gone.operation.call})`,
+        reason: `process ${earlierAbsence.operation.process} had seen it gone (call ${earlierAbsence.operation.call})`,
       };
-    return this.#checkLate(observation, begun);
+    return this.#checkLate(observation, grantsSoFar);
   }
 
-  #checkLate({ callMs, operation }: Observation, begun: readonly Grant[]): Found {
+  #checkLate({ callMs, operation }: Observation, grantsSoFar: readonly Grant[]): FindingOrNull {
     const { graceMs } = this.#options;
     if (graceMs === null) return null;
-    const given = [...begun, ...this.#renewals.filter(({ call }) => call < endOf(operation))];
+    const extensions = [...grantsSoFar, ...this.#renewals.filter(({ call }) => call < endOf(operation))];
     // The lease must expire one TTL after the latest grant or renewal. If the observation is itself a renewal, it is
     // left out, because the question is whether the lease should still have existed when that renewal arrived. A grant
     // or renewal with an unknown outcome may have extended the lease at any time, so then nothing is checked.
-    const others = given.filter((one) => one !== operation);
-    if (others.some(({ outcome }) => outcome === "unknown")) return null;
-    const ttlMs = Math.max(...begun.map((grant) => grant.ttlMs));
-    const lastMs = Math.max(...others.map(({ returnMs }) => returnMs ?? 0));
-    const lateMs = callMs - lastMs - ttlMs;
+    const otherExtensions = extensions.filter((extension) => extension !== operation);
+    if (otherExtensions.some(({ outcome }) => outcome === "unknown")) return null;
+    const ttlMs = Math.max(...grantsSoFar.map((grant) => grant.ttlMs));
+    const lastExtendedMs = Math.max(...otherExtensions.map(({ returnMs }) => returnMs ?? 0));
+    const lateMs = callMs - lastExtendedMs - ttlMs;
     if (lateMs <= graceMs) return null;
     return {
       kind: "expired late",

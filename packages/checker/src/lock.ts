@@ -29,7 +29,7 @@ export interface LockResult {
   readonly refused: number;
 }
 
-type Granted = Acquire & { readonly token: number };
+type Acquisition = Acquire & { readonly token: number };
 
 /**
  * Checks a lock with fencing tokens. Each acquisition must get a unique token, later acquisitions must get larger
@@ -41,38 +41,42 @@ export function checkLock(history: readonly LockOperation[], { expires }: LockOp
   const findings: LockFinding[] = [];
   const counts = { acquired: 0, accepted: 0, refused: 0 };
   for (const [key, operations] of splitByKey(history)) {
-    const granted = operations.filter(
-      (operation): operation is Granted =>
+    const acquisitions = operations.filter(
+      (operation): operation is Acquisition =>
         operation.op === "acquire" && operation.outcome === "ok" && operation.token !== null,
     );
     const uses = operations.filter((operation) => operation.op === "guarded");
     const accepted = uses.filter((use) => use.outcome === "ok" && use.accepted === true);
-    counts.acquired += granted.length;
+    counts.acquired += acquisitions.length;
     counts.accepted += accepted.length;
     counts.refused += uses.filter((use) => use.outcome === "ok" && use.accepted === false).length;
-    const find = (kind: LockFinding["kind"], operation: LockOperation, reason: string): void => {
+    const report = (kind: LockFinding["kind"], operation: LockOperation, reason: string): void => {
       findings.push({ kind, key, operation, reason });
     };
-    checkTokens(granted, find);
-    checkUses(operations, accepted, find);
-    if (!expires) checkHoldings(granted, operations, find);
+    checkTokens(acquisitions, report);
+    checkUses(operations, accepted, report);
+    if (!expires) checkMutualExclusion(acquisitions, operations, report);
   }
   return { ok: findings.length === 0 && counts.acquired > 0, findings, ...counts };
 }
 
-type Find = (kind: LockFinding["kind"], operation: LockOperation, reason: string) => void;
+type Report = (kind: LockFinding["kind"], operation: LockOperation, reason: string) => void;
 
-function checkTokens(granted: readonly Granted[], find: Find): void {
-  const holders = new Map<number, Granted>();
-  for (const acquire of granted) {
+function checkTokens(acquisitions: readonly Acquisition[], report: Report): void {
+  const holders = new Map<number, Acquisition>();
+  for (const acquire of acquisitions) {
     const other = holders.get(acquire.token);
     if (other === undefined) holders.set(acquire.token, acquire);
     else
-      find("token used twice", acquire, `process ${other.process} had been granted ${acquire.token} as well`);
+      report(
+        "token used twice",
+        acquire,
+        `process ${other.process} had been granted ${acquire.token} as well`,
+      );
   }
-  forEachAfter(granted, granted, (acquire, highest) => {
+  forEachWithHighestEarlier(acquisitions, acquisitions, (acquire, highest) => {
     if (acquire.token < highest.token)
-      find(
+      report(
         "token goes back",
         acquire,
         `${highest.token} had been granted to process ${highest.process} before`,
@@ -80,16 +84,16 @@ function checkTokens(granted: readonly Granted[], find: Find): void {
   });
 }
 
-function checkUses(operations: readonly LockOperation[], accepted: readonly Guarded[], find: Find): void {
+function checkUses(operations: readonly LockOperation[], accepted: readonly Guarded[], report: Report): void {
   // Only reported tokens count. If an acquire's outcome is unknown, no client learned its token.
   const tokens = new Set(
     operations.flatMap((operation) => (operation.op === "acquire" ? [operation.token] : [])),
   );
   for (const use of accepted)
-    if (!tokens.has(use.token)) find("unknown token", use, `nobody was granted ${use.token}`);
-  forEachAfter(accepted, accepted, (use, highest) => {
+    if (!tokens.has(use.token)) report("unknown token", use, `nobody was granted ${use.token}`);
+  forEachWithHighestEarlier(accepted, accepted, (use, highest) => {
     if (use.token < highest.token)
-      find(
+      report(
         "stale token accepted",
         use,
         `process ${highest.process} had been accepted with ${highest.token} before`,
@@ -101,43 +105,51 @@ function checkUses(operations: readonly LockOperation[], accepted: readonly Guar
  * Calls `visit(operation, highest)` for each operation. `highest` is chosen from the members of `earlier` that returned
  * before `operation` was called, and is the one with the largest token. If none had returned, `visit` is not called.
  */
-function forEachAfter<O extends Granted | Guarded>(
+function forEachWithHighestEarlier<O extends Acquisition | Guarded>(
   operations: readonly O[],
   earlier: readonly O[],
   visit: (operation: O, highest: O) => void,
 ): void {
   const byEnd = [...earlier].sort((a, b) => endOf(a) - endOf(b));
-  let ended = 0;
+  let returnedCount = 0;
   let highest: O | null = null;
   for (const operation of operations) {
-    for (; ended < byEnd.length && endOf(byEnd[ended] as O) < operation.call; ended += 1) {
-      const one = byEnd[ended] as O;
-      if (highest === null || one.token > highest.token) highest = one;
+    for (
+      ;
+      returnedCount < byEnd.length && endOf(byEnd[returnedCount] as O) < operation.call;
+      returnedCount += 1
+    ) {
+      const predecessor = byEnd[returnedCount] as O;
+      if (highest === null || predecessor.token > highest.token) highest = predecessor;
     }
     if (highest !== null) visit(operation, highest);
   }
 }
 
 /** Reports overlapping holders. A lock is certainly held from the acquire's return until the release's call. */
-function checkHoldings(granted: readonly Granted[], operations: readonly LockOperation[], find: Find): void {
+function checkMutualExclusion(
+  acquisitions: readonly Acquisition[],
+  operations: readonly LockOperation[],
+  report: Report,
+): void {
   const releases = new Map<number, Release>();
   for (const operation of operations)
     if (operation.op === "release" && operation.outcome !== "fail" && !releases.has(operation.token))
       releases.set(operation.token, operation);
-  const held = granted.map((acquire) => ({
+  const tenures = acquisitions.map((acquire) => ({
     acquire,
     from: endOf(acquire),
     to: releases.get(acquire.token)?.call ?? Number.POSITIVE_INFINITY,
   }));
-  held.sort((a, b) => a.from - b.from);
-  let last: (typeof held)[number] | null = null;
-  for (const one of held) {
-    if (last !== null && one.from < last.to)
-      find(
+  tenures.sort((a, b) => a.from - b.from);
+  let lastToEnd: (typeof tenures)[number] | null = null;
+  for (const tenure of tenures) {
+    if (lastToEnd !== null && tenure.from < lastToEnd.to)
+      report(
         "held twice",
-        one.acquire,
-        `process ${last.acquire.process} held it with token ${last.acquire.token}`,
+        tenure.acquire,
+        `process ${lastToEnd.acquire.process} held it with token ${lastToEnd.acquire.token}`,
       );
-    if (last === null || one.to > last.to) last = one;
+    if (lastToEnd === null || tenure.to > lastToEnd.to) lastToEnd = tenure;
   }
 }

@@ -71,11 +71,12 @@ const defaultAnswers: Readonly<Record<Operation["op"], Answer>> = {
   fence: {},
 };
 
-interface Slot {
+interface RecordedCall {
   process: number;
   call: number;
   return: number | null;
   outcome: Outcome;
+  /** True once `ok`, `fail` or `unknown` was called. `outcome` cannot show this, as it starts out as "unknown". */
   ended: boolean;
   readonly fields: Invocation;
   answer: Answer;
@@ -83,13 +84,13 @@ interface Slot {
 
 /** Records a history. Record each call before sending the request, and each response before the next call. */
 export class HistoryRecorder {
-  readonly #slots: Slot[] = [];
+  readonly #calls: RecordedCall[] = [];
   #position = 0;
 
   /** Records a call, and returns the id to pass to `ok`, `fail` or `unknown`. */
   call(process: number, invocation: Invocation): number {
     this.#position += 1;
-    this.#slots.push({
+    this.#calls.push({
       process,
       call: this.#position,
       return: null,
@@ -98,18 +99,18 @@ export class HistoryRecorder {
       fields: invocation,
       answer: defaultAnswers[invocation.op],
     });
-    return this.#slots.length - 1;
+    return this.#calls.length - 1;
   }
 
   ok(id: number, answer: Answer = {}): void {
-    const slot = this.#end(id);
-    this.#answered(slot, "ok");
-    slot.answer = { ...slot.answer, ...answer };
+    const record = this.#end(id);
+    this.#recordResponse(record, "ok");
+    record.answer = { ...record.answer, ...answer };
   }
 
   /** Records a failure. Use it only if the operation certainly had no effect. */
   fail(id: number): void {
-    this.#answered(this.#end(id), "fail");
+    this.#recordResponse(this.#end(id), "fail");
   }
 
   /** Records that the client gave up without a response. */
@@ -119,27 +120,27 @@ export class HistoryRecorder {
 
   /** Returns all operations so far. Operations that are still pending have the outcome `unknown`. */
   history(): Operation[] {
-    return this.#slots.map((slot) => ({
-      process: slot.process,
-      ...slot.fields,
-      ...slot.answer,
-      call: slot.call,
-      return: slot.return,
-      outcome: slot.outcome,
+    return this.#calls.map((record) => ({
+      process: record.process,
+      ...record.fields,
+      ...record.answer,
+      call: record.call,
+      return: record.return,
+      outcome: record.outcome,
     })) as Operation[];
   }
 
-  #end(id: number): Slot {
-    const slot = this.#slots[id];
-    if (slot === undefined) throw new HistoryError(`there is no operation ${id}`, null);
-    if (slot.ended) throw new HistoryError(`operation ${id} has ended before`, null);
-    slot.ended = true;
-    return slot;
+  #end(id: number): RecordedCall {
+    const record = this.#calls[id];
+    if (record === undefined) throw new HistoryError(`there is no operation ${id}`, null);
+    if (record.ended) throw new HistoryError(`operation ${id} has ended before`, null);
+    record.ended = true;
+    return record;
   }
 
-  #answered(slot: Slot, outcome: Outcome): void {
+  #recordResponse(record: RecordedCall, outcome: Outcome): void {
     this.#position += 1;
-    slot.return = this.#position;
-    slot.outcome = outcome;
+    record.return = this.#position;
+    record.outcome = outcome;
   }
 }

@@ -24,10 +24,10 @@ export interface RevisionsResult {
  */
 export function checkRevisions(history: readonly KvOperation[]): RevisionsResult {
   validateHistory(history, ["get", "put", "delete"]);
-  const ordered = inCallOrder(history).filter((operation) => operation.outcome === "ok");
+  const byCall = inCallOrder(history).filter((operation) => operation.outcome === "ok");
   const findings: RevisionFinding[] = [];
-  const revisions = checkUse(ordered, findings);
-  checkRealTime(ordered, findings);
+  const revisions = checkUniqueness(byCall, findings);
+  checkRealTime(byCall, findings);
   return { ok: findings.length === 0 && revisions > 0, findings, revisions };
 }
 
@@ -37,10 +37,11 @@ interface Use {
   readonly change: string;
 }
 
-function checkUse(ordered: readonly KvOperation[], findings: RevisionFinding[]): number {
+/** Reports revisions that belong to two changes. Returns the number of changes that reported a revision. */
+function checkUniqueness(byCall: readonly KvOperation[], findings: RevisionFinding[]): number {
   const uses = new Map<number, Use>();
   let revisions = 0;
-  for (const operation of ordered) {
+  for (const operation of byCall) {
     if (operation.op === "get" || !isChange(operation) || operation.revision === null) continue;
     const { revision } = operation;
     revisions += 1;
@@ -52,7 +53,7 @@ function checkUse(ordered: readonly KvOperation[], findings: RevisionFinding[]):
     const reason = `process ${use.operation.process} was told the same one for ${use.change}`;
     findings.push({ kind: "used twice", revision, operation, reason });
   }
-  for (const get of ordered) {
+  for (const get of byCall) {
     if (get.op !== "get" || get.value === null || get.modRevision === null) continue;
     const change = changeOf(get);
     const use = uses.get(get.modRevision);
@@ -80,13 +81,14 @@ function changeOf(operation: Put | Delete | Get): string {
     : `a put of ${JSON.stringify(operation.value)} to ${key}`;
 }
 
-function checkRealTime(ordered: readonly KvOperation[], findings: RevisionFinding[]): void {
-  const byEnd = [...ordered].sort((a, b) => (a.return ?? 0) - (b.return ?? 0));
-  let ended = 0;
+/** Compares each write's revision with the highest one that was reported before the write was called. */
+function checkRealTime(byCall: readonly KvOperation[], findings: RevisionFinding[]): void {
+  const byReturn = [...byCall].sort((a, b) => (a.return ?? 0) - (b.return ?? 0));
+  let returnedCount = 0;
   let highest: { revision: number; operation: KvOperation } | null = null;
-  for (const operation of ordered) {
-    for (; ended < byEnd.length; ended += 1) {
-      const earlier = byEnd[ended] as KvOperation;
+  for (const operation of byCall) {
+    for (; returnedCount < byReturn.length; returnedCount += 1) {
+      const earlier = byReturn[returnedCount] as KvOperation;
       if ((earlier.return ?? 0) >= operation.call) break;
       const revision = reportedRevision(earlier);
       if (revision !== null && (highest === null || revision > highest.revision))

@@ -66,9 +66,13 @@ export class Search<O extends Operation, State> {
   readonly #model: KeyModel<O, State>;
   readonly #limit: SearchLimit;
   readonly #openRunMax: number;
-  readonly #done: readonly O[];
+  readonly #completed: readonly O[];
   readonly #isReadOnly: Uint8Array;
-  readonly #list: OrderList;
+  /**
+   * The calls and returns of the unplaced completed operations, in history order. A call's node is the operation's
+   * index in `#completed`. The calls before the first return are the operations that can come next.
+   */
+  readonly #unplaced: OrderList;
   readonly #configurations: Configurations;
 
   readonly #open: readonly O[];
@@ -76,39 +80,42 @@ export class Search<O extends Operation, State> {
   readonly #classOf: Int32Array;
   readonly #rankOf: Int32Array;
   /**
-   * `#leaves[i]` is the value that open operation `i` writes. `#openFinds` has the values that open operations need the
-   * object to hold, such as the expected value of a compare-and-set.
+   * `#openWrites[i]` is the value that open operation `i` writes. `#openNeeds` has the values that open operations need
+   * the object to hold, such as the expected value of a compare-and-set.
    */
-  readonly #leaves: readonly Identity[];
-  readonly #openFinds: ReadonlySet<Identity>;
+  readonly #openWrites: readonly Identity[];
+  readonly #openNeeds: ReadonlySet<Identity>;
 
   readonly #frames: Frame<State>[] = [];
   readonly #stateIds = new Map<Identity, number>();
   #state: State;
-  #used: Uint32Array;
+  /** How many open operations of each class are placed. Frames share the array, so it is copied before a change. */
+  #placedPerClass: Uint32Array;
   /** The largest index of a placed completed operation, or -1. */
-  #last = -1;
+  #highestPlaced = -1;
   #placedCount = 0;
   /** If the last placed operation is open, the state before it. Otherwise NONE. */
   #beforeOpen: State | typeof NONE = NONE;
-  /** The number of open operations just placed in a row. `#isNarrowed` is set once `openRunMax` prunes a branch. */
+  /** The number of open operations just placed in a row. */
   #openRun = 0;
-  #isNarrowed = false;
+  /** True once `openRunMax` has pruned a branch, after which a failed search proves nothing. */
+  #hasHitOpenRunMax = false;
   #steps = 0;
+  /** The most completed operations that any abandoned branch had placed, and that branch's order. */
   #bestCount = -1;
-  #best: O[] = [];
+  #bestOrder: O[] = [];
 
   /** `operations` are one key's non-failed operations in call order. */
   constructor(model: KeyModel<O, State>, operations: readonly O[], options: SearchOptions<State>) {
     this.#model = model;
     this.#limit = options.limit;
     this.#openRunMax = options.openRunMax;
-    this.#done = operations.filter((operation) => operation.outcome === "ok");
-    this.#isReadOnly = Uint8Array.from(this.#done, (operation) => Number(model.isLook(operation)));
-    this.#list = new OrderList(this.#done);
-    this.#configurations = new Configurations(this.#done.length);
+    this.#completed = operations.filter((operation) => operation.outcome === "ok");
+    this.#isReadOnly = Uint8Array.from(this.#completed, (operation) => Number(model.isLook(operation)));
+    this.#unplaced = new OrderList(this.#completed);
+    this.#configurations = new Configurations(this.#completed.length);
     const classes = new Map<string, number>();
-    const sizes: number[] = [];
+    const classSizes: number[] = [];
     const open: O[] = [];
     const classOf: number[] = [];
     const rankOf: number[] = [];
@@ -120,46 +127,55 @@ export class Search<O extends Operation, State> {
       classes.set(name, id);
       open.push(operation);
       classOf.push(id);
-      rankOf.push(sizes[id] ?? 0);
-      sizes[id] = (sizes[id] ?? 0) + 1;
+      rankOf.push(classSizes[id] ?? 0);
+      classSizes[id] = (classSizes[id] ?? 0) + 1;
     }
     this.#open = open;
     this.#classOf = Int32Array.from(classOf);
     this.#rankOf = Int32Array.from(rankOf);
-    this.#leaves = open.map((operation) => model.leaves(operation));
-    const openFinds = open.map((operation) => model.finds(operation));
-    this.#openFinds = new Set(openFinds.filter((found) => found !== undefined));
+    this.#openWrites = open.map((operation) => model.leaves(operation));
+    const openNeeds = open.map((operation) => model.finds(operation));
+    this.#openNeeds = new Set(openNeeds.filter((neededValue) => neededValue !== undefined));
     this.#state = options.initial;
-    this.#used = new Uint32Array(classes.size);
+    this.#placedPerClass = new Uint32Array(classes.size);
   }
 
   run(): SearchResult<O> {
-    let cursor = this.#arrive();
-    while (this.#placedCount < this.#done.length) {
+    let cursor = this.#enterState();
+    while (this.#placedCount < this.#completed.length) {
       if (this.#steps > this.#limit.steps || this.#configurations.size > this.#limit.configurations)
         return this.#result("unknown");
-      if (cursor !== null && this.#placeFrom(cursor)) cursor = this.#arrive();
-      else if (this.#frames.length > 0) cursor = this.#goBack();
-      else return this.#result(this.#isNarrowed ? "unknown" : "not linearizable");
+      if (cursor !== null && this.#placeFrom(cursor)) cursor = this.#enterState();
+      else if (this.#frames.length > 0) cursor = this.#backtrack();
+      else return this.#result(this.#hasHitOpenRunMax ? "unknown" : "not linearizable");
     }
     return this.#result("linearizable");
   }
 
   /** Places all read-only operations that fit. Returns the next candidate, or null if the search was here before. */
-  #arrive(): Cursor | null {
+  #enterState(): Cursor | null {
     while (this.#placeReadOnly());
-    const first = this.#list.first();
+    const first = this.#unplaced.first();
     if (first < 0) return null;
-    const isNew = this.#configurations.enter(first, this.#last, this.#stateId(this.#state), this.#used);
+    const isNew = this.#configurations.enter(
+      first,
+      this.#highestPlaced,
+      this.#stateId(this.#state),
+      this.#placedPerClass,
+    );
     return isNew ? { node: first, open: 0 } : null;
   }
 
   #placeReadOnly(): boolean {
-    for (let node = this.#list.first(); node >= 0 && this.#list.isCall(node); node = this.#list.after(node)) {
+    for (
+      let node = this.#unplaced.first();
+      node >= 0 && this.#unplaced.isCall(node);
+      node = this.#unplaced.after(node)
+    ) {
       if (this.#isReadOnly[node] === 0) continue;
-      const next = this.#tryStep(this.#done[node] as O);
+      const next = this.#tryStep(this.#completed[node] as O);
       if (next === undefined || !this.#isSame(next, this.#state)) continue;
-      this.#placeDone(node, this.#state, null);
+      this.#placeCompleted(node, this.#state, null);
       return true;
     }
     return false;
@@ -168,10 +184,10 @@ export class Search<O extends Operation, State> {
   /** Places the first candidate from `cursor` on that can come next. Returns false if there is none. */
   #placeFrom(cursor: Cursor): boolean {
     let node = cursor.node;
-    for (; node >= 0 && this.#list.isCall(node); node = this.#list.after(node)) {
-      const next = this.#tryStep(this.#done[node] as O);
+    for (; node >= 0 && this.#unplaced.isCall(node); node = this.#unplaced.after(node)) {
+      const next = this.#tryStep(this.#completed[node] as O);
       if (next === undefined) continue;
-      this.#placeDone(node, next, { node: this.#list.after(node), open: 0 });
+      this.#placeCompleted(node, next, { node: this.#unplaced.after(node), open: 0 });
       return true;
     }
     return this.#placeOpenFrom(cursor.open, node);
@@ -179,17 +195,17 @@ export class Search<O extends Operation, State> {
 
   /** Like `#placeFrom`, for the open operations from index `from`. `node` is the earliest unplaced return. */
   #placeOpenFrom(from: number, node: number): boolean {
-    const deadline = endOf(this.#done[this.#list.operationOf(node)] as O);
-    const isUseful = this.#usefulValues();
+    const deadline = endOf(this.#completed[this.#unplaced.operationOf(node)] as O);
+    const usefulValues = this.#usefulValues();
     for (let index = from; index < this.#open.length; index += 1) {
       const operation = this.#open[index] as O;
       if (operation.call > deadline) break;
-      if (this.#used[this.#classOf[index] as number] !== this.#rankOf[index]) continue;
-      if (isUseful !== null && !isUseful.has(this.#leaves[index] as Identity)) continue;
+      if (this.#placedPerClass[this.#classOf[index] as number] !== this.#rankOf[index]) continue;
+      if (usefulValues !== null && !usefulValues.has(this.#openWrites[index] as Identity)) continue;
       const next = this.#tryStep(operation);
       if (next === undefined || this.#isSame(next, this.#state)) continue;
       if (this.#openRun === this.#openRunMax) {
-        this.#isNarrowed = true;
+        this.#hasHitOpenRunMax = true;
         return false;
       }
       this.#placeOpen(index, next, { node, open: index + 1 });
@@ -200,12 +216,16 @@ export class Search<O extends Operation, State> {
 
   /** Returns the values that the next candidates need the object to hold, or null if any value may help. */
   #usefulValues(): ReadonlySet<Identity> | null {
-    if (this.#openFinds.has(ANYTHING)) return null;
-    const useful = new Set(this.#openFinds);
-    for (let node = this.#list.first(); node >= 0 && this.#list.isCall(node); node = this.#list.after(node)) {
-      const found = this.#model.finds(this.#done[node] as O);
-      if (found === ANYTHING) return null;
-      if (found !== undefined) useful.add(found);
+    if (this.#openNeeds.has(ANYTHING)) return null;
+    const useful = new Set(this.#openNeeds);
+    for (
+      let node = this.#unplaced.first();
+      node >= 0 && this.#unplaced.isCall(node);
+      node = this.#unplaced.after(node)
+    ) {
+      const neededValue = this.#model.finds(this.#completed[node] as O);
+      if (neededValue === ANYTHING) return null;
+      if (neededValue !== undefined) useful.add(neededValue);
     }
     return useful;
   }
@@ -219,16 +239,16 @@ export class Search<O extends Operation, State> {
     this.#steps += 1;
     const next = this.#model.step(this.#state, operation);
     if (next === undefined || this.#beforeOpen === NONE) return next;
-    const without = this.#model.step(this.#beforeOpen, operation);
-    return without !== undefined && this.#isSame(without, next) ? undefined : next;
+    const nextWithoutOpen = this.#model.step(this.#beforeOpen, operation);
+    return nextWithoutOpen !== undefined && this.#isSame(nextWithoutOpen, next) ? undefined : next;
   }
 
-  #placeDone(operation: number, next: State, cursor: Cursor | null): void {
+  #placeCompleted(operation: number, next: State, cursor: Cursor | null): void {
     this.#push(operation, cursor);
-    this.#list.take(operation);
+    this.#unplaced.take(operation);
     this.#configurations.place(operation);
     this.#placedCount += 1;
-    this.#last = Math.max(this.#last, operation);
+    this.#highestPlaced = Math.max(this.#highestPlaced, operation);
     this.#beforeOpen = NONE;
     this.#openRun = 0;
     this.#state = next;
@@ -236,9 +256,9 @@ export class Search<O extends Operation, State> {
 
   #placeOpen(index: number, next: State, cursor: Cursor): void {
     this.#push(-1 - index, cursor);
-    const kind = this.#classOf[index] as number;
-    this.#used = this.#used.slice();
-    this.#used[kind] = (this.#used[kind] as number) + 1;
+    const classId = this.#classOf[index] as number;
+    this.#placedPerClass = this.#placedPerClass.slice();
+    this.#placedPerClass[classId] = (this.#placedPerClass[classId] as number) + 1;
     this.#beforeOpen = this.#state;
     this.#openRun += 1;
     this.#state = next;
@@ -248,8 +268,8 @@ export class Search<O extends Operation, State> {
     this.#frames.push({
       placed,
       state: this.#state,
-      used: this.#used,
-      last: this.#last,
+      used: this.#placedPerClass,
+      last: this.#highestPlaced,
       beforeOpen: this.#beforeOpen,
       openRun: this.#openRun,
       next,
@@ -257,20 +277,20 @@ export class Search<O extends Operation, State> {
   }
 
   /** Undoes the last placement. Returns the next alternative, or null if the search must backtrack further. */
-  #goBack(): Cursor | null {
+  #backtrack(): Cursor | null {
     if (this.#placedCount > this.#bestCount) {
       this.#bestCount = this.#placedCount;
-      this.#best = this.#order();
+      this.#bestOrder = this.#order();
     }
     const frame = this.#frames.pop() as Frame<State>;
     if (frame.placed >= 0) {
-      this.#list.putBack(frame.placed);
+      this.#unplaced.putBack(frame.placed);
       this.#configurations.displace(frame.placed);
       this.#placedCount -= 1;
     }
     this.#state = frame.state;
-    this.#used = frame.used;
-    this.#last = frame.last;
+    this.#placedPerClass = frame.used;
+    this.#highestPlaced = frame.last;
     this.#beforeOpen = frame.beforeOpen;
     this.#openRun = frame.openRun;
     return frame.next;
@@ -292,13 +312,13 @@ export class Search<O extends Operation, State> {
 
   #order(): O[] {
     return this.#frames.map(
-      ({ placed }) => (placed >= 0 ? this.#done[placed] : this.#open[-1 - placed]) as O,
+      ({ placed }) => (placed >= 0 ? this.#completed[placed] : this.#open[-1 - placed]) as O,
     );
   }
 
   #result(verdict: SearchVerdict): SearchResult<O> {
     const order =
-      verdict === "linearizable" || this.#placedCount > this.#bestCount ? this.#order() : this.#best;
+      verdict === "linearizable" || this.#placedCount > this.#bestCount ? this.#order() : this.#bestOrder;
     return { verdict, steps: this.#steps, order };
   }
 }

@@ -33,23 +33,24 @@ export function checkSet(history: readonly SetOperation[]): SetResult {
   let reads = 0;
   let recovered = 0;
   for (const [key, operations] of splitByKey(history)) {
-    const added = operations.filter((operation) => operation.op === "add");
-    const read = operations.filter(
+    const keyAdds = operations.filter((operation) => operation.op === "add");
+    const keyReads = operations.filter(
       (operation) => operation.op === "members" && operation.outcome === "ok",
     ) as Members[];
-    adds += added.length;
-    reads += read.length;
-    const elements = new Map<string | number, Element>();
-    for (const add of added) noteAdd(elements, add);
-    for (const members of read) noteRead(elements, members);
-    for (const members of read) checkRead(key, members, elements, findings);
-    const seen = new Set(read.flatMap((members) => members.values));
-    recovered += added.filter((add) => add.outcome === "unknown" && seen.has(add.value)).length;
+    adds += keyAdds.length;
+    reads += keyReads.length;
+    const elements = new Map<string | number, Visibility>();
+    for (const add of keyAdds) noteAdd(elements, add);
+    for (const members of keyReads) noteRead(elements, members);
+    for (const members of keyReads) checkRead(key, members, elements, findings);
+    const valuesRead = new Set(keyReads.flatMap((members) => members.values));
+    recovered += keyAdds.filter((add) => add.outcome === "unknown" && valuesRead.has(add.value)).length;
   }
   return { ok: findings.length === 0 && reads > 0, findings, adds, recovered, reads };
 }
 
-interface Element {
+/** The history positions from which reads may and must contain one element. */
+interface Visibility {
   /** Every read called after this position must contain the element. Infinity if it may always be missing. */
   certainFrom: number;
   /** No read that returned before this position may contain the element. Infinity if all of its adds failed. */
@@ -58,7 +59,7 @@ interface Element {
   why: string;
 }
 
-function noteAdd(elements: Map<string | number, Element>, add: Add): void {
+function noteAdd(elements: Map<string | number, Visibility>, add: Add): void {
   let element = elements.get(add.value);
   if (element === undefined) {
     element = { certainFrom: Number.POSITIVE_INFINITY, possibleFrom: Number.POSITIVE_INFINITY, why: "" };
@@ -71,7 +72,7 @@ function noteAdd(elements: Map<string | number, Element>, add: Add): void {
   element.why = `its add by process ${add.process} was acknowledged at ${add.return}`;
 }
 
-function noteRead(elements: ReadonlyMap<string | number, Element>, read: Members): void {
+function noteRead(elements: ReadonlyMap<string | number, Visibility>, read: Members): void {
   for (const value of read.values) {
     const element = elements.get(value);
     if (element === undefined || endOf(read) >= element.certainFrom) continue;
@@ -83,7 +84,7 @@ function noteRead(elements: ReadonlyMap<string | number, Element>, read: Members
 function checkRead(
   key: string,
   read: Members,
-  elements: ReadonlyMap<string | number, Element>,
+  elements: ReadonlyMap<string | number, Visibility>,
   findings: SetFinding[],
 ): void {
   const values = new Set<string | number>();
@@ -99,7 +100,7 @@ function checkRead(
       findings.push({ kind: "lost", key, element: value, read, reason: element.why });
 }
 
-function whyUnexpected(element: Element | undefined, readEnd: number): string | null {
+function whyUnexpected(element: Visibility | undefined, readEnd: number): string | null {
   if (element === undefined) return "nobody added it";
   if (element.possibleFrom === Number.POSITIVE_INFINITY) return "its add failed";
   return element.possibleFrom > readEnd ? `its add was called at ${element.possibleFrom} only` : null;

@@ -42,6 +42,10 @@ export function checkStreams(history: readonly StreamOperation[]): StreamResult 
   return { ok: findings.length === 0 && read > 0, findings, appended, read };
 }
 
+/**
+ * Checks one stream. It first gives each append (`publish`) its sequence numbers, taken from its response or from a
+ * read (`consume`), and then checks the reads, the order of the appends and the gaps between them.
+ */
 class StreamCheck {
   read = 0;
   readonly #key: string;
@@ -51,8 +55,8 @@ class StreamCheck {
   readonly #trims: readonly Trim[];
   readonly #fences: readonly Fence[];
   /** The sequence number of each append's first record, as reported by its response or by a read. */
-  readonly #firsts = new Map<Publish, number>();
-  readonly #bodies = new Map<number, string>();
+  readonly #firstSeqs = new Map<Publish, number>();
+  readonly #bodiesBySeq = new Map<number, string>();
 
   constructor(key: string, operations: readonly StreamOperation[]) {
     this.#key = key;
@@ -67,7 +71,7 @@ class StreamCheck {
   }
 
   get appended(): number {
-    return this.#bodies.size;
+    return this.#bodiesBySeq.size;
   }
 
   check(): StreamFinding[] {
@@ -81,38 +85,42 @@ class StreamCheck {
     return this.#findings;
   }
 
-  #find(kind: StreamFinding["kind"], operation: StreamOperation, reason: string): void {
+  #report(kind: StreamFinding["kind"], operation: StreamOperation, reason: string): void {
     this.#findings.push({ kind, key: this.#key, operation, reason });
   }
 
   /** Records that an append starts at `first`, and reports conflicts with earlier observations. */
-  #place(publish: Publish, first: number, witness: StreamOperation): void {
-    const known = this.#firsts.get(publish);
-    if (known !== undefined) {
-      if (known !== first)
-        this.#find("repeated", witness, `the append of ${publish.bodies[0]} is at ${known} and at ${first}`);
+  #place(publish: Publish, first: number, observer: StreamOperation): void {
+    const earlierFirst = this.#firstSeqs.get(publish);
+    if (earlierFirst !== undefined) {
+      if (earlierFirst !== first)
+        this.#report(
+          "repeated",
+          observer,
+          `the append of ${publish.bodies[0]} is at ${earlierFirst} and at ${first}`,
+        );
       return;
     }
-    this.#firsts.set(publish, first);
+    this.#firstSeqs.set(publish, first);
     for (const [offset, body] of publish.bodies.entries()) {
-      const other = this.#bodies.get(first + offset);
-      if (other === undefined) this.#bodies.set(first + offset, body);
-      else this.#find("differs", witness, `number ${first + offset} is both ${other} and ${body}`);
+      const other = this.#bodiesBySeq.get(first + offset);
+      if (other === undefined) this.#bodiesBySeq.set(first + offset, body);
+      else this.#report("differs", observer, `number ${first + offset} is both ${other} and ${body}`);
     }
   }
 
   #placeWhatWasRead(): void {
-    const owners = new Map<string, readonly [Publish, number]>();
+    const originsByBody = new Map<string, readonly [Publish, number]>();
     for (const publish of this.#publishes)
-      for (const [offset, body] of publish.bodies.entries()) owners.set(body, [publish, offset]);
+      for (const [offset, body] of publish.bodies.entries()) originsByBody.set(body, [publish, offset]);
     for (const consume of this.#consumes) {
       for (const [seq, body] of consume.records ?? []) {
         this.read += 1;
-        const [publish, offset = 0] = owners.get(body) ?? [];
+        const [publish, offset = 0] = originsByBody.get(body) ?? [];
         if (publish === undefined || publish.call > endOf(consume))
-          this.#find("unexpected", consume, `nobody had appended ${body}`);
+          this.#report("unexpected", consume, `nobody had appended ${body}`);
         else if (publish.outcome === "fail" || (publish.outcome === "ok" && publish.first === null))
-          this.#find("unexpected", consume, `the append of ${body} was refused`);
+          this.#report("unexpected", consume, `the append of ${body} was refused`);
         else this.#place(publish, seq - offset, consume);
       }
     }
@@ -120,7 +128,7 @@ class StreamCheck {
 
   /** Returns a function that gives the stream's minimum length at a history position, based on earlier responses. */
   #tails(): (position: number) => number {
-    const observed = [
+    const provenTails = [
       ...this.#publishes.flatMap((each) =>
         each.outcome === "ok" && each.first !== null
           ? [{ at: endOf(each), tail: each.first + each.bodies.length }]
@@ -128,71 +136,75 @@ class StreamCheck {
       ),
       ...this.#consumes.map((each) => ({ at: endOf(each), tail: (each.records?.at(-1)?.[0] ?? -1) + 1 })),
     ].sort((a, b) => a.at - b.at);
+    // A running maximum lets the binary search below read its answer from a single entry.
     let tail = 0;
-    for (const each of observed) each.tail = tail = Math.max(tail, each.tail);
+    for (const each of provenTails) each.tail = tail = Math.max(tail, each.tail);
     return (position) => {
-      let [low, high] = [0, observed.length];
+      let [low, high] = [0, provenTails.length];
       while (low < high) {
         const middle = (low + high) >> 1;
-        if ((observed[middle]?.at ?? 0) < position) low = middle + 1;
+        if ((provenTails[middle]?.at ?? 0) < position) low = middle + 1;
         else high = middle;
       }
-      return observed[low - 1]?.tail ?? 0;
+      return provenTails[low - 1]?.tail ?? 0;
     };
   }
 
   #checkRead(consume: Consume, tail: number): void {
-    const highest = (trims: readonly Trim[]): number =>
+    const highestTrim = (trims: readonly Trim[]): number =>
       trims.reduce((most, { seq }) => Math.max(most, seq), 0);
-    const mayBeGone = highest(this.#trims.filter(({ call }) => call < endOf(consume)));
-    const gone = highest(this.#trims.filter((trim) => endOf(trim) < consume.call));
-    let next = consume.from;
+    const maybeTrimmedBelow = highestTrim(this.#trims.filter(({ call }) => call < endOf(consume)));
+    const surelyTrimmedBelow = highestTrim(this.#trims.filter((trim) => endOf(trim) < consume.call));
+    let nextSeq = consume.from;
     for (const [seq] of consume.records ?? []) {
-      if (seq < gone) return this.#find("trimmed", consume, `it got ${seq} after the trim below ${gone}`);
-      if (seq < next) this.#find("repeated", consume, `it got ${seq} when ${next} was due`);
-      else if (seq > Math.max(next, mayBeGone))
-        this.#find("skipped", consume, `it got ${seq} when ${next} was due`);
-      next = seq + 1;
+      if (seq < surelyTrimmedBelow)
+        return this.#report("trimmed", consume, `it got ${seq} after the trim below ${surelyTrimmedBelow}`);
+      if (seq < nextSeq) this.#report("repeated", consume, `it got ${seq} when ${nextSeq} was due`);
+      else if (seq > Math.max(nextSeq, maybeTrimmedBelow))
+        this.#report("skipped", consume, `it got ${seq} when ${nextSeq} was due`);
+      nextSeq = seq + 1;
     }
-    if (consume.toTail && Math.max(next, mayBeGone) < tail)
-      this.#find("lost", consume, `it ended before ${next}, though the stream had reached ${tail}`);
+    if (consume.toTail && Math.max(nextSeq, maybeTrimmedBelow) < tail)
+      this.#report("lost", consume, `it ended before ${nextSeq}, though the stream had reached ${tail}`);
   }
 
   #checkOrder(tailAt: (position: number) => number): void {
-    const writers = new Map<string, number>();
+    const writerTails = new Map<string, number>();
     for (const publish of this.#publishes) {
-      const first = this.#firsts.get(publish);
+      const first = this.#firstSeqs.get(publish);
       if (first === undefined) continue;
       const { call, matchSeq, writer } = publish;
-      const least = Math.max(tailAt(call), writer === null ? 0 : (writers.get(writer) ?? 0));
-      if (first < least)
-        this.#find("out of order", publish, `it got ${first}, though earlier appends reach ${least}`);
-      if (writer !== null) writers.set(writer, first + publish.bodies.length);
+      const firstMin = Math.max(tailAt(call), writer === null ? 0 : (writerTails.get(writer) ?? 0));
+      if (first < firstMin)
+        this.#report("out of order", publish, `it got ${first}, though earlier appends reach ${firstMin}`);
+      if (writer !== null) writerTails.set(writer, first + publish.bodies.length);
       if (matchSeq !== null && first !== matchSeq)
-        this.#find("condition", publish, `it got ${first} and asked for ${matchSeq}`);
-      const newer = this.#fenceAgainst(publish);
-      if (newer !== undefined)
-        this.#find("condition", publish, `it carried ${publish.fence} after ${newer.fence} was set`);
+        this.#report("condition", publish, `it got ${first} and asked for ${matchSeq}`);
+      const newerFence = this.#supersedingFence(publish);
+      if (newerFence !== undefined)
+        this.#report("condition", publish, `it carried ${publish.fence} after ${newerFence.fence} was set`);
     }
   }
 
   /** Returns a newer fence that had certainly replaced the append's token before the append was called, if any. */
-  #fenceAgainst({ call, fence }: Publish): Fence | undefined {
-    const own = this.#fences.find((each) => each.fence === fence);
-    if (own === undefined) return undefined;
-    return this.#fences.find((each) => each.call > endOf(own) && endOf(each) < call);
+  #supersedingFence({ call, fence }: Publish): Fence | undefined {
+    const carriedFence = this.#fences.find((each) => each.fence === fence);
+    if (carriedFence === undefined) return undefined;
+    return this.#fences.find((each) => each.call > endOf(carriedFence) && endOf(each) < call);
   }
 
   /** Checks for gaps in the sequence numbers. Only unread appends with an unknown outcome can explain a gap. */
   #checkGaps(): void {
-    const unseen = this.#publishes.filter((each) => each.outcome === "unknown" && !this.#firsts.has(each));
-    let spare = unseen.reduce((sum, { bodies }) => sum + bodies.length, 0);
-    let next = 0;
-    for (const [publish, first] of [...this.#firsts].sort((a, b) => a[1] - b[1])) {
-      spare -= Math.max(0, first - next);
-      if (spare < 0)
-        return this.#find("gap", publish, `no append can have the numbers from ${next} up to ${first}`);
-      next = Math.max(next, first + publish.bodies.length);
+    const unseenAppends = this.#publishes.filter(
+      (each) => each.outcome === "unknown" && !this.#firstSeqs.has(each),
+    );
+    let unseenRecordsLeft = unseenAppends.reduce((sum, { bodies }) => sum + bodies.length, 0);
+    let nextSeq = 0;
+    for (const [publish, first] of [...this.#firstSeqs].sort((a, b) => a[1] - b[1])) {
+      unseenRecordsLeft -= Math.max(0, first - nextSeq);
+      if (unseenRecordsLeft < 0)
+        return this.#report("gap", publish, `no append can have the numbers from ${nextSeq} up to ${first}`);
+      nextSeq = Math.max(nextSeq, first + publish.bodies.length);
     }
   }
 }

@@ -54,30 +54,30 @@ export function checkWatches(history: readonly WatchOperation[]): WatchResult {
     (operation) => operation.op === "watch" && operation.outcome === "ok",
   ) as Watch[];
   const findings: WatchFinding[] = [];
-  const known = new KnownChanges(mutations);
+  const knownChanges = new KnownChanges(mutations);
   for (const watch of watches) {
     checkStream(watch, findings);
-    known.checkDelivered(watch, findings);
+    knownChanges.checkDelivered(watch, findings);
   }
   // The loop above recorded the changes that any stream delivered. Each stream must have delivered those too.
-  for (const watch of watches) known.checkComplete(watch, findings);
+  for (const watch of watches) knownChanges.checkComplete(watch, findings);
   checkResumes(watches, findings);
   const messages = watches.flatMap(({ received }) => received ?? []);
-  const events = messages.filter((message) => "revision" in message).length;
+  const eventCount = messages.filter((message) => "revision" in message).length;
   return {
-    ok: findings.length === 0 && events > 0,
+    ok: findings.length === 0 && eventCount > 0,
     findings,
     streams: watches.length,
-    messages: events,
-    progressMarks: messages.length - events,
+    messages: eventCount,
+    progressMarks: messages.length - eventCount,
   };
 }
 
 function checkStream(watch: Watch, findings: WatchFinding[]): void {
-  let last = 0;
+  let highestRevision = 0;
   let progress = 0;
-  const seen = new Map<number, Event>();
-  const find = (kind: WatchFinding["kind"], revision: number, reason: string): void => {
+  const eventsByRevision = new Map<number, Event>();
+  const report = (kind: WatchFinding["kind"], revision: number, reason: string): void => {
     findings.push({ kind, watch, revision, reason });
   };
   for (const message of watch.received ?? []) {
@@ -86,19 +86,20 @@ function checkStream(watch: Watch, findings: WatchFinding[]): void {
       continue;
     }
     const { changes, revision } = message;
-    const before = seen.get(revision);
-    if (before !== undefined) {
-      const isTorn = !changes.some(([key]) => before.changes.some(([other]) => other === key));
-      if (isTorn) find("torn", revision, "its changes come in two messages");
-      else find("repeated", revision, "it comes twice");
-    } else if (revision < last) find("out of order", revision, `it comes after ${last}`);
+    const earlierEvent = eventsByRevision.get(revision);
+    if (earlierEvent !== undefined) {
+      const isTorn = !changes.some(([key]) => earlierEvent.changes.some(([other]) => other === key));
+      if (isTorn) report("torn", revision, "its changes come in two messages");
+      else report("repeated", revision, "it comes twice");
+    } else if (revision < highestRevision)
+      report("out of order", revision, `it comes after ${highestRevision}`);
     else if (revision <= progress)
-      find("below progress", revision, `a progress mark had promised ${progress}`);
-    if (revision < watch.from) find("not asked for", revision, `the watch begins at ${watch.from}`);
+      report("below progress", revision, `a progress mark had promised ${progress}`);
+    if (revision < watch.from) report("not asked for", revision, `the watch begins at ${watch.from}`);
     const outside = changes.find(([key]) => !isWatched(watch, key));
-    if (outside !== undefined) find("not asked for", revision, `${outside[0]} is not watched`);
-    seen.set(revision, message);
-    last = Math.max(last, revision);
+    if (outside !== undefined) report("not asked for", revision, `${outside[0]} is not watched`);
+    eventsByRevision.set(revision, message);
+    highestRevision = Math.max(highestRevision, revision);
   }
 }
 
@@ -115,31 +116,32 @@ function reachedBy({ from, received }: Watch): number {
 }
 
 function checkResumes(watches: readonly Watch[], findings: WatchFinding[]): void {
-  const last = new Map<string, Watch>();
+  const latestByWatcher = new Map<string, Watch>();
   for (const watch of watches) {
-    const before = last.get(watch.watcher);
-    last.set(watch.watcher, watch);
-    if (before === undefined) continue;
-    const reached = reachedBy(before);
+    const previousStream = latestByWatcher.get(watch.watcher);
+    latestByWatcher.set(watch.watcher, watch);
+    if (previousStream === undefined) continue;
+    const reached = reachedBy(previousStream);
     if (watch.from <= reached + 1) continue;
     const reason = `${watch.watcher} had ended at ${reached}, and went on from ${watch.from}`;
     findings.push({ kind: "gap", watch, revision: reached + 1, reason });
   }
 }
 
-interface Known {
+interface KnownChange {
   readonly change: Change;
   /** A description of the operation that reported the change. */
   readonly source: string;
 }
 
+/** Collects the changes that certainly happened, from the writes' responses and then from the streams. */
 class KnownChanges {
   /** The known changes, by revision and then by key. */
-  readonly #byRevision = new Map<number, Map<string, Known>>();
+  readonly #byRevision = new Map<number, Map<string, KnownChange>>();
   /** The non-failed writes that could have made each change, by key and value. */
-  readonly #possible = new Map<string, Mutation[]>();
+  readonly #candidateWrites = new Map<string, Mutation[]>();
   /** The revision of each write that has been identified as the only possible source of a delivered change. */
-  readonly #made = new Map<Mutation, number>();
+  readonly #inferredRevisions = new Map<Mutation, number>();
 
   constructor(mutations: readonly (Mutation | Watch)[]) {
     for (const operation of mutations) {
@@ -152,8 +154,8 @@ class KnownChanges {
         const source = `process ${operation.process} was told so (call ${operation.call})`;
         if (isCertain) this.#learn(operation.revision, change, source);
         const name = JSON.stringify(change);
-        const list = this.#possible.get(name);
-        if (list === undefined) this.#possible.set(name, [operation]);
+        const list = this.#candidateWrites.get(name);
+        if (list === undefined) this.#candidateWrites.set(name, [operation]);
         else list.push(operation);
       }
     }
@@ -161,43 +163,44 @@ class KnownChanges {
 
   /** Checks that each change in the stream matches a write, and records it as known. */
   checkDelivered(watch: Watch, findings: WatchFinding[]): void {
-    const find = (kind: WatchFinding["kind"], revision: number, reason: string): void => {
+    const report = (kind: WatchFinding["kind"], revision: number, reason: string): void => {
       findings.push({ kind, watch, revision, reason });
     };
     for (const message of watch.received ?? []) {
       if ("progress" in message) continue;
       for (const change of message.changes) {
         const { revision } = message;
-        const known = this.#byRevision.get(revision)?.get(change[0]);
+        const knownChange = this.#byRevision.get(revision)?.get(change[0]);
         const delivered = summarizeChange(change);
-        if (known !== undefined) {
-          if (known.change[1] !== change[1])
-            find(
+        if (knownChange !== undefined) {
+          if (knownChange.change[1] !== change[1])
+            report(
               "disagree",
               revision,
-              `it tells ${delivered}, but ${summarizeChange(known.change)}: ${known.source}`,
+              `it tells ${delivered}, but ${summarizeChange(knownChange.change)}: ${knownChange.source}`,
             );
           continue;
         }
-        const makers = (this.#possible.get(JSON.stringify(change)) ?? []).filter(
-          (maker) =>
-            (this.#made.get(maker) ?? revision) === revision &&
-            (maker.outcome === "unknown" || maker.revision === null || maker.revision === revision),
+        // A candidate wrote this key and value, and is not known to have a different revision.
+        const candidates = (this.#candidateWrites.get(JSON.stringify(change)) ?? []).filter(
+          (write) =>
+            (this.#inferredRevisions.get(write) ?? revision) === revision &&
+            (write.outcome === "unknown" || write.revision === null || write.revision === revision),
         );
-        const [first] = makers;
+        const [first] = candidates;
         if (first === undefined)
-          find("unexpected", revision, `it tells ${delivered}, which nobody did at this revision`);
-        else if (makers.every(({ call }) => call > endOf(watch)))
-          find(
+          report("unexpected", revision, `it tells ${delivered}, which nobody did at this revision`);
+        else if (candidates.every(({ call }) => call > endOf(watch)))
+          report(
             "from the future",
             revision,
             `it tells ${delivered}, which was asked for at ${first.call} only`,
           );
         const source = `the watch ${watch.watcher} told so (call ${watch.call})`;
         this.#learn(revision, change, source);
-        if (first === undefined || makers.length > 1) continue;
+        if (first === undefined || candidates.length > 1) continue;
         // Only one write can have made this change, so all of that write's changes happened at this revision.
-        this.#made.set(first, revision);
+        this.#inferredRevisions.set(first, revision);
         for (const other of changesOf(first)) this.#learn(revision, other, source);
       }
     }
@@ -224,7 +227,7 @@ class KnownChanges {
   }
 
   #learn(revision: number, change: Change, source: string): void {
-    const changes = this.#byRevision.get(revision) ?? new Map<string, Known>();
+    const changes = this.#byRevision.get(revision) ?? new Map<string, KnownChange>();
     this.#byRevision.set(revision, changes);
     if (!changes.has(change[0])) changes.set(change[0], { change, source });
   }

@@ -7,14 +7,14 @@ import type { Identity, KeyModel, Model } from "../model.js";
  * put with an unknown outcome. The first response that reports such a field fixes its value.
  */
 export interface KvState {
-  /** Null if the key is missing, as it is initially. */
+  /** Null if the key is missing, as it is initially. ANYTHING if the search began mid-history and cannot know yet. */
   readonly value: string | null | typeof ANYTHING;
   readonly modRevision: number | null;
   readonly createRevision: number | null;
   /** Exclusive bounds on `createRevision` while it is unknown. */
   readonly createdAfter: number;
   readonly createdBefore: number;
-  /** True if the last put also created the key, so that `createRevision` equals `modRevision`. */
+  /** True if the last put also created the key, so that `createRevision` equals `modRevision`. Null if unknown. */
   readonly isFirst: boolean | null;
   readonly version: number | null;
   /** The largest revision known to exist. The next change must have a larger revision. */
@@ -32,7 +32,7 @@ interface Observed {
   readonly removals: boolean;
 }
 
-const missing: KvState = {
+const MISSING_KEY: KvState = {
   value: null,
   modRevision: null,
   createRevision: null,
@@ -42,7 +42,7 @@ const missing: KvState = {
   version: 0,
   revisionFloor: 0,
 };
-const anything: KvState = { ...missing, value: ANYTHING, isFirst: null, version: null };
+const UNKNOWN_STATE: KvState = { ...MISSING_KEY, value: ANYTHING, isFirst: null, version: null };
 
 /** Models put, get and delete on one key, including any revisions, versions and delete results that were reported. */
 export const kvModel: Model<KvOperation, KvState> = {
@@ -51,8 +51,8 @@ export const kvModel: Model<KvOperation, KvState> = {
   forKey(operations): KeyModel<KvOperation, KvState> {
     const observed = collectObserved(operations);
     return {
-      initial: missing,
-      anything,
+      initial: MISSING_KEY,
+      anything: UNKNOWN_STATE,
       step(state, operation) {
         switch (operation.op) {
           case "get":
@@ -101,9 +101,10 @@ function collectObserved(operations: readonly KvOperation[]): Observed {
   return { values, versionMax, createRevisions, revisions, removals };
 }
 
+/** Returns the state after the get, or undefined if its response is impossible. The other steps do the same. */
 function stepGet(state: KvState, get: Get): KvState | undefined {
   if (get.value === null)
-    return state.value === ANYTHING ? missing : state.value === null ? state : undefined;
+    return state.value === ANYTHING ? MISSING_KEY : state.value === null ? state : undefined;
   let settled = state.value === ANYTHING ? { ...state, value: get.value } : state;
   if (get.value !== settled.value) return undefined;
   if (get.version !== null && get.version !== settled.version) {
@@ -123,6 +124,7 @@ function settleModified(state: KvState, revision: number): KvState | undefined {
     ...state,
     modRevision: revision,
     createRevision: state.isFirst === true ? revision : state.createRevision,
+    // If this put may have created the key, the exclusive bound must allow `revision` itself.
     createdBefore: Math.min(state.createdBefore, state.isFirst === null ? revision + 1 : revision),
     revisionFloor: revision,
   };
@@ -133,6 +135,7 @@ function settleCreated(state: KvState, revision: number): KvState | undefined {
   if (state.createRevision !== null) return state.createRevision === revision ? state : undefined;
   if (state.isFirst === true) return settleModified(state, revision);
   if (revision <= state.createdAfter || revision >= state.createdBefore) return undefined;
+  // If the last put may have created the key, `modRevision` must still be able to settle at `revision`.
   const floor = state.isFirst === null ? revision - 1 : revision;
   return { ...state, createRevision: revision, revisionFloor: Math.max(state.revisionFloor, floor) };
 }
@@ -142,25 +145,26 @@ function stepPut(state: KvState, put: Put, observed: Observed): KvState | undefi
   if (revision !== null && revision <= state.revisionFloor) return undefined;
   const version = state.version === null ? null : Math.min(state.version, observed.versionMax) + 1;
   const revisionFloor = revision ?? state.revisionFloor;
-  const changed = { ...missing, value: put.value, modRevision: revision, version, revisionFloor };
-  if (!observed.createRevisions) return changed;
+  const afterPut = { ...MISSING_KEY, value: put.value, modRevision: revision, version, revisionFloor };
+  if (!observed.createRevisions) return afterPut;
+  // The rest tracks the key's creation in three cases: the key was missing, it existed, or that is unknown.
   if (state.value === null)
-    return { ...changed, isFirst: true, createRevision: revision, createdAfter: state.revisionFloor };
+    return { ...afterPut, isFirst: true, createRevision: revision, createdAfter: state.revisionFloor };
   const { createRevision, createdAfter, createdBefore } = state;
   if (state.value !== ANYTHING) {
     const before = Math.min(createdBefore, revision ?? Number.POSITIVE_INFINITY);
-    return { ...changed, createRevision, createdAfter, createdBefore: before };
+    return { ...afterPut, createRevision, createdAfter, createdBefore: before };
   }
-  return { ...changed, isFirst: null, createdBefore: revision === null ? createdBefore : revision + 1 };
+  return { ...afterPut, isFirst: null, createdBefore: revision === null ? createdBefore : revision + 1 };
 }
 
 function stepDelete(state: KvState, operation: Delete, observed: Observed): KvState | undefined {
   const { deleted, revision } = operation;
-  const isKnown = operation.outcome === "ok";
+  const hasResponse = operation.outcome === "ok";
   // In an unknown state, the response determines whether the key existed.
-  const exists = state.value === ANYTHING ? isKnown && deleted === true : state.value !== null;
+  const exists = state.value === ANYTHING ? hasResponse && deleted === true : state.value !== null;
   let { revisionFloor } = state;
-  if (isKnown) {
+  if (hasResponse) {
     if (deleted !== null && deleted !== exists) return undefined;
     if (revision !== null && observed.revisions) {
       // A delete of a missing key creates no revision and reports the current one, so its revision may equal
@@ -170,9 +174,10 @@ function stepDelete(state: KvState, operation: Delete, observed: Observed): KvSt
     }
   }
   if (state.value === null && revisionFloor === state.revisionFloor) return state;
-  return { ...missing, revisionFloor };
+  return { ...MISSING_KEY, revisionFloor };
 }
 
+/** Returns a value that is equal for states that no response in this history can tell apart. */
 function identity(state: KvState, observed: Observed): Identity {
   const { value } = state;
   const isSeen = typeof value !== "string" || observed.values.has(value);
@@ -186,6 +191,7 @@ function identity(state: KvState, observed: Observed): Identity {
   return `${prefix}${facts.join()}${typeof value === "string" && isSeen ? `=${value}` : ""}`;
 }
 
+/** Returns the value that the operation needs the key to hold: ANYTHING if any may matter, undefined if none does. */
 function finds(operation: KvOperation, observed: Observed): Identity | undefined {
   switch (operation.op) {
     case "get":
@@ -199,6 +205,7 @@ function finds(operation: KvOperation, observed: Observed): Identity | undefined
   }
 }
 
+/** Names the effect of an operation with an unknown outcome. Null means that the search can leave it out. */
 function openClass(operation: KvOperation, observed: Observed): string | null {
   switch (operation.op) {
     case "get":

@@ -65,9 +65,9 @@ function step(
   switch (operation.op) {
     case "get": {
       if (operation.outcome !== "ok") return state;
-      const found = observed.put(operation.value ?? "");
-      if (state === ANYTHING) return found;
-      return identity(state) === identity(found) ? state : undefined;
+      const stateRead = observed.put(operation.value ?? "");
+      if (state === ANYTHING) return stateRead;
+      return identity(state) === identity(stateRead) ? state : undefined;
     }
     case "put":
       return observed.put(operation.value);
@@ -84,11 +84,13 @@ function identity(state: StringState): Identity {
   return state === OTHER ? null : `${state.from}:${state.length}`;
 }
 
+/** Names the effect of an operation with an unknown outcome. Null means that the search can leave it out. */
 function openClass(operation: StringOperation, observed: ObservedStrings): string | null {
   switch (operation.op) {
     case "get":
       return null;
     case "delete":
+      // A delete has the same effect as a put of the empty string.
       return "put ";
     case "put":
       return observed.put(operation.value) === OTHER ? null : `put ${operation.value}`;
@@ -122,12 +124,13 @@ class ObservedStrings {
     return prefix;
   }
 
+  /** Narrows a prefix's range to the observed strings that continue with `value`. */
   append({ from, to, length }: Prefix, value: string): Prefix | typeof OTHER {
     if (value === "") return { from, to, length };
     const end = length + value.length;
     const piece = (at: number): string => (this.#sorted[at] as string).slice(length, end);
-    const first = lowest(from, to, (at) => piece(at) >= value);
-    const last = lowest(first, to, (at) => piece(at) > value);
+    const first = firstIndexWhere(from, to, (at) => piece(at) >= value);
+    const last = firstIndexWhere(first, to, (at) => piece(at) > value);
     return first < last ? { from: first, to: last, length: end } : OTHER;
   }
 
@@ -156,7 +159,7 @@ class DeadEnds {
   /** The call positions of puts and deletes in order. `#lastEnds[i]` is the latest return among those up to `i`. */
   readonly #resetCalls: readonly number[];
   readonly #lastEnds: readonly number[];
-  readonly #known = new Map<StringOperation, boolean>();
+  readonly #verdicts = new Map<StringOperation, boolean>();
 
   constructor(operations: readonly StringOperation[]) {
     const byCall = inCallOrder(operations);
@@ -177,10 +180,10 @@ class DeadEnds {
   has(operation: StringOperation): boolean {
     if (operation.op !== "append") return false;
     if (operation.outcome !== "ok") return true;
-    let isDeadEnd = this.#known.get(operation);
+    let isDeadEnd = this.#verdicts.get(operation);
     if (isDeadEnd === undefined) {
       isDeadEnd = this.#isFollowedByGet(operation);
-      this.#known.set(operation, isDeadEnd);
+      this.#verdicts.set(operation, isDeadEnd);
     }
     return isDeadEnd;
   }
@@ -188,17 +191,18 @@ class DeadEnds {
   /** Returns true if some get certainly follows the append, and no put or delete can come in between. */
   #isFollowedByGet(append: StringOperation): boolean {
     const calls = this.#getCalls;
-    const next = lowest(0, calls.length, (at) => (calls[at] as number) > endOf(append));
-    const until = this.#firstReturns[next];
-    if (until === undefined) return false;
+    const firstLaterGet = firstIndexWhere(0, calls.length, (at) => (calls[at] as number) > endOf(append));
+    const getReturnedBy = this.#firstReturns[firstLaterGet];
+    if (getReturnedBy === undefined) return false;
     const resets = this.#resetCalls;
-    const between = lowest(0, resets.length, (at) => (resets[at] as number) > until) - 1;
-    return between < 0 || (this.#lastEnds[between] as number) < append.call;
+    const lastResetBeforeGet =
+      firstIndexWhere(0, resets.length, (at) => (resets[at] as number) > getReturnedBy) - 1;
+    return lastResetBeforeGet < 0 || (this.#lastEnds[lastResetBeforeGet] as number) < append.call;
   }
 }
 
 /** Returns the first index in [from, to) where the monotonic predicate holds, or `to` if there is none. */
-function lowest(from: number, to: number, holds: (at: number) => boolean): number {
+function firstIndexWhere(from: number, to: number, holds: (at: number) => boolean): number {
   let low = from;
   let high = to;
   while (low < high) {

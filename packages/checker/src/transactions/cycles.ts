@@ -39,7 +39,7 @@ export interface Cycle {
 }
 
 /** The limit on edges visited per component in the search for a short cycle. It affects the report, not the verdict. */
-const WALKED_MAX = 5_000_000;
+const EDGE_VISITS_MAX = 5_000_000;
 
 /** Returns a short cycle for each strongly connected component in which no transaction has been reported yet. */
 export function findCycles(graph: DependencyGraph, explained: ReadonlySet<number>): Cycle[] {
@@ -63,9 +63,10 @@ function shortestCycle(
   kinds: ReadonlySet<DependencyKind>,
   isSingle: boolean,
 ): Edge[] | null {
-  const budget = { left: WALKED_MAX };
+  const budget = { left: EDGE_VISITS_MAX };
   let best: Edge[] | null = null;
-  const rest = isSingle ? new Set([...kinds].filter((kind) => kind !== "rw")) : kinds;
+  // A G-single cycle is searched from its only `rw` edge, so the later edges must be of the other kinds.
+  const laterKinds = isSingle ? new Set([...kinds].filter((kind) => kind !== "rw")) : kinds;
   const starts = [...component].filter((node) => node < graph.transactions).sort((a, b) => a - b);
   for (const start of starts) {
     // No cycle has fewer than two edges, so a cycle of two ends the search. The search also ends when the budget runs
@@ -73,11 +74,11 @@ function shortestCycle(
     // because the next class, G2-item, allows any number of `rw` edges and will report the component.
     if (best !== null && best.length <= 2) break;
     if (budget.left <= 0 && (best !== null || isSingle)) break;
-    const firsts = graph
+    const firstEdges = graph
       .from(start)
       .filter(({ kind, to }) => component.has(to) && (isSingle ? kind === "rw" : kinds.has(kind)));
-    const found = shortestFrom(graph, firsts, { component, kinds: rest, start, budget });
-    if (found !== null && (best === null || found.length < best.length)) best = found;
+    const cycle = shortestFrom(graph, firstEdges, { component, kinds: laterKinds, start, budget });
+    if (cycle !== null && (best === null || cycle.length < best.length)) best = cycle;
   }
   return best;
 }
@@ -89,26 +90,26 @@ interface Walk {
   readonly budget: { left: number };
 }
 
-/** Finds the path with the fewest transactions that starts with one of `firsts` and ends at `walk.start`. */
-function shortestFrom(graph: DependencyGraph, firsts: readonly Edge[], walk: Walk): Edge[] | null {
-  const cameBy = new Map<number, Edge>();
-  let now: number[] = [];
-  for (const edge of firsts) {
-    if (cameBy.has(edge.to)) continue;
-    cameBy.set(edge.to, edge);
-    now.push(edge.to);
+/** Finds the path with the fewest transactions that starts with one of `firstEdges` and ends at `walk.start`. */
+function shortestFrom(graph: DependencyGraph, firstEdges: readonly Edge[], walk: Walk): Edge[] | null {
+  const incomingEdges = new Map<number, Edge>();
+  let level: number[] = [];
+  for (const edge of firstEdges) {
+    if (incomingEdges.has(edge.to)) continue;
+    incomingEdges.set(edge.to, edge);
+    level.push(edge.to);
   }
-  for (let next: number[] = []; now.length > 0; now = next, next = []) {
+  for (let nextLevel: number[] = []; level.length > 0; level = nextLevel, nextLevel = []) {
     // Nodes numbered from `graph.transactions` up are auxiliary: they only link transactions and add no length to a
     // path. They are therefore visited within the current level of the breadth-first search.
-    for (let node = now.pop(); node !== undefined; node = now.pop()) {
-      if (node === walk.start) return between(graph, cameBy, walk.start);
+    for (let node = level.pop(); node !== undefined; node = level.pop()) {
+      if (node === walk.start) return traceCycle(graph, incomingEdges, walk.start);
       for (const edge of graph.from(node)) {
         walk.budget.left -= 1;
-        const isWay = node >= graph.transactions || walk.kinds.has(edge.kind);
-        if (!isWay || !walk.component.has(edge.to) || cameBy.has(edge.to)) continue;
-        cameBy.set(edge.to, edge);
-        (edge.to >= graph.transactions ? now : next).push(edge.to);
+        const canFollow = node >= graph.transactions || walk.kinds.has(edge.kind);
+        if (!canFollow || !walk.component.has(edge.to) || incomingEdges.has(edge.to)) continue;
+        incomingEdges.set(edge.to, edge);
+        (edge.to >= graph.transactions ? level : nextLevel).push(edge.to);
       }
     }
   }
@@ -116,12 +117,12 @@ function shortestFrom(graph: DependencyGraph, firsts: readonly Edge[], walk: Wal
 }
 
 /** Reconstructs the cycle through `start`, keeping only the nodes that are transactions. */
-function between(graph: DependencyGraph, cameBy: ReadonlyMap<number, Edge>, start: number): Edge[] {
+function traceCycle(graph: DependencyGraph, incomingEdges: ReadonlyMap<number, Edge>, start: number): Edge[] {
   const edges: Edge[] = [];
   let to = start;
   let node = start;
   do {
-    const { from, kind, key } = cameBy.get(node) as Edge;
+    const { from, kind, key } = incomingEdges.get(node) as Edge;
     if (from < graph.transactions) {
       edges.unshift({ from, to, kind, key });
       to = from;

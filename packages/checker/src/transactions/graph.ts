@@ -22,7 +22,7 @@ export interface Edge {
  */
 export class DependencyGraph {
   readonly transactions: number;
-  readonly #out: Edge[][] = [];
+  readonly #outgoing: Edge[][] = [];
   #size: number;
 
   constructor(transactions: number) {
@@ -42,13 +42,14 @@ export class DependencyGraph {
   add(from: number, to: number, kind: DependencyKind, key: string | null): void {
     if (from === to) return;
     const edge = { from, to, kind, key };
-    const edges = this.#out[from];
-    if (edges === undefined) this.#out[from] = [edge];
+    const edges = this.#outgoing[from];
+    if (edges === undefined) this.#outgoing[from] = [edge];
     else edges.push(edge);
   }
 
   /** Connects every source to every target other than itself. */
   addAll(sources: readonly number[], targets: readonly number[], kind: DependencyKind, key: string): void {
+    // The chains below cost about four edges for each target, so small sets are cheaper to link directly.
     if (sources.length * targets.length <= 4 * (sources.length + targets.length)) {
       for (const from of sources) for (const to of targets) this.add(from, to, kind, key);
       return;
@@ -58,64 +59,67 @@ export class DependencyGraph {
     // to `heads[i - 1]` and `tails[i + 1]`, and thus to every target but itself.
     const heads = targets.map(() => this.addNode());
     const tails = targets.map(() => this.addNode());
-    const places = new Map<number, number>();
+    const targetIndexes = new Map<number, number>();
     for (const [at, target] of targets.entries()) {
-      places.set(target, at);
-      for (const row of [heads, tails]) this.add(row[at] as number, target, kind, key);
+      targetIndexes.set(target, at);
+      for (const chain of [heads, tails]) this.add(chain[at] as number, target, kind, key);
       if (at === 0) continue;
       this.add(heads[at] as number, heads[at - 1] as number, kind, key);
       this.add(tails[at - 1] as number, tails[at] as number, kind, key);
     }
     for (const from of sources) {
-      const own = places.get(from);
-      const ways = own === undefined ? [tails[0]] : [heads[own - 1], tails[own + 1]];
-      for (const way of ways) if (way !== undefined) this.add(from, way, kind, key);
+      const indexAsTarget = targetIndexes.get(from);
+      const chainEntries =
+        indexAsTarget === undefined ? [tails[0]] : [heads[indexAsTarget - 1], tails[indexAsTarget + 1]];
+      for (const entry of chainEntries) if (entry !== undefined) this.add(from, entry, kind, key);
     }
   }
 
   from(node: number): readonly Edge[] {
-    return this.#out[node] ?? [];
+    return this.#outgoing[node] ?? [];
   }
 
   /** Returns the strongly connected components of two or more nodes over these edge kinds (iterative Tarjan). */
   components(kinds: ReadonlySet<DependencyKind>): number[][] {
-    const order = new Int32Array(this.#size).fill(-1);
-    const low = new Int32Array(this.#size);
+    const visitIndex = new Int32Array(this.#size).fill(-1);
+    const lowLink = new Int32Array(this.#size);
     const onStack = new Uint8Array(this.#size);
     const stack: number[] = [];
-    const found: number[][] = [];
-    let count = 0;
+    const components: number[][] = [];
+    let visitCount = 0;
+    // `path` replaces the call stack of the recursive algorithm. `next` is the index of the node's next edge.
     const path: { node: number; next: number }[] = [];
     const enter = (node: number): void => {
-      order[node] = count;
-      low[node] = count;
-      count += 1;
+      visitIndex[node] = visitCount;
+      lowLink[node] = visitCount;
+      visitCount += 1;
       onStack[node] = 1;
       stack.push(node);
       path.push({ node, next: 0 });
     };
     const leave = (node: number): void => {
       path.pop();
-      const above = path.at(-1)?.node;
-      if (above !== undefined) low[above] = Math.min(low[above] as number, low[node] as number);
-      if (low[node] !== order[node]) return;
+      const parent = path.at(-1)?.node;
+      if (parent !== undefined)
+        lowLink[parent] = Math.min(lowLink[parent] as number, lowLink[node] as number);
+      if (lowLink[node] !== visitIndex[node]) return;
       const component = stack.splice(stack.lastIndexOf(node));
       for (const member of component) onStack[member] = 0;
-      if (component.length > 1) found.push(component);
+      if (component.length > 1) components.push(component);
     };
     for (let root = 0; root < this.#size; root += 1) {
-      if (order[root] !== -1) continue;
+      if (visitIndex[root] !== -1) continue;
       enter(root);
       for (let top = path.at(-1); top !== undefined; top = path.at(-1)) {
         const edge = this.from(top.node)[top.next];
         top.next += 1;
         if (edge === undefined) leave(top.node);
         else if (!kinds.has(edge.kind)) continue;
-        else if (order[edge.to] === -1) enter(edge.to);
+        else if (visitIndex[edge.to] === -1) enter(edge.to);
         else if (onStack[edge.to] === 1)
-          low[top.node] = Math.min(low[top.node] as number, order[edge.to] as number);
+          lowLink[top.node] = Math.min(lowLink[top.node] as number, visitIndex[edge.to] as number);
       }
     }
-    return found;
+    return components;
   }
 }

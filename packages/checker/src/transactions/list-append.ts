@@ -66,26 +66,27 @@ export interface ListAppendResult {
 export function checkListAppend(history: readonly Transaction[]): ListAppendResult {
   validateHistory(history, ["txn"]);
   const transactions = inCallOrder(history);
+  // Throughout this file, `by` identifies transactions by their indexes in `transactions`.
   const reads: ListRead[][] = [];
   const contradictions: SelfContradiction[] = [];
   for (const [by, transaction] of transactions.entries()) {
     if (transaction.outcome !== "ok") continue;
-    const found = readsOf(transaction, by);
-    reads[by] = found.reads;
-    contradictions.push(...found.contradictions);
+    const analysis = readsOf(transaction, by);
+    reads[by] = analysis.reads;
+    contradictions.push(...analysis.contradictions);
   }
   const lists = collectLists(transactions, reads);
   const happened = whichHappened(transactions, lists);
-  const direct = findReadAnomalies({ transactions, lists, contradictions, happened });
+  const readAnomalies = findReadAnomalies({ transactions, lists, contradictions, happened });
   const graph = buildGraph(transactions, lists, happened);
-  const explained = new Set(direct.flatMap(({ by }) => by));
-  const findings: TransactionFinding[] = direct.map(({ anomaly, reason, by }) => ({
+  const alreadyReported = new Set(readAnomalies.flatMap(({ by }) => by));
+  const findings: TransactionFinding[] = readAnomalies.map(({ anomaly, reason, by }) => ({
     anomaly,
     reason,
     transactions: [...new Set(by)].sort((a, b) => a - b).map((index) => transactions[index] as Transaction),
     cycle: [],
   }));
-  for (const { name, edges } of findCycles(graph, explained)) {
+  for (const { name, edges } of findCycles(graph, alreadyReported)) {
     const cycle = edges.map(({ from, to, kind, key }) => ({
       from: transactions[from] as Transaction,
       to: transactions[to] as Transaction,
@@ -131,6 +132,10 @@ function buildGraph(
   return graph;
 }
 
+/**
+ * Adds the `ww`, `wr` and `rw` edges of one list, whose longest read gives the order of its elements. A read's `base`
+ * is its result without the reader's own appends, and `strays` are the reads that contradict the longest.
+ */
 function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boolean[]): void {
   const { appends, key, longest, reads, strays, writers } = list;
   const order: readonly Element[] = longest?.all ?? [];
@@ -142,26 +147,26 @@ function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boo
     const [from, to] = [writerOf(at - 1), writerOf(at)];
     if (from !== null && to !== null) graph.add(from, to, "ww", key);
   }
-  const seen = new Set(order);
-  const unread = [...appends.keys()].filter(
-    (by) => happened[by] === true && appends.get(by)?.some((element) => !seen.has(element)) === true,
+  const elementsRead = new Set(order);
+  const writersOfUnread = [...appends.keys()].filter(
+    (by) => happened[by] === true && appends.get(by)?.some((element) => !elementsRead.has(element)) === true,
   );
-  const atEnd: number[] = [];
+  const readersOfWholeList: number[] = [];
   for (const read of reads) {
     const { base, by } = read;
     if (strays.has(read) && !beginsWith(order, base)) continue;
     const from = base.length === 0 ? null : writerOf(base.length - 1);
     if (from !== null) graph.add(from, by, "wr", key);
-    if (base.length === order.length) atEnd.push(by);
+    if (base.length === order.length) readersOfWholeList.push(by);
     else {
       const to = writerOf(base.length);
       if (to !== null) graph.add(by, to, "rw", key);
     }
   }
   // Elements that no read returned must have been appended after all the elements that were read.
-  graph.addAll([...new Set(atEnd)], unread, "rw", key);
-  const last = order.length === 0 ? null : writerOf(order.length - 1);
-  if (last !== null) graph.addAll([last], unread, "ww", key);
+  graph.addAll([...new Set(readersOfWholeList)], writersOfUnread, "rw", key);
+  const lastWriter = order.length === 0 ? null : writerOf(order.length - 1);
+  if (lastWriter !== null) graph.addAll([lastWriter], writersOfUnread, "ww", key);
 }
 
 /**
@@ -170,19 +175,23 @@ function addList(graph: DependencyGraph, list: ListFacts, happened: readonly boo
  * it.
  */
 function addRealTime(graph: DependencyGraph, transactions: readonly Transaction[]): void {
-  const done = [...transactions.keys()].filter((by) => transactions[by]?.outcome === "ok");
+  const byReturn = [...transactions.keys()].filter((by) => transactions[by]?.outcome === "ok");
   const end = (by: number): number => transactions[by]?.return ?? Number.POSITIVE_INFINITY;
-  done.sort((a, b) => end(a) - end(b));
-  let next = 0;
-  let last: number | null = null;
+  byReturn.sort((a, b) => end(a) - end(b));
+  let returnedCount = 0;
+  let lastReturnNode: number | null = null;
   for (const [by, { call, outcome }] of transactions.entries()) {
-    for (; next < done.length && end(done[next] as number) < call; next += 1) {
+    for (
+      ;
+      returnedCount < byReturn.length && end(byReturn[returnedCount] as number) < call;
+      returnedCount += 1
+    ) {
       const node = graph.addNode();
-      graph.add(done[next] as number, node, "realtime", null);
-      if (last !== null) graph.add(last, node, "realtime", null);
-      last = node;
+      graph.add(byReturn[returnedCount] as number, node, "realtime", null);
+      if (lastReturnNode !== null) graph.add(lastReturnNode, node, "realtime", null);
+      lastReturnNode = node;
     }
-    if (last !== null && outcome !== "fail") graph.add(last, by, "realtime", null);
+    if (lastReturnNode !== null && outcome !== "fail") graph.add(lastReturnNode, by, "realtime", null);
   }
 }
 

@@ -53,18 +53,20 @@ export function collectLists(
       const list = listOf(step[1]);
       if (step[0] !== "append") continue;
       const [, key, element] = step;
-      const own = list.appends.get(by) ?? [];
-      list.appends.set(by, own);
-      const other = list.writers.get(element);
-      const failed = other === undefined ? false : transactions[other.by]?.outcome === "fail";
-      if (other !== undefined && !failed && transaction.outcome !== "fail")
+      const appendsSoFar = list.appends.get(by) ?? [];
+      list.appends.set(by, appendsSoFar);
+      const earlierWriter = list.writers.get(element);
+      const hasEarlierFailed =
+        earlierWriter === undefined ? false : transactions[earlierWriter.by]?.outcome === "fail";
+      if (earlierWriter !== undefined && !hasEarlierFailed && transaction.outcome !== "fail")
         throw new HistoryError(
-          `${JSON.stringify(element)} is appended twice to ${JSON.stringify(key)}, by process ${transactions[other.by]?.process} ` +
+          `${JSON.stringify(element)} is appended twice to ${JSON.stringify(key)}, by process ${transactions[earlierWriter.by]?.process} ` +
             `and by process ${transaction.process} (call ${transaction.call}): elements of a list must differ`,
           null,
         );
-      if (other === undefined || failed) list.writers.set(element, { by, nth: own.length });
-      own.push(element);
+      if (earlierWriter === undefined || hasEarlierFailed)
+        list.writers.set(element, { by, nth: appendsSoFar.length });
+      appendsSoFar.push(element);
     }
     for (const read of reads[by] ?? []) listOf(read.key).reads.push(read);
   }
@@ -102,42 +104,50 @@ export function readsOf(
   transaction: Transaction,
   by: number,
 ): { reads: ListRead[]; contradictions: SelfContradiction[] } {
-  const appended = new Map<string, Set<Element>>();
+  const allAppendsByKey = new Map<string, Set<Element>>();
   for (const [kind, key, element] of transaction.steps)
-    if (kind === "append") appended.set(key, (appended.get(key) ?? new Set()).add(element));
-  const own = new Map<string, Element[]>();
+    if (kind === "append") allAppendsByKey.set(key, (allAppendsByKey.get(key) ?? new Set()).add(element));
+  const earlierAppendsByKey = new Map<string, Element[]>();
   const bases = new Map<string, readonly Element[]>();
   const reads: ListRead[] = [];
   const contradictions: SelfContradiction[] = [];
   for (const step of transaction.steps) {
     const [kind, key] = step;
-    const mine = own.get(key) ?? [];
+    const earlierAppends = earlierAppendsByKey.get(key) ?? [];
     if (kind === "append") {
-      own.set(key, [...mine, step[2]]);
+      earlierAppendsByKey.set(key, [...earlierAppends, step[2]]);
       continue;
     }
     const all = step[2] ?? [];
-    const shown = `it read ${key} -> [${all.join(" ")}]`;
-    const base = mine.length === 0 ? all : all.slice(0, Math.max(all.length - mine.length, 0));
-    if (!mine.every((element, at) => all[base.length + at] === element)) {
-      const reason = `${shown} after it had appended ${mine.join(", then ")} itself`;
+    const readText = `it read ${key} -> [${all.join(" ")}]`;
+    // A read must end with the transaction's earlier appends. The rest, its base, must contain none of the
+    // transaction's appends, and must be the same in all its reads of the list.
+    const base =
+      earlierAppends.length === 0 ? all : all.slice(0, Math.max(all.length - earlierAppends.length, 0));
+    if (!earlierAppends.every((element, at) => all[base.length + at] === element)) {
+      const reason = `${readText} after it had appended ${earlierAppends.join(", then ")} itself`;
       contradictions.push({ by, key, reason });
       continue;
     }
-    const later = appended.get(key);
-    const ahead = later === undefined ? undefined : base.find((element) => later.has(element));
-    if (ahead !== undefined) {
-      contradictions.push({ by, key, reason: `${shown} before it appended ${ahead} itself` });
+    const allAppends = allAppendsByKey.get(key);
+    const futureElement =
+      allAppends === undefined ? undefined : base.find((element) => allAppends.has(element));
+    if (futureElement !== undefined) {
+      contradictions.push({ by, key, reason: `${readText} before it appended ${futureElement} itself` });
       continue;
     }
-    const before = bases.get(key);
-    if (before !== undefined && !(before.length === base.length && beginsWith(base, before))) {
-      const reason = `${shown}, but [${before.join(" ")}] of others before, in the same transaction`;
+    const previousBase = bases.get(key);
+    if (
+      previousBase !== undefined &&
+      !(previousBase.length === base.length && beginsWith(base, previousBase))
+    ) {
+      const reason = `${readText}, but [${previousBase.join(" ")}] of others before, in the same transaction`;
       contradictions.push({ by, key, reason });
       continue;
     }
     bases.set(key, base);
-    if (before === undefined || mine.length > 0) reads.push({ by, key, base, all });
+    // A repeated read is left out unless it also shows appends of this transaction.
+    if (previousBase === undefined || earlierAppends.length > 0) reads.push({ by, key, base, all });
   }
   return { reads, contradictions };
 }

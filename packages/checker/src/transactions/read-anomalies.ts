@@ -14,60 +14,62 @@ interface Facts {
   readonly transactions: readonly Transaction[];
   readonly lists: readonly ListFacts[];
   readonly contradictions: readonly SelfContradiction[];
+  /** For each transaction: true if it was acknowledged, or if its outcome is unknown and a read saw its effect. */
   readonly happened: readonly boolean[];
 }
 
 /** Returns the anomalies, simplest first. Each element or pair of reads is reported once per list. */
 export function findReadAnomalies({ transactions, lists, contradictions, happened }: Facts): ReadAnomaly[] {
-  const found: ReadAnomaly[] = contradictions.map(({ by, reason }) => ({
+  const anomalies: ReadAnomaly[] = contradictions.map(({ by, reason }) => ({
     anomaly: "internal",
     reason: `${nameOf(transactions, by)}: ${reason}`,
     by: [by],
   }));
   for (const list of lists) {
-    findWrongElements(transactions, list, found);
-    findOrders(transactions, list, found);
-    findLost(transactions, list, happened, found);
+    findWrongElements(transactions, list, anomalies);
+    findIncompatibleOrders(transactions, list, anomalies);
+    findLost(transactions, list, happened, anomalies);
   }
-  return found;
+  return anomalies;
 }
 
+/** Reports elements that a read should not have returned: duplicates, phantoms, G1a and G1b. */
 function findWrongElements(
   transactions: readonly Transaction[],
   list: ListFacts,
-  found: ReadAnomaly[],
+  anomalies: ReadAnomaly[],
 ): void {
   const { key, reads, writers } = list;
   const reported = new Set<Element>();
   for (const { all, by } of widestReads(list)) {
     const reader = `${nameOf(transactions, by)} read ${show(key, all)}`;
-    const once = new Set<Element>();
+    const seenInRead = new Set<Element>();
     for (const element of all) {
       const writer = writers.get(element);
       let anomaly: TransactionAnomaly | null = null;
       let reason = "";
-      if (once.has(element)) [anomaly, reason] = ["duplicate element", `${element} is there twice`];
+      if (seenInRead.has(element)) [anomaly, reason] = ["duplicate element", `${element} is there twice`];
       else if (writer === undefined) [anomaly, reason] = ["phantom element", `nobody appended ${element}`];
       else if (transactions[writer.by]?.outcome === "fail")
         [anomaly, reason] = ["G1a", `${nameOf(transactions, writer.by)}, which appended ${element}, failed`];
-      once.add(element);
+      seenInRead.add(element);
       if (anomaly === null || reported.has(element)) continue;
       reported.add(element);
-      found.push({
+      anomalies.push({
         anomaly,
         reason: `${reader}: ${reason}`,
         by: writer === undefined ? [by] : [by, writer.by],
       });
     }
   }
-  for (const read of reads) findIntermediate(transactions, list, { read, reported, found });
+  for (const read of reads) findIntermediate(transactions, list, { read, reported, found: anomalies });
 }
 
 /** Reports a read that saw only some of another transaction's appends (G1b). */
 function findIntermediate(
   transactions: readonly Transaction[],
   { appends, key, writers }: ListFacts,
-  { found, read, reported }: { read: ListRead; reported: Set<Element>; found: ReadAnomaly[] },
+  { found: anomalies, read, reported }: { read: ListRead; reported: Set<Element>; found: ReadAnomaly[] },
 ): void {
   const { all, base, by } = read;
   const last = base.at(-1);
@@ -77,34 +79,39 @@ function findIntermediate(
   const next = appends.get(writer.by)?.[writer.nth + 1];
   if (next === undefined || all.includes(next)) return;
   reported.add(last);
-  const between = `${nameOf(transactions, writer.by)} appended ${last} and then ${next}`;
-  const reason = `${nameOf(transactions, by)} read ${show(key, all)}: ${between}`;
-  found.push({ anomaly: "G1b", reason, by: [by, writer.by] });
+  const writerText = `${nameOf(transactions, writer.by)} appended ${last} and then ${next}`;
+  const reason = `${nameOf(transactions, by)} read ${show(key, all)}: ${writerText}`;
+  anomalies.push({ anomaly: "G1b", reason, by: [by, writer.by] });
 }
 
 /** Reports reads that are not prefixes of one list, and transactions whose appends appear out of order. */
-function findOrders(
+function findIncompatibleOrders(
   transactions: readonly Transaction[],
   { key, longest, strays, writers }: ListFacts,
-  found: ReadAnomaly[],
+  anomalies: ReadAnomaly[],
 ): void {
   if (longest === null) return;
-  const [other] = strays;
-  if (other !== undefined) {
-    const one = (read: ListRead): string => `${nameOf(transactions, read.by)} read ${show(key, read.all)}`;
-    const by = [other.by, longest.by];
-    found.push({ anomaly: "incompatible order", reason: `${one(other)}, but ${one(longest)}`, by });
+  const [strayRead] = strays;
+  if (strayRead !== undefined) {
+    const describeRead = (read: ListRead): string =>
+      `${nameOf(transactions, read.by)} read ${show(key, read.all)}`;
+    const by = [strayRead.by, longest.by];
+    anomalies.push({
+      anomaly: "incompatible order",
+      reason: `${describeRead(strayRead)}, but ${describeRead(longest)}`,
+      by,
+    });
   }
-  const nth = new Map<number, number>();
+  const lastNthByWriter = new Map<number, number>();
   for (const element of longest.all) {
     const writer = writers.get(element);
     if (writer === undefined || transactions[writer.by]?.outcome === "fail") continue;
-    const before = nth.get(writer.by);
-    nth.set(writer.by, writer.nth);
-    if (before === undefined || before <= writer.nth) continue;
+    const previousNth = lastNthByWriter.get(writer.by);
+    lastNthByWriter.set(writer.by, writer.nth);
+    if (previousNth === undefined || previousNth <= writer.nth) continue;
     const reader = `${nameOf(transactions, longest.by)} read ${show(key, longest.all)}`;
     const reason = `${reader}: ${nameOf(transactions, writer.by)} appended ${element} first`;
-    found.push({ anomaly: "incompatible order", reason, by: [longest.by, writer.by] });
+    anomalies.push({ anomaly: "incompatible order", reason, by: [longest.by, writer.by] });
     return;
   }
 }
@@ -114,21 +121,21 @@ function findLost(
   transactions: readonly Transaction[],
   { key, longest, reads, appends }: ListFacts,
   happened: readonly boolean[],
-  found: ReadAnomaly[],
+  anomalies: ReadAnomaly[],
 ): void {
-  const seen = new Set(longest?.all);
-  let latest: ListRead | null = null;
-  const call = (by: number): number => transactions[by]?.call ?? 0;
-  for (const read of reads) if (latest === null || call(read.by) > call(latest.by)) latest = read;
-  if (latest === null) return;
+  const elementsRead = new Set(longest?.all);
+  let lastRead: ListRead | null = null;
+  const callOf = (by: number): number => transactions[by]?.call ?? 0;
+  for (const read of reads) if (lastRead === null || callOf(read.by) > callOf(lastRead.by)) lastRead = read;
+  if (lastRead === null) return;
   for (const [by, elements] of appends) {
     const end = transactions[by]?.return ?? Number.POSITIVE_INFINITY;
-    if (happened[by] !== true || end >= call(latest.by)) continue;
-    const lost = elements.find((element) => !seen.has(element) && !latest.all.includes(element));
+    if (happened[by] !== true || end >= callOf(lastRead.by)) continue;
+    const lost = elements.find((element) => !elementsRead.has(element) && !lastRead.all.includes(element));
     if (lost === undefined) continue;
     const writer = `${nameOf(transactions, by)} had appended ${lost} to ${key} and returned`;
-    const reader = `${nameOf(transactions, latest.by)} was called and read ${show(key, latest.all)}`;
-    found.push({ anomaly: "lost element", reason: `${writer} before ${reader}`, by: [by, latest.by] });
+    const reader = `${nameOf(transactions, lastRead.by)} was called and read ${show(key, lastRead.all)}`;
+    anomalies.push({ anomaly: "lost element", reason: `${writer} before ${reader}`, by: [by, lastRead.by] });
   }
 }
 
