@@ -1,3 +1,4 @@
+// Parses the command line with yargs, rewords the usage errors of yargs, and runs the chosen command.
 import { readFileSync } from "node:fs";
 import type { Argv } from "yargs";
 import { recoverBytes, escapePositionals, unescapeText } from "./input/arguments.js";
@@ -10,7 +11,7 @@ import { Examples } from "./output/example-text.js";
 import { hideKeyOption, showKeyOption } from "./input/key-option.js";
 import { sayError } from "./output/output.js";
 
-const FLAG = "--endpoints";
+const ENDPOINTS_FLAG = "--endpoints";
 const HAS_PORT = /:\d+\/?(?:,|$)/;
 
 const HELP_COLUMNS_MAX = 110;
@@ -55,7 +56,7 @@ async function buildParser(
   examples: Examples,
 ): Promise<Argv> {
   const { default: yargs } = await import("yargs");
-  const named = await loadNamed(args);
+  const namedCommand = await loadNamed(args);
   let parser: Argv = yargs([], context.cwd);
   examples.takeFrom(parser);
   parser = parser
@@ -64,7 +65,7 @@ async function buildParser(
     .detectLocale(false)
     .usage("$0 <command>\n\nA key-value cluster replicated with Raft.");
   for (const [name, heading] of Object.entries(COMMANDS)) {
-    const build = named?.name === name ? named.build : undefined;
+    const build = namedCommand?.name === name ? namedCommand.build : undefined;
     const { describe, isGroup, usage } = heading;
     if (build === undefined) parser = parser.command(usage, describe, (command) => command);
     else if (!isGroup) parser = build(parser, chosen, heading);
@@ -117,10 +118,10 @@ function typedAs(names: string, args: readonly string[]): string {
 
 /** Names the missing positional arguments for an error message, as in `KEY and VALUE are`. */
 function missingNames(message: string, usage: string): string {
-  const given = Number(/got (\d+)/.exec(message)?.[1] ?? 0);
+  const givenCount = Number(/got (\d+)/.exec(message)?.[1] ?? 0);
   const names = [...usage.matchAll(/<([\w-]+)>/g)]
     .map((match) => (match[1] ?? "").toUpperCase())
-    .slice(given);
+    .slice(givenCount);
   if (names.length === 0) return "an argument is";
   return names.length === 1 ? `${names[0]} is` : `${names.join(" and ")} are`;
 }
@@ -134,8 +135,10 @@ function hintFor(command: string, unknown: string): string | null {
     (!first.startsWith("-") || RANGE_OPTIONS.has(first.replace(/=.*$/s, "")))
   )
     return "; use `raftkv kv range` for that";
-  const isWord = unknown.split(", ").some((argument) => !argument.startsWith("-"));
-  return command === "raftkv lock" && isWord ? "; COMMAND goes after --: raftkv lock NAME -- COMMAND…" : null;
+  const hasPositional = unknown.split(", ").some((argument) => !argument.startsWith("-"));
+  return command === "raftkv lock" && hasPositional
+    ? "; COMMAND goes after --: raftkv lock NAME -- COMMAND…"
+    : null;
 }
 
 function listedCommands(command: string, help: string): readonly string[] {
@@ -144,34 +147,34 @@ function listedCommands(command: string, help: string): readonly string[] {
 
 /** Rewrites a yargs error in terms of what the user typed. `help` is the help text that yargs printed with it. */
 function explain(message: string, help: string, args: readonly string[]): string {
-  const first = help.split("\n", 1)[0] ?? "";
+  const firstLine = help.split("\n", 1)[0] ?? "";
   // For `completion`, yargs prints the shell script instead of a usage line, so the usage is supplied here.
-  const usage = first.startsWith("raftkv") ? first : "raftkv completion";
+  const usage = firstLine.startsWith("raftkv") ? firstLine : "raftkv completion";
   const command = usage.replace(/ [<[].*$/, "");
-  const more = `; see \`${command} --help\``;
+  const seeHelp = `; see \`${command} --help\``;
   const unknown = /^Unknown (?:argument|command)s?: (.*)$/s.exec(message)?.[1];
   if (unknown !== undefined) {
-    const typed = typedAs(unknown, args);
-    const word = typed.split(", ").find((argument) => !argument.startsWith("-"));
-    const known = listedCommands(command, help);
+    const unknownAsTyped = typedAs(unknown, args);
+    const positional = unknownAsTyped.split(", ").find((argument) => !argument.startsWith("-"));
+    const subcommands = listedCommands(command, help);
     // After an unknown command the other arguments are meaningless, so only the command is reported.
-    if (word !== undefined && known.length > 0) {
-      const allowed = known.join(", ").replace(/, ([^,]*)$/, " or $1");
-      return `unknown command: ${word}${hintFor(command, word) ?? `; use ${allowed}`}`;
+    if (positional !== undefined && subcommands.length > 0) {
+      const allowed = subcommands.join(", ").replace(/, ([^,]*)$/, " or $1");
+      return `unknown command: ${positional}${hintFor(command, positional) ?? `; use ${allowed}`}`;
     }
-    if (word !== undefined && /^raftkv (?:user (?:add|passwd)|auth reset-root)$/.test(command))
+    if (positional !== undefined && /^raftkv (?:user (?:add|passwd)|auth reset-root)$/.test(command))
       return "too many arguments: enter the password at the prompt, or use --new-password-file";
-    return `unknown argument: ${typed}${hintFor(command, typed) ?? more}`;
+    return `unknown argument: ${unknownAsTyped}${hintFor(command, unknownAsTyped) ?? seeHelp}`;
   }
   const valueless = /^Not enough arguments following: (.*)$/s.exec(message)?.[1];
-  if (valueless !== undefined) return `--${valueless} needs a value${more}`;
+  if (valueless !== undefined) return `--${valueless} needs a value${seeHelp}`;
   const missing = /^Missing required arguments?: (.*)$/s.exec(message)?.[1];
-  if (missing !== undefined) return `--${missing.replaceAll(", ", " and --")} is missing${more}`;
+  if (missing !== undefined) return `--${missing.replaceAll(", ", " and --")} is missing${seeHelp}`;
   const invalid = /Argument: (\S+), Given: (.*), Choices: (.*)$/m.exec(message);
   if (invalid !== null) {
     const [, option = "", given = "", choices = ""] = invalid;
     const allowed = choices.replaceAll('"', "");
-    return `--${option} is ${unescapeText(given)}, but must be one of ${allowed}${more}`;
+    return `--${option} is ${unescapeText(given)}, but must be one of ${allowed}${seeHelp}`;
   }
   if (!message.startsWith("Not enough non-option arguments")) return message;
   const dashed = args.find((arg) => /^-[^-]/.test(arg));
@@ -202,18 +205,18 @@ class CommandParsed extends Error implements Chosen {
   }
 }
 
-function argumentsForParser(typed: readonly string[], dashes: number): readonly string[] {
+function argumentsForParser(typed: readonly string[], doubleDashAt: number): readonly string[] {
   // Shell completion passes an unfinished command line, which may end with `--`, so it is left unchanged.
   if (typed[0] === "--get-yargs-completions") return typed;
   refuseSplitEndpoints(typed);
   const command = typed.find((word) => Object.hasOwn(COMMANDS, word));
-  return escapePositionals(hideKeyOption(command === "lock" ? typed.slice(0, dashes) : typed));
+  return escapePositionals(hideKeyOption(command === "lock" ? typed.slice(0, doubleDashAt) : typed));
 }
 
 /** Parses the command line and returns its action. Returns null after printing a help text or the version. */
-async function choose(given: readonly string[], context: Context): Promise<Action | null> {
+async function parseAction(rawArgs: readonly string[], context: Context): Promise<Action | null> {
   // Like git and kubectl, accept `raftkv help kv put`.
-  let args = given[0] === "help" ? [...given.slice(1), "--help"] : given;
+  let args = rawArgs[0] === "help" ? [...rawArgs.slice(1), "--help"] : rawArgs;
   // `--version` skips yargs, whose loading dominates the startup time.
   if (args.length === 1 && args[0] === "--version") {
     context.out.write(`${version()}\n`);
@@ -226,34 +229,34 @@ async function choose(given: readonly string[], context: Context): Promise<Actio
     const action = plainStart(context, args.slice(2));
     if (action !== null) return action;
   }
-  const typed = recoverBytes(args);
-  const dashes = typed.includes("--") ? typed.indexOf("--") : typed.length;
-  const chosen = new CommandParsed(typed.slice(dashes + 1));
-  const escaped = argumentsForParser(typed, dashes);
-  refusePasswords(escaped);
+  const exactArgs = recoverBytes(args);
+  const doubleDashAt = exactArgs.includes("--") ? exactArgs.indexOf("--") : exactArgs.length;
+  const chosen = new CommandParsed(exactArgs.slice(doubleDashAt + 1));
+  const parserArgs = argumentsForParser(exactArgs, doubleDashAt);
+  refusePasswords(parserArgs);
   let failure: string | null = null;
-  let text = "";
+  let parserOutput = "";
   const examples = new Examples();
-  const parser = await buildParser(escaped, context, chosen, examples);
+  const parser = await buildParser(parserArgs, context, chosen, examples);
   try {
-    await parser.parseAsync(escaped, {}, (error: Error | undefined, _argv: unknown, output: string) => {
+    await parser.parseAsync(parserArgs, {}, (error: Error | undefined, _argv: unknown, output: string) => {
       failure = error?.message ?? null;
-      text = output;
+      parserOutput = output;
     });
   } catch (error) {
     if (error !== chosen) throw error;
   }
-  if (failure !== null) throw usageError(showKeyOption(explain(failure, text, escaped)));
-  refuseMisreadFlags(escaped, chosen.parsed);
-  if (text !== "")
-    context.out.write(`${showKeyOption(examples.putInto(groupCommands(text), helpColumns()))}\n`);
+  if (failure !== null) throw usageError(showKeyOption(explain(failure, parserOutput, parserArgs)));
+  refuseMisreadFlags(parserArgs, chosen.parsed);
+  if (parserOutput !== "")
+    context.out.write(`${showKeyOption(examples.putInto(groupCommands(parserOutput), helpColumns()))}\n`);
   return chosen.action?.bind(null, context) ?? null;
 }
 
 /** Runs a command line and returns the exit code. Errors are printed, never thrown. */
 export async function runCommandLine(args: readonly string[], context: Context): Promise<number> {
   try {
-    const action = await choose(args, context);
+    const action = await parseAction(args, context);
     return action === null ? EXIT.done : await action();
   } catch (error) {
     const report = reportOf(error);
@@ -271,12 +274,16 @@ function refuseSplitEndpoints(args: readonly string[]): void {
   for (const [index, arg] of args.entries()) {
     if (arg === "--") return;
     const list =
-      args[index - 1] === FLAG ? arg : arg.startsWith(`${FLAG}=`) ? arg.slice(FLAG.length + 1) : null;
+      args[index - 1] === ENDPOINTS_FLAG
+        ? arg
+        : arg.startsWith(`${ENDPOINTS_FLAG}=`)
+          ? arg.slice(ENDPOINTS_FLAG.length + 1)
+          : null;
     const next = args[index + 1];
     if (list === null || next === undefined || next.startsWith("-")) continue;
     if ((list.endsWith(",") || next.startsWith(",")) && HAS_PORT.test(next))
       throw usageError(
-        `${FLAG} ends at the space in "${list} ${next}": leave the space out, or put the list in quotes`,
+        `${ENDPOINTS_FLAG} ends at the space in "${list} ${next}": leave the space out, or put the list in quotes`,
       );
   }
 }

@@ -53,31 +53,31 @@ export function findCluster(from: string): string | null {
   }
 }
 
-function damaged(path: string, what: string): Error {
+function badFileError(path: string, what: string): Error {
   return usageError(`${path} cannot be used: ${what}`, "BAD_CLUSTER_FILE");
 }
 
-function addressIn(path: string, value: unknown): string {
+function parseAddress(path: string, value: unknown): string {
   const address = typeof value === "string" ? normalAddress(value) : null;
-  if (address === null) throw damaged(path, `${JSON.stringify(value)} is not HOST:PORT`);
+  if (address === null) throw badFileError(path, `${JSON.stringify(value)} is not HOST:PORT`);
   return address;
 }
 
-function nodeIn(path: string, value: unknown): ClusterNode {
+function parseNode(path: string, value: unknown): ClusterNode {
   const { name, client, peer, pid, created } = (value ?? {}) as Record<string, unknown>;
-  if (typeof name !== "string" || !/^n[1-9]\d*$/.test(name)) throw damaged(path, "a node has no name");
+  if (typeof name !== "string" || !/^n[1-9]\d*$/.test(name)) throw badFileError(path, "a node has no name");
   const isPid = pid === null || (Number.isSafeInteger(pid) && (pid as number) > 1);
-  if (!isPid) throw damaged(path, `${name} has the pid ${JSON.stringify(pid)}`);
+  if (!isPid) throw badFileError(path, `${name} has the pid ${JSON.stringify(pid)}`);
   return {
     name,
-    client: addressIn(path, client),
-    peer: addressIn(path, peer),
+    client: parseAddress(path, client),
+    peer: parseAddress(path, peer),
     pid: pid as number | null,
     created: created === true,
   };
 }
 
-function settingsIn(value: unknown): ClusterSettings {
+function parseSettings(value: unknown): ClusterSettings {
   const text = (name: keyof ClusterSettings): string | undefined => {
     const given = (value as Record<string, unknown> | null)?.[name];
     return typeof given === "string" ? given : undefined;
@@ -93,27 +93,29 @@ export function readCluster(directory: string): ClusterState | null {
     text = readFileSync(path, "utf8");
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
-    throw damaged(path, (error as Error).message);
+    throw badFileError(path, (error as Error).message);
   }
   let content: Record<string, unknown>;
   try {
     content = JSON.parse(text) as Record<string, unknown>;
   } catch (error) {
-    throw damaged(path, (error as Error).message);
+    throw badFileError(path, (error as Error).message);
   }
   const { backup, format, nodes, settings, stopRequested } = content;
   if (format !== FORMAT)
-    throw damaged(path, `its format is ${JSON.stringify(format)}, this raftkv reads ${FORMAT}`);
-  if (!Array.isArray(nodes) || nodes.length === 0) throw damaged(path, "it lists no nodes");
-  const variables = Object.entries(backup ?? {}).filter(
+    throw badFileError(path, `its format is ${JSON.stringify(format)}, this raftkv reads ${FORMAT}`);
+  if (!Array.isArray(nodes) || nodes.length === 0) throw badFileError(path, "it lists no nodes");
+  const backupVariables = Object.entries(backup ?? {}).filter(
     ([name, text]) => name.startsWith("RAFTKV_BACKUP_") && typeof text === "string",
   );
   const state = {
-    nodes: nodes.map((node) => nodeIn(path, node)),
+    nodes: nodes.map((node) => parseNode(path, node)),
     stopRequested: stopRequested === true,
-    ...(variables.length > 0 ? { backup: Object.fromEntries(variables) as Record<string, string> } : {}),
+    ...(backupVariables.length > 0
+      ? { backup: Object.fromEntries(backupVariables) as Record<string, string> }
+      : {}),
   };
-  return settings === undefined ? state : { ...state, settings: settingsIn(settings) };
+  return settings === undefined ? state : { ...state, settings: parseSettings(settings) };
 }
 
 export function readClusterOrNull(directory: string): ClusterState | null {
@@ -166,7 +168,7 @@ export function withNode(state: ClusterState, name: string, change: Partial<Clus
 }
 
 /** Reads the cluster id from a node's `node.json`. Returns null if the file is unreadable or has no id yet. */
-function idOf(dataDir: string): string | null {
+function storedClusterId(dataDir: string): string | null {
   try {
     const record = JSON.parse(readFileSync(join(dataDir, "node.json"), "utf8")) as { clusterId?: unknown };
     return typeof record.clusterId === "string" ? record.clusterId : null;
@@ -180,7 +182,7 @@ function idOf(dataDir: string): string | null {
  * `admin force-new-cluster`.
  */
 export function clusterIdIn(directory: string, { nodes }: ClusterState): string | null {
-  const ids = new Set(nodes.map(({ name }) => idOf(nodeDirectory(directory, name))));
+  const ids = new Set(nodes.map(({ name }) => storedClusterId(nodeDirectory(directory, name))));
   ids.delete(null);
   const [id = null] = ids;
   return ids.size === 1 ? id : null;

@@ -6,6 +6,7 @@ import { CliError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
 import { commandLineOf } from "../cluster-dir/process.js";
 
+/** The value of the state column in /proc/net/tcp for a listening socket. */
 const LISTEN_STATE = "0A";
 const COMMAND_CHARACTERS_MAX = 40;
 const FREE_PORT_TRIES = 50;
@@ -26,6 +27,7 @@ export function listenFault({ host, port }: AddressParts): Promise<string | null
   });
 }
 
+/** Returns the inodes of the sockets that listen on the port. The set is empty on a system without /proc. */
 function listeningInodes(port: number): Set<string> {
   const inodes = new Set<string>();
   for (const path of ["/proc/net/tcp", "/proc/net/tcp6"]) {
@@ -36,6 +38,7 @@ function listeningInodes(port: number): Set<string> {
       continue;
     }
     for (const line of table.split("\n").slice(1)) {
+      // Columns 2, 4 and 10 are the local ADDRESS:PORT in hexadecimal, the state and the inode.
       const [, local = "", , state, , , , , , inode = "0"] = line.trim().split(/\s+/);
       if (state === LISTEN_STATE && Number.parseInt(local.split(":")[1] ?? "", 16) === port)
         inodes.add(inode);
@@ -82,7 +85,7 @@ export interface WantedPort {
 
 /** @throws {CliError} PORT_IN_USE, with one line for each unavailable port, followed by `remedy`. */
 export async function requireFreePorts(wanted: readonly WantedPort[], remedy: string): Promise<void> {
-  const taken: string[] = [];
+  const problems: string[] = [];
   for (const { address, purpose } of wanted) {
     const parts = splitAddress(address);
     const fault = parts === null ? "EINVAL" : await listenFault(parts);
@@ -90,9 +93,9 @@ export async function requireFreePorts(wanted: readonly WantedPort[], remedy: st
     const holder = parts !== null && fault === "EADDRINUSE" ? portHolder(parts.port) : null;
     const why =
       fault === "EADDRINUSE" ? `is in use${holder === null ? "" : ` by ${holder}`}` : `fails with ${fault}`;
-    taken.push(`port ${address} (${purpose}) ${why}`);
+    problems.push(`port ${address} (${purpose}) ${why}`);
   }
-  if (taken.length > 0) throw new CliError("PORT_IN_USE", EXIT.usage, [...taken, remedy].join("\n"));
+  if (problems.length > 0) throw new CliError("PORT_IN_USE", EXIT.usage, [...problems, remedy].join("\n"));
 }
 
 /** Returns the first of `count` consecutive free ports outside `avoid`. The ports are not reserved. */

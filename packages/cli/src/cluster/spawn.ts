@@ -27,6 +27,7 @@ export interface Ending {
   readonly signal: NodeJS.Signals | null;
 }
 
+/** Returns the node's settings as they are passed on its command line, before parsing. */
 function rawOptions(directory: string, state: ClusterState, node: ClusterNode) {
   return {
     ...state.settings,
@@ -54,6 +55,7 @@ export async function readNodeOptions(
   return parseNodeOptions(rawOptions(directory, state, node), env);
 }
 
+/** Spawns a node as a detached process, which may outlive this command. Its output is appended to its log file. */
 export function spawnNode(
   directory: string,
   state: ClusterState,
@@ -62,8 +64,8 @@ export function spawnNode(
 ): StartedNode {
   const raw = rawOptions(directory, state, node);
   mkdirSync(raw.dataDir, { recursive: true });
-  const log = openSync(nodeLogPath(directory, node.name), "a");
-  const logFromByte = fstatSync(log).size;
+  const logFd = openSync(nodeLogPath(directory, node.name), "a");
+  const logFromByte = fstatSync(logFd).size;
   const tuned = tuning(env);
   // --data-dir must come first, because `nodeProcessState` recognizes the process by it.
   const args = [...tuned.options, BIN, "node", "start", "--data-dir", raw.dataDir, "--name", raw.name];
@@ -74,10 +76,10 @@ export function spawnNode(
   if (raw.consoleHosts !== undefined) args.push(`--console-hosts=${raw.consoleHosts}`);
   const child = spawn(process.execPath, args, {
     detached: true,
-    stdio: ["ignore", log, log],
+    stdio: ["ignore", logFd, logFd],
     env: { ...tuned.env, [NEW_CLUSTER_VARIABLE]: "1" },
   });
-  closeSync(log);
+  closeSync(logFd);
   let ending: Ending | null = null;
   child.once("exit", (code, signal) => {
     ending = { code, signal };

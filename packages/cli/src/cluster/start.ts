@@ -31,7 +31,7 @@ import { waitUntil } from "../cluster-dir/wait.js";
 import { findTls } from "../connect/tls.js";
 
 /** Empty TLS flags. `cluster start` has no such flags, so its TLS settings come only from environment variables. */
-const NOTHING_TYPED = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
+const NO_TLS_FLAGS = { endpoints: "", cacert: undefined, cert: undefined, tlsKey: undefined } as const;
 
 /** A node can take one second to report that it is not ready, so a probe must wait longer than that. */
 const PROBE_TIMEOUT_MS = 1_500;
@@ -39,8 +39,8 @@ const PROBE_EVERY_MS = 50;
 /** How long to wait for a node that was just killed to release its ports. */
 const ENDING_LIMIT_MS = 5_000;
 
-const CHOOSE_PORTS = "choose other ports with --client-port and --peer-port; 0 picks free ones";
-const FREE_PORTS = "this cluster must use these ports: stop the processes that hold them";
+const CHOOSE_PORTS_ADVICE = "choose other ports with --client-port and --peer-port; 0 picks free ones";
+const RELEASE_PORTS_ADVICE = "this cluster must use these ports: stop the processes that hold them";
 
 /** A cluster whose processes have been spawned but may not be serving yet. */
 export interface StartedCluster {
@@ -68,7 +68,7 @@ function refuseRunning(directory: string, state: ClusterState): void {
   throw usageError(`the cluster in ${directory} is already running: ${names}${hint}`, "ALREADY_RUNNING");
 }
 
-function refuseForeign(directory: string): void {
+function refuseForeignFiles(directory: string): void {
   // Two kinds of entry are ignored: our own files, such as `cluster.lock`, and a new file system's lost+found.
   const content = existsSync(directory)
     ? readdirSync(directory).filter((name) => !name.startsWith("cluster.") && name !== "lost+found")
@@ -91,11 +91,11 @@ export async function startCluster(
   logReader: LogReader = "program",
 ): Promise<StartedCluster> {
   checkWish(wish);
-  const made = makeDirectory(directory);
+  const createdDirectories = makeDirectory(directory);
   try {
     return await startUnderLock(directory, wish, env, logReader);
   } catch (error) {
-    removeEmpty(made);
+    removeEmpty(createdDirectories);
     throw error;
   }
 }
@@ -103,46 +103,49 @@ export async function startCluster(
 function startUnderLock(
   directory: string,
   wish: ClusterWish,
-  given: Environment,
+  callerEnv: Environment,
   logReader: LogReader,
 ): Promise<StartedCluster> {
   return withClusterLock(directory, async () => {
-    const recorded = readCluster(directory);
-    if (recorded === null) refuseForeign(directory);
+    const savedState = readCluster(directory);
+    if (savedState === null) refuseForeignFiles(directory);
     else {
-      refuseRunning(directory, recorded);
-      checkResumed(directory, recorded, wish);
-      await waitUntilGone(directory, recorded.nodes, ENDING_LIMIT_MS);
+      refuseRunning(directory, savedState);
+      checkResumed(directory, savedState, wish);
+      await waitUntilGone(directory, savedState.nodes, ENDING_LIMIT_MS);
     }
-    const { nodes } = recorded ?? (await planCluster(wish));
-    const env = withRememberedBackup(given, recorded?.backup);
-    let planned: ClusterState = { nodes, stopRequested: false, settings: wish.settings ?? {} };
+    const { nodes } = savedState ?? (await planCluster(wish));
+    const env = withRememberedBackup(callerEnv, savedState?.backup);
+    let plan: ClusterState = { nodes, stopRequested: false, settings: wish.settings ?? {} };
     let tls: Tls | null = null;
     let nodeEnv = env;
     let servesEtcd = true;
     let servesConsole = true;
-    for (const node of planned.nodes) {
-      const options = await readNodeOptions(directory, planned, node, env);
+    for (const node of plan.nodes) {
+      const options = await readNodeOptions(directory, plan, node, env);
       // These values are the same for every node, since the nodes differ only in name and address.
       tls = tlsOfNodes(options, env);
       nodeEnv = withLogStyle(env, options, logReader);
       const backup = backupVariables(env, options);
-      if (backup !== undefined) planned = { ...planned, backup };
+      if (backup !== undefined) plan = { ...plan, backup };
       servesEtcd = options.etcdApi !== "off";
       servesConsole = options.console !== "off";
     }
-    await requireFreePorts(wantedPorts(planned.nodes), recorded === null ? CHOOSE_PORTS : FREE_PORTS);
+    await requireFreePorts(
+      wantedPorts(plan.nodes),
+      savedState === null ? CHOOSE_PORTS_ADVICE : RELEASE_PORTS_ADVICE,
+    );
     // The plan is written before any node is spawned, so that an interrupted start can be resumed.
-    writeCluster(directory, planned);
+    writeCluster(directory, plan);
     const started: StartedNode[] = [];
-    let state: ClusterState = planned;
-    for (const node of planned.nodes) {
-      const process = spawnNode(directory, planned, node, nodeEnv);
+    let state: ClusterState = plan;
+    for (const node of plan.nodes) {
+      const process = spawnNode(directory, plan, node, nodeEnv);
       started.push(process);
       state = withNode(state, node.name, { pid: process.pid });
       writeCluster(directory, state);
     }
-    return { directory, state, resumed: recorded !== null, started, tls, servesEtcd, servesConsole };
+    return { directory, state, resumed: savedState !== null, started, tls, servesEtcd, servesConsole };
   });
 }
 
@@ -182,37 +185,39 @@ export async function waitUntilServing(
   { directory, state, started, tls }: StartedCluster,
   { limitMs, signal, onRecovering = () => undefined }: ServingWait,
 ): Promise<string | null> {
-  const dead = (): StartedNode[] => started.filter((node) => node.ended() !== null);
+  const exitedNodes = (): StartedNode[] => started.filter((node) => node.ended() !== null);
   const isRemoved = (node: StartedNode): boolean => node.ended()?.code === EXIT.removed;
+  // A `Recovery` follows one node's startup by polling it.
   const recoveries = started.map((node) => new Recovery(directory, requireNode(state, node.name), node, tls));
-  let serving = false;
+  let isLeaderServing = false;
+  // The cluster's members according to the first ready node. The list is empty until a node is ready.
   let members: Recovery["members"] = [];
   // A node that is missing from `members` was removed from the cluster and will soon exit. It counts as settled only
   // after its exit, so that the command does not report it as running.
   const hasSettled = (node: Recovery): boolean =>
     node.hasEnded || (node.isInUse && !node.isLeftOutOf(members));
-  const isSettled = (): boolean => {
-    const alive = started.length - dead().length;
+  const isWaitOver = (): boolean => {
+    const aliveCount = started.length - exitedNodes().length;
     // Removed nodes do not count towards the cluster's size.
     const majority = Math.floor(started.filter((node) => !isRemoved(node)).length / 2) + 1;
     // Once a leader serves, keep waiting for the other nodes, so that each can be recorded as initialized.
-    return alive < majority || (serving && recoveries.every(hasSettled));
+    return aliveCount < majority || (isLeaderServing && recoveries.every(hasSettled));
   };
   await waitUntil(
     async () => {
       for (const recovery of recoveries) {
         if (recovery.hasEnded) continue;
         await recovery.poll(PROBE_TIMEOUT_MS);
-        if (!recovery.listens || serving) continue;
-        serving = (await probeReady(recovery.node.client, PROBE_TIMEOUT_MS, tls)).ok;
-        if (!serving) continue;
+        if (!recovery.listens || isLeaderServing) continue;
+        isLeaderServing = (await probeReady(recovery.node.client, PROBE_TIMEOUT_MS, tls)).ok;
+        if (!isLeaderServing) continue;
         // A ready node has applied all committed entries, so its member list is current.
         await recovery.poll(PROBE_TIMEOUT_MS);
         members = recovery.members;
       }
-      const line = serving ? null : recoveryLine(recoveries);
+      const line = isLeaderServing ? null : recoveryLine(recoveries);
       if (line !== null) onRecovering(line);
-      return signal.aborted || isSettled();
+      return signal.aborted || isWaitOver();
     },
     {
       limitMs,
@@ -220,7 +225,7 @@ export async function waitUntilServing(
       // The time limit restarts whenever this marker changes. Once a leader is serving, the marker is constant. If it
       // still included the applied indexes, client writes would keep changing it, and we would wait forever for a hung
       // node.
-      progress: () => (serving ? "serving" : recoveries.map(({ mark }) => mark).join()),
+      progress: () => (isLeaderServing ? "serving" : recoveries.map(({ mark }) => mark).join()),
     },
   );
   await updateCluster(directory, (current) =>
@@ -228,14 +233,14 @@ export async function waitUntilServing(
       .filter(({ isInUse }) => isInUse)
       .reduce((next, { node }) => withNode(next, node.name, { created: true }), current),
   );
-  if (serving || signal.aborted) return lateLine(recoveries);
-  if (dead().length === 0) {
+  if (isLeaderServing || signal.aborted) return lateLine(recoveries);
+  if (exitedNodes().length === 0) {
     const message = `no leader is serving, and no node made progress within ${formatDuration(limitMs)}`;
     const logs = nodeLogPath(directory, "n*");
     throw new CliError("START_FAILED", EXIT.unavailable, `${message}; their logs are ${logs}`);
   }
   const ends = endedNodes({ directory, state, started }).map(({ node, how }) => `${node.name}: ${how}`);
-  throw new CliError("START_FAILED", exitCodeOf(dead()), `no leader is serving: ${ends.join(" | ")}`);
+  throw new CliError("START_FAILED", exitCodeOf(exitedNodes()), `no leader is serving: ${ends.join(" | ")}`);
 }
 
 export function endedNodes({
@@ -259,25 +264,25 @@ export async function startNode(
   directory: string,
   name: string,
   limitMs: number,
-  given: Environment,
+  callerEnv: Environment,
   onRecovering: OnRecovering = () => undefined,
   logReader: LogReader = "program",
 ): Promise<ClusterNode> {
   requireCluster(directory);
   const { node, process, tls } = await withClusterLock(directory, async () => {
     const state: ClusterState = { ...requireCluster(directory), stopRequested: false };
-    const found = requireNode(state, name);
-    if (isRunning(directory, found)) {
-      throw usageError(`${name} is already running (pid ${found.pid})`, "ALREADY_RUNNING");
+    const nodeToStart = requireNode(state, name);
+    if (isRunning(directory, nodeToStart)) {
+      throw usageError(`${name} is already running (pid ${nodeToStart.pid})`, "ALREADY_RUNNING");
     }
-    await waitUntilGone(directory, [found], ENDING_LIMIT_MS);
-    const env = withRememberedBackup(given, state.backup);
-    const options = await readNodeOptions(directory, state, found, env);
+    await waitUntilGone(directory, [nodeToStart], ENDING_LIMIT_MS);
+    const env = withRememberedBackup(callerEnv, state.backup);
+    const options = await readNodeOptions(directory, state, nodeToStart, env);
     const tls = tlsOfNodes(options, env);
-    await requireFreePorts(wantedPorts([found]), FREE_PORTS);
-    const started = spawnNode(directory, state, found, withLogStyle(env, options, logReader));
+    await requireFreePorts(wantedPorts([nodeToStart]), RELEASE_PORTS_ADVICE);
+    const started = spawnNode(directory, state, nodeToStart, withLogStyle(env, options, logReader));
     writeCluster(directory, withNode(state, name, { pid: started.pid }));
-    return { node: found, process: started, tls };
+    return { node: nodeToStart, process: started, tls };
   });
   const recovery = new Recovery(directory, node, process, tls);
   await waitUntil(
@@ -300,7 +305,7 @@ export async function startNode(
 /** Returns the TLS settings for probing the started nodes, or null. Throws USAGE if a client certificate is missing. */
 function tlsOfNodes({ clientCertificates }: NodeOptions, env: Environment): Tls | null {
   if (clientCertificates === null) return null;
-  const tls = findTls(NOTHING_TYPED, { env, cwd: process.cwd() });
+  const tls = findTls(NO_TLS_FLAGS, { env, cwd: process.cwd() });
   if (clientCertificates.ca !== null && tls?.cert === undefined)
     throw usageError(
       "the nodes require a client certificate: set RAFTKV_CERT and RAFTKV_KEY for this command",

@@ -20,34 +20,36 @@ export interface WatchEnd {
 
 /**
  * Polls the nodes and reports each one that exits or comes back, without restarting any. Polling continues when all
- * nodes are down, because `start-node` may bring them back. `known` lists the nodes already reported as down.
+ * nodes are down, because `start-node` may bring them back. `alreadyDown` names the nodes already reported as down.
  */
 export async function watchNodes(
-  { directory, state: first, started, tls }: StartedCluster,
-  known: ReadonlySet<string>,
+  { directory, state: initialState, started, tls }: StartedCluster,
+  alreadyDown: ReadonlySet<string>,
   signal: AbortSignal,
   report: (line: string) => void,
 ): Promise<WatchEnd> {
-  const pids = new Map<string, number | null>(
-    started.map(({ name, pid }) => [name, known.has(name) ? null : pid]),
+  // What the user was last told about each node: its pid, or null if it is down.
+  const reportedPids = new Map<string, number | null>(
+    started.map(({ name, pid }) => [name, alreadyDown.has(name) ? null : pid]),
   );
-  let nodes = first.nodes;
+  let nodes = initialState.nodes;
   while (!signal.aborted) {
     const state = readClusterOrNull(directory);
     if (state === null) return { why: "lost", nodes };
     nodes = state.nodes;
     for (const node of state.nodes) {
-      const before = pids.get(node.name) ?? null;
-      const now = await runningPid(directory, node, before, tls);
-      if (now === before) continue;
+      const reportedPid = reportedPids.get(node.name) ?? null;
+      const currentPid = await runningPid(directory, node, reportedPid, tls);
+      if (currentPid === reportedPid) continue;
       // A child of this process can look gone before its "exit" event arrives. Wait for the event, so that the message
       // can include the exit status.
-      if (now === null && started.some((own) => own.pid === before && own.ended() === null)) continue;
-      pids.set(node.name, now);
-      if (now !== null) report(`${node.name} is running again, pid ${now}`);
-      else if (!state.stopRequested) report(goneMessage(directory, node.name, before, started));
+      if (currentPid === null && started.some((child) => child.pid === reportedPid && child.ended() === null))
+        continue;
+      reportedPids.set(node.name, currentPid);
+      if (currentPid !== null) report(`${node.name} is running again, pid ${currentPid}`);
+      else if (!state.stopRequested) report(goneMessage(directory, node.name, reportedPid, started));
     }
-    if (state.stopRequested && [...pids.values()].every((pid) => pid === null))
+    if (state.stopRequested && [...reportedPids.values()].every((pid) => pid === null))
       return { why: "stopped", nodes };
     await sleep(POLL_EVERY_MS, undefined, { signal }).catch(() => undefined);
   }
@@ -58,11 +60,11 @@ export async function watchNodes(
 async function runningPid(
   directory: string,
   node: ClusterNode,
-  before: number | null,
+  reportedPid: number | null,
   tls: Tls | null,
 ): Promise<number | null> {
   if (node.pid === null || !isRunning(directory, node)) return null;
-  if (node.pid === before) return before;
+  if (node.pid === reportedPid) return reportedPid;
   return (await isListening(node.client, node.pid, LISTEN_TIMEOUT_MS, tls)) ? node.pid : null;
 }
 
@@ -91,15 +93,15 @@ export interface StopSignal {
 export function listenForStop(): StopSignal {
   const names = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
   const controller = new AbortController();
-  let first: NodeJS.Signals | null = null;
+  let firstSignal: NodeJS.Signals | null = null;
   const abort = (name: NodeJS.Signals): void => {
-    first ??= name;
+    firstSignal ??= name;
     controller.abort();
   };
   for (const name of names) process.on(name, abort);
   return {
     signal: controller.signal,
-    exitCode: () => (first === null ? null : 128 + constants.signals[first]),
+    exitCode: () => (firstSignal === null ? null : 128 + constants.signals[firstSignal]),
     close: () => {
       for (const name of names) process.off(name, abort);
     },

@@ -27,7 +27,8 @@ import {
   timeoutOption,
 } from "../input/shared-options.js";
 
-async function members(
+/** Asks each node for its status. `hash` also asks for hashes: of the current state if true, or at a revision. */
+async function readMemberRows(
   context: Context,
   argv: ClusterOptions,
   hash: boolean | number,
@@ -56,11 +57,11 @@ function requireAllSucceeded(
     readonly reason: string | null;
   }[],
 ): void {
-  const missing = rows.filter(({ reason }) => reason !== null);
-  for (const { name, endpoint, reason } of missing) context.err.write(`${name ?? endpoint}: ${reason}\n`);
-  if (missing.length === 0) return;
+  const failedRows = rows.filter(({ reason }) => reason !== null);
+  for (const { name, endpoint, reason } of failedRows) context.err.write(`${name ?? endpoint}: ${reason}\n`);
+  if (failedRows.length === 0) return;
   const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
-  const names = missing.map(({ name, endpoint }) => name ?? endpoint).join(", ");
+  const names = failedRows.map(({ name, endpoint }) => name ?? endpoint).join(", ");
   throw new CliError(
     "UNAVAILABLE",
     EXIT.unavailable,
@@ -72,17 +73,17 @@ async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitC
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const tls = findTls(argv, context);
   const login = await findLogin(argv, context);
-  const nodes = await members(context, argv, false);
+  const nodes = await readMemberRows(context, argv, false);
   const rows = await Promise.all(
     nodes.map(async ({ endpoint, name, reachable, reason, route }) => {
-      const made = reachable ? await postCheckpoint(route, timeoutMs, tls, login) : null;
-      if (made?.ok === false) requireAccess([made]);
+      const reply = reachable ? await postCheckpoint(route, timeoutMs, tls, login) : null;
+      if (reply?.ok === false) requireAccess([reply]);
       return {
         name,
         endpoint,
-        index: made?.ok === true ? made.value.index : null,
-        tookMs: made?.ok === true ? made.value.tookMs : null,
-        reason: made?.ok === false ? made.reason : reason,
+        index: reply?.ok === true ? reply.value.index : null,
+        tookMs: reply?.ok === true ? reply.value.tookMs : null,
+        reason: reply?.ok === false ? reply.reason : reason,
       };
     }),
   );
@@ -96,16 +97,16 @@ async function checkpoint(context: Context, argv: ClusterOptions): Promise<ExitC
 }
 
 /** Describes two members whose hashes differ at the same index or revision, or returns null if all agree. */
-function differing(rows: readonly HashRow[]): string | null {
-  for (const one of rows) {
-    const contents = rows.find(
-      (row) => row.revision === one.revision && row.contentsHash !== one.contentsHash,
+function describeMismatch(rows: readonly HashRow[]): string | null {
+  for (const member of rows) {
+    const rowWithOtherContents = rows.find(
+      (row) => row.revision === member.revision && row.contentsHash !== member.contentsHash,
     );
-    if (one.revision !== null && contents !== undefined)
-      return `${one.name} and ${contents.name} differ at revision ${one.revision}`;
-    const other = rows.find((row) => row.index === one.index && row.hash !== one.hash);
-    if (one.index !== null && other !== undefined)
-      return `${one.name} and ${other.name} differ at index ${one.index}`;
+    if (member.revision !== null && rowWithOtherContents !== undefined)
+      return `${member.name} and ${rowWithOtherContents.name} differ at revision ${member.revision}`;
+    const rowWithOtherState = rows.find((row) => row.index === member.index && row.hash !== member.hash);
+    if (member.index !== null && rowWithOtherState !== undefined)
+      return `${member.name} and ${rowWithOtherState.name} differ at index ${member.index}`;
   }
   return null;
 }
@@ -138,12 +139,14 @@ function hashRow({ endpoint, name, reason, status }: NodeRow): HashRow {
 
 async function hash(context: Context, argv: ClusterOptions & ReadPointArguments): Promise<ExitCode> {
   const point = readPointOf(argv);
-  const asked =
+  const requestedRevision =
     typeof point === "number"
       ? point
       : await withClient(context, argv, (client) => revisionOf(context, client, point));
-  const rows = (await members(context, argv, asked === 0 ? true : asked)).map(hashRow);
-  const different = differing(rows);
+  const rows = (await readMemberRows(context, argv, requestedRevision === 0 ? true : requestedRevision)).map(
+    hashRow,
+  );
+  const mismatch = describeMismatch(rows);
   const indexes = new Set(rows.flatMap(({ index }) => (index === null ? [] : [index])));
   if (argv.json) sayJson(context, rows);
   else {
@@ -157,7 +160,7 @@ async function hash(context: Context, argv: ClusterOptions & ReadPointArguments)
     ]);
     await sayTable(context, ["name", "client", "index", "state hash", "revision", "contents hash"], cells);
   }
-  if (different !== null) throw new CliError("HASHES_DIFFER", EXIT.negative, different);
+  if (mismatch !== null) throw new CliError("HASHES_DIFFER", EXIT.negative, mismatch);
   requireAllSucceeded(context, argv, rows);
   if (indexes.size > 1)
     context.err.write(
@@ -170,12 +173,13 @@ async function compact(
   context: Context,
   argv: ClusterOptions & { readonly revision: string },
 ): Promise<ExitCode> {
-  const asked = argv.revision === "now" ? null : wholeNumber("REVISION", argv.revision, 1);
+  const requestedRevision = argv.revision === "now" ? null : wholeNumber("REVISION", argv.revision, 1);
   const { floor } = await withClient(context, argv, async (client, timeoutMs) => {
-    const revision = asked ?? (await client.txn().commit({ timeoutMs })).revision;
+    // An empty transaction returns the current revision.
+    const revision = requestedRevision ?? (await client.txn().commit({ timeoutMs })).revision;
     return client.compact(revision, { timeoutMs }).catch((error: NodeJS.ErrnoException) => {
       // Nothing has been written since the last compaction, so the history is gone as wanted.
-      if (asked === null && error.code === "COMPACTED") return { floor: revision };
+      if (requestedRevision === null && error.code === "COMPACTED") return { floor: revision };
       throw error;
     });
   });

@@ -18,7 +18,7 @@ import { verify } from "./backup/verify.js";
 import { restoreBackup } from "./snapshot/restore.js";
 import { restoreOptions } from "./snapshot/restore-options.js";
 
-function located<T>(parser: Argv<T>) {
+function locationOptions<T>(parser: Argv<T>) {
   return parser
     .positional("location", {
       type: "string",
@@ -37,7 +37,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "list <location>",
       "show the periods that can be restored",
       (command) =>
-        located(command)
+        locationOptions(command)
           .option("backup-key-file", { ...textOption("is not needed for a listing"), hidden: true })
           .option("config", { ...textOption("is not needed for a listing"), hidden: true })
           .example("$0 backup list s3://acme-backups/shop", "needs no key"),
@@ -47,7 +47,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "changes <location> [key] [end]",
       "show who changed keys, and when, beyond the cluster's history",
       (command) =>
-        keyRangeOptions(backupOptions(located(command)))
+        keyRangeOptions(backupOptions(locationOptions(command)))
           .positional("key", {
             type: "string",
             describe: "a key, or the start of a range; omit it for all keys",
@@ -69,7 +69,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "fetch <location> <file>",
       "write one moment of the backup to a snapshot file",
       (command) =>
-        readPointOptions(backupOptions(located(command)), "take the state at")
+        readPointOptions(backupOptions(locationOptions(command)), "take the state at")
           .positional("file", {
             type: "string",
             demandOption: true,
@@ -86,7 +86,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "verify <location>",
       "rehearse a restore, and check the result",
       (command) =>
-        backupOptions(located(command))
+        backupOptions(locationOptions(command))
           .option("all", flagOption("read every object, not only those since the second-newest snapshot"))
           .option(
             "max-age",
@@ -100,7 +100,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "restore <location>",
       "restore a stopped node; run it for every member",
       (command) =>
-        restoreOptions(located(command))
+        restoreOptions(locationOptions(command))
           .demandOption("config")
           .example(
             "$0 backup restore /mnt/backups --config /etc/raftkv/n1.yaml",

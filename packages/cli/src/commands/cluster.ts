@@ -25,7 +25,7 @@ import {
   timeoutOption,
 } from "../input/shared-options.js";
 
-function absolute(context: Context, dir: string): string {
+function resolveDirectory(context: Context, dir: string): string {
   return realPath(directoryArgument(context, "--dir", dir));
 }
 
@@ -40,9 +40,9 @@ function realPath(path: string): string {
 }
 
 /** Returns --dir if it was given, and otherwise the nearest cluster in the working directory or its parents. */
-function existing(context: Context, dir: string | undefined): string {
-  if (dir !== undefined) return absolute(context, dir);
-  return findCluster(context.cwd) ?? absolute(context, DEFAULT_DIRECTORY);
+function findDirectory(context: Context, dir: string | undefined): string {
+  if (dir !== undefined) return resolveDirectory(context, dir);
+  return findCluster(context.cwd) ?? resolveDirectory(context, DEFAULT_DIRECTORY);
 }
 
 function optionalNumber(option: string, value: string | undefined): number | null {
@@ -78,7 +78,11 @@ async function stop(context: Context, directory: string, limitMs: number, json: 
   throw new CliError("STILL_RUNNING", EXIT.unavailable, `${result.left.join(", ")} could not be stopped`);
 }
 
-const NODE = { type: "string", demandOption: true, describe: "the node's name, such as n1" } as const;
+const NODE_ARGUMENT = {
+  type: "string",
+  demandOption: true,
+  describe: "the node's name, such as n1",
+} as const;
 
 export function register(parser: Argv, chosen: Chosen): Argv {
   return parser
@@ -130,7 +134,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           ),
       chosen.runs((context, argv) =>
         runCluster(context, {
-          directory: absolute(context, argv.dir),
+          directory: resolveDirectory(context, argv.dir),
           wish: {
             nodes: optionalNumber("--nodes", argv.nodes),
             clientPort: optionalNumber("--client-port", argv.clientPort),
@@ -154,7 +158,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
             "$0 cluster status --json",
             "an array with each node's name, pid, client, peer and running",
           ),
-      chosen.runs((context, argv) => status(context, existing(context, argv.dir), argv.json)),
+      chosen.runs((context, argv) => status(context, findDirectory(context, argv.dir), argv.json)),
     )
     .command(
       "stop",
@@ -166,7 +170,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
           .option("json", jsonOption)
           .example("$0 cluster stop", "keeps the data; `cluster start` resumes the cluster"),
       chosen.runs((context, argv) =>
-        stop(context, existing(context, argv.dir), parseDuration("--timeout", argv.timeout), argv.json),
+        stop(context, findDirectory(context, argv.dir), parseDuration("--timeout", argv.timeout), argv.json),
       ),
     )
     .command(
@@ -174,7 +178,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "send a node a signal",
       (command) =>
         command
-          .positional("node", NODE)
+          .positional("node", NODE_ARGUMENT)
           .option("signal", {
             type: "string",
             requiresArg: true,
@@ -188,7 +192,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       chosen.runs(async (context, argv) => {
         const name = unescapeText(argv.node);
         const signal = parseSignal(unescapeText(argv.signal));
-        const pid = await killNode(existing(context, argv.dir), name, signal);
+        const pid = await killNode(findDirectory(context, argv.dir), name, signal);
         if (argv.json) sayJson(context, { name, pid, signal });
         else say(context, `sent ${signal} to ${name}, pid ${pid}`);
         return EXIT.done;
@@ -199,7 +203,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "start a stopped node and wait until it listens",
       (command) =>
         command
-          .positional("node", NODE)
+          .positional("node", NODE_ARGUMENT)
           .option("dir", directoryOption)
           .option("timeout", timeoutOption("30s", "how long to wait for startup progress"))
           .option("json", jsonOption)
@@ -208,7 +212,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
         const limitMs = parseDuration("--timeout", argv.timeout);
         const name = unescapeText(argv.node);
         const report = throttled((line) => void context.err.write(`${line}\n`));
-        const directory = existing(context, argv.dir);
+        const directory = findDirectory(context, argv.dir);
         const reader = argv.json ? "program" : "person";
         const { pid, client } = await startNode(directory, name, limitMs, context.env, report, reader);
         if (argv.json) sayJson(context, { name, pid, client });

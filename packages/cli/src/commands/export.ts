@@ -32,7 +32,7 @@ interface ExportArguments
   readonly snapshot: string | undefined;
 }
 
-const SHOWN_FROM_KEYS = 10_000;
+const PROGRESS_FROM_KEYS = 10_000;
 
 async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   const { key, snapshot } = argv;
@@ -41,6 +41,7 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   if (snapshot === undefined && (argv.backupKeyFile ?? argv.config ?? argv.cluster) !== undefined)
     throw usageError("--config, --backup-key-file and --cluster need --snapshot with the backup's location");
   const span = spanOf(key === undefined ? { prefix: Buffer.alloc(0) } : keyRangeOf({ ...argv, key }));
+  // The revision or time of --revision or --at. 0 means the latest state.
   const point = readPointOf(argv);
   if (argv.toEtcd !== undefined) {
     if (snapshot !== undefined || point !== 0)
@@ -79,17 +80,19 @@ async function run(context: Context, argv: ExportArguments): Promise<ExitCode> {
   });
 }
 
-interface Opened extends Pick<Exported, "span" | "asked"> {
+/** What to export. `span` is the key range, and `asked` is the revision requested of the cluster, or 0. */
+interface ExportInput extends Pick<Exported, "span" | "asked"> {
   readonly source: ExportSource;
+  /** Tests whether a range has any key. It serves the hint about keys that the user may have meant to include. */
   readonly has: Parameters<typeof whatWasMissed>[0];
   readonly warnings: string[];
 }
 
-async function write(context: Context, argv: ExportArguments, opened: Opened): Promise<ExitCode> {
-  const { asked, has, source, span, warnings } = opened;
+async function write(context: Context, argv: ExportArguments, input: ExportInput): Promise<ExitCode> {
+  const { asked, has, source, span, warnings } = input;
   // The progress bar is disabled when the export itself goes to the terminal.
   const progress = new ProgressBar(context.out.isTTY === true ? null : context.err, {
-    shownFrom: SHOWN_FROM_KEYS,
+    shownFrom: PROGRESS_FROM_KEYS,
     format: (total) => `exporting {bar} {percentage}% of ${total} keys`,
   });
   const { ExportLines } = await import("../export/export-lines.js");
@@ -103,14 +106,14 @@ async function write(context: Context, argv: ExportArguments, opened: Opened): P
   } finally {
     progress.end();
   }
-  const missed = await whatWasMissed(has, {
+  const missedKeysHint = await whatWasMissed(has, {
     span,
     key: argv.key === undefined ? null : argumentBytes("KEY", argv.key, argv.keyEncoding),
     isSingleKey: !argv.prefix && !argv.fromKey && argv.end === undefined,
     isEmpty: counts.keys + counts.streams === 0,
     asked,
   });
-  if (missed !== null) warnings.push(missed);
+  if (missedKeysHint !== null) warnings.push(missedKeysHint);
   if (lines.withLease > 0 && lines.withLease === counts.keys)
     warnings.push("every exported key has a lease, and an import skips such keys");
   if (counts.leftOut > 0)

@@ -30,7 +30,7 @@ interface ImportArguments extends FormatArguments, FromEtcdArguments {
 }
 
 const PIPELINE_SIZE = 4;
-const SHOWN_FROM_KEYS = 10_000;
+const PROGRESS_FROM_KEYS = 10_000;
 
 interface Lines {
   readonly lines: AsyncIterable<unknown>;
@@ -39,7 +39,7 @@ interface Lines {
 }
 
 /** Returns the lines of an export. Text of no known kind is read as one, so that the error names the bad line. */
-async function exportIn(input: NamedInput, warn: (text: string) => void): Promise<Lines> {
+async function exportLinesOf(input: NamedInput, warn: (text: string) => void): Promise<Lines> {
   const { chunks, kind, name } = input;
   if (kind === null || kind.id === "export" || kind.id === "text") return { lines: chunks };
   if (kind.id === "etcd-json") return exportOfEtcdJson(input, warn);
@@ -53,9 +53,10 @@ async function putAll(
   keyImport: KeyImport,
   progress: ProgressBar,
 ) {
-  let added = 0;
-  // `leftOutKeys` can exceed `added`, since it includes `job/` keys that the import derives and the export may lack.
-  const written = (): number => Math.max(0, added - keyImport.leftOutKeys);
+  let addedKeys = 0;
+  // `leftOutKeys` can exceed `addedKeys`: it includes `job/` keys that the import derives and the export may lack.
+  const writtenKeys = (): number => Math.max(0, addedKeys - keyImport.leftOutKeys);
+  // The stream to which the next record lines belong. Null before the first stream line.
   let stream: RecordImport | null = null;
   try {
     for await (const line of reader.entries(input)) {
@@ -65,7 +66,7 @@ async function putAll(
         stream = await keyImport.beginStream(line);
       } else {
         await keyImport.add(line);
-        if (!line.isRepeated) added += 1;
+        if (!line.isRepeated) addedKeys += 1;
         progress.at(reader.count, reader.total);
       }
     }
@@ -76,13 +77,17 @@ async function putAll(
     if (!(error instanceof CliError)) throw error;
     await stream?.flush();
     await keyImport.flush();
-    const keys = written();
-    const done = `${counted(keys, "key")} before it ${keys === 1 ? "was" : "were"} put`;
-    throw new CliError(error.code, error.exitCode, keys === 0 ? error.message : `${error.message}; ${done}`);
+    const keys = writtenKeys();
+    const progressText = `${counted(keys, "key")} before it ${keys === 1 ? "was" : "were"} put`;
+    throw new CliError(
+      error.code,
+      error.exitCode,
+      keys === 0 ? error.message : `${error.message}; ${progressText}`,
+    );
   }
   await (reader.isEnded ? keyImport.end() : keyImport.flush());
-  if (reader.isEnded) return written();
-  const message = `the export was cut off, or is empty: ${written()} of ${reader.total} keys were put`;
+  if (reader.isEnded) return writtenKeys();
+  const message = `the export was cut off, or is empty: ${writtenKeys()} of ${reader.total} keys were put`;
   throw usageError(message, "BAD_INPUT");
 }
 
@@ -106,9 +111,10 @@ async function run(context: Context, argv: ImportArguments): Promise<ExitCode> {
       await (await import("../formats/command.js")).importFormat(context, argv, input, keysMax);
       return EXIT.done;
     }
-    const lines = await exportIn(input, (text) => context.err.write(`warning: ${text}\n`));
+    const lines = await exportLinesOf(input, (text) => context.err.write(`warning: ${text}\n`));
     return await importLines(context, argv, lines, keysMax);
   } catch (error) {
+    // Input of no recognized format may be a configuration file for which the user forgot --format.
     const mayBeText = ["text", "binary"].includes(input.kind === null ? "text" : (input.kind.id ?? ""));
     if (error instanceof CliError && error.code === "BAD_INPUT" && argv.format === undefined && mayBeText)
       error.message += formatHint(input.head);
@@ -125,7 +131,7 @@ async function importLines(
   keysMax: number,
 ): Promise<ExitCode> {
   const progress = new ProgressBar(context.err, {
-    shownFrom: SHOWN_FROM_KEYS,
+    shownFrom: PROGRESS_FROM_KEYS,
     format: (total) => `importing {bar} {percentage}% of ${total} keys`,
   });
   // Warnings are held until the progress bar has finished, because the bar would overwrite them.
@@ -133,6 +139,7 @@ async function importLines(
   const reader = new ExportReader((text) => warnings.push(text));
   const { keys, spared } = await withClient(context, argv, async (client) => {
     const { KeyImport } = await import("../export/key-import.js");
+    // --bump-revision raises the cluster's revision beyond etcd's, which only etcdctl's JSON supplies.
     const bump = bumpOf(argv);
     if (revision && bump !== null) await client.raiseRevision(floorBeyond(revision, bump));
     else if (bump !== null)
@@ -143,10 +150,10 @@ async function importLines(
           `or import with --bump-revision ${BUMP_REVISION}, which makes such a watch fail and compacts the cluster's history`,
       );
     // etcd's keys keep their order of creation only if each has a revision of its own.
-    const isOrdered = revision !== undefined && argv.batch === undefined;
+    const keepsCreationOrder = revision !== undefined && argv.batch === undefined;
     const batches = new KeyBatches(
       client,
-      isOrdered ? { pipelineSize: 16, keysMax: 1 } : { pipelineSize: PIPELINE_SIZE, keysMax },
+      keepsCreationOrder ? { pipelineSize: 16, keysMax: 1 } : { pipelineSize: PIPELINE_SIZE, keysMax },
     );
     const keyImport = new KeyImport(client, batches, (text) => warnings.push(text), argv.ifAbsent);
     try {

@@ -59,6 +59,7 @@ async function keepAlive(
     else say(context, `lease ${id} kept alive, ${formatDuration(lease.ttlMs)}`);
     if (argv.once) lease.stop();
     else {
+      // The client renews the lease in the background. This wait ends only if the lease is lost.
       await new Promise((_, reject) => {
         lease.signal.addEventListener("abort", () => reject(lease.signal.reason as Error));
       });

@@ -56,12 +56,12 @@ async function list(
 async function change(
   context: Context,
   argv: ClusterOptions,
-  ask: (client: Client, timeoutMs: number) => Promise<readonly MemberInfo[]>,
-  words: (members: readonly MemberInfo[]) => string,
+  request: (client: Client, timeoutMs: number) => Promise<readonly MemberInfo[]>,
+  summarize: (members: readonly MemberInfo[]) => string,
 ): Promise<ExitCode> {
-  const members = await withClient(context, argv, ask);
+  const members = await withClient(context, argv, request);
   if (argv.json) sayJson(context, members);
-  else say(context, words(members));
+  else say(context, summarize(members));
   await keepSetupCurrent(context, async () => members);
   return EXIT.done;
 }
@@ -88,29 +88,29 @@ async function add(context: Context, argv: AddArguments): Promise<ExitCode> {
   const address = peerAddress(argv.peer);
   const tls = findTls(argv, context);
   const hasClientFolder = clientFile(context, "endpoints") !== null;
-  const vote = (members: readonly MemberInfo[]): string => {
+  const whenItVotes = (members: readonly MemberInfo[]): string => {
     if (learner) return "it stays a learner until it is promoted";
-    const missing = witness ? missingDataVoters(members) : 0;
+    const votersMissing = witness ? missingDataVoters(members) : 0;
     // A witness gets its vote only once enough voters hold data, so that witnesses alone can never form a majority.
-    return missing === 0
+    return votersMissing === 0
       ? "it votes as soon as it is caught up"
-      : `it votes once ${missing} more ${missing === 1 ? "member with data does" : "members with data do"}`;
+      : `it votes once ${votersMissing} more ${votersMissing === 1 ? "member with data does" : "members with data do"}`;
   };
-  const next = (members: readonly MemberInfo[]): string => {
-    const known = members.find((member) => member.name === name)?.serverId ?? null;
+  const nextStep = (members: readonly MemberInfo[]): string => {
+    const serverIdInUse = members.find((member) => member.name === name)?.serverId ?? null;
     // The other members would reject a known member that restarts with an empty directory (R25).
-    if (known !== null)
-      return `${name} is already a member, as server ${known}. If its directory is lost, run \`raftkv member replace ${name}\``;
+    if (serverIdInUse !== null)
+      return `${name} is already a member, as server ${serverIdInUse}. If its directory is lost, run \`raftkv member replace ${name}\``;
     if (hasClientFolder)
-      return `${name} is added, ${vote(members)}. Start it from the folder that \`raftkv setup member\` writes`;
+      return `${name} is added, ${whenItVotes(members)}. Start it from the folder that \`raftkv setup member\` writes`;
     const start = startLine(name, address, { witness, tls });
-    return `${name} is added, ${vote(members)}. Start it with an empty directory:\n${start}`;
+    return `${name} is added, ${whenItVotes(members)}. Start it with an empty directory:\n${start}`;
   };
   return change(
     context,
     argv,
     (client, timeoutMs) => client.members.add(name, { peer: address, learner, witness, timeoutMs }),
-    next,
+    nextStep,
   );
 }
 
@@ -152,13 +152,13 @@ function remove(context: Context, argv: MemberArguments & { readonly force: bool
 
 function replace(context: Context, argv: MemberArguments): Promise<ExitCode> {
   const name = unescapeText(argv.name);
-  const next = (members: readonly MemberInfo[]): string => {
+  const nextStep = (members: readonly MemberInfo[]): string => {
     const { peer: address = "", serverId = null } = members.find((member) => member.name === name) ?? {};
     return serverId === null
       ? `the old server of ${name} is removed. Start ${name} at ${address} with an empty directory and --auto or --join, unless it is waiting there already`
       : `${name} is already being replaced: server ${serverId} is catching up`;
   };
-  return change(context, argv, (client, timeoutMs) => client.members.replace(name, { timeoutMs }), next);
+  return change(context, argv, (client, timeoutMs) => client.members.replace(name, { timeoutMs }), nextStep);
 }
 
 export function register(parser: Argv, chosen: Chosen): Argv {

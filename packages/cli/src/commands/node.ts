@@ -78,9 +78,12 @@ function sizeText(bytes: number): string {
 function withSettings(parser: Argv): Argv {
   const headings = Object.entries(COMMON_SETTINGS);
   for (const [heading, names] of headings) parser.group(names.map(keyOf), heading);
-  const common = new Set<string>(headings.flatMap(([, names]) => names));
+  const commonNames = new Set<string>(headings.flatMap(([, names]) => names));
   for (const [name, option] of Object.entries(nodeOptions()))
-    parser.option(keyOf(name), common.has(name) ? option : { ...option, hidden: true, group: "Advanced:" });
+    parser.option(
+      keyOf(name),
+      commonNames.has(name) ? option : { ...option, hidden: true, group: "Advanced:" },
+    );
   return parser.showHidden("help-all", "show the advanced settings too");
 }
 
@@ -107,7 +110,7 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
     throw new CliError(code, exitCodeOf(error) === EXIT.notYet ? EXIT.notYet : EXIT.usage, error.message);
   }
   const { given, options, remarks, resumes } = report;
-  const what = resumes
+  const startKind = resumes
     ? "resumes what is there"
     : options.start === "join"
       ? "joins a cluster"
@@ -120,7 +123,7 @@ async function check(context: Context, raw: RawNodeOptions): Promise<ExitCode> {
     given.map(({ option, setting, text }) => [keyOf(option), text, setting]),
   );
   for (const remark of remarks) context.err.write(`note: ${visible(remark)}\n`);
-  say(context, `${options.name} can start in ${visible(options.dataDir)}, and ${what}`);
+  say(context, `${options.name} can start in ${visible(options.dataDir)}, and ${startKind}`);
   return EXIT.done;
 }
 

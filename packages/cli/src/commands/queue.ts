@@ -5,15 +5,17 @@ import { add, pause, promote, purge, remove, resume, retry, unschedule } from ".
 import { JOB_STATES, get, jobs, list, show, status } from "./queue/look.js";
 
 export function register(parser: Argv, chosen: Chosen): Argv {
-  const common = <T>(command: Argv<T>) =>
+  const commonOptions = <T>(command: Argv<T>) =>
     clusterOptions(command, "the time limit for each request").option(
       "namespace",
       textOption("the prefix that the program passes to client.namespace", "none"),
     );
-  const named = (command: Argv) =>
-    common(command.positional("name", { type: "string", demandOption: true, describe: "the queue's name" }));
+  const withName = (command: Argv) =>
+    commonOptions(
+      command.positional("name", { type: "string", demandOption: true, describe: "the queue's name" }),
+    );
   const withId = (command: Argv) =>
-    named(command).positional("id", {
+    withName(command).positional("id", {
       type: "string",
       demandOption: true,
       describe: "the id that `queue jobs` prints",
@@ -23,20 +25,21 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     .command(
       "list",
       "list the queues, with the number of jobs in each state",
-      (command) => common(command).example("$0 queue list", "one row per queue"),
+      (command) => commonOptions(command).example("$0 queue list", "one row per queue"),
       chosen.runs(list),
     )
     .command(
       "status <name>",
       "show a queue's counts, workers, pause and schedules",
-      (command) => named(command).example("$0 queue status mail", "with the age of the oldest waiting job"),
+      (command) =>
+        withName(command).example("$0 queue status mail", "with the age of the oldest waiting job"),
       chosen.runs(status),
     )
     .command(
       "jobs <name>",
       "list the jobs in each state",
       (command) =>
-        named(command)
+        withName(command)
           .option("state", { ...textOption("list only the jobs in this state"), choices: JOB_STATES })
           .option("limit", textOption("the maximum number of jobs in each state", "20"))
           .example("$0 queue jobs mail --state active", "which worker runs each job, and since when"),
@@ -53,7 +56,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       // `status` and `jobs` cover this command, so the help does not list it.
       false,
       (command) =>
-        named(command)
+        withName(command)
           .option("limit", textOption("the maximum number of dead jobs, and of active ones", "20"))
           .example("$0 queue show mail --json", "with the whole data and error of each dead job"),
       chosen.runs(show),
@@ -62,7 +65,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "add <name> [data]",
       "add a job, and print its id",
       (command) =>
-        named(command)
+        withName(command)
           .positional("data", {
             type: "string",
             describe: "the job's data as JSON; by default, or with -, standard input",
@@ -83,7 +86,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "retry <name> [id]",
       "give a dead job all its attempts again",
       (command) =>
-        named(command)
+        withName(command)
           .positional("id", { type: "string", describe: "the id that `queue jobs` prints" })
           .option("all", flagOption("retry all dead jobs"))
           .example("$0 queue retry mail --all", "after the cause of the failures is fixed"),
@@ -105,20 +108,20 @@ export function register(parser: Argv, chosen: Chosen): Argv {
     .command(
       "pause <name>",
       "keep the workers from beginning jobs",
-      (command) => named(command).example("$0 queue pause mail", "running jobs go on"),
+      (command) => withName(command).example("$0 queue pause mail", "running jobs go on"),
       chosen.runs(pause),
     )
     .command(
       "resume <name>",
       "end a pause",
-      (command) => named(command).example("$0 queue resume mail", "the workers go on"),
+      (command) => withName(command).example("$0 queue resume mail", "the workers go on"),
       chosen.runs(resume),
     )
     .command(
       "unschedule <name> <schedule>",
       "end a schedule that a program has declared",
       (command) =>
-        named(command)
+        withName(command)
           .positional("schedule", {
             type: "string",
             demandOption: true,
@@ -131,7 +134,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "purge <name>",
       "remove the dead jobs, or all jobs",
       (command) =>
-        named(command)
+        withName(command)
           .option("all", flagOption("remove the jobs in every state"))
           .option("done", flagOption("remove the finished jobs that are kept, and no others"))
           .option("yes", flagOption("remove the jobs; without this, only count them"))
@@ -142,7 +145,7 @@ export function register(parser: Argv, chosen: Chosen): Argv {
       "unpurge <name> <from> [to]",
       "bring back the jobs that a purge has removed",
       (command) =>
-        named(command)
+        withName(command)
           .positional("from", { type: "string", demandOption: true, describe: "the purge's first revision" })
           .positional("to", { type: "string", describe: "its last revision" })
           .example("$0 queue unpurge mail 8812 8815", "as the purge has printed it"),

@@ -1,3 +1,5 @@
+// `raftkv setup` and its subcommands write settings and certificates into a setup directory. They change nothing on
+// other machines, and instead print the commands that the user runs next.
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
 import { locationOf } from "@raftkv/node/internal/light";
@@ -56,7 +58,8 @@ interface Arguments {
   readonly json: boolean;
 }
 
-interface Job extends Target {
+/** The parsed arguments of `setup`, or of any subcommand but `refresh`. */
+interface SetupRequest extends Target {
   /** The positional arguments, joined by spaces. */
   readonly text: string;
   readonly extraHosts: readonly string[];
@@ -66,8 +69,9 @@ interface Job extends Target {
   readonly restore: string | null;
   readonly isEmbedded: boolean;
   readonly isNewCa: boolean;
-  /** The name of the command, and the setup directory, as they appear in the suggested commands. */
+  /** The name by which the suggested commands call raftkv. */
   readonly raftkv: string;
+  /** The setup directory as it is shown in messages and suggested commands. */
   readonly shown: string;
 }
 
@@ -79,7 +83,7 @@ interface Outcome {
   readonly notes?: readonly string[];
 }
 
-function startCommand({ raftkv, restore, shown }: Job, machine: Machine): string {
+function startCommand({ raftkv, restore, shown }: SetupRequest, machine: Machine): string {
   const file = (name: string): string => shellWord(join(shown, "nodes", machine.name, name));
   if (!isLocal(machine))
     return `${file(INSTALLER)} ${restore === null ? "" : `--restore ${restore} `}root@${machine.host}`;
@@ -89,7 +93,7 @@ function startCommand({ raftkv, restore, shown }: Job, machine: Machine): string
     : `${raftkv} backup restore ${restore} --config ${file(SETTINGS_FILE)} && { ${start} }`;
 }
 
-function backupNotes({ backupTo, raftkv, shown }: Job): string[] {
+function backupNotes({ backupTo, raftkv, shown }: SetupRequest): string[] {
   if (backupTo === null)
     return [
       `this cluster has no backup: \`${raftkv} setup backup s3://BUCKET/PREFIX\`, or a shared directory, gives it one`,
@@ -108,106 +112,113 @@ function backupNotes({ backupTo, raftkv, shown }: Job): string[] {
 }
 
 /** An embedded node takes its settings from the program, so its machine needs only the certificates. */
-function copyCommand({ shown }: Job, { host, name }: Machine): string {
+function copyCommand({ shown }: SetupRequest, { host, name }: Machine): string {
   const target = host.includes(":") ? `[${host}]:` : `${host}:`;
   return `scp ${shellWord(join(shown, "nodes", name))}/{ca,cert,key}.pem ${shellWord(target)}`;
 }
 
-function firstSteps(job: Job, members: readonly Machine[]): string[] {
-  if (job.isEmbedded)
-    return members.filter((member) => !isLocal(member)).map((member) => copyCommand(job, member));
+function firstSteps(request: SetupRequest, members: readonly Machine[]): string[] {
+  if (request.isEmbedded)
+    return members.filter((member) => !isLocal(member)).map((member) => copyCommand(request, member));
   const namespace = kubernetesNamespace(members);
   // The manifests need a backup's location, and restore only from that one.
-  if (namespace !== null && job.backupTo !== null && job.restore === null)
-    return kubernetesInstall(job.shown, namespace);
+  if (namespace !== null && request.backupTo !== null && request.restore === null)
+    return kubernetesInstall(request.shown, namespace);
   return [
-    ...members.map((member) => startCommand(job, member)),
-    `export RAFTKV_CLIENT_DIR=${shellWord(join(job.directory, "clients", "root"))}`,
-    ...(job.restore === null ? [`${job.raftkv} auth enable --create-root --timeout 1m`] : []),
+    ...members.map((member) => startCommand(request, member)),
+    `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
+    ...(request.restore === null ? [`${request.raftkv} auth enable --create-root --timeout 1m`] : []),
   ];
 }
 
-async function forCluster(job: Job): Promise<Outcome> {
-  const members = parseMachines(job.text);
-  const next = firstSteps(job, members);
+async function setUpCluster(request: SetupRequest): Promise<Outcome> {
+  const members = parseMachines(request.text);
+  const next = firstSteps(request, members);
   const issued = await createSetup(
-    job,
+    request,
     members,
-    job.extraHosts,
-    job.backupTo === null ? null : newBackup(job.backupTo, job.keyFile),
+    request.extraHosts,
+    request.backupTo === null ? null : newBackup(request.backupTo, request.keyFile),
   );
-  const notes = job.isEmbedded
+  const notes = request.isEmbedded
     ? ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"]
-    : backupNotes(job);
-  if (job.backupTo !== null && job.keyFile === null && holdsBackup(job.backupTo))
+    : backupNotes(request);
+  if (request.backupTo !== null && request.keyFile === null && holdsBackup(request.backupTo))
     notes.push(
-      `${job.backupTo} holds a backup, which this new key does not open. To restore it, run setup with --restore-from and --backup-key-file. To change its cluster's CA, run \`${job.raftkv} setup renew --new-ca\` in the old directory`,
+      `${request.backupTo} holds a backup, which this new key does not open. To restore it, run setup with --restore-from and --backup-key-file. To change its cluster's CA, run \`${request.raftkv} setup renew --new-ca\` in the old directory`,
     );
   return { issued, members, next, notes };
 }
 
-async function forBackup(job: Job): Promise<Outcome> {
-  if (job.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
-  const members = await readMembers(job.directory);
-  setBackup(job.directory, members, job.backupTo, job.keyFile);
-  const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(job, member));
-  const notes = [...backupNotes(job), "nodes that are running need a restart afterwards, one at a time"];
+async function setUpBackup(request: SetupRequest): Promise<Outcome> {
+  if (request.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
+  const members = await readMembers(request.directory);
+  setBackup(request.directory, members, request.backupTo, request.keyFile);
+  const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(request, member));
+  const notes = [...backupNotes(request), "nodes that are running need a restart afterwards, one at a time"];
   return { issued: [], members, next, notes };
 }
 
-async function forMember(job: Job): Promise<Outcome> {
-  const [word = "", ...more] = wordsOf(job.text);
+async function setUpMember(request: SetupRequest): Promise<Outcome> {
+  const [word = "", ...more] = wordsOf(request.text);
   if (more.length > 0) throw usageError("give one member: a cluster adds its members one at a time");
   // A name may be listed already, if the user has deleted that member's folder in order to get a new one.
-  const others = (await readMembers(job.directory)).filter(({ name }) => !word.startsWith(`${name}=`));
+  const others = (await readMembers(request.directory)).filter(({ name }) => !word.startsWith(`${name}=`));
   const members = parseMachines(word, others);
   const [machine] = members as [Machine];
   const { host, name, peerPort, witness } = machine;
   const peer = shellWord(addressOf(host, peerPort));
-  const add = `${job.raftkv} member add ${name} --peer ${peer}${witness ? " --witness" : ""}`;
-  const issued = await addMember(job, others, machine, job.extraHosts);
-  return { issued: [issued], members, next: [add, startCommand(job, machine)] };
+  const add = `${request.raftkv} member add ${name} --peer ${peer}${witness ? " --witness" : ""}`;
+  const issued = await addMember(request, others, machine, request.extraHosts);
+  return { issued: [issued], members, next: [add, startCommand(request, machine)] };
 }
 
-async function forClient(job: Job): Promise<Outcome> {
-  const issued = await addClient(job, job.text);
-  const next = issued.name === "root" ? [] : [`${job.raftkv} user add ${issued.name} --no-password`];
+async function setUpClient(request: SetupRequest): Promise<Outcome> {
+  const issued = await addClient(request, request.text);
+  const next = issued.name === "root" ? [] : [`${request.raftkv} user add ${issued.name} --no-password`];
   return { issued: [issued], members: [], next };
 }
 
-async function forRenewal(job: Job): Promise<Outcome> {
-  const members = await readMembers(job.directory);
-  const running = job.isNewCa ? await runningIn(job.directory, members) : [];
-  const issued = await renew(job, wordsOf(job.text), job.isNewCa, running);
+async function renewCertificates(request: SetupRequest): Promise<Outcome> {
+  const members = await readMembers(request.directory);
+  const runningNames = request.isNewCa ? await runningIn(request.directory, members) : [];
+  const issued = await renew(request, wordsOf(request.text), request.isNewCa, runningNames);
   const isRenewed = (member: Machine): boolean =>
     issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
   // A node on this machine reads its certificate from the setup directory, so it needs no copy.
-  const remote = members.filter((member) => isRenewed(member) && !isLocal(member));
-  if (!job.isNewCa && kubernetesNamespace(remote) !== null)
-    return { issued, members, next: [kubernetesRenewal(job.shown)] };
-  const next = remote.map((member) => startCommand(job, member));
-  if (!job.isNewCa) return { issued, members, next };
-  for (const name of running) {
-    const path = (file: string): string => shellWord(join(job.shown, "nodes", name, file));
+  const remoteMembers = members.filter((member) => isRenewed(member) && !isLocal(member));
+  if (!request.isNewCa && kubernetesNamespace(remoteMembers) !== null)
+    return { issued, members, next: [kubernetesRenewal(request.shown)] };
+  const next = remoteMembers.map((member) => startCommand(request, member));
+  if (!request.isNewCa) return { issued, members, next };
+  // With a new CA, everyone must trust it before any node presents its certificates. A node that is running from this
+  // directory has therefore got its files under the prefix `new-`, and the user moves them into place last.
+  for (const name of runningNames) {
+    const path = (file: string): string => shellWord(join(request.shown, "nodes", name, file));
     next.push(["key.pem", "cert.pem"].map((file) => `mv ${path(`new-${file}`)} ${path(file)}`).join(" && "));
   }
-  const ca = shellWord(join(job.shown, "ca", "ca.pem"));
-  const trust = remote.map(
+  const ca = shellWord(join(request.shown, "ca", "ca.pem"));
+  const trustCommands = remoteMembers.map(
     ({ host, name }) => `ssh root@${host} 'cat >> /etc/raftkv/${name}/ca.pem' < ${ca}`,
   );
   const notes = [
     `first append ${ca} to the ca.pem of every client, and give the clients their new folders at the end`,
     `the old CA is locked out once ${ca} has replaced the ca.pem of every node`,
   ];
-  return { issued, members, next: next.length === 0 ? [] : [...trust, "sleep 30", ...next], notes };
+  return { issued, members, next: next.length === 0 ? [] : [...trustCommands, "sleep 30", ...next], notes };
 }
 
-async function report(context: Context, job: Job, json: boolean, outcome: Outcome): Promise<void> {
+async function report(
+  context: Context,
+  request: SetupRequest,
+  json: boolean,
+  outcome: Outcome,
+): Promise<void> {
   const { issued, members, next, notes = [] } = outcome;
   const folders = issued.map(({ expires, kind, name }) => {
-    const member = members.find((one) => kind === "nodes" && one.name === name);
+    const member = members.find((candidate) => kind === "nodes" && candidate.name === name);
     return {
-      path: join(json ? job.directory : job.shown, kind, name),
+      path: join(json ? request.directory : request.shown, kind, name),
       client: member === undefined ? null : addressOf(member.host, member.clientPort),
       peer: member === undefined ? null : addressOf(member.host, member.peerPort),
       expires: expires.toISOString(),
@@ -215,7 +226,7 @@ async function report(context: Context, job: Job, json: boolean, outcome: Outcom
   });
   if (json) return sayJson(context, { folders, next });
   const rows = folders.map(({ client, expires, path, peer }) => [path, client, peer, expires.slice(0, 10)]);
-  if (rows.length === 0) say(context, `updated ${job.shown}`);
+  if (rows.length === 0) say(context, `updated ${request.shown}`);
   else await sayTable(context, ["folder", "client", "peer", "expires"], rows);
   for (const note of notes) context.err.write(`note: ${note}\n`);
   if (next.length > 0) say(context, ["\nNext, run:", ...next].join("\n  "));
@@ -235,8 +246,10 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
   const { changed, notes } = refreshed;
   const access = { timeoutMs: parseDuration("--timeout", argv.timeout), tls: findTls(argv, asRoot) };
   const rows = await readNodeRows(findEndpoints(argv.endpoints, asRoot.env, context.cwd), access);
-  const [promise] = rows.flatMap(({ status }) => status?.backupPromise ?? []);
-  const differences = promise ? backupDifferences(directory, await readMembers(directory), promise) : [];
+  const [clusterBackup] = rows.flatMap(({ status }) => status?.backupPromise ?? []);
+  const differences = clusterBackup
+    ? backupDifferences(directory, await readMembers(directory), clusterBackup)
+    : [];
   for (const note of [...notes, ...differences]) context.err.write(`warning: ${note}\n`);
   if (argv.json) sayJson(context, { changed });
   else say(context, changed.map((path) => `updated ${path}`).join("\n") || `${directory} is up to date`);
@@ -245,7 +258,8 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
 
 const dirOption = { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" };
 
-async function jobOf(context: Context, argv: Arguments, commandWords: number): Promise<Job> {
+/** @param commandWords how many words of `argv._` name the command: 1 for `setup`, and 2 for a subcommand. */
+async function parseRequest(context: Context, argv: Arguments, commandWords: number): Promise<SetupRequest> {
   const { backupKeyFile, restoreFrom: location } = argv;
   const urlOf = (text: string): string =>
     locationOf({ setting: "the backup's location", text: unescapeText(text) }, context);
@@ -258,7 +272,7 @@ async function jobOf(context: Context, argv: Arguments, commandWords: number): P
       "give --backup-to as well: the old location for a cluster that is lost, and a new one for a copy",
     );
   const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
-  const below = relative(context.cwd, directory);
+  const relativePath = relative(context.cwd, directory);
   return {
     directory,
     lifetimeMs: parseLongDuration("--valid-for", argv.validFor),
@@ -279,7 +293,7 @@ async function jobOf(context: Context, argv: Arguments, commandWords: number): P
     isNewCa: argv.newCa === true,
     raftkv: context.commandName ?? "raftkv",
     // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
-    shown: /^\w[^=]*$/.test(below) ? below : directory,
+    shown: /^\w[^=]*$/.test(relativePath) ? relativePath : directory,
   };
 }
 
@@ -305,10 +319,10 @@ const keyOption = {
 } as const;
 
 export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
-  const choose = (work: (job: Job) => Promise<Outcome>, argv: Arguments): void =>
+  const runWith = (work: (request: SetupRequest) => Promise<Outcome>, argv: Arguments): void =>
     chosen.runs(async (context) => {
-      const job = await jobOf(context, argv, work === forCluster ? 1 : 2);
-      await report(context, job, argv.json, await work(job));
+      const request = await parseRequest(context, argv, work === setUpCluster ? 1 : 2);
+      await report(context, request, argv.json, await work(request));
       return EXIT.done;
     })(argv);
   const subcommands = (setup: Argv): Argv =>
@@ -320,13 +334,13 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           setupOptions(command, "member NAME=HOST")
             .option("extra-hosts", extraHostsOption)
             .example("$0 setup member n4=10.0.0.4", "prints the commands that add and start n4"),
-        (argv) => choose(forMember, argv),
+        (argv) => runWith(setUpMember, argv),
       )
       .command(
         "client",
         "write a client folder whose certificate logs in as a user",
         (command) => setupOptions(command, "client USER").example("$0 setup client billing", "for a service"),
-        (argv) => choose(forClient, argv),
+        (argv) => runWith(setUpClient, argv),
       )
       .command(
         "backup",
@@ -340,7 +354,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
               "prints the commands that bring it to the machines",
             ),
         (argv) =>
-          choose(forBackup, { ...argv, backupTo: argv._.length === 3 ? String(argv._[2]) : undefined }),
+          runWith(setUpBackup, { ...argv, backupTo: argv._.length === 3 ? String(argv._[2]) : undefined }),
       )
       .command(
         "renew",
@@ -353,7 +367,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
             )
             .example("$0 setup renew", "renew the certificates of all nodes and clients")
             .example("$0 setup renew n1 billing", "renew only these two"),
-        (argv) => choose(forRenewal, argv),
+        (argv) => runWith(renewCertificates, argv),
       )
       .command(
         "refresh",
@@ -405,6 +419,6 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .example("$0 setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3", "three machines")
         .example("$0 setup n1=db1 n2=db2 n3=db3 --backup-to s3://acme-backups/shop", "with a backup")
         .example("$0 setup n1=localhost n2=localhost n3=localhost", "three nodes on this machine"),
-    (argv) => choose(forCluster, argv),
+    (argv) => runWith(setUpCluster, argv),
   );
 }

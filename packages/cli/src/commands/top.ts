@@ -29,7 +29,7 @@ interface TopOptions extends ClusterOptions {
 
 const UNLIMITED = { columns: Infinity, rows: Infinity };
 
-type Take = (signal?: AbortSignal) => Promise<readonly NodeSample[]>;
+type TakeSample = (signal?: AbortSignal) => Promise<readonly NodeSample[]>;
 
 interface View<Figures> {
   readonly figuresOf: (before: readonly NodeSample[], now: readonly NodeSample[]) => Figures;
@@ -37,7 +37,7 @@ interface View<Figures> {
 }
 
 /** Returns a function that samples the nodes. It picks up rotated certificates and passwords from their files. */
-async function sampling(context: Context, argv: TopOptions): Promise<Take> {
+async function createSampler(context: Context, argv: TopOptions): Promise<TakeSample> {
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const endpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
   let tls = findTls(argv, context);
@@ -53,6 +53,7 @@ async function sampling(context: Context, argv: TopOptions): Promise<Take> {
       return sample;
     } catch (error) {
       const isRefused = error instanceof CliError && error.code === "LOGIN_FAILED";
+      // A password that has worked and is now refused may have been rotated, so the new one is awaited.
       if (!hasWorked || !isRefused || login === null) throw error;
       if (!(await awaitNewPassword(argv, context, login, signal))) throw error;
       login = await latestLogin(argv, context);
@@ -69,14 +70,14 @@ function run(context: Context, argv: TopOptions): Promise<ExitCode> {
 
 async function show<Figures>(context: Context, argv: TopOptions, view: View<Figures>): Promise<ExitCode> {
   const intervalMs = parseDuration("--interval", argv.interval);
-  const take = await sampling(context, argv);
+  const take = await createSampler(context, argv);
   if (context.out.isTTY === true && !argv.once && !argv.json)
-    return live(context, { ...view, take }, intervalMs, namedCluster(argv, context.env));
+    return showLive(context, { ...view, take }, intervalMs, namedCluster(argv, context.env));
   if (argv.json && !argv.once) endWithReader(context);
-  let before = await reached(take, context, argv);
+  let before = await takeAnsweredSample(take, context, argv);
   do {
     await sleep(intervalMs);
-    const now = argv.once ? await reached(take, context, argv) : await take();
+    const now = argv.once ? await takeAnsweredSample(take, context, argv) : await take();
     const figures = view.figuresOf(before, now);
     if (argv.json) sayJson(context, figures);
     else for (const line of view.linesOf(figures, UNLIMITED)) say(context, line);
@@ -86,7 +87,11 @@ async function show<Figures>(context: Context, argv: TopOptions, view: View<Figu
 }
 
 /** Takes a sample that at least one node answered. @throws {CliError} UNAVAILABLE, MIXED_CLUSTERS, WRONG_CLUSTER. */
-async function reached(take: Take, context: Context, argv: TopOptions): Promise<readonly NodeSample[]> {
+async function takeAnsweredSample(
+  take: TakeSample,
+  context: Context,
+  argv: TopOptions,
+): Promise<readonly NodeSample[]> {
   const sample = await take();
   requireOneCluster(
     sample.map(({ row }) => row),
@@ -98,21 +103,24 @@ async function reached(take: Take, context: Context, argv: TopOptions): Promise<
 }
 
 /** Shows the live view until the user quits or a signal arrives. It keeps running while the cluster is down. */
-async function live<Figures>(
+async function showLive<Figures>(
   context: Context,
-  view: View<Figures> & { readonly take: Take },
+  view: View<Figures> & { readonly take: TakeSample },
   intervalMs: number,
-  wanted: string | null,
+  clusterId: string | null,
 ): Promise<ExitCode> {
   const quit = new AbortController();
-  let shown: Figures | null = null;
+  let latestFigures: Figures | null = null;
   const draw = (screen: Screen): void => {
     const { columns, rows } = screen.size;
-    const foot = `every ${intervalMs} ms; q quits`.slice(0, columns);
-    const lines = shown === null ? ["asking the nodes …"] : view.linesOf(shown, { columns, rows: rows - 1 });
-    const empty = Math.max(0, rows - 1 - lines.length);
+    const footer = `every ${intervalMs} ms; q quits`.slice(0, columns);
+    const lines =
+      latestFigures === null
+        ? ["asking the nodes …"]
+        : view.linesOf(latestFigures, { columns, rows: rows - 1 });
+    const blankRows = Math.max(0, rows - 1 - lines.length);
     const body = lines.map((line) => emphasized(line, columns));
-    screen.draw([...body, ...Array.from({ length: empty }, () => ""), foot]);
+    screen.draw([...body, ...Array.from({ length: blankRows }, () => ""), footer]);
   };
   const screen = new Screen(context.out as NodeJS.WriteStream, process.stdin.isTTY ? process.stdin : null, {
     onQuit: () => quit.abort(),
@@ -126,9 +134,9 @@ async function live<Figures>(
       if (now === null) break;
       requireOneCluster(
         now.map(({ row }) => row),
-        wanted,
+        clusterId,
       );
-      shown = view.figuresOf(before, now);
+      latestFigures = view.figuresOf(before, now);
       before = now;
       draw(screen);
       await sleep(intervalMs, null, { signal: quit.signal }).catch(() => null);

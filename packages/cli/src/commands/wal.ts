@@ -18,7 +18,7 @@ const SEGMENT_FILE = /^\d{16}\.wal$/;
 
 const MIB = 1024 * 1024;
 /** A smaller log takes less than about a second to read and needs no progress bar. */
-const SHOWN_FROM_BYTES = 256 * MIB;
+const PROGRESS_FROM_BYTES = 256 * MIB;
 
 const COLUMNS = [
   ["file", 20],
@@ -64,7 +64,7 @@ async function read(context: Context, { dir, from, onRecords }: Reading): Promis
   const progress = new ProgressBar(
     onRecords === undefined || context.out.isTTY !== true ? context.err : null,
     {
-      shownFrom: SHOWN_FROM_BYTES,
+      shownFrom: PROGRESS_FROM_BYTES,
       format: (total) => `reading {bar} {percentage}% of ${Math.round(total / MIB)} MiB`,
     },
   );
@@ -84,7 +84,8 @@ async function read(context: Context, { dir, from, onRecords }: Reading): Promis
   }
 }
 
-const counted = (count: number, one: string, more: string): string => `${count} ${count === 1 ? one : more}`;
+const counted = (count: number, singular: string, plural: string): string =>
+  `${count} ${count === 1 ? singular : plural}`;
 
 function verdict(inspection: Inspection): string[] {
   const { bytes, batches, entries, groups, lastPosition, segments, tornTail } = inspection;
@@ -108,7 +109,7 @@ function hex(value: number): string {
   return `0x${value.toString(16).padStart(8, "0")}`;
 }
 
-function line(record: InspectedRecord): string {
+function recordLine(record: InspectedRecord): string {
   const { checksum, file, group, index, length, offset, position, term, type } = record;
   const name = file.slice(file.lastIndexOf("/") + 1);
   const cells = [name, offset, length, position, group, index, term, type, hex(checksum)];
@@ -122,16 +123,16 @@ function row(cells: readonly string[]): string {
 }
 
 async function dump(context: Context, dir: string, from: number, json: boolean): Promise<ExitCode> {
-  let heads = json ? "" : `${row(COLUMNS.map(([name]) => name.toUpperCase()))}\n`;
+  let pendingHeader = json ? "" : `${row(COLUMNS.map(([name]) => name.toUpperCase()))}\n`;
   const inspection = await read(context, {
     dir,
     from,
     onRecords: async (records) => {
       const lines = records.map((record) =>
-        json ? JSON.stringify({ ...record, checksum: hex(record.checksum) }) : line(record),
+        json ? JSON.stringify({ ...record, checksum: hex(record.checksum) }) : recordLine(record),
       );
-      await sayChunk(context, `${heads}${lines.join("\n")}\n`);
-      heads = "";
+      await sayChunk(context, `${pendingHeader}${lines.join("\n")}\n`);
+      pendingHeader = "";
     },
   });
   if (inspection.tornTail !== null) context.err.write(`${verdict(inspection).at(-1)}\n`);

@@ -43,7 +43,7 @@ export async function withClient<T>(
   const deadline = performance.now() + timeoutMs;
   let leftMs = timeoutMs;
   let client: Client | null = null;
-  const dial: ConnectOptions = {
+  const connectOptions: ConnectOptions = {
     endpoints: endpoints.map(({ address }) => address),
     timeoutMs,
     clientName: ownClientName(context),
@@ -56,12 +56,14 @@ export async function withClient<T>(
   const passwords = login === null ? null : new PasswordSource(options, context, login);
   try {
     client = await connect({
-      ...dial,
+      ...connectOptions,
       ...session,
       ...passwords?.options,
       onMixedClusters: ({ message }) => context.err.write(`warning: ${inFlags(message)}\n`),
     });
-    passwords?.hasWorked(async (tried) => (await connect({ ...dial, ...tried })).close());
+    passwords?.hasWorked(async (candidateLogin) =>
+      (await connect({ ...connectOptions, ...candidateLogin })).close(),
+    );
     leftMs = Math.max(1, Math.ceil(deadline - performance.now()));
     return await body(client, leftMs);
   } catch (thrown) {
@@ -74,10 +76,11 @@ export async function withClient<T>(
         ? cause
         : thrown;
     const { code, exitCode } = error;
-    const said = error.message.replace(`within ${leftMs} ms`, `within ${options.timeout.trim()}`);
-    const message = withLoginHint(code, inFlags(said));
-    const isOut = code === "UNAVAILABLE" || code === "WRONG_CLUSTER";
-    const hint = isOut ? stoppedHint(options.endpoints, context.env, context.cwd) : null;
+    // The client names the time that was left after connecting, but the user knows only --timeout.
+    const clientMessage = error.message.replace(`within ${leftMs} ms`, `within ${options.timeout.trim()}`);
+    const message = withLoginHint(code, inFlags(clientMessage));
+    const mayBeStopped = code === "UNAVAILABLE" || code === "WRONG_CLUSTER";
+    const hint = mayBeStopped ? stoppedHint(options.endpoints, context.env, context.cwd) : null;
     throw new CliError(
       code,
       exitOf(code, exitCode),

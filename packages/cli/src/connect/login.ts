@@ -24,7 +24,7 @@ const RENEWAL_MS = 120_000;
 const POLL_MS = 200;
 
 /** Caches the login, so that a command asks for the password only once. */
-const FOUND = new WeakMap<LoginArguments, Promise<Login | null>>();
+const CACHED_LOGINS = new WeakMap<LoginArguments, Promise<Login | null>>();
 /**
  * The commands whose password came from a regular file. The file may be missing for a moment while it is replaced, and
  * this set lets `hasPasswordFile` still return true during that moment.
@@ -33,17 +33,17 @@ const HAD_FILE = new WeakSet<LoginArguments>();
 
 /** Returns the user and password, or null if no user was given. @throws {CliError} USAGE. */
 export function findLogin(argv: LoginArguments, context: Context): Promise<Login | null> {
-  const login = FOUND.get(argv) ?? readLogin(argv, context);
-  FOUND.set(argv, login);
+  const login = CACHED_LOGINS.get(argv) ?? readLogin(argv, context);
+  CACHED_LOGINS.set(argv, login);
   return login;
 }
 
 /** Like `findLogin`, but rereads the password file. Keeps the previous password if the file cannot be read. */
 export async function latestLogin(argv: LoginArguments, context: Context): Promise<Login | null> {
-  const last = await findLogin(argv, context);
-  if (last === null || !hasPasswordFile(argv, context)) return last;
-  const login = await readLogin(argv, context).catch(() => last);
-  FOUND.set(argv, Promise.resolve(login));
+  const previousLogin = await findLogin(argv, context);
+  if (previousLogin === null || !hasPasswordFile(argv, context)) return previousLogin;
+  const login = await readLogin(argv, context).catch(() => previousLogin);
+  CACHED_LOGINS.set(argv, Promise.resolve(login));
   return login;
 }
 
@@ -51,15 +51,15 @@ export async function latestLogin(argv: LoginArguments, context: Context): Promi
 export async function awaitNewPassword(
   argv: LoginArguments,
   context: Context,
-  refused: Login,
+  refusedLogin: Login,
   signal?: AbortSignal,
 ): Promise<boolean> {
   const isNew = async (): Promise<boolean> =>
-    (await latestLogin(argv, context))?.password !== refused.password;
+    (await latestLogin(argv, context))?.password !== refusedLogin.password;
   if (await isNew()) return true;
   if (!hasPasswordFile(argv, context)) return false;
   const waiting = `waiting up to ${formatDuration(RENEWAL_MS)} for a new one in its file`;
-  context.err.write(`warning: the password of ${refused.user} is refused; ${waiting}\n`);
+  context.err.write(`warning: the password of ${refusedLogin.user} is refused; ${waiting}\n`);
   for (const endMs = performance.now() + RENEWAL_MS; performance.now() < endMs;) {
     await sleep(POLL_MS, null, { signal });
     if (await isNew()) return true;
@@ -81,12 +81,12 @@ export function hasPasswordFile(argv: LoginArguments, context: Context): boolean
 }
 
 async function readLogin(argv: LoginArguments, context: Context): Promise<Login | null> {
-  const named = given("--user", argv.user, "RAFTKV_USER", context);
+  const userSetting = flagOrVariable("--user", argv.user, "RAFTKV_USER", context);
   const file = passwordFileOf(argv, context);
-  if (named === null && argv.passwordFile !== undefined)
+  if (userSetting === null && argv.passwordFile !== undefined)
     throw usageError("--password-file requires --user or RAFTKV_USER");
-  if (named === null) return null;
-  const user = withoutPassword(named.setting, named.text);
+  if (userSetting === null) return null;
+  const user = withoutPassword(userSetting.setting, userSetting.text);
   // This call records in `HAD_FILE` that the file is regular.
   hasPasswordFile(argv, context);
   const password =
@@ -123,12 +123,12 @@ export function withLoginHint(code: string, message: string): string {
   return code === "UNAUTHENTICATED" ? `${message}; log in with --user, or RAFTKV_USER` : message;
 }
 
-function passwordFileOf(argv: LoginArguments, context: Context): ReturnType<typeof given> {
-  return given("--password-file", argv.passwordFile, "RAFTKV_PASSWORD_FILE", context);
+function passwordFileOf(argv: LoginArguments, context: Context): ReturnType<typeof flagOrVariable> {
+  return flagOrVariable("--password-file", argv.passwordFile, "RAFTKV_PASSWORD_FILE", context);
 }
 
 /** Returns the value of a flag, or otherwise of its variable. An empty variable counts as unset. */
-function given(
+function flagOrVariable(
   option: string,
   typed: string | undefined,
   variable: string,

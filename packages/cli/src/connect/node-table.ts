@@ -40,27 +40,29 @@ function rowOf({ address, name }: Pick<Endpoint, "address" | "name">, { probe, r
 
 /** Asks the members that the rows' nodes list, and that have no row yet. */
 async function otherMembers(rows: readonly NodeRow[], question: Question): Promise<readonly NodeRow[]> {
-  const named = new Set(rows.map((row) => row.name));
-  const others = new Map<string, { address: string; name: string; entrance: Entrance }>();
+  const namesWithRow = new Set(rows.map((row) => row.name));
+  // A member's `entrance` is a node that has listed it, and can relay a request to it.
+  const missingMembers = new Map<string, { address: string; name: string; entrance: Entrance }>();
   for (const { endpoint, status } of rows) {
     if (status === null) continue;
     for (const { name, client } of status.members) {
       const address = client === null ? null : normalAddress(client);
-      if (address !== null && !named.has(name))
-        others.set(name, { address, name, entrance: { address: endpoint, status } });
+      if (address !== null && !namesWithRow.has(name))
+        missingMembers.set(name, { address, name, entrance: { address: endpoint, status } });
     }
   }
-  const all = [...others.values()].map(async (other) => {
-    const found = await findMember(other, other.entrance, question);
-    const row = rowOf(other, found);
-    if (row.name === other.name || !named.has(row.name)) return [row];
-    // The address leads to a node that has a row already, as when all members advertise the same address.
-    if (found.isOld === true || row.status?.clusterId !== other.entrance.status.clusterId)
-      return rows.some(({ endpoint }) => endpoint === other.address) ? [] : [row];
-    const reason = `its address leads to ${row.name}, and it does not answer through ${other.entrance.address}`;
-    return [rowOf(other, { ...found, probe: { ok: false, reason } })];
+  const pendingRows = [...missingMembers.values()].map(async (member) => {
+    const answer = await findMember(member, member.entrance, question);
+    const row = rowOf(member, answer);
+    if (row.name === member.name || !namesWithRow.has(row.name)) return [row];
+    // The address leads to a node that has a row already, as when all members advertise the same address. The member
+    // then counts as unreachable, unless a node is too old to relay (`isOld`) or the answer is another cluster's.
+    if (answer.isOld === true || row.status?.clusterId !== member.entrance.status.clusterId)
+      return rows.some(({ endpoint }) => endpoint === member.address) ? [] : [row];
+    const reason = `its address leads to ${row.name}, and it does not answer through ${member.entrance.address}`;
+    return [rowOf(member, { ...answer, probe: { ok: false, reason } })];
   });
-  return (await Promise.all(all)).flat();
+  return (await Promise.all(pendingRows)).flat();
 }
 
 /** Checks whether the row could be this member. A member whose address is not known yet is matched by name. */
@@ -83,6 +85,7 @@ function withoutFormerMembers(rows: readonly NodeRow[], endpoints: readonly Endp
   });
 }
 
+/** Gives each nameless row the name under which the other nodes list its address. */
 function nameUnreachable(rows: readonly NodeRow[]): readonly NodeRow[] {
   const names = new Map<string | null, string>();
   for (const { status } of rows)
@@ -101,6 +104,7 @@ interface Question {
   readonly login?: Login | null;
 }
 
+/** Asks the node again, now for its hash. A `quick` hash is optional, so its failure leaves the row as it was. */
 async function withHash(row: NodeRow, { hash = false, ...question }: Question): Promise<NodeRow> {
   const { endpoint: address, name, route, status } = row;
   if (status === null || hash === false || (hash === "quick" && status.keys > QUICKLY_HASHED_KEYS))
@@ -116,13 +120,13 @@ export async function readNodeRows(
   endpoints: readonly Endpoint[],
   question: Question,
 ): Promise<readonly NodeRow[]> {
-  const given = await Promise.all(
-    endpoints.map(async (one) => rowOf(one, await findAt(one.address, question))),
+  const endpointRows = await Promise.all(
+    endpoints.map(async (endpoint) => rowOf(endpoint, await findAt(endpoint.address, question))),
   );
-  const rows = nameUnreachable(withoutFormerMembers(given, endpoints));
-  const found = [...rows, ...(await otherMembers(rows, question))];
-  const all = await Promise.all(found.map((row) => withHash(row, question)));
-  return all.sort((a, b) =>
+  const rows = nameUnreachable(withoutFormerMembers(endpointRows, endpoints));
+  const allRows = [...rows, ...(await otherMembers(rows, question))];
+  const hashedRows = await Promise.all(allRows.map((row) => withHash(row, question)));
+  return hashedRows.sort((a, b) =>
     (a.name ?? a.endpoint).localeCompare(b.name ?? b.endpoint, "en", { numeric: true }),
   );
 }
@@ -160,9 +164,11 @@ export function requireOneCluster(rows: readonly NodeRow[], wanted: string | nul
 /** Probes only these endpoints, for a command that any of them can serve. If there are several, each gets little time. */
 export function askNodes(endpoints: readonly Endpoint[], question: Question): Promise<readonly NodeRow[]> {
   const limitMs = endpoints.length > 1 ? WHICH_CLUSTER_MS : Infinity;
-  const brief = { ...question, timeoutMs: Math.min(question.timeoutMs, limitMs) };
+  const quickQuestion = { ...question, timeoutMs: Math.min(question.timeoutMs, limitMs) };
   return Promise.all(
-    endpoints.map(async (one) => rowOf(one, { route: one, probe: await statusAlong(one, false, brief) })),
+    endpoints.map(async (endpoint) =>
+      rowOf(endpoint, { route: endpoint, probe: await statusAlong(endpoint, false, quickQuestion) }),
+    ),
   );
 }
 
@@ -188,5 +194,5 @@ export async function endpointsOfOneCluster(
     return endpoints;
   }
   const foreign = endpoints.filter((_, at) => (rows[at]?.status?.clusterId ?? wanted) !== wanted);
-  return [...endpoints.filter((one) => !foreign.includes(one)), ...foreign];
+  return [...endpoints.filter((endpoint) => !foreign.includes(endpoint)), ...foreign];
 }

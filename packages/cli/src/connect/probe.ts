@@ -1,3 +1,4 @@
+// Requests to a node's HTTP endpoints, such as its status, its health and its metrics.
 import type { IncomingMessage } from "node:http";
 import type { NodeStatus } from "@raftkv/node";
 import { headersOf } from "./login.js";
@@ -44,10 +45,10 @@ export async function httpRequest(
 ): Promise<Probe<HttpAnswer>> {
   const { login = null, method = "GET", timeoutMs, tls = null } = question;
   const route = typeof to === "string" ? { address: to } : to;
-  const ending = new AbortController();
-  const { signal } = ending;
-  const timer = setTimeout(() => ending.abort(new Late(`no answer within ${timeoutMs} ms`)), timeoutMs);
-  question.signal?.addEventListener("abort", () => ending.abort());
+  const cancellation = new AbortController();
+  const { signal } = cancellation;
+  const timer = setTimeout(() => cancellation.abort(new Late(`no answer within ${timeoutMs} ms`)), timeoutMs);
+  question.signal?.addEventListener("abort", () => cancellation.abort());
   try {
     const response = await requestAlong(route, tls, { method, path, headers: headersOf(login), signal });
     const chunks: Buffer[] = [];
@@ -136,8 +137,8 @@ export async function statusAlong(
   const { status, body } = answer.value;
   if (status === 421) return { ok: false, reason: "it is a node's peer address, not its client address" };
   if (status !== 200) {
-    const said = status === 503 ? probeReason(body) : null;
-    return { ok: false, reason: said ?? `it answered HTTP ${status}` };
+    const statedReason = status === 503 ? probeReason(body) : null;
+    return { ok: false, reason: statedReason ?? `it answered HTTP ${status}` };
   }
   try {
     const content: unknown = JSON.parse(body);
@@ -231,11 +232,12 @@ export async function postCheckpoint(
   return { ok: false, reason: `the server at ${route.address} is not a raftkv node` };
 }
 
+/** Returns the `reason` or `error` text of a JSON response, or null if it has none. */
 export function probeReason(body: string): string | null {
   try {
     const { error, reason } = JSON.parse(body) as { error?: unknown; reason?: unknown };
-    const said = reason ?? error;
-    return typeof said === "string" ? said : null;
+    const statedReason = reason ?? error;
+    return typeof statedReason === "string" ? statedReason : null;
   } catch {
     return null;
   }

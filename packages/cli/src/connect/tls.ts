@@ -64,37 +64,37 @@ export function latestTls(argv: TlsArguments, world: World, last: Tls | null): T
 /** Reads the PEM file named by a flag, by its variable, or else by the client folder. An empty variable counts as unset. */
 function pemOf(
   option: string,
-  typed: string | undefined,
+  flagValue: string | undefined,
   variable: string,
   role: "ca" | "cert" | "key",
   { cwd, env }: World,
 ): Buffer | null {
-  const named = typed === undefined ? (env[variable]?.trim() ?? "") : unescapeText(typed);
-  const isNamed = typed !== undefined || named !== "";
-  const path = isNamed ? named : clientFile({ cwd, env }, role);
+  const explicitPath = flagValue === undefined ? (env[variable]?.trim() ?? "") : unescapeText(flagValue);
+  const isExplicit = flagValue !== undefined || explicitPath !== "";
+  const path = isExplicit ? explicitPath : clientFile({ cwd, env }, role);
   if (path === null) return null;
-  const setting = isNamed ? (typed === undefined ? variable : option) : `a file of ${CLIENT_DIR}`;
+  const setting = isExplicit ? (flagValue === undefined ? variable : option) : `a file of ${CLIENT_DIR}`;
   const kind = role === "key" ? "PRIVATE KEY" : "CERTIFICATE";
   // The value may be a private key, so it must not be echoed in an error message.
   if (path.includes("-----BEGIN "))
     throw usageError(`${setting} must be the name of a file, not its contents`);
-  const given = `${setting} is "${path}", but must be`;
+  const mustBe = `${setting} is "${path}", but must be`;
   const file = fileArgument({ cwd, env }, setting, path);
   let pem: Buffer;
   try {
     pem = readFileSync(file);
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
-    throw usageError(`${given} a readable file (${code})`);
+    throw usageError(`${mustBe} a readable file (${code})`);
   }
   // The pattern also accepts variants such as `EC PRIVATE KEY` and `TRUSTED CERTIFICATE`.
   if (!new RegExp(`-----BEGIN (?:[A-Z0-9]+ )*${kind}-----`).test(pem.toString("latin1")))
-    throw usageError(`${given} a file in PEM, with a line -----BEGIN ${kind}-----`);
+    throw usageError(`${mustBe} a file in PEM, with a line -----BEGIN ${kind}-----`);
   try {
     return kind === "CERTIFICATE" ? wholeCertificates(pem) : pem;
   } catch (error) {
     throw error instanceof PemError
-      ? usageError(`${given} a certificate in PEM, or several: ${error.message}`)
+      ? usageError(`${mustBe} a certificate in PEM, or several: ${error.message}`)
       : error;
   }
 }
@@ -135,6 +135,7 @@ export async function whyNoTls(response: IncomingMessage): Promise<string | null
   return error === null ? null : inOptions(error.message);
 }
 
+/** Replaces the client library's names of the TLS options with the command's flags. */
 export function inOptions(message: string): string {
   return message
     .replaceAll("tls.cert", "--cert")

@@ -26,15 +26,16 @@ export async function start(program: string, options: EmbedOptions): Promise<Emb
   // The service's callbacks run in microtasks. If one throws, the exception is uncaught, and cannot leave the
   // supervisor half updated (J).
   const log: Log = (level, fields, message) => queueMicrotask(() => logger[level](fields, message));
+  // The promise settles at the first change of state after "starting", and rejects only if that state is "failed".
   const supervisor = await new Promise<Supervisor>((resolve, reject) => {
     const reportState = (state: EmbedState): void => {
-      const error = state === "failed" ? started.failure : null;
+      const error = state === "failed" ? newSupervisor.failure : null;
       queueMicrotask(() => onState?.(state, error));
-      if (error === null) resolve(started);
+      if (error === null) resolve(newSupervisor);
       else reject(error);
     };
-    const started = new Supervisor({ program, plan, env, log, onState: reportState });
-    started.start();
+    const newSupervisor = new Supervisor({ program, plan, env, log, onState: reportState });
+    newSupervisor.start();
   });
   return new Embedded(plan, supervisor);
 }
@@ -48,6 +49,7 @@ class Embedded implements EmbeddedNode {
   readonly #plan: Plan;
   readonly #supervisor: Supervisor;
   readonly #clients = new Set<Client>();
+  /** Null until `close()` is first called. */
   #closing: Promise<void> | null = null;
 
   constructor(plan: Plan, supervisor: Supervisor) {
@@ -62,14 +64,15 @@ class Embedded implements EmbeddedNode {
   async client(options: Omit<ConnectOptions, "endpoints"> = {}): Promise<Client> {
     this.#requireOpen();
     const { endpoints, tls } = this.#plan;
-    const secured = tls === null ? {} : { tls: () => readTls(tls) };
-    const client = await connectOnly({ ...secured, ...options, endpoints }, (welcome) =>
+    const tlsOption = tls === null ? {} : { tls: () => readTls(tls) };
+    const client = await connectOnly({ ...tlsOption, ...options, endpoints }, (welcome) =>
       whyForeign(this.#plan, this.#isUp, welcome),
     );
     const close = client.close.bind(client);
     // A service that opens and closes many clients must not accumulate them here.
     client.close = () => close().finally(() => this.#clients.delete(client));
     this.#clients.add(client);
+    // `close()` may have been called while the client was connecting, and has then missed it.
     if (this.#closing !== null) await client.close();
     this.#requireOpen();
     return client;
@@ -79,20 +82,23 @@ class Embedded implements EmbeddedNode {
     if (!(timeoutMs > 0))
       throw new RaftKvError("INVALID_ARGUMENT", `timeoutMs is ${timeoutMs}, but must be above 0`);
     const deadlineMs = performance.now() + timeoutMs;
-    const limited = (ms: number): number =>
+    const capAtDeadline = (ms: number): number =>
       Math.max(1, Math.ceil(Math.min(ms, deadlineMs - performance.now())));
-    let reason: string | null = null;
+    let lastReason: string | null = null;
     for (;;) {
       signal?.throwIfAborted();
       this.#requireOpen();
       if (this.#supervisor.failure !== null) throw this.#supervisor.failure;
-      if (reason !== null && performance.now() >= deadlineMs)
-        throw new RaftKvError("TIMEOUT", `${this.#plan.name} is not ready after ${timeoutMs} ms: ${reason}`);
-      const answer = await this.#whyNotReady(limited(PROBE_TIMEOUT_MS));
-      if (answer === null) return;
+      if (lastReason !== null && performance.now() >= deadlineMs)
+        throw new RaftKvError(
+          "TIMEOUT",
+          `${this.#plan.name} is not ready after ${timeoutMs} ms: ${lastReason}`,
+        );
+      const obstacle = await this.#whyNotReady(capAtDeadline(PROBE_TIMEOUT_MS));
+      if (obstacle === null) return;
       // A probe that the deadline has cut short says less than the one before it.
-      if (reason === null || performance.now() < deadlineMs - 1) reason = answer;
-      await sleep(limited(PROBE_EVERY_MS));
+      if (lastReason === null || performance.now() < deadlineMs - 1) lastReason = obstacle;
+      await sleep(capAtDeadline(PROBE_EVERY_MS));
     }
   }
 
@@ -101,7 +107,7 @@ class Embedded implements EmbeddedNode {
     return this.#closing;
   }
 
-  /** Asks over HTTP, because the node may be the child of another process. */
+  /** Returns null if the node is ready. It asks over HTTP, because the node may be the child of another process. */
   async #whyNotReady(timeoutMs: number): Promise<string | null> {
     const { endpoints, name, tls } = this.#plan;
     const { lastEnding } = this.#supervisor;

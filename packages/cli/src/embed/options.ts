@@ -10,6 +10,7 @@ import type { EmbedOptions, EmbedSettings } from "./types.js";
 const OPTIONS = ["name", "dataDir", "members", "tls", "logger", "onState", "settings"];
 const TLS_FILES = ["caFile", "certFile", "keyFile"] as const;
 const LOG_METHODS = ["debug", "info", "warn", "error"] as const;
+/** The names allowed in `settings`. They are written as an object, so that the compiler notices a missing one. */
 const SETTINGS = Object.keys({
   join: true,
   clusterId: true,
@@ -120,9 +121,9 @@ function listeningOn(address: string): string {
 export function readOptions(options: EmbedOptions, env: Environment): Plan {
   checkShape(options);
   const { members, name, settings = {}, tls: files } = options;
-  const own = Object.hasOwn(members, name) ? members[name] : undefined;
+  const thisMember = Object.hasOwn(members, name) ? members[name] : undefined;
   requireThat(
-    own !== undefined,
+    thisMember !== undefined,
     `name is ${JSON.stringify(name)}, but must be one of the members: ${Object.keys(members).join(", ")}. ` +
       "Any further copy of the service only calls connect()",
   );
@@ -130,9 +131,10 @@ export function readOptions(options: EmbedOptions, env: Environment): Plan {
     files === undefined
       ? null
       : { caFile: resolve(files.caFile), certFile: resolve(files.certFile), keyFile: resolve(files.keyFile) };
+  // Later entries win: the service's `settings` override the defaults above them, but not the entries below.
   const raw: RawNodeOptions = {
-    listenClient: tls === null ? own.client : listeningOn(own.client),
-    listenPeer: tls === null ? own.peer : listeningOn(own.peer),
+    listenClient: tls === null ? thisMember.client : listeningOn(thisMember.client),
+    listenPeer: tls === null ? thisMember.peer : listeningOn(thisMember.peer),
     ...(tls === null ? {} : tlsSettings(tls)),
     ...Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined)),
     name,
@@ -140,15 +142,15 @@ export function readOptions(options: EmbedOptions, env: Environment): Plan {
     initialCluster: Object.entries(members)
       .map(([member, { peer }]) => `${member}=${peer}`)
       .join(","),
-    advertiseClient: own.client,
-    advertisePeer: own.peer,
+    advertiseClient: thisMember.client,
+    advertisePeer: thisMember.peer,
     logStyle: "json",
   };
-  const others = Object.values(members).filter((member) => member !== own);
+  const otherMembers = Object.values(members).filter((member) => member !== thisMember);
   return {
     name,
     dataDir: parse({ ...raw, dataDir: options.dataDir }, env).dataDir,
-    endpoints: [own.client, ...others.map(({ client }) => client)],
+    endpoints: [thisMember.client, ...otherMembers.map(({ client }) => client)],
     tls,
     variables: Object.fromEntries(
       Object.entries(raw).map(([setting, value]) => [environmentNameOf(setting), String(value)]),

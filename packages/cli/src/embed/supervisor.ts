@@ -27,20 +27,27 @@ export interface SupervisorOptions extends Omit<Launch, "lock" | "onListening"> 
   readonly onState: (state: EmbedState) => void;
 }
 
-/** Runs the node whenever no other process of the service does, and restarts it when it ends (C14). */
+/**
+ * Runs the node whenever no other process of the service does, and restarts it when it ends (C14).
+ *
+ * `start` tries to lock a file in the data directory. If another process has the lock, the state is "standby", and a
+ * timer calls `start` again. Otherwise the state is "starting", and "running" once the node listens. When the node
+ * ends, the state is "restarting" until the next `start`, or "failed" for good. `close` leads to "closed".
+ */
 export class Supervisor {
   state: EmbedState = "starting";
   /** The reason for the state "failed". */
   failure: EmbedError | null = null;
   /** How the node has last ended, or null. */
   lastEnding: string | null = null;
+  /** The processes of the service that could run this node. */
   readonly workers: Workers;
   readonly #options: SupervisorOptions;
   #process: NodeProcess | null = null;
   #timer: NodeJS.Timeout | undefined;
-  #pauseMs = PAUSE_MS_MIN;
+  #restartPauseMs = PAUSE_MS_MIN;
   #isClosing = false;
-  #hasWarned = false;
+  #hasWarnedOfAddress = false;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
@@ -55,11 +62,12 @@ export class Supervisor {
     const startMs = performance.now();
     try {
       this.#process = startProcess({ ...this.#options, lock, onListening: () => this.#enter("running") });
-      void this.#process.ended.then((end) => this.#ended(end, performance.now() - startMs));
+      void this.#process.ended.then((end) => this.#onProcessEnd(end, performance.now() - startMs));
     } catch (error) {
       // `spawn` throws some errors, such as ENOMEM, instead of emitting them.
-      this.#ended({ code: null, signal: null, reason: (error as Error).message }, 0);
+      this.#onProcessEnd({ code: null, signal: null, reason: (error as Error).message }, 0);
     } finally {
+      // The node has inherited the descriptor, so the lock lasts exactly as long as the node.
       if (lock !== null) closeSync(lock);
     }
   }
@@ -74,9 +82,9 @@ export class Supervisor {
   /** @param onStopped is awaited after this process's node has stopped, if there was one. */
   async close(onStopped: () => Promise<void>): Promise<void> {
     this.retire();
-    const running = this.#process;
-    running?.stop();
-    await running?.ended.then(onStopped);
+    const nodeProcess = this.#process;
+    nodeProcess?.stop();
+    await nodeProcess?.ended.then(onStopped);
     this.#enter("closed");
   }
 
@@ -85,43 +93,47 @@ export class Supervisor {
     const { log, plan } = this.#options;
     const { client = null, name = plan.name } = readOwnNode(plan) ?? {};
     if (name !== plan.name) {
-      const how = `the member ${name} runs in dataDir ${plan.dataDir}, and ${plan.name} needs a directory of its own`;
-      return this.#fail(how, EXIT.usage, { node: plan.name });
+      const reason = `the member ${name} runs in dataDir ${plan.dataDir}, and ${plan.name} needs a directory of its own`;
+      return this.#fail(reason, EXIT.usage, { node: plan.name });
     }
     // The addresses also differ during a reload that changes them, so this is no failure.
-    if (client !== null && normalAddress(client) !== normalAddress(plan.endpoints[0]) && !this.#hasWarned) {
-      this.#hasWarned = true;
-      const how = `the node that runs in dataDir ${plan.dataDir} is at ${client}, not at ${plan.endpoints[0]}`;
-      log("warn", { node: name }, `${how}: if it is another service's, give each a directory of its own`);
+    if (
+      client !== null &&
+      normalAddress(client) !== normalAddress(plan.endpoints[0]) &&
+      !this.#hasWarnedOfAddress
+    ) {
+      this.#hasWarnedOfAddress = true;
+      const reason = `the node that runs in dataDir ${plan.dataDir} is at ${client}, not at ${plan.endpoints[0]}`;
+      log("warn", { node: name }, `${reason}: if it is another service's, give each a directory of its own`);
     }
     this.#startAfter(LOCK_EVERY_MS, "standby");
   }
 
-  #fail(how: string, exitCode: number | null, fields: object): void {
-    this.failure = new EmbedError("NODE_FAILED", how, exitCode);
-    this.#options.log("error", fields, `${how}; it is not started again`);
+  #fail(reason: string, exitCode: number | null, fields: object): void {
+    this.failure = new EmbedError("NODE_FAILED", reason, exitCode);
+    this.#options.log("error", fields, `${reason}; it is not started again`);
     this.workers.leave();
     this.#enter("failed");
   }
 
-  #ended(end: Awaited<NodeProcess["ended"]>, ranMs: number): void {
+  #onProcessEnd(end: Awaited<NodeProcess["ended"]>, ranMs: number): void {
     const { log, plan } = this.#options;
     this.#process = null;
     const fields = { node: plan.name, exitCode: end.code, signal: end.signal };
-    const how = `the node has ended (${describeEnding(end)})${end.reason === null ? "" : `: ${end.reason}`}`;
-    this.lastEnding = how;
+    const reason = `the node has ended (${describeEnding(end)})${end.reason === null ? "" : `: ${end.reason}`}`;
+    this.lastEnding = reason;
     if (this.#isClosing) {
-      if (end.code !== EXIT.done) log("error", fields, how);
-    } else if (FINAL_CODES.has(end.code)) this.#fail(how, end.code, fields);
+      if (end.code !== EXIT.done) log("error", fields, reason);
+    } else if (FINAL_CODES.has(end.code)) this.#fail(reason, end.code, fields);
     else {
-      if (ranMs >= STEADY_MS) this.#pauseMs = PAUSE_MS_MIN;
+      if (ranMs >= STEADY_MS) this.#restartPauseMs = PAUSE_MS_MIN;
       log(
         "warn",
-        { ...fields, pauseMs: this.#pauseMs },
-        `${how}; it is started again in ${this.#pauseMs} ms`,
+        { ...fields, pauseMs: this.#restartPauseMs },
+        `${reason}; it is started again in ${this.#restartPauseMs} ms`,
       );
-      this.#startAfter(this.#pauseMs, "restarting");
-      this.#pauseMs = Math.min(2 * this.#pauseMs, PAUSE_MS_MAX);
+      this.#startAfter(this.#restartPauseMs, "restarting");
+      this.#restartPauseMs = Math.min(2 * this.#restartPauseMs, PAUSE_MS_MAX);
     }
   }
 
@@ -138,8 +150,9 @@ export class Supervisor {
 }
 
 /**
- * Returns the locked file, or "taken" if another process's node holds the lock. The log has its own lock (W6), but
- * only a running node can try that one, and every waiting worker would have to start a node again and again.
+ * Returns the locked file's descriptor, "taken" if another process's node holds the lock, or null after an error. The
+ * log has its own lock (W6), but only a running node can try that one, and every waiting worker would have to start a
+ * node again and again.
  */
 function takeLock(dataDir: string): number | "taken" | null {
   try {

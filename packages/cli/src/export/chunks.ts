@@ -13,6 +13,7 @@ const COUNTS_AT_ONCE = 64;
 
 export function spanOf(keys: Range<Uint8Array>): Span {
   if (!("prefix" in keys)) return { start: keys.start, end: (keys.end as Uint8Array | undefined) ?? null };
+  // A prefix's range ends at its last byte plus one. Trailing 0xff bytes cannot be raised, so they are dropped.
   const last = keys.prefix.findLastIndex((byte) => byte !== 0xff);
   const end =
     last < 0 ? null : Buffer.concat([keys.prefix.subarray(0, last), Buffer.of((keys.prefix[last] ?? 0) + 1)]);
@@ -49,13 +50,14 @@ type Reading = Pick<RangeOptions, "consistency" | "timeoutMs">;
 /** Returns the streams whose names are in the span, sorted by name. */
 export function streamsIn(client: Client, span: Span, options: Reading): Promise<StreamInfo<Uint8Array>[]> {
   const list = async (): Promise<StreamInfo<Uint8Array>[]> => {
-    const found: StreamInfo<Uint8Array>[] = [];
+    const streams: StreamInfo<Uint8Array>[] = [];
+    // `after` is exclusive, so the listing begins at a shorter name, and `isIn` drops the names before the span.
     const after = span.start.length > 1 ? { after: span.start.subarray(0, -1) } : {};
     for await (const info of client.streams({ prefix: new Uint8Array(0) }, { ...options, ...after })) {
       if (span.end !== null && Buffer.compare(info.name, span.end) >= 0) break;
-      if (isIn(span, info.name)) found.push(info);
+      if (isIn(span, info.name)) streams.push(info);
     }
-    return found;
+    return streams;
   };
   return unlessTooOld(list(), []);
 }
@@ -67,12 +69,14 @@ export async function countOrdinary(
   streams: readonly StreamInfo<Uint8Array>[],
   options: Reading & { readonly revision: number },
 ): Promise<number> {
-  const inner = streams.flatMap(({ name }) => overlap(span, chunksOf(name)) ?? []);
-  if (inner.length === 0) return client.count(span, options);
+  const chunkSpans = streams.flatMap(({ name }) => overlap(span, chunksOf(name)) ?? []);
+  if (chunkSpans.length === 0) return client.count(span, options);
   const { revision } = await client.getRange(span, { ...options, limit: 1, keysOnly: true });
   let count = await client.count(span, { ...options, revision });
-  while (inner.length > 0) {
-    const counts = inner.splice(0, COUNTS_AT_ONCE).map((one) => client.count(one, { ...options, revision }));
+  while (chunkSpans.length > 0) {
+    const counts = chunkSpans
+      .splice(0, COUNTS_AT_ONCE)
+      .map((chunkSpan) => client.count(chunkSpan, { ...options, revision }));
     for (const chunks of await Promise.all(counts)) count -= chunks;
   }
   return count;
@@ -94,30 +98,30 @@ export async function* ordinaryPages(
     const name = key.subarray(0, Math.max(0, key.indexOf(0)));
     return name.length > 0 && names.has(Buffer.from(name).toString("latin1")) ? name : null;
   };
-  let left = options.limit || Infinity;
+  let keysLeft = options.limit || Infinity;
   let revision = options.revision ?? 0;
-  for (let rest: Span | null = span; rest !== null;) {
-    const pages: AsyncIterable<RangeResult<Uint8Array>> = client.rangePages<Uint8Array>(rest, {
+  for (let nextSpan: Span | null = span; nextSpan !== null;) {
+    const pages: AsyncIterable<RangeResult<Uint8Array>> = client.rangePages<Uint8Array>(nextSpan, {
       ...options,
       limit: 0,
       revision,
     });
-    const read: Span = rest;
-    rest = null;
+    const currentSpan: Span = nextSpan;
+    nextSpan = null;
     for await (const page of pages) {
       ({ revision } = page);
       const entries = page.entries.filter((kv) => streamOf(kv) === null);
       // `more` is true only if the limit cut off an ordinary key.
-      yield { revision, entries: entries.slice(0, left), more: entries.length > left };
-      left -= entries.length;
-      if (left < 0) return;
+      yield { revision, entries: entries.slice(0, keysLeft), more: entries.length > keysLeft };
+      keysLeft -= entries.length;
+      if (keysLeft < 0) return;
       const last = page.entries.at(-1);
       const name = page.more && last !== undefined ? streamOf(last) : null;
       if (name === null) continue;
       const { start, end } = chunksOf(name);
-      rest = overlap(
-        read,
-        options.order === "descending" ? { start: read.start, end: start } : { start: end, end: null },
+      nextSpan = overlap(
+        currentSpan,
+        options.order === "descending" ? { start: currentSpan.start, end: start } : { start: end, end: null },
       );
       break;
     }

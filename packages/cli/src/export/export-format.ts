@@ -45,8 +45,8 @@ export function entryLine(
   { key, lease, value }: Pick<FoundKey, "key" | "lease" | "value">,
   ttlMs = 0,
 ): string {
-  const held = { ...(lease === 0 ? {} : { lease }), ...(ttlMs === 0 ? {} : { ttlMs }) };
-  return `${JSON.stringify({ ...field("key", key), ...field("value", value), ...held })}\n`;
+  const lifetimeFields = { ...(lease === 0 ? {} : { lease }), ...(ttlMs === 0 ? {} : { ttlMs }) };
+  return `${JSON.stringify({ ...field("key", key), ...field("value", value), ...lifetimeFields })}\n`;
 }
 
 export type ExportLine =

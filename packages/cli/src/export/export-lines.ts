@@ -30,11 +30,11 @@ export class ExportLines {
     let text = headLine(revision, keys, streams.length > 0 || hasLifetimes);
     // The first pass writes the ordinary keys, and skips the "chunks", the keys that hold streams' records. Keys come
     // first so that an import has written a consumer's position before the consumer sees any record.
-    const pastChunks = (key: Buffer) => {
+    const endOfStreamAt = (key: Buffer) => {
       const info = this.#streamOf(key)?.info;
       return info === undefined ? null : chunksOf(info.name).end;
     };
-    for await (const entries of this.#read(span, pastChunks)) {
+    for await (const entries of this.#read(span, endOfStreamAt)) {
       for (const kv of entries) text += this.#keyLine(kv);
       yield text;
       text = "";
@@ -42,15 +42,16 @@ export class ExportLines {
     // The second pass writes the records, and skips the ordinary keys between the streams.
     const chunks = streams.map(({ name }) => chunksOf(name));
     let at = 0;
-    const nextChunks = (key: Buffer) => {
+    const startOfNextStream = (key: Buffer) => {
       while (at < chunks.length - 1 && key.compare((chunks[at] as Chunks).end) >= 0) at += 1;
       return (chunks[at] as Chunks).start;
     };
     const [first, last] = [chunks[0], chunks.at(-1)];
     if (first !== undefined && last !== undefined)
-      for await (const entries of this.#read({ start: first.start, end: last.end }, nextChunks))
+      for await (const entries of this.#read({ start: first.start, end: last.end }, startOfNextStream))
         yield entries.map((kv) => this.#chunkLines(kv)).join("");
-    for (const stream of this.#streams.values()) text += this.#begin(stream, stream.info.first);
+    // A stream without records has not got its line yet.
+    for (const stream of this.#streams.values()) text += this.#streamLineOnce(stream, stream.info.first);
     yield text + endLine(this.counts.keys, this.counts);
   }
 
@@ -62,8 +63,8 @@ export class ExportLines {
       if (page === undefined || last === undefined) return;
       yield page.entries;
       if (!page.more) return;
-      const [next, later] = [Buffer.concat([last.key, Buffer.of(0)]), skipTo(Buffer.from(last.key))];
-      start = later !== null && later.compare(next) > 0 ? later : next;
+      const [next, skipTarget] = [Buffer.concat([last.key, Buffer.of(0)]), skipTo(Buffer.from(last.key))];
+      start = skipTarget !== null && skipTarget.compare(next) > 0 ? skipTarget : next;
     }
   }
 
@@ -90,13 +91,14 @@ export class ExportLines {
   #chunkLines(kv: SourceKey): string {
     const stream = this.#streamOf(kv.key);
     if (stream === undefined) return "";
-    const kept = recordsOfKey(kv)?.filter(({ seq }) => seq >= stream.info.first) ?? [];
-    if (kept[0] === undefined) return "";
-    this.counts.records += kept.length;
-    return this.#begin(stream, kept[0].seq) + kept.map(recordLine).join("");
+    const untrimmedRecords = recordsOfKey(kv)?.filter(({ seq }) => seq >= stream.info.first) ?? [];
+    if (untrimmedRecords[0] === undefined) return "";
+    this.counts.records += untrimmedRecords.length;
+    return this.#streamLineOnce(stream, untrimmedRecords[0].seq) + untrimmedRecords.map(recordLine).join("");
   }
 
-  #begin(stream: { readonly info: SourceStream; isBegun: boolean }, first: number): string {
+  /** Returns the line that precedes a stream's records, or "" if it has been written already. */
+  #streamLineOnce(stream: { readonly info: SourceStream; isBegun: boolean }, first: number): string {
     if (stream.isBegun) return "";
     stream.isBegun = true;
     this.counts.streams += 1;

@@ -8,7 +8,7 @@ import { SeenKeys } from "../input/seen-keys.js";
 import type { Fields } from "./line-fields.js";
 
 /** The warnings are capped, so that a file from another program does not flood the terminal. */
-const NAMED_MAX = 20;
+const UNKNOWN_FIELDS_NAMED = 20;
 
 /** The most warnings about repeated keys. Without a limit, a file pasted twice would flood the terminal. */
 const REPEATS_NAMED = 10;
@@ -27,6 +27,7 @@ export interface ExportEntry {
 export class ExportReader {
   /** The number of keys according to the header. */
   total = 0;
+  /** The number of key lines read so far. */
   count = 0;
   /** The number of keys that were skipped because they have a lease. */
   withLease = 0;
@@ -35,7 +36,7 @@ export class ExportReader {
   /** Whether the end line has been read. An export without it is truncated. */
   isEnded = false;
   readonly #warn: (text: string) => void;
-  readonly #seen = new SeenKeys();
+  readonly #seenKeys = new SeenKeys();
   #repeats = 0;
   /** The expected sequence number of the next record, or null before the first stream. */
   #nextSeq: number | null = null;
@@ -59,7 +60,7 @@ export class ExportReader {
         headNumber = number;
         this.total = line.keys;
       } else if (line.kind === "end") this.#end(line, number);
-      else if (line.kind === "stream" || line.kind === "record") yield this.#inOrder(line, number);
+      else if (line.kind === "stream" || line.kind === "record") yield this.#checkSequence(line, number);
       else {
         this.count += 1;
         // Leased keys are skipped, because leases are not exported. A lock imported without its lease would never
@@ -81,7 +82,7 @@ export class ExportReader {
       this.#warn(`line ${headNumber} counts ${counted(this.total, "key")}, but the export has ${this.count}`);
   }
 
-  #inOrder(line: StreamLine | RecordLine, number: number): StreamLine | RecordLine {
+  #checkSequence(line: StreamLine | RecordLine, number: number): StreamLine | RecordLine {
     if (line.kind === "stream") {
       this.streams += 1;
       this.#nextSeq = line.first;
@@ -101,26 +102,26 @@ export class ExportReader {
   #end(line: FurtherCounts & { readonly keys: number }, number: number): void {
     this.isEnded = true;
     this.total -= line.leftOut;
-    for (const [noun, said, found] of [
+    for (const [noun, statedCount, actualCount] of [
       ["key", line.keys, this.count],
       ["stream", line.streams, this.streams],
       ["record", line.records, this.records],
     ] as const) {
-      if (said === found) continue;
+      if (statedCount === actualCount) continue;
       throw badLine(
         number,
-        `counts ${counted(said, noun)}, but the export has ${found}: if lines were ${said < found ? "added" : "removed"} ` +
-          `on purpose, write "${noun}s":${found} there${noun === "key" ? " and in the header" : ""}`,
+        `counts ${counted(statedCount, noun)}, but the export has ${actualCount}: if lines were ${statedCount < actualCount ? "added" : "removed"} ` +
+          `on purpose, write "${noun}s":${actualCount} there${noun === "key" ? " and in the header" : ""}`,
       );
     }
   }
 
   #isRepeated(key: Buffer, number: number): boolean {
-    const before = this.#seen.add(key, number);
-    if (before === null) return false;
+    const earlierLine = this.#seenKeys.add(key, number);
+    if (earlierLine === null) return false;
     this.#repeats += 1;
     if (this.#repeats <= REPEATS_NAMED)
-      this.#warn(`line ${number} has the same key as line ${before}: the later value wins`);
+      this.#warn(`line ${number} has the same key as line ${earlierLine}: the later value wins`);
     return true;
   }
 }
@@ -134,13 +135,15 @@ class UnknownFields {
     this.#warn = warn;
   }
 
-  check(fields: Fields, known: readonly string[], line: number): void {
+  check(fields: Fields, knownFields: readonly string[], line: number): void {
     for (const name in fields) {
-      if (known.includes(name) || this.#warned.has(name) || this.#warned.size > NAMED_MAX) continue;
+      if (knownFields.includes(name) || this.#warned.has(name) || this.#warned.size > UNKNOWN_FIELDS_NAMED)
+        continue;
       this.#warned.add(name);
       const ignored = `line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`;
-      if (this.#warned.size > NAMED_MAX) this.#warn(`further fields are ignored from line ${line} on`);
-      else this.#warn(`${ignored}: the known fields are ${known.join(", ")}`);
+      if (this.#warned.size > UNKNOWN_FIELDS_NAMED)
+        this.#warn(`further fields are ignored from line ${line} on`);
+      else this.#warn(`${ignored}: the known fields are ${knownFields.join(", ")}`);
     }
   }
 }

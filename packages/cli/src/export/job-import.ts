@@ -12,7 +12,7 @@ import type { KeyBatches } from "./key-batches.js";
 import { ifAbsent } from "./key-changes.js";
 import { quoted } from "./naming.js";
 
-/** All names in this file are Latin-1, so that any bytes survive. */
+/** Splits a key into its queue's prefix, its kind and the rest. Keys are Latin-1 here, so that any bytes survive. */
 const QUEUE_KEY = /^(.*?queues\/[^/]+\/v1\/)(claim|claimed|cron|dead|delay|due|job|payload)\/(.+)$/s;
 const CLAIM = /^[0-9a-f]{16}\/\d+$/;
 
@@ -24,7 +24,7 @@ interface Job {
   readonly entries: [ExportEntry, ...ExportEntry[]];
 }
 
-interface Skipped {
+interface SkipTally {
   count: number;
   example: string;
 }
@@ -39,11 +39,11 @@ export class JobImport {
   /** The `delay/` keys, by the key of the entry that each one delays. */
   readonly #delays = new Map<string, ExportEntry>();
   /** The jobs that still wait for their `payload/` key, by that key. */
-  readonly #incomplete = new Map<string, Job>();
+  readonly #awaitingPayload = new Map<string, Job>();
   readonly #claims: { readonly entry: ExportEntry; readonly root: string }[] = [];
-  readonly #taken: Skipped = { count: 0, example: "" };
-  readonly #schedules: Skipped = { count: 0, example: "" };
-  readonly #withoutData: Skipped = { count: 0, example: "" };
+  readonly #skippedDuplicates: SkipTally = { count: 0, example: "" };
+  readonly #skippedSchedules: SkipTally = { count: 0, example: "" };
+  readonly #skippedWithoutData: SkipTally = { count: 0, example: "" };
 
   constructor(batches: KeyBatches, warn: (text: string) => void) {
     this.#batches = batches;
@@ -51,7 +51,7 @@ export class JobImport {
   }
 
   get leftOutJobs(): number {
-    return this.#taken.count + this.#withoutData.count;
+    return this.#skippedDuplicates.count + this.#skippedWithoutData.count;
   }
 
   /** Resolves with false if the entry is no part of a job, and must be written as it is. */
@@ -66,8 +66,8 @@ export class JobImport {
     if (kind === "cron") {
       const onSkipped = (): void => {
         this.leftOutKeys += 1;
-        this.#schedules.count += 1;
-        this.#schedules.example ||= quoted(entry.key);
+        this.#skippedSchedules.count += 1;
+        this.#skippedSchedules.example ||= quoted(entry.key);
       };
       await this.#batches.add({ ...ifAbsent([entry.key], [entry]), onSkipped });
       return true;
@@ -80,11 +80,12 @@ export class JobImport {
     }
     if (kind === "dead" || (kind === "due" && isNameInLine(rest)))
       return this.#addJob(entry, root, rest, kind === "dead");
-    const job = this.#incomplete.get(key);
+    // Any other key belongs to a job only if it is a payload that a job is waiting for.
+    const job = this.#awaitingPayload.get(key);
     if (job === undefined) return false;
-    this.#incomplete.delete(key);
+    this.#awaitingPayload.delete(key);
     job.entries.push(entry);
-    await this.#write(job, this.#taken);
+    await this.#write(job, this.#skippedDuplicates);
     return true;
   }
 
@@ -94,41 +95,54 @@ export class JobImport {
    */
   async end(): Promise<void> {
     await this.#batches.endTransaction();
-    for (const [key, job] of this.#incomplete)
-      await this.#write(job, this.#withoutData, [compare(bytesOf(key)).version.greaterThan(0)]);
+    for (const [key, job] of this.#awaitingPayload)
+      await this.#write(job, this.#skippedWithoutData, [compare(bytesOf(key)).version.greaterThan(0)]);
     await this.#batches.endTransaction();
     for (const { entry, root } of this.#claims) await this.#writeClaim(entry, root);
     await this.#batches.flush();
-    this.#report(this.#taken, "whose id the queue already has");
-    this.#report(this.#withoutData, "whose data is not in the export");
-    this.#report(this.#schedules, "whose name the queue already has", "schedule");
+    this.#report(this.#skippedDuplicates, "whose id the queue already has");
+    this.#report(this.#skippedWithoutData, "whose data is not in the export");
+    this.#report(this.#skippedSchedules, "whose name the queue already has", "schedule");
   }
 
   async #addJob(entry: ExportEntry, root: string, rest: string, isDead: boolean): Promise<boolean> {
-    const stored = decodeJob(entry.value);
-    if (stored.isDamaged === true) return false;
+    const decodedJob = decodeJob(entry.value);
+    if (decodedJob.isDamaged === true) return false;
     this.#roots.add(root);
-    const id = isDead || stored.id === null ? rest : Buffer.from(stored.id).toString("latin1");
-    const pointer = { ...entry, key: bytesOf(`${root}job/${id}`), value: bytesOf(isDead ? "" : rest) };
-    const job: Job = { root, id, entries: isDead || stored.id !== null ? [pointer, entry] : [entry] };
+    // A dead job's key is named by its id. So is the key of a due job that stores no id, which needs no `job/` key. A
+    // `job/` key holds the name under `due/`, or nothing if the job is dead.
+    const id = isDead || decodedJob.id === null ? rest : Buffer.from(decodedJob.id).toString("latin1");
+    const idReservation = { ...entry, key: bytesOf(`${root}job/${id}`), value: bytesOf(isDead ? "" : rest) };
+    const job: Job = {
+      root,
+      id,
+      entries: isDead || decodedJob.id !== null ? [idReservation, entry] : [entry],
+    };
     const delay = this.#delays.get(entry.key.toString("latin1"));
     if (delay !== undefined) job.entries.push(delay);
-    if (stored.data.length > 0) await this.#write(job, this.#taken);
-    else this.#incomplete.set(`${root}payload/${id}`, job);
+    if (decodedJob.data.length > 0) await this.#write(job, this.#skippedDuplicates);
+    else this.#awaitingPayload.set(`${root}payload/${id}`, job);
     return true;
   }
 
   /**
    * Writes a job unless the queue has its id. The existing job may be running, and a second entry would run it twice.
    */
-  #write({ entries, id, root }: Job, skipped: Skipped, further: readonly Compare[] = []): Promise<void> {
-    const holders = isEntryName(id) ? [`${root}job/${id}`, `${root}due/${id}`] : [`${root}job/${id}`];
+  #write(
+    { entries, id, root }: Job,
+    tally: SkipTally,
+    extraCompares: readonly Compare[] = [],
+  ): Promise<void> {
+    const conflictingKeys = isEntryName(id) ? [`${root}job/${id}`, `${root}due/${id}`] : [`${root}job/${id}`];
     const onSkipped = (): void => {
-      skipped.count += 1;
+      tally.count += 1;
       this.leftOutKeys += entries.length;
-      skipped.example ||= `${quoted(bytesOf(id))} in ${quoted(bytesOf(root))}`;
+      tally.example ||= `${quoted(bytesOf(id))} in ${quoted(bytesOf(root))}`;
     };
-    return this.#batches.add({ ...ifAbsent(holders.map(bytesOf), entries, further), onSkipped });
+    return this.#batches.add({
+      ...ifAbsent(conflictingKeys.map(bytesOf), entries, extraCompares),
+      onSkipped,
+    });
   }
 
   /**
@@ -143,7 +157,7 @@ export class JobImport {
     return this.#batches.add(ifAbsent([entry.key], [entry], holdsNothing));
   }
 
-  #report({ count, example }: Skipped, why: string, noun = "job"): void {
+  #report({ count, example }: SkipTally, why: string, noun = "job"): void {
     if (count > 0) this.#warn(`left out ${counted(count, noun)} ${why}, such as ${example}`);
   }
 }

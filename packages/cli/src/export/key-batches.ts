@@ -5,7 +5,7 @@ export const BATCH_KEYS = 100;
 const BATCH_BYTES = 512 * 1024;
 /**
  * The cluster raises these errors for any operation in a transaction, even one in the branch that does not run.
- * `#narrowed` uses this to test operations without writing them: it puts them in the unused branch.
+ * `#diagnose` uses this to test operations without writing them: it puts them in the unused branch.
  */
 const WHOLE_TXN_ERRORS = new Set(["TOO_LARGE", "INVALID_ARGUMENT", "PERMISSION_DENIED", "NOT_UPGRADED"]);
 
@@ -42,8 +42,9 @@ export class KeyBatches {
   #changes: KeyChange[] = [];
   #bytes = 0;
   #weight = 0;
-  #failed: { readonly error: RaftKvError; readonly changes: readonly KeyChange[] } | null = null;
-  #named: Promise<RaftKvError> | null = null;
+  #firstFailure: { readonly error: RaftKvError; readonly changes: readonly KeyChange[] } | null = null;
+  /** The error of `#firstFailure` with its key named. It is cached, because finding the key takes requests. */
+  #diagnosis: Promise<RaftKvError> | null = null;
 
   constructor(client: Client, { keysMax = BATCH_KEYS, onRevision, ...options }: KeyBatchesOptions) {
     this.#client = client;
@@ -66,7 +67,7 @@ export class KeyBatches {
   /** Sends the current batch, so that the next change gets a later revision. */
   async endTransaction(): Promise<void> {
     const changes = this.#changes;
-    if (this.#failed === null && changes.length > 0) {
+    if (this.#firstFailure === null && changes.length > 0) {
       this.#changes = [];
       this.#keys.clear();
       this.#bytes = 0;
@@ -75,15 +76,15 @@ export class KeyBatches {
       const operations = changes.map(({ operation }) => operation);
       await this.#appender
         .append(operations, (result, error) => {
-          if (error !== null) this.#failed ??= { error, changes };
+          if (error !== null) this.#firstFailure ??= { error, changes };
           else if (result !== null) this.#onRevision?.(result.revision);
-          for (const [at, one] of result?.results.entries() ?? [])
-            if (one.kind === "txn" && !one.succeeded) changes[at]?.onSkipped?.();
+          for (const [at, operationResult] of result?.results.entries() ?? [])
+            if (operationResult.kind === "txn" && !operationResult.succeeded) changes[at]?.onSkipped?.();
         })
         .catch(async (error: unknown) => {
           // An earlier batch may still fail, and its error would be the root cause.
           await this.close();
-          this.#failed ??= { error: error as RaftKvError, changes };
+          this.#firstFailure ??= { error: error as RaftKvError, changes };
         });
     }
     await this.#throwFailure();
@@ -102,29 +103,30 @@ export class KeyBatches {
   }
 
   async #throwFailure(): Promise<void> {
-    if (this.#failed === null) return;
-    const { changes, error } = this.#failed;
-    throw await (this.#named ??= this.#narrowed(changes, error));
+    if (this.#firstFailure === null) return;
+    const { changes, error } = this.#firstFailure;
+    throw await (this.#diagnosis ??= this.#diagnose(changes, error));
   }
 
   /** Bisects a rejected batch to find the key that caused the error. */
-  async #narrowed(changes: readonly KeyChange[], error: RaftKvError): Promise<RaftKvError> {
+  async #diagnose(changes: readonly KeyChange[], error: RaftKvError): Promise<RaftKvError> {
     // Only a key that contains a zero byte can be reserved for a stream, so the error names just those keys.
     if (error.code === "RESERVED_KEY")
-      return naming(textOf(changes.filter(({ key }) => key.includes(0))), error);
-    if (changes.length === 1 || !WHOLE_TXN_ERRORS.has(error.code)) return naming(textOf(changes), error);
+      return naming(describeKeys(changes.filter(({ key }) => key.includes(0))), error);
+    if (changes.length === 1 || !WHOLE_TXN_ERRORS.has(error.code))
+      return naming(describeKeys(changes), error);
     const middle = changes.length >> 1;
     for (const half of [changes.slice(0, middle), changes.slice(middle)]) {
       // A transaction without compares always takes the `then` branch, so this trial writes nothing.
       const trial = this.#client.txn().else(...half.map(({ operation }) => operation));
-      const refusal: unknown = await trial.commit().catch((found: unknown) => found);
-      if (isRefusal(refusal) && refusal.code === error.code) return this.#narrowed(half, refusal);
+      const refusal: unknown = await trial.commit().catch((thrown: unknown) => thrown);
+      if (isRefusal(refusal) && refusal.code === error.code) return this.#diagnose(half, refusal);
     }
-    return naming(textOf(changes), error);
+    return naming(describeKeys(changes), error);
   }
 }
 
-function textOf(changes: readonly KeyChange[]): string {
+function describeKeys(changes: readonly KeyChange[]): string {
   const [first, last] = [changes[0], changes.at(-1)].map((change) =>
     change === undefined
       ? ""

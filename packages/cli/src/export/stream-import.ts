@@ -14,28 +14,29 @@ export class StreamImport {
   readonly #stream: Stream;
   readonly #line: StreamLine;
   /** The stream's state before the import. */
-  readonly #found: StreamInfo;
+  readonly #infoBefore: StreamInfo;
+  /** Null until the first record that the stream lacks. */
   #writer: StreamWriter | null = null;
   /** The last record that was skipped because the stream should already have it. */
-  #skipped: RecordLine | null = null;
+  #lastSkipped: RecordLine | null = null;
   #failure: RaftKvError | null = null;
 
-  private constructor(stream: Stream, line: StreamLine, found: StreamInfo) {
+  private constructor(stream: Stream, line: StreamLine, infoBefore: StreamInfo) {
     this.#stream = stream;
     this.#line = line;
-    this.#found = found;
+    this.#infoBefore = infoBefore;
   }
 
   static async begin(client: Client, line: StreamLine): Promise<StreamImport> {
     const stream = client.stream(line.name);
-    const found = await withStreamName(line, stream.create({ startSeq: line.first }));
-    if (found.next < line.first) throw otherStream(line);
-    return new StreamImport(stream, line, found);
+    const infoBefore = await withStreamName(line, stream.create({ startSeq: line.first }));
+    if (infoBefore.next < line.first) throw differentStreamError(line);
+    return new StreamImport(stream, line, infoBefore);
   }
 
   async add(record: RecordLine): Promise<void> {
-    if (record.seq < this.#found.next) {
-      this.#skipped = record;
+    if (record.seq < this.#infoBefore.next) {
+      this.#lastSkipped = record;
       return;
     }
     if (this.#writer === null) {
@@ -47,16 +48,16 @@ export class StreamImport {
     // After the first failure the writer only reports CLOSED, so the original error is thrown instead.
     if (this.#failure !== null) throw this.#failure;
     const { body, headers, timestampMs } = record;
-    const named = (error: RaftKvError): RaftKvError =>
+    const withRecordName = (error: RaftKvError): RaftKvError =>
       naming(`record ${record.seq} of the stream ${quoted(this.#line.name)}`, error);
     await this.#writer
       .append([{ body, headers, timestampMs }], (_result, error) => {
-        if (error !== null) this.#failure ??= named(error);
+        if (error !== null) this.#failure ??= withRecordName(error);
       })
       .catch(async (error: unknown) => {
         // An earlier record may still fail, and its error would be the root cause.
         await this.flush();
-        throw named(error as RaftKvError);
+        throw withRecordName(error as RaftKvError);
       });
   }
 
@@ -76,20 +77,25 @@ export class StreamImport {
     const { fence, first, settings } = this.#line;
     // If the stream already had records beyond those in the export, it is in use. The export's old fence and limits
     // would disturb its writers, so they are not applied.
-    if (this.#found.next > (this.#skipped?.seq ?? first - 1) + 1) return;
+    if (this.#infoBefore.next > (this.#lastSkipped?.seq ?? first - 1) + 1) return;
     if (Object.keys(settings).length > 0) await withStreamName(this.#line, this.#stream.create(settings));
     if (fence !== null) await withStreamName(this.#line, this.#stream.fence(fence));
   }
 
+  /** Throws STREAM_EXISTS if the stream's copy of the last skipped record differs from the export's. */
   async #checkSkipped(): Promise<void> {
-    const skipped = this.#skipped;
-    if (skipped === null) return;
-    const { seq } = skipped;
-    for await (const own of this.#stream.read({ from: { seq }, end: { seq: seq + 1 }, skipTrimmed: true })) {
+    const lastSkipped = this.#lastSkipped;
+    if (lastSkipped === null) return;
+    const { seq } = lastSkipped;
+    for await (const storedRecord of this.#stream.read({
+      from: { seq },
+      end: { seq: seq + 1 },
+      skipTrimmed: true,
+    })) {
       // An earlier import may have stored this record with a lower timestamp, because the cluster caps timestamps at
       // its own clock. A lower stored timestamp is therefore accepted, but a higher one means a different record.
-      if (!skipped.body.equals(own.body) || own.timestampMs > skipped.timestampMs)
-        throw otherStream(this.#line);
+      if (!lastSkipped.body.equals(storedRecord.body) || storedRecord.timestampMs > lastSkipped.timestampMs)
+        throw differentStreamError(this.#line);
     }
   }
 }
@@ -100,7 +106,7 @@ function withStreamName<T>({ name }: StreamLine, request: Promise<T>): Promise<T
   });
 }
 
-function otherStream({ name }: StreamLine): CliError {
+function differentStreamError({ name }: StreamLine): CliError {
   const message = `the cluster has a stream ${JSON.stringify(name.toString())} with other records: delete it, or rename it in the export`;
   return new CliError("STREAM_EXISTS", EXIT.refused, message);
 }

@@ -70,9 +70,10 @@ function textOf(bytes: Buffer): string {
   const text = decodeText(bytes, encoding)?.replaceAll(/\r{0,2}\n\uFEFF?|\r/g, "\n");
   // Windows' `copy` ends the files that it joins with Ctrl-Z.
   if (text?.includes("\0") === false) return text.endsWith("\x1a") ? text.slice(0, -1) : text;
-  const [sound = ""] =
+  // The bytes are not text. The part before the first zero byte or invalid character gives the line to report.
+  const [validStart = ""] =
     encoding === "UTF-32" ? [] : new TextDecoder(encoding).decode(bytes).split(/[\0\uFFFD]/, 1);
-  throw badLine(sound.split("\n").length, whyNoText(encoding));
+  throw badLine(validStart.split("\n").length, whyNoText(encoding));
 }
 
 /** @param onRepeat is null for a format in which a repeated key is a mistake. */

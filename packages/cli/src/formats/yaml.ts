@@ -3,7 +3,7 @@ import type { CST, ParsedNode, YAMLMap } from "yaml";
 import { DEPTH_MAX, Extent, addMember, badLine, looksEmptied, tooDeep } from "./tree.js";
 import type { Tree } from "./tree.js";
 
-const PASTED = "has a no-break space, as if copied from a page: type a plain one";
+const NO_BREAK_SPACE_MESSAGE = "has a no-break space, as if copied from a page: type a plain one";
 const JSON_LITERAL = /^(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)$/;
 /** Any other tag, such as `!vault` or `!include`, means that the text is not the value. */
 const PLAIN_TAG = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|timestamp|map|seq|merge))$/;
@@ -18,7 +18,7 @@ export function parseYaml(text: string, warn: (text: string) => void): Tree {
   for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
     const [error] = errors;
     if (error !== undefined && text.slice(...error.pos).includes("\u00a0"))
-      throw badLine(lineAt(error.pos[0]), PASTED);
+      throw badLine(lineAt(error.pos[0]), NO_BREAK_SPACE_MESSAGE);
     if (error !== undefined)
       throw badLine(lineAt(error.pos[0]), `is not YAML: ${error.message.split(": ")[0]}`);
     if (contents === null || (isScalar(contents) && contents.source === "")) continue;
@@ -45,9 +45,11 @@ function* tokensOf(text: string, lines: LineCounter): Generator<CST.Token> {
 class Converter {
   readonly #lineAt: (at: number) => number;
   readonly #warn: (text: string) => void;
+  /** Counts the bytes and values converted so far, and enforces their limits. */
   readonly #extent = new Extent();
   /** Each anchor's tree and size. An alias shares the tree, but counts towards the limits like a copy. */
   readonly #anchors = new Map<string, { tree: Tree; bytes: number; values: number; height: number }>();
+  /** The greatest depth reached within the node that is being converted. */
   #deepest = 0;
 
   constructor(lineAt: (at: number) => number, warn: (text: string) => void) {
@@ -66,7 +68,7 @@ class Converter {
           "has an alias without a whole anchor before it: put text that begins with * in quotes",
         );
       extent.add(line, anchor.bytes, anchor.values);
-      this.#reach(line, depth + anchor.height);
+      this.#recordDepth(line, depth + anchor.height);
       return { ...anchor.tree, line };
     }
     if (!PLAIN_TAG.test(node.tag ?? "!"))
@@ -74,16 +76,18 @@ class Converter {
         line,
         "has a tag that raftkv cannot resolve: write the value itself, in quotes if it begins with !",
       );
-    const [{ bytes, values }, deepest] = [extent, this.#deepest];
+    // An anchor needs this node's size and height, which are measured as the growth of the counters.
+    const [{ bytes: bytesBefore, values: valuesBefore }, deepestBefore] = [extent, this.#deepest];
     this.#deepest = depth;
     extent.add(line, isScalar(node) ? node.source.length : 0);
     let tree: Tree;
     if (isScalar(node)) {
       // YAML takes a no-break space for a letter, so one in place of a space would silently change the paths.
       if (node.type === "PLAIN" && /^(?:-|\w[\w.-]*:)?\u00a0/.test(node.source))
-        throw badLine(this.#lineAt(node.range[0]), PASTED);
-      const hasRest = node.anchor !== undefined || /^\S/.test(node.comment ?? "");
-      if (node.type === "PLAIN" && node.source === "" && hasRest) this.#warn(looksEmptied(line));
+        throw badLine(this.#lineAt(node.range[0]), NO_BREAK_SPACE_MESSAGE);
+      // An unquoted value that begins with & or # is read as an anchor or a comment, which leaves the value empty.
+      const mayHaveLostValue = node.anchor !== undefined || /^\S/.test(node.comment ?? "");
+      if (node.type === "PLAIN" && node.source === "" && mayHaveLostValue) this.#warn(looksEmptied(line));
       const isLiteral = node.type === "PLAIN" && node.tag === undefined && JSON_LITERAL.test(node.source);
       tree = { kind: isLiteral ? "literal" : "string", line, text: node.source };
     } else if (isMap(node)) tree = { kind: "object", line, members: this.#members(node, depth + 1) };
@@ -92,32 +96,32 @@ class Converter {
       tree = { kind: "list", line, items };
     }
     const size = {
-      bytes: extent.bytes - bytes,
-      values: extent.values - values,
+      bytes: extent.bytes - bytesBefore,
+      values: extent.values - valuesBefore,
       height: this.#deepest - depth,
     };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, { tree, ...size });
-    this.#reach(line, deepest);
+    this.#recordDepth(line, deepestBefore);
     return tree;
   }
 
-  #reach(line: number, depth: number): void {
+  #recordDepth(line: number, depth: number): void {
     this.#deepest = Math.max(this.#deepest, depth);
     if (this.#deepest > DEPTH_MAX + 1) throw tooDeep(line);
   }
 
   #members({ items }: YAMLMap.Parsed, depth: number): Map<string, Tree> {
     const members = new Map<string, Tree>();
-    const merged: Tree[] = [];
+    const mergeSources: Tree[] = [];
     for (const { key, value } of items) {
       const line = this.#lineAt(key.range[0]);
       const [name, tree] = [this.tree(key, line, depth), this.tree(value, line, depth)];
       if (!("text" in name))
         throw badLine(line, "has a name that is not text: put a template's {{ }} in quotes");
-      if (name.text === "<<" && isScalar(key) && key.type === "PLAIN") merged.push(tree);
+      if (name.text === "<<" && isScalar(key) && key.type === "PLAIN") mergeSources.push(tree);
       else addMember(members, name.text, tree);
     }
-    for (const source of merged.flatMap((tree) => (tree.kind === "list" ? tree.items : [tree]))) {
+    for (const source of mergeSources.flatMap((tree) => (tree.kind === "list" ? tree.items : [tree]))) {
       if (source.kind !== "object") throw badLine(source.line, "merges something that is not a mapping");
       for (const [name, tree] of source.members) if (!members.has(name)) members.set(name, tree);
     }

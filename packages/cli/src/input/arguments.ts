@@ -22,13 +22,13 @@ function rawArguments(count: number): Buffer[] | null {
   } catch {
     return null;
   }
-  const found: Buffer[] = [];
+  const allArguments: Buffer[] = [];
   for (let start = 0; start < bytes.length;) {
     const end = bytes.indexOf(0, start);
-    found.push(bytes.subarray(start, end));
+    allArguments.push(bytes.subarray(start, end));
     start = end + 1;
   }
-  return found.length < count ? null : found.slice(-count);
+  return allArguments.length < count ? null : allArguments.slice(-count);
 }
 
 /** Decodes UTF-8, escaping every byte that is not part of a valid sequence. */
@@ -82,8 +82,9 @@ export function escapePositionals(args: readonly string[]): string[] {
     }
     const isOption = arg.startsWith("-") && arg !== "-" && !/^-\.?\d/.test(arg);
     const isHazard = HAZARDS.has(arg) && (index >= COMMAND_WORDS || onlyPositionals);
-    const opaque = isHazard || (arg.startsWith("-") && (onlyPositionals || !isOption));
-    escaped.push(opaque ? escapeByte(arg.charCodeAt(0)) + arg.slice(1) : arg);
+    const needsEscape = isHazard || (arg.startsWith("-") && (onlyPositionals || !isOption));
+    // Escaping the first character is enough to hide the word from yargs.
+    escaped.push(needsEscape ? escapeByte(arg.charCodeAt(0)) + arg.slice(1) : arg);
   }
   return escaped;
 }
@@ -95,8 +96,8 @@ export function bytesOf(text: string): Buffer {
   for (let at = 0; at < text.length; at++) {
     const unit = text.charCodeAt(at);
     const before = at === 0 ? 0 : text.charCodeAt(at - 1);
-    const isPair = before >= 0xd800 && before <= 0xdbff;
-    if (!isEscape(unit) || isPair) continue;
+    const endsSurrogatePair = before >= 0xd800 && before <= 0xdbff;
+    if (!isEscape(unit) || endsSurrogatePair) continue;
     parts.push(Buffer.from(text.slice(plainFrom, at), "utf8"), Buffer.of(unit - ESCAPE_BASE));
     plainFrom = at + 1;
   }

@@ -33,11 +33,13 @@ export interface BackupArguments extends KeyFileArguments {
 }
 
 export interface OpenBackup {
+  /** The node package, which is loaded lazily. */
   readonly node: typeof NodePackage;
   readonly url: string;
   readonly clusters: readonly ClusterBackup[];
   readonly backup: ClusterBackup;
   readonly folder: ReturnType<NodePackage.Destination["folder"]>;
+  /** The revision or time to restore, or null for the latest moment. */
   readonly point: Point;
   readonly work: Work;
   /** Whether the command chose the cluster by itself. */
@@ -70,7 +72,7 @@ export async function withCatalog<T>(
   context: Context,
   escaped: string,
   body: (
-    found: Pick<OpenBackup, "node" | "url" | "clusters"> & { readonly cluster: string | null },
+    catalog: Pick<OpenBackup, "node" | "url" | "clusters"> & { readonly cluster: string | null },
   ) => Promise<T>,
   depth: "names" | "sizes" = "names",
 ): Promise<T> {
@@ -82,10 +84,10 @@ export async function withCatalog<T>(
   try {
     const url = locationOf({ setting: "LOCATION", text: unescapeText(escaped) }, context);
     const clusters = await list(url);
-    const [, above, cluster, query = ""] = /^([^?]+)\/([\da-f]{32})\/?(\?.*)?$/.exec(url) ?? [];
+    const [, parentUrl, cluster, query = ""] = /^([^?]+)\/([\da-f]{32})\/?(\?.*)?$/.exec(url) ?? [];
     if (clusters.length > 0 || cluster === undefined)
       return await body({ node, url, clusters, cluster: null });
-    return await body({ node, url: above + query, clusters: await list(above + query), cluster });
+    return await body({ node, url: parentUrl + query, clusters: await list(parentUrl + query), cluster });
   } catch (error) {
     const { code = "", message, name } = error as NodeJS.ErrnoException;
     throw name === "BackupError" ? new CliError(code, EXIT_BY_CODE[code] ?? EXIT.usage, message) : error;
@@ -100,13 +102,14 @@ export function withBackup<T>(
   body: (opened: OpenBackup) => Promise<T>,
 ): Promise<T> {
   return withCatalog(context, argv.location, async ({ cluster, clusters, node, url }) => {
-    const asked = argv.cluster === undefined ? cluster : unescapeText(argv.cluster).trim().toLowerCase();
-    const backup = node.choose(url, clusters, { cluster: asked, point });
+    const requestedCluster =
+      argv.cluster === undefined ? cluster : unescapeText(argv.cluster).trim().toLowerCase();
+    const backup = node.choose(url, clusters, { cluster: requestedCluster, point });
     const destination = new node.Destination(url, findKeyFile(context, argv), context.env);
     const onWarning = (text: string): void => void context.err.write(`warning: ${visible(text)}\n`);
     const newest = clusters.at(-1);
     const unfinished =
-      asked === null && point === null && newest !== backup
+      requestedCluster === null && point === null && newest !== backup
         ? `cluster ${newest?.clusterId} wrote here later, but cannot be restored: it has no complete snapshot`
         : null;
     const progress = bytesProgress(context, doing);
@@ -126,7 +129,7 @@ export function withBackup<T>(
           point,
           work,
           unfinished,
-          isGuess: asked === null,
+          isGuess: requestedCluster === null,
         });
       });
     } finally {
@@ -161,6 +164,7 @@ export function isLocation({ cwd }: Context, escaped: string): boolean {
   return holdsBackup(resolve(cwd, text.replace(/^file:\/\//i, "")), { orNothing: text !== "" });
 }
 
+/** Whether the directory contains a cluster's folder, or is one. With `orNothing`, an empty directory counts too. */
 export function holdsBackup(path: string, { orNothing = false } = {}): boolean {
   try {
     const names = readdirSync(path).filter((name) => name !== "lost+found");
@@ -187,16 +191,17 @@ export function requireLatest({ backup, unfinished }: OpenBackup): void {
 function refuseOrWarnOfCopy(
   { backup, clusters, url, work }: OpenBackup,
   argv: BackupArguments,
-  ownId: string | null,
+  formerClusterId: string | null,
 ): void {
-  const own =
-    ownId === null
+  const doubt =
+    formerClusterId === null
       ? "it is a copy of this node's cluster that ran on other machines"
-      : `this node belonged to ${ownId}`;
-  const text = `cluster ${backup.clusterId} wrote to ${url} last, but ${own}`;
+      : `this node belonged to ${formerClusterId}`;
+  const text = `cluster ${backup.clusterId} wrote to ${url} last, but ${doubt}`;
+  // Without a settings file, the node's location is unknown, and one with several clusters is taken for it.
   const isOwnLocation = argv.own?.backupTo === undefined ? clusters.length > 1 : argv.own.backupTo === url;
   // A location that holds the node's former cluster is its own, by whatever path it is reached.
-  if (!isOwnLocation && ownId === null) return work.onWarning(text);
+  if (!isOwnLocation && formerClusterId === null) return work.onWarning(text);
   throw usageError(`${text}. See \`raftkv backup list\`, and choose one with --cluster`, "BACKUP_AMBIGUOUS");
 }
 
@@ -230,15 +235,18 @@ export function withSnapshotOf<T>(
     const fetched = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
       requireLatest(opened);
       const { backup, clusters, isGuess, node } = opened;
-      const former = clusters.find(({ clusterId }) => clusterId === argv.own?.clusterId);
-      if (isGuess && former !== undefined && backup.fromMs > former.fromMs)
-        refuseOrWarnOfCopy(opened, argv, former.clusterId);
+      const formerCluster = clusters.find(({ clusterId }) => clusterId === argv.own?.clusterId);
+      // The guess is doubtful if it began after the node's own cluster, or (below) if it ran on other machines.
+      if (isGuess && formerCluster !== undefined && backup.fromMs > formerCluster.fromMs)
+        refuseOrWarnOfCopy(opened, argv, formerCluster.clusterId);
       const file = await open(path, "wx", 0o600);
       try {
-        const done = await opened.node.fetchSnapshot(opened, opened.work, (piece) => file.writeFile(piece));
-        if (isGuess && node.isCopyFor(done.record, argv.own?.peer ?? ""))
+        const snapshot = await opened.node.fetchSnapshot(opened, opened.work, (piece) =>
+          file.writeFile(piece),
+        );
+        if (isGuess && node.isCopyFor(snapshot.record, argv.own?.peer ?? ""))
           refuseOrWarnOfCopy(opened, argv, null);
-        return { ...done, nextRevision: opened.node.revisionAfter(opened.clusters) };
+        return { ...snapshot, nextRevision: opened.node.revisionAfter(opened.clusters) };
       } finally {
         await file.close();
       }

@@ -124,6 +124,7 @@ export function roughKindOf(head: Buffer): FileKind | null {
   const start = head.toString("latin1", 0, HEAD_BYTES);
   // These are the remains of a damaged snapshot or export, which their readers describe better.
   if (/raftkv|"clusterId"/.test(start) || "raftkv-snapshot".startsWith(start)) return null;
+  // Text has no control characters but tabs and line ends. The bytes 0x80 to 0x9f are allowed, as parts of UTF-8.
   if (!/[^\P{Cc}\t\n\r\x80-\x9f]/u.test(start))
     return {
       id: "text",

@@ -29,7 +29,8 @@ export function rowFromProc(pid: number): ProcessRow | null {
   } catch {
     return null;
   }
-  // The parenthesized name may contain any character, so the fields are counted from the last parenthesis.
+  // The parenthesized name may contain any character, so the fields are counted from the last parenthesis. Index 17 is
+  // then the number of threads, and index 19 the start time.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   const [letter = "", parent, group, session] = fields;
   // A process whose main thread has exited appears as a zombie while its other threads are still running.

@@ -47,7 +47,7 @@ export class Work {
   readonly identity: WorkIdentity;
   readonly #onRefused: (pid: number, error: Error) => void;
   /** The processes found by the last scan. The next scan uses this list to recognize those whose parent has exited. */
-  #members: readonly ProcessRow[] = [];
+  #processes: readonly ProcessRow[] = [];
   /** Whether all processes have exited. It is never reset, because an unrelated process may reuse the command's pid. */
   #isOver = false;
 
@@ -58,19 +58,19 @@ export class Work {
   }
 
   get pids(): number[] {
-    return this.#members.map(({ pid }) => pid);
+    return this.#processes.map(({ pid }) => pid);
   }
 
   isOver(): boolean {
     // While one known process is alive, there is no need to scan the whole process table.
-    if (!this.#members.some(isStillThere)) this.#scan();
+    if (!this.#processes.some(isStillThere)) this.#scan();
     return this.#isOver;
   }
 
   /** Checks whether all of the processes are paused, as after Ctrl-Z. */
   isStopped(): boolean {
     this.#scan();
-    return this.#members.length > 0 && this.#members.every(({ state }) => state === "stopped");
+    return this.#processes.length > 0 && this.#processes.every(({ state }) => state === "stopped");
   }
 
   /** Sends the signal to each process once. @param skipGroup a process group that has already received the signal. */
@@ -78,11 +78,12 @@ export class Work {
     this.#scan();
     if (this.#isOver) return;
     const { pid, sharedSession } = this.identity;
+    // A command with its own session also has its own group, which one call signals as a whole.
     if (sharedSession === null) this.#send(-pid, signal);
     // If the system cannot list processes, only the command itself can be signalled.
-    else if (this.#members.length === 0) this.#send(pid, signal);
+    else if (this.#processes.length === 0) this.#send(pid, signal);
     const signalledGroup = sharedSession === null ? pid : skipGroup;
-    for (const member of this.#members) if (member.group !== signalledGroup) this.#send(member.pid, signal);
+    for (const row of this.#processes) if (row.group !== signalledGroup) this.#send(row.pid, signal);
   }
 
   #send(target: number, signal: NodeJS.Signals): void {
@@ -99,18 +100,18 @@ export class Work {
     const { pid, started, sharedSession } = this.identity;
     const table = processTable();
     if (sharedSession !== null) {
-      this.#members = this.#descendants(table);
-      this.#isOver = table.length === 0 ? !exists(pid) : this.#members.length === 0;
+      this.#processes = this.#descendants(table);
+      this.#isOver = table.length === 0 ? !exists(pid) : this.#processes.length === 0;
       return;
     }
     // The command leads its own session, whose id is the command's pid. The kernel does not reuse that pid while the
     // session has any process. So if another process now has the pid, the session has ended.
     const isReused = started !== null && table.some((row) => row.pid === pid && row.started !== started);
     const inSession = isReused ? [] : table.filter(({ session }) => session === pid);
-    this.#members = inSession.filter(({ state }) => state !== "ended");
+    this.#processes = inSession.filter(({ state }) => state !== "ended");
     // Other users' processes may be hidden (hidepid in proc(5)), but the kernel still reports that their group exists.
     const isHidden = !isReused && inSession.length === 0 && exists(-pid);
-    this.#isOver = this.#members.length === 0 && !isHidden;
+    this.#isOver = this.#processes.length === 0 && !isHidden;
   }
 
   /**
@@ -119,19 +120,28 @@ export class Work {
    */
   #descendants(table: readonly ProcessRow[]): ProcessRow[] {
     const alive = table.filter(({ state }) => state !== "ended");
-    const known = new Map([...this.#members, this.identity].map(({ pid, started }) => [pid, started]));
-    const isKnown = ({ pid, started }: ProcessRow): boolean => known.get(pid) === started;
+    const startTimesByPid = new Map(
+      [...this.#processes, this.identity].map(({ pid, started }) => [pid, started]),
+    );
+    const isKnown = ({ pid, started }: ProcessRow): boolean => startTimesByPid.get(pid) === started;
     const inSession = alive.filter(({ session }) => session === this.identity.sharedSession);
-    const found = new Set(alive.filter((row) => row.pid === this.identity.pid && isKnown(row)));
-    if (this.identity.isCommandOnly === true) return [...found];
-    for (const row of inSession) if (isKnown(row) || hasVariable(row.pid, this.identity.mark)) found.add(row);
+    const descendants = new Set(alive.filter((row) => row.pid === this.identity.pid && isKnown(row)));
+    if (this.identity.isCommandOnly === true) return [...descendants];
+    for (const row of inSession)
+      if (isKnown(row) || hasVariable(row.pid, this.identity.mark)) descendants.add(row);
     // Iterating over a Set also visits the elements that are added during the loop.
-    for (const { pid } of found) for (const row of inSession) if (row.parent === pid) found.add(row);
-    return [...found];
+    for (const { pid } of descendants)
+      for (const row of inSession) if (row.parent === pid) descendants.add(row);
+    return [...descendants];
   }
 }
 
 function isStillThere({ pid, started, session }: ProcessRow): boolean {
-  const now = rowFromProc(pid);
-  return now !== null && now.started === started && now.session === session && now.state !== "ended";
+  const currentRow = rowFromProc(pid);
+  return (
+    currentRow !== null &&
+    currentRow.started === started &&
+    currentRow.session === session &&
+    currentRow.state !== "ended"
+  );
 }

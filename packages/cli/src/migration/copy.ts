@@ -9,7 +9,7 @@ import { quoted } from "../export/naming.js";
 import type { Link } from "./link.js";
 
 /** A plan caches this many bytes of values. The other values are read again just before they are written. */
-const KEPT_BYTES_MAX = 128 * 1024 * 1024;
+const CACHED_BYTES_MAX = 128 * 1024 * 1024;
 export const ROUND_KEYS = 1_000;
 const ROUND_BYTES = 8 * 1024 * 1024;
 
@@ -25,7 +25,7 @@ export interface Change {
 }
 
 /** One key of the source. Key and value are Latin-1 strings, which take far less memory than buffers. */
-interface Planned {
+interface PlannedKey {
   readonly key: string;
   /** Null if the value is not cached. */
   readonly value: string | null;
@@ -44,7 +44,7 @@ export interface Plan {
   /** The keys that only the target has. */
   readonly surplus: readonly string[];
   readonly surplusLeases: ReadonlySet<Id>;
-  readonly puts: readonly Planned[];
+  readonly puts: readonly PlannedKey[];
   readonly leases: ReadonlySet<Id>;
 }
 
@@ -53,19 +53,23 @@ type Keys = AsyncGenerator<KeyValue, undefined>;
 
 /** Merges both sides by key. */
 export async function* pairsOf(source: Keys, target: Keys): AsyncGenerator<Pair> {
-  let { value: other } = await target.next();
-  for await (const kv of source) {
-    for (; other !== undefined && other.key.compare(kv.key) < 0; other = (await target.next()).value)
-      yield [undefined, other];
-    const isSame = other?.key.equals(kv.key) === true;
-    yield [kv, isSame ? other : undefined];
-    if (isSame) other = (await target.next()).value;
+  let { value: targetKv } = await target.next();
+  for await (const sourceKv of source) {
+    for (
+      ;
+      targetKv !== undefined && targetKv.key.compare(sourceKv.key) < 0;
+      targetKv = (await target.next()).value
+    )
+      yield [undefined, targetKv];
+    const isSame = targetKv?.key.equals(sourceKv.key) === true;
+    yield [sourceKv, isSame ? targetKv : undefined];
+    if (isSame) targetKv = (await target.next()).value;
   }
-  for (; other !== undefined; other = (await target.next()).value) yield [undefined, other];
+  for (; targetKv !== undefined; targetKv = (await target.next()).value) yield [undefined, targetKv];
 }
 
-export const isEqual = ([kv, other]: Pair): boolean =>
-  kv !== undefined && other?.lease === kv.lease && other.value.equals(kv.value);
+export const isEqual = ([sourceKv, targetKv]: Pair): boolean =>
+  sourceKv !== undefined && targetKv?.lease === sourceKv.lease && targetKv.value.equals(sourceKv.value);
 
 /**
  * Decides what to write for each key. Keys with a lease are recreated if they are out of order. Other keys are
@@ -75,37 +79,47 @@ export async function planCopy(
   pairs: AsyncIterable<Pair>,
   { isDone = isEqual, reordersAll = true },
 ): Promise<Plan> {
-  const [surplus, all, leases] = [[] as string[], [] as Planned[], new Set<Id>()];
+  const [surplus, sourceKeys, leases] = [[] as string[], [] as PlannedKey[], new Set<Id>()];
   const surplusLeases = new Set<Id>();
-  let keptBytes = 0;
-  for await (const [kv, other] of pairs) {
-    const key = ((kv ?? other) as KeyValue).key.toString("latin1");
-    if (kv === undefined) {
+  let cachedBytes = 0;
+  for await (const [sourceKv, targetKv] of pairs) {
+    const key = ((sourceKv ?? targetKv) as KeyValue).key.toString("latin1");
+    if (sourceKv === undefined) {
       surplus.push(key);
-      surplusLeases.add(other?.lease ?? 0);
+      surplusLeases.add(targetKv?.lease ?? 0);
     } else {
       const {
         create_revision: created,
         lease,
         value: { length: bytes },
-      } = kv;
-      const step = other === undefined ? "create" : isDone([kv, other]) ? "none" : "update";
+      } = sourceKv;
+      const step = targetKv === undefined ? "create" : isDone([sourceKv, targetKv]) ? "none" : "update";
       const value =
-        step !== "none" && (keptBytes += bytes) <= KEPT_BYTES_MAX ? kv.value.toString("latin1") : null;
-      all.push({ key, value, bytes, lease, created, createdThere: other?.create_revision ?? 0, step });
+        step !== "none" && (cachedBytes += bytes) <= CACHED_BYTES_MAX
+          ? sourceKv.value.toString("latin1")
+          : null;
+      sourceKeys.push({
+        key,
+        value,
+        bytes,
+        lease,
+        created,
+        createdThere: targetKv?.create_revision ?? 0,
+        step,
+      });
       leases.add(lease);
     }
   }
-  all.sort((one, other) => one.created - other.created);
+  sourceKeys.sort((a, b) => a.created - b.created);
   // Keys with and without a lease are ordered separately. Otherwise one old lock that has expired in the target would
   // cause all newer keys to be rewritten.
   for (const isLeased of reordersAll ? [true, false] : [true])
-    markMisplaced(all.filter(({ lease }) => (lease !== 0) === isLeased));
+    markMisplaced(sourceKeys.filter(({ lease }) => (lease !== 0) === isLeased));
   return {
-    keys: all.length,
+    keys: sourceKeys.length,
     surplus,
     surplusLeases,
-    puts: all.filter(({ step }) => step !== "none"),
+    puts: sourceKeys.filter(({ step }) => step !== "none"),
     leases,
   };
 }
@@ -114,16 +128,17 @@ export async function planCopy(
  * Marks for "recreate" each key that the target has created before a key that is older in the source. `keys` must be
  * sorted by their creation in the source.
  */
-function markMisplaced(keys: readonly Planned[]): void {
+function markMisplaced(keys: readonly PlannedKey[]): void {
   // The highest create revision in the target among all keys so far, and among the strictly older keys. A key that is
   // yet to be created counts as Infinity.
-  let [latest, ofOlder] = [0, 0];
+  let [highestSoFar, highestOfOlder] = [0, 0];
   for (const [at, key] of keys.entries()) {
-    if (key.created !== keys[at - 1]?.created) ofOlder = latest;
+    if (key.created !== keys[at - 1]?.created) highestOfOlder = highestSoFar;
     // A large transaction is split when it is imported, so a tie is allowed, except for leased keys such as a lock's.
-    const isEarly = key.createdThere < ofOlder || (key.createdThere === ofOlder && key.lease !== 0);
+    const isEarly =
+      key.createdThere < highestOfOlder || (key.createdThere === highestOfOlder && key.lease !== 0);
     if (key.step !== "create" && isEarly) key.step = "recreate";
-    latest = key.step === "create" || isEarly ? Infinity : Math.max(latest, key.createdThere);
+    highestSoFar = key.step === "create" || isEarly ? Infinity : Math.max(highestSoFar, key.createdThere);
   }
 }
 
@@ -140,12 +155,18 @@ export async function* roundsOf(
     exists: true,
     group: 0,
   });
-  const change = async ({ created, key: name, lease, step, value: kept }: Planned): Promise<Change> => {
+  const putOf = async ({
+    created,
+    key: name,
+    lease,
+    step,
+    value: cachedValue,
+  }: PlannedKey): Promise<Change> => {
     const key = Buffer.from(name, "latin1");
     const value =
-      kept === null
+      cachedValue === null
         ? ((await source.call(KV.Range, { key, revision })).kvs[0] as KeyValue).value
-        : Buffer.from(kept, "latin1");
+        : Buffer.from(cachedValue, "latin1");
     return { key, value, lease, exists: step === "update", group: step === "update" ? 0 : created };
   };
   for (let at = 0; at < surplus.length; at += ROUND_KEYS)
@@ -153,10 +174,10 @@ export async function* roundsOf(
   for (let from = 0, to = 0; from < puts.length; from = to) {
     for (let bytes = 0; to < puts.length && to - from < ROUND_KEYS && bytes < ROUND_BYTES; to += 1)
       bytes += puts[to]?.bytes ?? 0;
-    const part = puts.slice(from, to);
+    const roundKeys = puts.slice(from, to);
     // A put follows its deletion at once, so that a copy that stops leaves at most one key deleted.
-    const changes = (await Promise.all(part.map(change))).flatMap((put, at) =>
-      part[at]?.step === "recreate" ? [deletion(part[at].key), put] : [put],
+    const changes = (await Promise.all(roundKeys.map(putOf))).flatMap((put, at) =>
+      roundKeys[at]?.step === "recreate" ? [deletion(roundKeys[at].key), put] : [put],
     );
     yield [changes, surplus.length + to];
   }

@@ -48,6 +48,7 @@ async function copyOnce(
     await Lifetimes.read(client, span, { asked: revision, timeoutMs, warn: () => {} }),
   );
   const streams = await streamsIn(client, span, { timeoutMs });
+  // A stream's records lie in internal keys ("chunks"), which are not copied.
   const isOrdinary = ({ key }: KeyValue): boolean =>
     streamOfKey(key) === null || !streams.some(({ name }) => isIn(chunksOf(name), key));
   const steps = stepsFrom(cluster, revision, context.err);
@@ -57,8 +58,8 @@ async function copyOnce(
   if (plan.keys === 0)
     throw usageError("the cluster has no such keys, so etcd stays as it is; a prefix needs --prefix");
   if (!argv.replace) refuseDeletions(plan);
-  const exposed = await lostProtection(cluster, etcd);
-  if (exposed !== null) warn(exposed);
+  const protectionWarning = await lostProtection(cluster, etcd);
+  if (protectionWarning !== null) warn(protectionWarning);
   if (streams.length > 0) warn(`left out ${counted(streams.length, "stream")}, which etcd cannot hold`);
 
   const leases = new Leases({
@@ -67,10 +68,10 @@ async function copyOnce(
     copiesAll: span.start.length === 0,
     client: null,
   });
-  const ended = new AbortController();
+  const stopRenewing = new AbortController();
   // Keeps the copied leases alive. Errors are ignored here, because the calls below report a lasting outage.
   repeat(
-    ended.signal,
+    stopRenewing.signal,
     () => leases.renewDue(false),
     () => {},
   );
@@ -80,11 +81,11 @@ async function copyOnce(
     await steps.write(plan, (changes) => writer.write(changes));
     await requireEqual(pairs("comparing"), (pair) => writer.isCopied(pair) || writer.hasExpired(pair));
     await leases.renewAll(false);
-    if (leases.hasLost) throw unfinished("a lease has expired in etcd");
+    if (leases.hasLost) throw unfinishedError("a lease has expired in etcd");
   } catch (error) {
-    throw isCompacted(error) ? unfinished(`the cluster has compacted revision ${revision}`) : error;
+    throw isCompacted(error) ? unfinishedError(`the cluster has compacted revision ${revision}`) : error;
   } finally {
-    ended.abort();
+    stopRenewing.abort();
   }
   const isCurrent = await isUnchanged(
     cluster,
@@ -101,16 +102,16 @@ async function copyOnce(
     warn(
       `etcd is at the lower revision ${etcdRevision}: restart the clients that remember a revision, and reset stored fencing tokens`,
     );
-  const what = `${counted(keys, "key")} and ${counted(leases.count, "lease")}`;
+  const totals = `${counted(keys, "key")} and ${counted(leases.count, "lease")}`;
   if (argv.json) sayJson(context, { keys, leases: leases.count, deleted, revision, etcdRevision });
   else
     say(
       context,
-      `exported ${what} of revision ${revision}, and deleted ${counted(deleted, "key")} in etcd; both sides ${isCurrent ? "are equal" : "were equal until those changes"}`,
+      `exported ${totals} of revision ${revision}, and deleted ${counted(deleted, "key")} in etcd; both sides ${isCurrent ? "are equal" : "were equal until those changes"}`,
     );
 }
 
-const unfinished = (cause: string): CliError =>
+const unfinishedError = (cause: string): CliError =>
   new CliError(
     "SIDES_DIFFER",
     EXIT.refused,
@@ -123,9 +124,9 @@ function refuseDeletions({ puts, surplus }: Plan): void {
   const [keys, what] =
     surplus.length > 0 ? [surplus, "that the cluster lacks"] : [misplaced, "in another order of creation"];
   if (keys[0] === undefined) return;
-  const found = `etcd has ${counted(keys.length, "key")} ${what}, such as ${quoted(Buffer.from(keys[0], "latin1"))}`;
+  const finding = `etcd has ${counted(keys.length, "key")} ${what}, such as ${quoted(Buffer.from(keys[0], "latin1"))}`;
   throw usageError(
-    `${found}, so nothing was written; --replace deletes such keys, and \`export PREFIX --prefix\` spares those of other programs`,
+    `${finding}, so nothing was written; --replace deletes such keys, and \`export PREFIX --prefix\` spares those of other programs`,
     "NOT_EMPTY",
   );
 }

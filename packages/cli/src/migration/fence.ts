@@ -37,8 +37,9 @@ export class Fence {
   /** Serializes checks and writes. A check would mistake our own write for a foreign one until its reply arrives. */
   readonly #inTurn = oneAtATime();
   /** The revisions that were written since the last check, and the number of keys that they have added. */
-  readonly #own = new Set<number>();
-  #added = 0;
+  readonly #ownRevisions = new Set<number>();
+  #addedKeys = 0;
+  /** The most keys in one transaction. Null until the first write has learned it from the cluster. */
   #keysMax: number | null = null;
 
   constructor(parts: { client: Client; target: Link; state: ImportState }, stopped: AbortSignal) {
@@ -54,11 +55,14 @@ export class Fence {
     return this.#inTurn(() => this.#check());
   }
 
-  /** Writes one round, in which a key may recur only after its deletion. It fails with LEASE_NOT_FOUND if a key is not as expected. */
+  /**
+   * Writes one round, in which a key may recur only after its deletion. If a key is not as expected, the round fails
+   * with LEASE_NOT_FOUND (see `NO_SUCH_LEASE`).
+   */
   write(changes: readonly Change[]): Promise<void> {
     return this.#inTurn(async () => {
       await this.#check();
-      const onRevision = (revision: number): void => void this.#own.add(revision);
+      const onRevision = (revision: number): void => void this.#ownRevisions.add(revision);
       const batches = new KeyBatches(this.#client, {
         keysMax: (this.#keysMax ??= await this.#keysInTransaction()),
         pipelineSize: PIPELINE_SIZE,
@@ -69,7 +73,7 @@ export class Fence {
         for (const [at, change] of changes.entries()) {
           if (change.group !== changes[at - 1]?.group) await batches.endTransaction();
           await batches.add(guarded(change, this.#state.checked.revision));
-          this.#added += Number(change.value !== null) - Number(change.exists);
+          this.#addedKeys += Number(change.value !== null) - Number(change.exists);
         }
         await batches.flush();
       } catch (error) {
@@ -97,17 +101,18 @@ export class Fence {
 
   async #check(): Promise<void> {
     const [{ checked }, revision] = [this.#state, await this.#target.revision()];
-    let keys = checked.keys + this.#added;
+    let keys = checked.keys + this.#addedKeys;
     // If all new revisions are our own, there is nothing to examine.
-    if (revision - checked.revision !== this.#own.size) {
-      const changed = await this.#changesFromWatch(checked.revision, revision);
-      for (const [at, key] of changed ?? (await this.#changesFromKeys(checked.revision, revision, keys)))
-        if (!this.#own.has(at)) await this.#requireHarmless(key, at);
+    if (revision - checked.revision !== this.#ownRevisions.size) {
+      const keysByRevision = await this.#changesFromWatch(checked.revision, revision);
+      for (const [changeRevision, key] of keysByRevision ??
+        (await this.#changesFromKeys(checked.revision, revision, keys)))
+        if (!this.#ownRevisions.has(changeRevision)) await this.#requireHarmless(key, changeRevision);
     }
     if (this.hasDrifted) keys = await countKeys(this.#target, revision);
     this.#stopped.throwIfAborted();
-    this.#own.clear();
-    this.#added = 0;
+    this.#ownRevisions.clear();
+    this.#addedKeys = 0;
     this.#state.checked = { revision, keys };
   }
 
@@ -115,7 +120,7 @@ export class Fence {
   #changesFromWatch(from: number, to: number): Promise<Map<number, Buffer> | null> {
     if (to < from) throw new Stop("OTHER_WRITER", `the cluster has gone back from revision ${from} to ${to}`);
     return this.#target.attempt(async (client, options) => {
-      const changed = new Map<number, Buffer>();
+      const keysByRevision = new Map<number, Buffer>();
       const stream = client.open(Watch.Watch, options);
       stream.send({ create_request: { ...this.#target.range, start_revision: from + 1 } });
       for await (const {
@@ -128,10 +133,11 @@ export class Fence {
       } of stream) {
         if (compact_revision > 0) return null;
         if (canceled) throw new StatusError({ code: STATUS.failedPrecondition, message });
-        for (const { kv } of events) if (kv !== null) changed.set(kv.mod_revision, Buffer.from(kv.key));
+        for (const { kv } of events)
+          if (kv !== null) keysByRevision.set(kv.mod_revision, Buffer.from(kv.key));
         if (events.length > 0) continue;
         // A progress mark comes after every event up to its revision (E2).
-        if (!created && (header?.revision ?? 0) >= to) return changed;
+        if (!created && (header?.revision ?? 0) >= to) return keysByRevision;
         stream.send({ progress_request: {} });
       }
       throw new StatusError({ code: STATUS.unavailable, message: "the watch has ended" });
@@ -139,13 +145,13 @@ export class Fence {
   }
 
   /** The fallback if the history is compacted. A put shows in its key's modRevision, and a deletion in the count. */
-  async #changesFromKeys(from: number, to: number, keys: number): Promise<[number, Buffer][]> {
+  async #changesFromKeys(from: number, to: number, expectedKeys: number): Promise<[number, Buffer][]> {
     const request = { ...this.#target.range, revision: to, min_mod_revision: from + 1, keys_only: true };
     const { count, kvs } = await this.#target.call(KV.Range, request);
-    if (count === keys) return kvs.map(({ key, mod_revision }) => [mod_revision, key]);
+    if (count === expectedKeys) return kvs.map(({ key, mod_revision }) => [mod_revision, key]);
     throw new Stop(
       "OTHER_WRITER",
-      `the cluster has ${count} keys instead of ${keys}, and its history no longer tells why`,
+      `the cluster has ${count} keys instead of ${expectedKeys}, and its history no longer tells why`,
     );
   }
 
@@ -175,5 +181,6 @@ function guarded({ exists, key, lease, value }: Change, checked: number): KeyCha
     )
     .then(value === null ? del(key) : put(key, value, { anyKey, lease: leaseNumberOf(lease) }))
     .else(put(key, "", { anyKey, lease: NO_SUCH_LEASE }));
+  // The key occurs several times in the compares and branches, so its size is multiplied.
   return { operation: toOperation(change), key, bytes: 6 * key.length + (value?.length ?? 0) };
 }

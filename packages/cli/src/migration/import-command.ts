@@ -51,8 +51,8 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
   await withSides(context, argv, { way: "from", span, endpoints, cacert, cert, tlsKey, user }, (sides) => {
     const run = async (client: Client): Promise<void> => {
       const parts = { ...sides, client, prefix, bumpRevision, state };
-      await begin(parts, argv);
-      await move(context, argv, parts);
+      await prepareImport(parts, argv);
+      await runMirror(context, argv, parts);
     };
     return withClient(context, argv, run, argv.state === undefined ? {} : { clientName: state.author });
   });
@@ -60,20 +60,21 @@ export async function importFromEtcd(context: Context, argv: Arguments): Promise
 }
 
 /** Checks both sides before any key is changed. @throws {CliError} if the import cannot proceed. */
-async function begin(parts: Parts, { replace, withUsers }: Arguments): Promise<void> {
+async function prepareImport(parts: Parts, { replace, withUsers }: Arguments): Promise<void> {
   const { cluster, etcd, prefix, state, warn } = parts;
   await parts.connect();
-  const sides = `${etcd.clusterId} ${cluster.clusterId} ${prefix?.toString("hex") ?? ""}`;
+  const importIdentity = `${etcd.clusterId} ${cluster.clusterId} ${prefix?.toString("hex") ?? ""}`;
   const where = prefix === null ? "" : ` below ${quoted(prefix)}`;
+  // `state.sides` is empty in the first run. A resumed run must be for the same two clusters and prefix.
   if (state.sides === "") {
     const revision = await cluster.revision();
     state.checked = { revision, keys: await countKeys(cluster, revision) };
     state.replaces = state.checked.keys > 0;
     if (state.replaces)
       await requireReplaceable(parts, replace, `${counted(state.checked.keys, "key")}${where}`);
-    state.sides = sides;
+    state.sides = importIdentity;
     state.save();
-  } else if (state.sides !== sides)
+  } else if (state.sides !== importIdentity)
     throw usageError("--state belongs to an import of another etcd, cluster or prefix: name a new file");
   // A second copy would bring back a user who has been deleted since.
   if (withUsers && !state.hasCopiedUsers) {
@@ -86,20 +87,20 @@ async function begin(parts: Parts, { replace, withUsers }: Arguments): Promise<v
     warn(
       `etcd has no keys${where}${prefix === null ? "" : ": check --from-prefix, and whether it begins with a /"}`,
     );
-  const exposed = await lostProtection(etcd, cluster);
-  if (exposed !== null)
+  const protectionWarning = await lostProtection(etcd, cluster);
+  if (protectionWarning !== null)
     warn(
-      `${exposed}. ${withUsers ? "Set the passwords" : "Copy etcd's users and roles with --with-users"}, and run \`raftkv auth enable\``,
+      `${protectionWarning}. ${withUsers ? "Set the passwords" : "Copy etcd's users and roles with --with-users"}, and run \`raftkv auth enable\``,
     );
 }
 
 async function requireReplaceable(
   { client, etcd, prefix }: Parts,
   replace: boolean,
-  keys: string,
+  keysText: string,
 ): Promise<void> {
   const hint = `${prefix === null ? "--from-prefix moves one program beside them, and " : ""}--replace overwrites or deletes them`;
-  if (!replace) throw usageError(`the cluster has ${keys}; ${hint}`, "NOT_EMPTY");
+  if (!replace) throw usageError(`the cluster has ${keysText}; ${hint}`, "NOT_EMPTY");
   // The copy cannot delete a stream's internal keys, so it would fail halfway.
   for await (const { name } of client.streams({ prefix: prefix ?? Buffer.alloc(0) }, { limit: 1 })) {
     const advice = "--replace does not delete streams: see `raftkv stream list`, and delete them first";
@@ -109,19 +110,19 @@ async function requireReplaceable(
   if ((await countKeys(etcd)) === 0)
     throw new Stop(
       "SOURCE_WENT_BACK",
-      `etcd has no such keys, and may have lost its data, so the cluster keeps its ${keys}`,
+      `etcd has no such keys, and may have lost its data, so the cluster keeps its ${keysText}`,
     );
 }
 
 /** Runs the mirror to its end. A `Stop` is saved in the state, so that the same import cannot be resumed. */
-async function move(context: Context, argv: Arguments, parts: Parts): Promise<void> {
+async function runMirror(context: Context, argv: Arguments, parts: Parts): Promise<void> {
   const { cluster, etcd, state, timeoutMs } = parts;
-  const switched = new AbortController();
+  const switchRequest = new AbortController();
   // The first Ctrl-C asks the import to finish, and a second one terminates the process.
   const onSignal = (): void => {
     for (const signal of STOP_SIGNALS) process.off(signal, onSignal);
     etcd.retryForMs = timeoutMs;
-    switched.abort();
+    switchRequest.abort();
   };
   const follow = (revision: number): AbortSignal => {
     for (const signal of STOP_SIGNALS) process.on(signal, onSignal);
@@ -129,7 +130,7 @@ async function move(context: Context, argv: Arguments, parts: Parts): Promise<vo
     context.err.write(
       `copied revision ${revision}; following. To switch, stop etcd's writers and press Ctrl-C\n`,
     );
-    return switched.signal;
+    return switchRequest.signal;
   };
   const mirror = new Mirror({
     ...parts,
@@ -142,21 +143,22 @@ async function move(context: Context, argv: Arguments, parts: Parts): Promise<vo
     await mirror.run();
   } catch (error) {
     if (!(error instanceof CliError) || !(error instanceof Stop || error.code === "UNAVAILABLE")) throw error;
-    const reached =
+    const progressText =
       mirror.revision === 0
         ? "a copy was under way, so the cluster may lack keys"
         : `etcd was followed up to revision ${mirror.revision}`;
-    const message = `${error.message}; ${error instanceof Stop ? "the import changes nothing more; " : ""}${reached}${error instanceof Stop ? NEXT_STEP : ""}`;
+    const message = `${error.message}; ${error instanceof Stop ? "the import changes nothing more; " : ""}${progressText}${error instanceof Stop ? NEXT_STEP : ""}`;
     if (error instanceof Stop) state.stopped = { code: error.code, message };
     state.save();
     throw new CliError(error.code, error.exitCode, message, { etcdRevision: mirror.revision });
   } finally {
+    // This call removes the signal handlers.
     onSignal();
   }
   const [{ keys, revision }, leases] = [state.checked, mirror.leases.count];
-  const what = `${counted(keys, "key")} and ${counted(leases, "lease")}`;
+  const totals = `${counted(keys, "key")} and ${counted(leases, "lease")}`;
   if (argv.json) sayJson(context, { keys, leases, etcdRevision: mirror.revision, revision });
   else {
-    say(context, `imported ${what} of etcd's revision ${mirror.revision}; the cluster is at ${revision}`);
+    say(context, `imported ${totals} of etcd's revision ${mirror.revision}; the cluster is at ${revision}`);
   }
 }

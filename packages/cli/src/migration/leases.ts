@@ -10,7 +10,7 @@ import type { Link } from "./link.js";
 import { Stop } from "./state.js";
 import { oneAtATime } from "./tasks.js";
 
-const GRANTS_AT_ONCE = 64;
+const CALLS_AT_ONCE = 64;
 const RENEWALS_AT_ONCE = 1_000;
 /**
  * Renewals stop once the source has been silent for this long. A lease's holder may have switched to the target and
@@ -24,7 +24,7 @@ const PASS_MS = { min: 100, max: 1_000 };
 /** The TTL for the copy of a lease that has already expired in etcd, and whose real TTL is therefore unknown. */
 const ENDED_TTL_SECONDS = 5;
 
-interface Copied {
+interface LeaseCopy {
   readonly ttlSeconds: number;
   /** False if the target already had the lease, which is then never revoked. */
   readonly isOwn: boolean;
@@ -37,6 +37,10 @@ interface Copied {
 
 /**
  * Copies the source's leases with the same ids and TTLs, and keeps each copy alive as long as the original exists.
+ *
+ * `copy` grants a copy, and `renewDue` or `renewAll` renews it. Once `compare` finds the original gone, it sets
+ * `endedBy`, and `revokeEnded` drops the copy when the target has caught up to that revision.
+ *
  * Methods take `isAlone` to mean that no other client may be using the target's copies yet.
  */
 export class Leases {
@@ -47,10 +51,11 @@ export class Leases {
   readonly #source: Link;
   readonly #target: Link;
   readonly #copiesAll: boolean;
-  readonly #copies = new Map<Id, Copied>();
+  readonly #copies = new Map<Id, LeaseCopy>();
   readonly #client: Client | null;
   readonly #inTurn = oneAtATime();
-  #dueMs = 0;
+  #nextPassMs = 0;
+  /** The request in flight that tests whether the source still answers, or null. */
   #ping: Promise<unknown> | null = null;
 
   /** `client` is a client of the target, if that is raftkv. Without `copiesAll`, only the leases of keys are copied. */
@@ -67,14 +72,15 @@ export class Leases {
     return [...this.#copies.values()].filter(({ endedBy }) => endedBy === null).length;
   }
 
+  /** Whether a key with this lease can be written to the target. The id 0 means no lease. */
   has(id: Id): boolean {
     return id === 0 || this.#copies.has(id);
   }
 
   async copy(ids: ReadonlySet<Id>): Promise<void> {
     const missing = [...ids].filter((id) => !this.has(id));
-    const term = missing.length === 0 ? 0 : await this.#term();
-    await forEach(missing, async (ID) => {
+    const term = missing.length === 0 ? 0 : await this.#fetchTerm();
+    await forEachConcurrently(missing, async (ID) => {
       const ttlSeconds = (await this.#grantedSeconds(ID)) || ENDED_TTL_SECONDS;
       try {
         await this.#target.call(Lease.LeaseGrant, { ID, TTL: ttlSeconds });
@@ -100,46 +106,49 @@ export class Leases {
    * LEASE_EXISTS, because a shared lease would end both clients' keys together.
    */
   async #refuseForeignLease(ID: Id): Promise<void> {
-    const there = await this.#target.call(Lease.LeaseTimeToLive, { ID, keys: true });
-    const outside = there.keys.filter((key) => !isWithin(this.#target.range, key));
+    const targetLease = await this.#target.call(Lease.LeaseTimeToLive, { ID, keys: true });
+    const keysOutsideRange = targetLease.keys.filter((key) => !isWithin(this.#target.range, key));
     const { grantedTTL, keys } = await this.#source.call(Lease.LeaseTimeToLive, {
       ID,
-      keys: outside.length > 0,
+      keys: keysOutsideRange.length > 0,
     });
-    const known = new Set(keys.map((key) => key.toString("latin1")));
+    const sourceKeys = new Set(keys.map((key) => key.toString("latin1")));
     // Each side raises short TTLs to its own minimum, so all short TTLs count as equal.
-    const isAlike =
-      [grantedTTL, there.grantedTTL].includes(0) ||
-      Math.max(grantedTTL, ENDED_TTL_SECONDS) === Math.max(there.grantedTTL, ENDED_TTL_SECONDS);
-    if (isAlike && outside.every((key) => known.has(key.toString("latin1")))) return;
+    const hasSameTtl =
+      [grantedTTL, targetLease.grantedTTL].includes(0) ||
+      Math.max(grantedTTL, ENDED_TTL_SECONDS) === Math.max(targetLease.grantedTTL, ENDED_TTL_SECONDS);
+    if (hasSameTtl && keysOutsideRange.every((key) => sourceKeys.has(key.toString("latin1")))) return;
     const message = `${nameOf(ID)} of ${this.#source.name} has the id of another in ${this.#target.name}: let one of their holders take a new lease`;
     throw new CliError("LEASE_EXISTS", EXIT.refused, message);
   }
 
   /** Copies new leases and marks the ended ones. This needs polling, because watches do not report leases. */
   async compare(): Promise<void> {
-    const listed = new Set(await this.#listed());
-    const missing: Copied[] = [];
-    if (this.#copiesAll) await this.copy(listed);
-    await forEach([...this.#copies], async ([id, copied]) => {
-      if (listed.has(id)) copied.endedBy = null;
+    const sourceIds = new Set(await this.#listSourceLeases());
+    const newlyEnded: LeaseCopy[] = [];
+    if (this.#copiesAll) await this.copy(sourceIds);
+    await forEachConcurrently([...this.#copies], async ([id, leaseCopy]) => {
+      if (sourceIds.has(id)) leaseCopy.endedBy = null;
       // The list may come from a lagging member that omits a live lease. A lease therefore counts as ended only if a
       // TTL request, which the leader answers, does not find it either.
-      else if (copied.endedBy === null && (await this.#grantedSeconds(id)) === 0) missing.push(copied);
+      else if (leaseCopy.endedBy === null && (await this.#grantedSeconds(id)) === 0)
+        newlyEnded.push(leaseCopy);
     });
-    if (missing.length === 0) return;
+    if (newlyEnded.length === 0) return;
     const revision = await this.#source.revision();
-    for (const copied of missing) copied.endedBy = revision;
+    for (const leaseCopy of newlyEnded) leaseCopy.endedBy = revision;
   }
 
   /** Revokes the copies of leases that had ended by etcd's `revision`, which the target must already have applied. */
   async revokeEnded(revision: number): Promise<void> {
     const ended = [...this.#copies].filter(([, { endedBy }]) => endedBy !== null && endedBy <= revision);
-    await forEach(ended, async ([ID, { isOwn }]) => {
+    await forEachConcurrently(ended, async ([ID, { isOwn }]) => {
       this.#copies.delete(ID);
       // The source's deletions have been copied, so any key that is left is another client's, and may be unreadable (E8).
-      const left = await this.#target.call(Lease.LeaseTimeToLive, { ID, keys: true }).catch(() => null);
-      if (!isOwn || left?.keys.length !== 0) return;
+      const targetLease = await this.#target
+        .call(Lease.LeaseTimeToLive, { ID, keys: true })
+        .catch(() => null);
+      if (!isOwn || targetLease?.keys.length !== 0) return;
       await this.#target.call(Lease.LeaseRevoke, { ID }).catch((error: unknown) => {
         if (!isEtcdError(error, "requested lease not found")) throw error;
       });
@@ -153,11 +162,11 @@ export class Leases {
 
   async renewDue(isAlone: boolean): Promise<void> {
     await this.#inTurn(async () => {
-      if (performance.now() < this.#dueMs) return;
+      if (performance.now() < this.#nextPassMs) return;
       // Each pass lists all leases, so the interval grows with their number. A pass renews all that are due before the
       // next one.
-      this.#dueMs = performance.now() + Math.min(PASS_MS.max, PASS_MS.min + this.#copies.size / 10);
-      await this.#renew(this.#dueMs, isAlone);
+      this.#nextPassMs = performance.now() + Math.min(PASS_MS.max, PASS_MS.min + this.#copies.size / 10);
+      await this.#renew(this.#nextPassMs, isAlone);
     });
   }
 
@@ -165,7 +174,7 @@ export class Leases {
    * Lists etcd's leases. When a prefix is imported, the user may lack the permission to list them. The result is then
    * empty, which makes `compare` look up each copied lease individually.
    */
-  async #listed(): Promise<Id[]> {
+  async #listSourceLeases(): Promise<Id[]> {
     try {
       return (await this.#source.call(Lease.LeaseLeases, {})).leases.map(({ ID }) => ID);
     } catch (error) {
@@ -179,7 +188,7 @@ export class Leases {
     return (await this.#source.call(Lease.LeaseTimeToLive, { ID })).grantedTTL;
   }
 
-  async #term(): Promise<number> {
+  async #fetchTerm(): Promise<number> {
     const request = { key: this.#target.range.key, count_only: true };
     return (this.term = Number(
       (await this.#target.call(KV.Range, request, SMALL_CALL_MS)).header?.raft_term,
@@ -190,49 +199,50 @@ export class Leases {
    * Throws a `Stop` if a copy was renewed more recently than we renewed it (E8). That reveals a holder which has
    * switched to the cluster without writing. Its lease would expire in etcd, and the import would then delete its lock.
    */
-  async refuseOtherRenewals(copies: readonly (readonly [Id, Pick<Copied, "renewed">])[]): Promise<void> {
+  async refuseOtherRenewals(copies: readonly (readonly [Id, Pick<LeaseCopy, "renewed">])[]): Promise<void> {
     if (copies.length === 0 || this.#client === null) return;
     const askedMs = performance.now();
     const listed = await this.#client.leases({ timeoutMs: RETRY_FOR_MS });
     const agesMs = new Map(listed.map(({ lease, remainingMs, ttlMs }) => [lease, ttlMs - remainingMs]));
     // A new leader renews every lease (F5), so ages are comparable only within one term.
-    const term = await this.#term();
+    const term = await this.#fetchTerm();
     for (const [id, { renewed }] of copies) {
       const ageMs = agesMs.get(leaseNumberOf(id)) ?? Infinity;
+      // `ageMs` is the time since anyone renewed the lease. It is stretched by the leader's possible clock error.
       if (renewed?.term === term && 1.01 * ageMs + CLOCK_SLACK_MS < askedMs - renewed.atMs)
         throw new Stop("OTHER_WRITER", `another client renews ${nameOf(id)} in the cluster`);
     }
   }
 
   async #renew(dueMs: number, isAlone: boolean): Promise<void> {
-    const leases = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= dueMs);
+    const dueLeases = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= dueMs);
     if (isAlone) await this.refuseOtherRenewals([...this.#copies]);
     // This small request resets `silentMs` if the source is only slow with a large read.
     if (this.#source.silentMs > PASS_MS.max && this.#ping === null)
       this.#ping = Promise.allSettled([this.#source.revision()]).then(() => (this.#ping = null));
-    if (leases.length === 0 || this.#source.silentMs > SOURCE_SILENCE_MS_MAX) return;
-    const term = await this.#term();
-    for (const [, copied] of leases) copied.renewed = null;
-    for (let at = 0; at < leases.length; at += RENEWALS_AT_ONCE) {
+    if (dueLeases.length === 0 || this.#source.silentMs > SOURCE_SILENCE_MS_MAX) return;
+    const term = await this.#fetchTerm();
+    for (const [, leaseCopy] of dueLeases) leaseCopy.renewed = null;
+    for (let at = 0; at < dueLeases.length; at += RENEWALS_AT_ONCE) {
       await this.#target.attempt(async (client, options) => {
-        const waiting = new Map(leases.slice(at, at + RENEWALS_AT_ONCE));
+        const unanswered = new Map(dueLeases.slice(at, at + RENEWALS_AT_ONCE));
         const stream = client.open(Lease.LeaseKeepAlive, options);
-        for (const ID of waiting.keys()) stream.send({ ID });
+        for (const ID of unanswered.keys()) stream.send({ ID });
         for await (const { ID, TTL } of stream) {
-          const copied = waiting.get(ID);
-          if (copied !== undefined) this.#renewed(ID, copied, TTL > 0, term);
-          waiting.delete(ID);
-          if (waiting.size === 0) return;
+          const leaseCopy = unanswered.get(ID);
+          if (leaseCopy !== undefined) this.#recordRenewal(ID, leaseCopy, TTL > 0, term);
+          unanswered.delete(ID);
+          if (unanswered.size === 0) return;
         }
         throw new StatusError({ code: STATUS.unavailable, message: "renewals were left unanswered" });
       }, SMALL_CALL_MS);
     }
   }
 
-  #renewed(id: Id, copied: Copied, isAlive: boolean, term: number): void {
-    copied.renewed = { atMs: performance.now(), term };
-    copied.renewAtMs = nextRenewalMs(copied.ttlSeconds);
-    if (isAlive || this.#copies.get(id) !== copied) return;
+  #recordRenewal(id: Id, leaseCopy: LeaseCopy, isAlive: boolean, term: number): void {
+    leaseCopy.renewed = { atMs: performance.now(), term };
+    leaseCopy.renewAtMs = nextRenewalMs(leaseCopy.ttlSeconds);
+    if (isAlive || this.#copies.get(id) !== leaseCopy) return;
     this.#copies.delete(id);
     this.hasLost = true;
   }
@@ -240,14 +250,15 @@ export class Leases {
 
 const nameOf = (id: Id): string => `the lease ${BigInt.asUintN(64, BigInt(id)).toString(16)}`;
 
+/** A lease is renewed after a third of its TTL. */
 function nextRenewalMs(ttlSeconds: number): number {
   return performance.now() + (ttlSeconds * 1_000) / 3;
 }
 
-async function forEach<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
-  const left = items.values();
-  const some = async (): Promise<void> => {
-    for (const item of left) await act(item);
+async function forEachConcurrently<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
+  const sharedIterator = items.values();
+  const worker = async (): Promise<void> => {
+    for (const item of sharedIterator) await act(item);
   };
-  await Promise.all(Array.from({ length: GRANTS_AT_ONCE }, some));
+  await Promise.all(Array.from({ length: CALLS_AT_ONCE }, worker));
 }

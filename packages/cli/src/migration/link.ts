@@ -36,7 +36,7 @@ export interface LinkOptions {
   readonly warn: (text: string) => void;
 }
 
-interface Connected {
+interface Connection {
   readonly client: GrpcClient;
   readonly metadata: Readonly<Record<string, string>>;
 }
@@ -47,6 +47,7 @@ export class Link {
   retryForMs: number;
   /** Checks each new connection before any call uses it. */
   onConnected: ((client: GrpcClient, options: CallOptions) => Promise<unknown>) | null = null;
+  /** These two tell whether the latest connection has a login token, and a client certificate. */
   hasToken = false;
   hasCertificate = false;
   /** The last error that was not retried. */
@@ -57,14 +58,17 @@ export class Link {
   readonly #options: LinkOptions;
   readonly #closed = new AbortController();
   #clusterId: Id | null;
-  #connected: Promise<Connected> | null = null;
+  /** The connection that all calls share. Null means that the next call opens one. */
+  #connection: Promise<Connection> | null = null;
+  /** The connection's client. It is kept separately, so that `moveOn` can close it while it is still connecting. */
   #client: GrpcClient | null = null;
   /** Counts the switches between members, and selects the current address. */
-  #turn = 0;
+  #switchCount = 0;
   #hasWorked = false;
   /** Whether the user has been warned that the cluster does not answer. */
-  #isLost = false;
-  #askedMs: number | null = null;
+  #hasWarnedOfOutage = false;
+  /** When the first request since the last answer was made, or null if there has been none. */
+  #waitingSinceMs: number | null = null;
 
   constructor(options: LinkOptions, retryForMs: number) {
     this.#options = options;
@@ -80,7 +84,7 @@ export class Link {
 
   /** How long the calls have been waiting for any answer. */
   get silentMs(): number {
-    return this.#askedMs === null ? 0 : performance.now() - this.#askedMs;
+    return this.#waitingSinceMs === null ? 0 : performance.now() - this.#waitingSinceMs;
   }
 
   /** Makes a unary call with retries, so the request may arrive more than once. See `attempt` for the errors. */
@@ -105,30 +109,32 @@ export class Link {
     const { addresses, name, warn } = this.#options;
     const startMs = performance.now();
     for (let failures = 1; ; failures += 1) {
-      const turn = this.#turn;
-      this.#askedMs ??= performance.now();
+      const switchCountAtStart = this.#switchCount;
+      this.#waitingSinceMs ??= performance.now();
       try {
-        const { client, metadata } = await (this.#connected ??= this.#connect());
+        const { client, metadata } = await (this.#connection ??= this.#connect());
         const answer = await act(client, { metadata, signal: AbortSignal.timeout(limitMs) });
-        if (this.#isLost) warn(`${name} answers again`);
-        this.#isLost = false;
+        if (this.#hasWarnedOfOutage) warn(`${name} answers again`);
+        this.#hasWarnedOfOutage = false;
         this.#hasWorked = true;
-        this.#askedMs = null;
+        this.#waitingSinceMs = null;
         return answer;
       } catch (error) {
         if (!isTransient(error) || this.#closed.signal.aborted) {
-          [this.refusal, this.#askedMs] = [error, null];
+          [this.refusal, this.#waitingSinceMs] = [error, null];
           throw error;
         }
-        if (turn === this.#turn) this.moveOn();
+        // Concurrent calls fail together, and only the first of them switches to the next member.
+        if (switchCountAtStart === this.#switchCount) this.moveOn();
+        // Every address is tried once before the call pauses or gives up.
         if (failures % addresses.length !== 0) continue;
         const cause = /\(caused by: (.*)\)$/s.exec(error.message)?.[1] ?? error.message;
         const text = `${name} does not answer at ${addresses.join(",")}: ${cause}`;
         if (performance.now() - startMs >= this.retryForMs)
           throw new CliError("UNAVAILABLE", EXIT.unavailable, text);
         // A single failure is not worth a warning, because reconnecting usually fixes it.
-        if (!this.#isLost && failures > 1 && this.retryForMs === Infinity) {
-          this.#isLost = true;
+        if (!this.#hasWarnedOfOutage && failures > 1 && this.retryForMs === Infinity) {
+          this.#hasWarnedOfOutage = true;
           warn(`${text}; still trying`);
         }
         await delay(RETRY_MS);
@@ -139,8 +145,8 @@ export class Link {
   /** Aborts the calls in progress and switches to the next member. */
   moveOn(): void {
     this.#client?.close();
-    this.#connected = null;
-    this.#turn += 1;
+    this.#connection = null;
+    this.#switchCount += 1;
   }
 
   close(): void {
@@ -148,12 +154,12 @@ export class Link {
     this.moveOn();
   }
 
-  async #connect(): Promise<Connected> {
+  async #connect(): Promise<Connection> {
     if (this.#closed.signal.aborted)
       throw new StatusError({ code: STATUS.canceled, message: "the import has ended" });
     const { addresses } = this.#options;
     const tls = this.#options.tls();
-    const address = addresses[this.#turn % addresses.length] as string;
+    const address = addresses[this.#switchCount % addresses.length] as string;
     const client = new GrpcClient(`${tls === null ? "http" : "https"}://${address}`, tls ?? {});
     this.#client = client;
     const metadata = { hasleader: "true", ...(await this.#tokenOf(client)) };
@@ -176,8 +182,8 @@ export class Link {
       return { token: (await client.call(Auth.Authenticate, user, { signal })).token };
     } catch (error) {
       if (isEtcdError(error, "authentication is not enabled")) return {};
-      const isChanged = this.#hasWorked && isEtcdError(error, "invalid user ID or password");
-      if (isChanged && (await this.#options.awaitNewPassword?.(user, this.#closed.signal)) === true)
+      const wasPasswordChanged = this.#hasWorked && isEtcdError(error, "invalid user ID or password");
+      if (wasPasswordChanged && (await this.#options.awaitNewPassword?.(user, this.#closed.signal)) === true)
         return this.#tokenOf(client);
       throw error;
     }
@@ -193,6 +199,6 @@ export const isCompacted = (error: unknown): boolean =>
 
 export function isTransient(error: unknown): error is StatusError {
   if (!(error instanceof StatusError)) return false;
-  const passing: readonly number[] = [STATUS.unavailable, STATUS.canceled, STATUS.deadlineExceeded];
-  return passing.includes(error.code) || TRANSIENT_MESSAGE.test(error.message);
+  const transientCodes: readonly number[] = [STATUS.unavailable, STATUS.canceled, STATUS.deadlineExceeded];
+  return transientCodes.includes(error.code) || TRANSIENT_MESSAGE.test(error.message);
 }

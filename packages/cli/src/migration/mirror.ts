@@ -70,23 +70,25 @@ export class Mirror {
   readonly leases: Leases;
   readonly #options: MirrorOptions;
   readonly #ended = new AbortController();
+  /** Writes to the target, and throws a `Stop` if another client has written there. */
   readonly #fence: Fence;
   readonly #changes: Changes;
   readonly #report: (line: string) => void;
   #phase: Phase = "copying";
   /** Aborts when the operator presses Ctrl-C to switch to the cluster. It is null until following begins. */
-  #switch: AbortSignal | null = null;
-  #skipAtMs = 0;
+  #switchSignal: AbortSignal | null = null;
+  #nextSkipMs = 0;
   /**
    * Whether `#bump` may act. A bump erases the cluster's history, so it waits until there is a key to import, unless
    * the cluster has no history or the operator asked for the bump.
    */
-  #mustBump: boolean;
+  #mayBump: boolean;
   /** The revision up to which the target is compacted. */
   #floor = 0;
-  #failures = 0;
+  #failuresInARow = 0;
   /** Whether the leases have been checked against `#lastRun`. Until then, `state.alive` must not be overwritten. */
-  #hasTakenOver = false;
+  #hasCheckedLastRun = false;
+  /** When an earlier run with the same --state was last alive, and the cluster's term then. Both are 0 without one. */
   readonly #lastRun: ImportState["alive"];
 
   constructor(options: MirrorOptions) {
@@ -96,11 +98,12 @@ export class Mirror {
     this.#fence = new Fence(options, this.#ended.signal);
     this.leases = new Leases({ source, target, copiesAll: prefix === null, client });
     this.#changes = new Changes(source);
-    this.#mustBump = bumpRevision !== null || state.checked.revision <= 1;
-    let last = "";
-    this.#report = throttled((line) => void (line !== last && err.write(`${(last = line)}\n`)));
+    this.#mayBump = bumpRevision !== null || state.checked.revision <= 1;
+    let lastLine = "";
+    this.#report = throttled((line) => void (line !== lastLine && err.write(`${(lastLine = line)}\n`)));
   }
 
+  /** The last revision of etcd that the target has, or 0 while a full copy is being written. */
   get revision(): number {
     return this.#options.state.copied;
   }
@@ -140,11 +143,11 @@ export class Mirror {
     const reason = reasonToCopy(error);
     if (reason === null) throw error;
     await this.#fence.check();
-    if ((this.#failures += 1) >= COPIES_IN_A_ROW_MAX)
+    if ((this.#failuresInARow += 1) >= COPIES_IN_A_ROW_MAX)
       throw new CliError(
         "SIDES_DIFFER",
         EXIT.refused,
-        `${reason}, in ${this.#failures} copies in a row: pause etcd's compactions, or import smaller prefixes`,
+        `${reason}, in ${this.#failuresInARow} copies in a row: pause etcd's compactions, or import smaller prefixes`,
       );
     this.#options.err.write(`warning: ${reason}; copying again\n`);
     this.#changes.close();
@@ -154,12 +157,13 @@ export class Mirror {
 
   async #copy(): Promise<Phase> {
     const { err, follow, source, state, target } = this.#options;
-    const isLast = follow === null || this.#switch?.aborted === true;
+    const isFinalCopy = follow === null || this.#switchSignal?.aborted === true;
     await this.#fence.check();
     this.#fence.hasDrifted = this.leases.hasLost = false;
-    const revision = await this.#latest();
+    const revision = await this.#fetchSourceRevision();
     const steps = stepsFrom(source, revision, err);
-    const keys = steps.keys("reading", (kv) => (noteVersion(state, kv), (this.#mustBump = true)));
+    // This filter accepts every key. It notes the newest version for `checkLineage`, and that there is a key to import.
+    const keys = steps.keys("reading", (kv) => (noteVersion(state, kv), (this.#mayBump = true)));
     await this.leases.compare();
     const plan = await planCopy(pairsOf(keys, allKeys(target, 0)), { reordersAll: !state.replaces });
     // A lease's holder may have switched to the cluster while no import was running. So no lease of a key that the plan
@@ -168,9 +172,10 @@ export class Mirror {
       ...this.#lastRun,
       atMs: this.#lastRun.atMs + UNSAVED_MS - Date.now() + performance.now(),
     };
-    const left = [...plan.surplusLeases].filter((id) => !this.leases.has(id));
-    if (!this.#hasTakenOver) await this.leases.refuseOtherRenewals(left.map((id) => [id, { renewed }]));
-    this.#hasTakenOver = true;
+    const orphanedLeases = [...plan.surplusLeases].filter((id) => !this.leases.has(id));
+    if (!this.#hasCheckedLastRun)
+      await this.leases.refuseOtherRenewals(orphanedLeases.map((id) => [id, { renewed }]));
+    this.#hasCheckedLastRun = true;
     await this.leases.copy(plan.leases);
     await this.leases.renewAll(true);
     await this.#bump();
@@ -179,36 +184,36 @@ export class Mirror {
     await steps.write(plan, (changes) => this.#fence.write(changes));
     state.copied = revision;
     await this.#poll();
-    if (isLast) return "comparing";
-    this.#failures = 0;
-    this.#switch ??= follow(revision);
+    if (isFinalCopy) return "comparing";
+    this.#failuresInARow = 0;
+    this.#switchSignal ??= follow(revision);
     return "following";
   }
 
   async #follow(): Promise<Phase> {
-    for (let lookAtMs = 0; this.#switch?.aborted === false;) {
-      if (performance.now() >= lookAtMs) {
+    for (let nextPollMs = 0; this.#switchSignal?.aborted === false;) {
+      if (performance.now() >= nextPollMs) {
         const latest = await this.#poll();
-        if (performance.now() >= this.#skipAtMs) await this.#skipTo(latest);
+        if (performance.now() >= this.#nextSkipMs) await this.#skipTo(latest);
         this.#report(`at revision ${this.revision} of etcd, ${latest - this.revision} behind`);
-        lookAtMs = performance.now() + POLL_EVERY_MS;
+        nextPollMs = performance.now() + POLL_EVERY_MS;
       }
       await this.#apply(
-        await this.#changes.next(this.revision + 1, Math.max(0, lookAtMs - performance.now())),
+        await this.#changes.next(this.revision + 1, Math.max(0, nextPollMs - performance.now())),
       );
     }
     return "catchingUp";
   }
 
   async #catchUp(): Promise<Phase> {
-    const last = await this.#poll();
-    await this.#skipTo(last);
-    for (let heardMs = performance.now(); this.revision < last;) {
+    const finalRevision = await this.#poll();
+    await this.#skipTo(finalRevision);
+    for (let lastProgressMs = performance.now(); this.revision < finalRevision;) {
       const before = this.revision;
       const responses = await this.#changes.next(before + 1, POLL_EVERY_MS);
-      await (responses.length === 0 ? this.#skipTo(last) : this.#apply(responses));
-      if (this.revision > before) heardMs = performance.now();
-      else if (performance.now() - heardMs > SILENCE_MS)
+      await (responses.length === 0 ? this.#skipTo(finalRevision) : this.#apply(responses));
+      if (this.revision > before) lastProgressMs = performance.now();
+      else if (performance.now() - lastProgressMs > SILENCE_MS)
         throw new MustCopy(`etcd reported no change for revision ${before + 1}`);
     }
     await this.#poll();
@@ -220,9 +225,14 @@ export class Mirror {
    */
   async #compare(): Promise<Phase> {
     const { err, source, state, target } = this.#options;
-    const copied = allKeys(target, state.checked.revision);
-    await requireEqual(pairsOf(stepsFrom(source, this.revision, err).keys("comparing"), copied));
-    const isCurrent = await isUnchanged(source, this.revision, await this.#latest(), state.checked.keys);
+    const targetKeys = allKeys(target, state.checked.revision);
+    await requireEqual(pairsOf(stepsFrom(source, this.revision, err).keys("comparing"), targetKeys));
+    const isCurrent = await isUnchanged(
+      source,
+      this.revision,
+      await this.#fetchSourceRevision(),
+      state.checked.keys,
+    );
     await this.leases.renewAll(false);
     if (this.leases.hasLost) throw new MustCopy(DRIFTED);
     const behind = `warning: etcd has changed since revision ${this.revision}, and the cluster lacks those changes: stop its writers, and import again`;
@@ -230,9 +240,10 @@ export class Mirror {
     return "done";
   }
 
+  /** Writes watch events to the target in rounds. A round holds whole revisions, and no key twice. */
   async #apply(responses: readonly WatchResponse[]): Promise<void> {
     const { prefix, source, state } = this.#options;
-    const revisions = new Map<number, Change[]>();
+    const changesByRevision = new Map<number, Change[]>();
     for (const { cancel_reason, canceled, compact_revision, events } of responses) {
       if (compact_revision > 0) throw new MustCopy(COMPACTED);
       if (canceled) {
@@ -245,25 +256,27 @@ export class Mirror {
         const { key, lease, mod_revision: group, version } = kv;
         const value = type === EVENT_TYPE.DELETE ? null : kv.value;
         if (value !== null) noteVersion(state, kv);
-        if (!revisions.has(group)) revisions.set(group, []);
-        revisions.get(group)?.push({ key, value, lease, exists: value === null || version > 1, group });
+        if (!changesByRevision.has(group)) changesByRevision.set(group, []);
+        changesByRevision
+          .get(group)
+          ?.push({ key, value, lease, exists: value === null || version > 1, group });
       }
     }
     const round = new Map<string, Change>();
     const endMs = performance.now() + APPLY_MS_MAX;
-    let last = this.revision;
-    for (const [revision, changes] of revisions) {
+    let roundRevision = this.revision;
+    for (const [revision, changes] of changesByRevision) {
       if (performance.now() > endMs) throw new MustCopy("the import has fallen far behind etcd");
       // When all keys are imported, every revision has an event, so a gap means that events were lost. Some etcd
       // versions do lose events: compacting to a revision drops the deletions made at that revision.
-      if (prefix === null && revision > last + 1)
-        throw new MustCopy(`etcd reported no change for revision ${last + 1}`);
+      if (prefix === null && revision > roundRevision + 1)
+        throw new MustCopy(`etcd reported no change for revision ${roundRevision + 1}`);
       if (round.size >= ROUND_KEYS || changes.some(({ key }) => round.has(key.toString("latin1"))))
-        await this.#write(round, last);
+        await this.#write(round, roundRevision);
       for (const change of changes) round.set(change.key.toString("latin1"), change);
-      last = revision;
+      roundRevision = revision;
     }
-    if (round.size > 0) await this.#write(round, last);
+    if (round.size > 0) await this.#write(round, roundRevision);
   }
 
   /** Writes and empties a round, which brings the target to etcd's `revision`. */
@@ -271,7 +284,7 @@ export class Mirror {
     const { seen } = this.#options.state;
     const changes = [...round.values()];
     seen.revision = Math.max(seen.revision, revision);
-    this.#mustBump = true;
+    this.#mayBump = true;
     // A deletion may mean that a lease expired in etcd because its holder switched to the cluster. `renewDue` detects
     // that holder's renewals.
     if (changes.some(({ value }) => value === null)) await this.leases.renewDue(true);
@@ -284,7 +297,7 @@ export class Mirror {
 
   /** Does the periodic work that no watch event triggers, and returns etcd's latest revision. */
   async #poll(): Promise<number> {
-    const latest = await this.#latest();
+    const latest = await this.#fetchSourceRevision();
     await this.#fence.check();
     await this.leases.compare();
     await this.leases.revokeEnded(this.revision);
@@ -296,15 +309,16 @@ export class Mirror {
 
   #save(): void {
     const { state } = this.#options;
-    if (this.#hasTakenOver)
+    if (this.#hasCheckedLastRun)
       state.alive = {
+        // Whole seconds keep the state unchanged between most calls, and an unchanged state is not written.
         atMs: Math.ceil(Date.now() / 1_000) * 1_000,
         term: this.leases.term || state.alive.term,
       };
     state.save();
   }
 
-  #latest(): Promise<number> {
+  #fetchSourceRevision(): Promise<number> {
     const { source, state } = this.#options;
     return source.attempt(
       (etcd, options) => checkLineage(state, source.range.key, etcd, options),
@@ -320,7 +334,7 @@ export class Mirror {
   async #skipTo(latest: number): Promise<void> {
     const { prefix, source, target } = this.#options;
     if (prefix === null || latest <= this.revision) return;
-    this.#skipAtMs = performance.now() + SKIP_EVERY_MS;
+    this.#nextSkipMs = performance.now() + SKIP_EVERY_MS;
     if (await isUnchanged(source, this.revision, latest, await countKeys(target)))
       this.#options.state.copied = latest;
   }
@@ -332,10 +346,11 @@ export class Mirror {
   async #bump(): Promise<void> {
     const { bumpRevision, client, prefix, state, target } = this.#options;
     const [latest, bump] = [state.seen.revision, bumpRevision ?? BUMP_REVISION];
-    const enough = Math.floor(latest + 1 + bump / 2);
-    if (!this.#mustBump || this.#floor > enough) return;
+    // etcd's revision keeps growing. The bump is repeated only once half of its lead is used up.
+    const floorMin = Math.floor(latest + 1 + bump / 2);
+    if (!this.#mayBump || this.#floor > floorMin) return;
     // If an earlier import has compacted far enough, compacting again would only discard other prefixes' history.
-    const probe = { key: target.range.key, revision: enough, count_only: true };
+    const probe = { key: target.range.key, revision: floorMin, count_only: true };
     if (
       (prefix !== null || this.#lastRun.atMs > 0) &&
       (await target.call(KV.Range, probe).then(() => false, isCompacted))

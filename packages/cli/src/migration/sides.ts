@@ -16,7 +16,10 @@ import { Link, RETRY_FOR_MS } from "./link.js";
 import type { LinkOptions, User } from "./link.js";
 
 /** The options that begin with `--from-` or `--to-`. */
-interface Given extends Record<"endpoints" | "cacert" | "cert" | "tlsKey" | "user", string | undefined> {
+interface EtcdArguments extends Record<
+  "endpoints" | "cacert" | "cert" | "tlsKey" | "user",
+  string | undefined
+> {
   readonly way: "from" | "to";
   readonly span: Span;
 }
@@ -35,13 +38,13 @@ type SideOptions = Omit<LinkOptions, "range" | "warn">;
 export async function withSides(
   context: Context,
   argv: ClusterOptions,
-  given: Given,
+  etcdArguments: EtcdArguments,
   body: (sides: Sides) => Promise<void>,
 ): Promise<void> {
-  const { span, way } = given;
+  const { span, way } = etcdArguments;
   const warn = (text: string): void => void context.err.write(`warning: ${text}\n`);
   const [timeoutMs, range] = [parseDuration("--timeout", argv.timeout), rangeOf(span)];
-  const etcd = new Link({ ...(await etcdOf(context, given)), range, warn }, timeoutMs);
+  const etcd = new Link({ ...(await etcdOf(context, etcdArguments)), range, warn }, timeoutMs);
   const cluster = new Link({ ...(await clusterOf(context, argv)), range, warn }, timeoutMs);
   const connect = async (): Promise<void> => {
     await etcd.revision();
@@ -67,9 +70,12 @@ export async function withSides(
   }
 }
 
-async function etcdOf(context: Context, given: Given): Promise<SideOptions> {
-  const endpoints = parseEndpoints(`--${given.way}-etcd`, unescapeText(given.endpoints ?? ""));
-  const [tls, user] = [await etcdTls(context, given), etcdUser(context, given)];
+async function etcdOf(context: Context, etcdArguments: EtcdArguments): Promise<SideOptions> {
+  const endpoints = parseEndpoints(
+    `--${etcdArguments.way}-etcd`,
+    unescapeText(etcdArguments.endpoints ?? ""),
+  );
+  const [tls, user] = [await etcdTls(context, etcdArguments), etcdUser(context, etcdArguments)];
   return {
     name: "etcd",
     addresses: endpoints.map(({ address }) => address),
@@ -79,24 +85,24 @@ async function etcdOf(context: Context, given: Given): Promise<SideOptions> {
   };
 }
 
-async function etcdTls({ cwd, env }: Context, files: Given): Promise<LinkOptions["tls"]> {
+async function etcdTls({ cwd, env }: Context, etcdArguments: EtcdArguments): Promise<LinkOptions["tls"]> {
   // The RAFTKV_ variables hold the cluster's certificates, so they must not apply to etcd.
-  const others = Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("RAFTKV_")));
+  const envForEtcd = Object.fromEntries(Object.entries(env).filter(([name]) => !name.startsWith("RAFTKV_")));
   try {
-    const tls = findTls(files, { cwd, env: others });
+    const tls = findTls(etcdArguments, { cwd, env: envForEtcd });
     // This call is made only to check that the certificate and the key match.
     await requestOver(tls);
-    return () => latestTls(files, { cwd, env: others }, tls);
+    return () => latestTls(etcdArguments, { cwd, env: envForEtcd }, tls);
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
     const message = error.message
-      .replaceAll(/--(cacert|cert|key)\b/g, `--${files.way}-$1`)
+      .replaceAll(/--(cacert|cert|key)\b/g, `--${etcdArguments.way}-$1`)
       .replace(/ \(RAFTKV_.*\)/, "");
     throw usageError(message, error.code);
   }
 }
 
-function etcdUser({ env }: Context, { user, way }: Given): User | null {
+function etcdUser({ env }: Context, { user, way }: EtcdArguments): User | null {
   if (user === undefined) return null;
   const variable = way === "from" ? "RAFTKV_FROM_PASSWORD" : "RAFTKV_TO_PASSWORD";
   const [name, password] = [unescapeText(user), env[variable]];
@@ -122,6 +128,7 @@ async function clusterOf(context: Context, argv: ClusterOptions): Promise<SideOp
     },
     awaitNewPassword: ({ name, password }, closed) =>
       awaitNewPassword(argv, context, { user: name, password }, closed),
+    // etcd's API reports only the first 64 bits of the cluster's id.
     clusterId: clusterId === null ? null : toId(BigInt(`0x${clusterId.slice(0, 16)}`)),
   };
 }

@@ -111,10 +111,10 @@ export class Authority {
    * @throws {Error} if the certificate is damaged, or was not signed by this CA.
    */
   renew(pem: string, lifetimeMs: number): Promise<string> {
-    const old = new X509Certificate(pem);
-    if (!old.verify(new X509Certificate(this.credentials.cert).publicKey))
+    const oldCertificate = new X509Certificate(pem);
+    if (!oldCertificate.verify(new X509Certificate(this.credentials.cert).publicKey))
       throw new Error("it was signed by another CA");
-    const { extensions, publicKey, subjectName } = new this.#x509.X509Certificate(old.raw);
+    const { extensions, publicKey, subjectName } = new this.#x509.X509Certificate(oldCertificate.raw);
     return this.#sign({ subject: subjectName, publicKey, extensions }, lifetimeMs);
   }
 
@@ -122,17 +122,18 @@ export class Authority {
   reissue(pem: string, lifetimeMs: number): Promise<Credentials> {
     const x509 = this.#x509;
     const { extensions, subjectName } = new x509.X509Certificate(new X509Certificate(pem).raw);
-    const own = extensions.filter(
-      (one) =>
-        one instanceof x509.ExtendedKeyUsageExtension || one instanceof x509.SubjectAlternativeNameExtension,
+    const roleExtensions = extensions.filter(
+      (extension) =>
+        extension instanceof x509.ExtendedKeyUsageExtension ||
+        extension instanceof x509.SubjectAlternativeNameExtension,
     );
-    return this.#issue(subjectName, lifetimeMs, own);
+    return this.#issue(subjectName, lifetimeMs, roleExtensions);
   }
 
   async #issue(
     subject: X509.JsonName | X509.Name,
     lifetimeMs: number,
-    own: X509.Extension[],
+    roleExtensions: X509.Extension[],
   ): Promise<Credentials> {
     const x509 = this.#x509;
     const { key, publicKey } = newKey(x509);
@@ -141,7 +142,7 @@ export class Authority {
       new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
       await x509.SubjectKeyIdentifierExtension.create(publicKey),
       await x509.AuthorityKeyIdentifierExtension.create(this.#certificate.publicKey),
-      ...own,
+      ...roleExtensions,
     ];
     return { cert: await this.#sign({ subject, publicKey, extensions }, lifetimeMs), key };
   }

@@ -17,7 +17,7 @@ import type { Backup } from "./folders.js";
 import type { Machine } from "./machines.js";
 import { writeAll } from "./write-all.js";
 
-const LOCATION = "backup-to";
+const LOCATION_FILE = "backup-to";
 export const BACKUP_VARIABLES = "backup.env";
 
 /** The variables of whoever runs `setup` are not copied, because they usually allow far more than a node needs. */
@@ -45,13 +45,17 @@ export function backupDifferences(
   members: readonly Machine[],
   { keyId, location }: Pick<BackupPromise, "keyId" | "location">,
 ): string[] {
-  const own = existsSync(join(directory, LOCATION)) ? readTextFile(join(directory, LOCATION)).trim() : "none";
-  const odd = keyFilesIn(directory, members).filter((path) => keyIdOf(readBackupKeys(path)[0]) !== keyId);
+  const localLocation = existsSync(join(directory, LOCATION_FILE))
+    ? readTextFile(join(directory, LOCATION_FILE)).trim()
+    : "none";
+  const wrongKeyFiles = keyFilesIn(directory, members).filter(
+    (path) => keyIdOf(readBackupKeys(path)[0]) !== keyId,
+  );
   return [
-    ...(own === location
+    ...(localLocation === location
       ? []
-      : [`the cluster backs up to ${location}, but the location in ${directory} is ${own}`]),
-    ...odd.map(
+      : [`the cluster backs up to ${location}, but the location in ${directory} is ${localLocation}`]),
+    ...wrongKeyFiles.map(
       (path) =>
         `${path} does not begin with the key of the cluster's backup (${keyId}): replace it with a node's key file, and keep a copy of that`,
     ),
@@ -61,19 +65,22 @@ export function backupDifferences(
 /** Returns the files for the top of the directory. */
 export function backupFiles({ key, location }: Backup): Record<string, string> {
   const variables = needsVariables(location) ? { [BACKUP_VARIABLES]: VARIABLES_TEMPLATE } : {};
-  return { [LOCATION]: `${location}\n`, [BACKUP_KEY]: key, ...variables };
+  return { [LOCATION_FILE]: `${location}\n`, [BACKUP_KEY]: key, ...variables };
 }
 
-/** The user may have moved the top copy to a safe place. A new key would make the backup unreadable. */
+/**
+ * Returns the text of the key file, or null if the directory has no backup. The nodes' folders are searched too, since
+ * the user may have moved the top copy to a safe place, and a new key would make the backup unreadable.
+ */
 function keyIn(directory: string, members: readonly Machine[]): string | null {
   const [path] = keyFilesIn(directory, members);
   if (path !== undefined) return readTextFile(path);
-  if (!existsSync(join(directory, LOCATION))) return null;
+  if (!existsSync(join(directory, LOCATION_FILE))) return null;
   throw usageError(`the backup's key is missing: put it back as ${join(directory, BACKUP_KEY)}`, "BAD_INPUT");
 }
 
 export function readBackup(directory: string, members: readonly Machine[]): Backup | null {
-  const path = join(directory, LOCATION);
+  const path = join(directory, LOCATION_FILE);
   if (!existsSync(path)) return null;
   return { location: readTextFile(path).trim(), key: keyIn(directory, members) ?? "" };
 }
@@ -85,24 +92,30 @@ export function setBackup(
   location: string,
   keyFile: string | null,
 ): void {
-  const fresh = newBackup(location, keyFile).key;
-  const key = keyFile === null ? (keyIn(directory, members) ?? fresh) : fresh;
-  const odd = keyFile && keyFilesIn(directory, members).find((path) => newBackup(location, path).key !== key);
-  if (odd) throw usageError(`${odd} holds other keys, and setup does not overwrite it`, "FILE_EXISTS");
+  // The key comes from `keyFile` if that is given, or else from the directory. A random key is the last resort.
+  const candidateKey = newBackup(location, keyFile).key;
+  const key = keyFile === null ? (keyIn(directory, members) ?? candidateKey) : candidateKey;
+  const conflictingFile =
+    keyFile && keyFilesIn(directory, members).find((path) => newBackup(location, path).key !== key);
+  if (conflictingFile)
+    throw usageError(`${conflictingFile} holds other keys, and setup does not overwrite it`, "FILE_EXISTS");
   const files = new Map<string, string>();
   const add = (folder: string, contents: Readonly<Record<string, string>>): void => {
     for (const [name, text] of Object.entries(contents)) {
-      const isKept = [BACKUP_KEY, BACKUP_VARIABLES].includes(name) && existsSync(join(folder, name));
-      if (!isKept) files.set(join(folder, name), text);
+      const mustPreserve = [BACKUP_KEY, BACKUP_VARIABLES].includes(name) && existsSync(join(folder, name));
+      if (!mustPreserve) files.set(join(folder, name), text);
     }
   };
   add(directory, backupFiles({ location, key }));
   const changes = { "backup-to": location, "backup-key-file": `\${configDir}/${BACKUP_KEY}` };
   for (const folder of members.map(({ name }) => join(directory, "nodes", name))) {
     if (!existsSync(join(folder, SETTINGS_FILE))) continue;
-    const verify =
+    const verifyInterval =
       openConfigFile(join(folder, SETTINGS_FILE), undefined)?.given("backupVerifyMs")?.text ?? VERIFY_EVERY;
-    const settings = changedSettings(join(folder, SETTINGS_FILE), { ...changes, "backup-verify-ms": verify });
+    const settings = changedSettings(join(folder, SETTINGS_FILE), {
+      ...changes,
+      "backup-verify-ms": verifyInterval,
+    });
     // The installer of an earlier version would leave the key behind.
     add(folder, { ...installerFiles(), [BACKUP_KEY]: key, [SETTINGS_FILE]: settings });
   }

@@ -65,41 +65,44 @@ export function parseHost(typed: string): string {
   return host;
 }
 
-export function parseMachine(word: string, earlier: readonly Machine[]): Machine {
+export function parseMachine(word: string, earlierMachines: readonly Machine[]): Machine {
   const { name = "", place = "", witness } = MACHINE.exec(word)?.groups ?? {};
   const parts = isIP(place) === 6 ? { host: place } : PLACE.exec(place)?.groups;
   if (place === "" || parts === undefined) throw usageError(`"${word}" must be ${FORMS}`);
   checkName(name);
   const { host: typedHost = "", client, peer }: Partial<Record<string, string>> = parts;
   const host = parseHost(typedHost);
-  const neighbors = earlier.filter((other) => other.host === host);
-  const taken = neighbors.flatMap((other) => [other.clientPort, other.peerPort]);
+  const neighbors = earlierMachines.filter((other) => other.host === host);
+  const usedPorts = neighbors.flatMap((other) => [other.clientPort, other.peerPort]);
   // Members that share a host get consecutive ports, so that a cluster can be tried on one machine.
-  let free = FIRST_CLIENT_PORT;
-  while (taken.includes(free) || taken.includes(free + PEER_PORT_OFFSET)) free += 1;
-  const clientPort = Number(client ?? free);
+  let freePort = FIRST_CLIENT_PORT;
+  while (usedPorts.includes(freePort) || usedPorts.includes(freePort + PEER_PORT_OFFSET)) freePort += 1;
+  const clientPort = Number(client ?? freePort);
   const peerPort = Number(peer ?? clientPort + PEER_PORT_OFFSET);
   for (const port of [clientPort, peerPort]) {
     if (port < 1 || port > PORT_MAX)
       throw usageError(`${word} needs port ${port}, but ports are 1 to ${PORT_MAX}`);
-    if (taken.includes(port)) throw usageError(`${word} needs port ${port}, which is already in the list`);
-    taken.push(port);
+    if (usedPorts.includes(port))
+      throw usageError(`${word} needs port ${port}, which is already in the list`);
+    usedPorts.push(port);
   }
   // Some file systems ignore case, so `n1` and `N1` could share a folder.
-  if (earlier.some((other) => other.name.toLowerCase() === name.toLowerCase()))
+  if (earlierMachines.some((other) => other.name.toLowerCase() === name.toLowerCase()))
     throw usageError(`the name ${name} is given twice`);
   return { name, host, clientPort, peerPort, witness: witness !== undefined };
 }
 
-/** Parses a list of machines that are to form a cluster with those in `existing`. @throws {CliError} USAGE. */
-export function parseMachines(text: string, existing: readonly Machine[] = []): readonly Machine[] {
-  const all = [...existing];
-  for (const word of wordsOf(text)) all.push(parseMachine(word, all));
-  if (all.length === existing.length) throw usageError(`no member is given: write ${FORMS}`);
-  const local = all.find(isLocal);
-  if (local !== undefined && !all.every(isLocal))
-    throw usageError(`${local.name} is on ${local.host}, which the members on other machines cannot reach`);
-  if (parseMembers(all.map(peerEntry).join()) === null)
+/** Parses a list of machines that are to form a cluster with `currentMembers`. @throws {CliError} USAGE. */
+export function parseMachines(text: string, currentMembers: readonly Machine[] = []): readonly Machine[] {
+  const machines = [...currentMembers];
+  for (const word of wordsOf(text)) machines.push(parseMachine(word, machines));
+  if (machines.length === currentMembers.length) throw usageError(`no member is given: write ${FORMS}`);
+  const localMachine = machines.find(isLocal);
+  if (localMachine !== undefined && !machines.every(isLocal))
+    throw usageError(
+      `${localMachine.name} is on ${localMachine.host}, which the members on other machines cannot reach`,
+    );
+  if (parseMembers(machines.map(peerEntry).join()) === null)
     throw usageError("a cluster has at most 32 members, and fewer than half of them may be witnesses");
-  return all.slice(existing.length);
+  return machines.slice(currentMembers.length);
 }

@@ -124,14 +124,14 @@ export async function addMember(
   const removed = readRemoved(directory);
   const stillRemoved = removed.filter(({ name }) => name !== machine.name);
   // A removed member's folder may hold its data, so the folder is kept under a hidden name.
-  const isReused = stillRemoved.length < removed.length && existsSync(path);
-  const kept = join(directory, "nodes", `.${machine.name}.removed-${Date.now()}`);
-  if (isReused) renameSync(path, kept);
+  const hasOldFolder = stillRemoved.length < removed.length && existsSync(path);
+  const asidePath = join(directory, "nodes", `.${machine.name}.removed-${Date.now()}`);
+  if (hasOldFolder) renameSync(path, asidePath);
   try {
     const list = membersFile([...others, machine], stillRemoved);
     writeAll(new Map<string, string | Folder>().set(path, folder).set(join(directory, MEMBERS), list));
   } catch (error) {
-    if (isReused) renameSync(kept, path);
+    if (hasOldFolder) renameSync(asidePath, path);
     throw error;
   }
   return issued("nodes", machine.name, folder);
@@ -158,43 +158,48 @@ export async function runningIn(directory: string, members: readonly Machine[]):
 
 /**
  * Renews the certificates of the named nodes and clients, or all certificates if `names` is empty.
- * @param running names the nodes that would load a new CA's certificate before their clients trust it.
+ * @param runningNodes would load a new CA's certificate before their clients trust it. Their new files therefore get
+ * the prefix `new-`, and if there is any such node, every folder keeps trusting the old CA beside the new one.
  */
 export async function renew(
   { directory, lifetimeMs }: Target,
   names: readonly string[],
   isNewCa = false,
-  running: readonly string[] = [],
+  runningNodes: readonly string[] = [],
 ): Promise<Issued[]> {
   if (isNewCa && names.length > 0)
     throw usageError("--new-ca replaces all certificates, so it takes no names");
   const authority = await (isNewCa ? Authority.create() : openAuthority(directory));
   const ca = authority.credentials;
-  const all = KINDS.filter((kind) => existsSync(join(directory, kind)))
+  const certificates = KINDS.filter((kind) => existsSync(join(directory, kind)))
     .flatMap((kind) => readdirSync(join(directory, kind)).map((name) => ({ kind, name })))
     .map((folder) => ({ ...folder, path: join(directory, folder.kind, folder.name, CLIENT_FILES.cert) }))
     .filter(({ name, path }) => !name.startsWith(".") && existsSync(path));
-  const unknown = names.find((name) => !all.some((folder) => folder.name === name));
-  if (unknown !== undefined || all.length === 0) {
-    const present = all.map(({ name }) => name).join(", ") || "none";
+  const unknownName = names.find((name) => !certificates.some((folder) => folder.name === name));
+  if (unknownName !== undefined || certificates.length === 0) {
+    const knownNames = certificates.map(({ name }) => name).join(", ") || "none";
     throw usageError(
-      `${directory} has no certificate for ${unknown ?? "a node or client"}; it has ${present}`,
+      `${directory} has no certificate for ${unknownName ?? "a node or client"}; it has ${knownNames}`,
     );
   }
   const files = new Map<string, string>();
   const renewed: Issued[] = [];
-  for (const { kind, name, path } of all) {
+  for (const { kind, name, path } of certificates) {
     if (names.length > 0 && !names.includes(name)) continue;
     const { cert, key } = await reading(path, async () =>
       isNewCa
         ? authority.reissue(readCertificate(path), lifetimeMs)
         : { cert: await authority.renew(readCertificate(path), lifetimeMs), key: null },
     );
-    const prefix = kind === "nodes" && running.includes(name) ? "new-" : "";
+    const prefix = kind === "nodes" && runningNodes.includes(name) ? "new-" : "";
+    // Only a new CA comes with new keys.
     if (key !== null) {
-      const trusted = join(path, "..", CLIENT_FILES.ca);
+      const trustedCaPath = join(path, "..", CLIENT_FILES.ca);
       files.set(join(path, "..", prefix + CLIENT_FILES.key), key);
-      files.set(trusted, running.length === 0 ? ca.cert : `${readTextFile(trusted).trimEnd()}\n${ca.cert}`);
+      files.set(
+        trustedCaPath,
+        runningNodes.length === 0 ? ca.cert : `${readTextFile(trustedCaPath).trimEnd()}\n${ca.cert}`,
+      );
     }
     files.set(join(path, "..", prefix + CLIENT_FILES.cert), cert);
     renewed.push(issued(kind, name, { [CLIENT_FILES.cert]: cert }));

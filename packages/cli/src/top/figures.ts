@@ -62,44 +62,44 @@ const SERVED = "raftkv_service_requests_total";
 const REFUSALS = "raftkv_client_refusals_total";
 
 /** Two samples of the same process, from which rates are computed. */
-interface Span {
+interface SamplePair {
   readonly before: NodeSample;
   readonly now: NodeSample;
   readonly seconds: number;
 }
 
-function spanOf(before: readonly NodeSample[], now: NodeSample): Span | null {
-  const old = before.find(({ row }) => row.endpoint === now.row.endpoint);
-  if (old === undefined || old.metrics === null || now.metrics === null) return null;
+function pairWithPrevious(before: readonly NodeSample[], now: NodeSample): SamplePair | null {
+  const previous = before.find(({ row }) => row.endpoint === now.row.endpoint);
+  if (previous === undefined || previous.metrics === null || now.metrics === null) return null;
   // A new pid means that the node restarted and reset its counters, so no rates can be computed.
-  if (old.row.status?.pid !== now.row.status?.pid) return null;
-  const seconds = (now.atMs - old.atMs) / 1_000;
-  return seconds > 0 ? { before: old, now, seconds } : null;
+  if (previous.row.status?.pid !== now.row.status?.pid) return null;
+  const seconds = (now.atMs - previous.atMs) / 1_000;
+  return seconds > 0 ? { before: previous, now, seconds } : null;
 }
 
-type Read = (sample: NodeSample) => number;
+type CounterReader = (sample: NodeSample) => number;
 
-function perSecond(span: Span | null, read: Read): number | null {
-  return span === null ? null : Math.max(0, read(span.now) - read(span.before)) / span.seconds;
+function perSecond(pair: SamplePair | null, read: CounterReader): number | null {
+  return pair === null ? null : Math.max(0, read(pair.now) - read(pair.before)) / pair.seconds;
 }
 
 const servedOf = ({ metrics }: NodeSample, kind: string): number => metrics?.sum(SERVED, "kind", [kind]) ?? 0;
-const writesOf: Read = (sample) =>
+const writesOf: CounterReader = (sample) =>
   (sample.metrics?.sum(ANSWERS, "operation", WRITES) ?? 0) + servedOf(sample, "write");
-const readsOf: Read = (sample) =>
+const readsOf: CounterReader = (sample) =>
   (sample.metrics?.sum(ANSWERS, "operation", READS) ?? 0) + servedOf(sample, "read");
-const errorsOf: Read = (sample) => {
+const errorsOf: CounterReader = (sample) => {
   const byCode = [...(sample.metrics?.byLabel(REFUSALS, "code") ?? [])].filter(
     ([code]) => code !== "NOT_LEADER",
   );
   return byCode.reduce((total, [, count]) => total + count, servedOf(sample, "failed"));
 };
-const recordsOf: Read = ({ metrics }) => metrics?.value("raftkv_stream_records_total") ?? 0;
-const cpuOf: Read = ({ metrics }) => metrics?.value("process_cpu_seconds_total") ?? 0;
+const recordsOf: CounterReader = ({ metrics }) => metrics?.value("raftkv_stream_records_total") ?? 0;
+const cpuOf: CounterReader = ({ metrics }) => metrics?.value("process_cpu_seconds_total") ?? 0;
 
-function bucketsOf(span: Span | null, name: string): Buckets {
-  const now = span?.now.metrics?.buckets(name);
-  const before = span?.before.metrics?.buckets(name);
+function bucketsOf(pair: SamplePair | null, name: string): Buckets {
+  const now = pair?.now.metrics?.buckets(name);
+  const before = pair?.before.metrics?.buckets(name);
   return now === undefined || before === undefined ? { bounds: [], counts: [] } : bucketsBetween(before, now);
 }
 
@@ -115,13 +115,17 @@ function lagsOf(leader: NodeSample | undefined): ReadonlyMap<string, number> {
   return lags;
 }
 
-function nodeFigures(sample: NodeSample, span: Span | null, lags: ReadonlyMap<string, number>): NodeFigures {
+function nodeFigures(
+  sample: NodeSample,
+  pair: SamplePair | null,
+  lags: ReadonlyMap<string, number>,
+): NodeFigures {
   const { metrics, row } = sample;
   const { endpoint, name, reachable, reason, status } = row;
   const value = (metric: string): number | null => metrics?.value(metric) ?? null;
   const latest = value("raftkv_store_latest_bytes");
   const history = value("raftkv_store_history_bytes");
-  const cpu = perSecond(span, cpuOf);
+  const cpu = perSecond(pair, cpuOf);
   return {
     name,
     endpoint,
@@ -133,9 +137,9 @@ function nodeFigures(sample: NodeSample, span: Span | null, lags: ReadonlyMap<st
     commit: status?.commitIndex ?? null,
     applied: status?.appliedIndex ?? null,
     lagEntries: lags.get(name ?? "") ?? null,
-    writesPerSecond: perSecond(span, writesOf),
-    readsPerSecond: perSecond(span, readsOf),
-    syncP99Ms: inMs(quantile(bucketsOf(span, "raftkv_wal_sync_seconds"), 0.99)),
+    writesPerSecond: perSecond(pair, writesOf),
+    readsPerSecond: perSecond(pair, readsOf),
+    syncP99Ms: inMs(quantile(bucketsOf(pair, "raftkv_wal_sync_seconds"), 0.99)),
     storeBytes: latest === null || history === null ? null : latest + history,
     keys: value("raftkv_store_keys"),
     logBytes: value("raftkv_wal_bytes"),
@@ -154,14 +158,14 @@ function sumOfKnown(parts: readonly (number | null)[]): number | null {
 
 /** @param before the previous sample, for computing rates. It is empty the first time. */
 export function figuresOf(before: readonly NodeSample[], now: readonly NodeSample[]): ClusterFigures {
-  const spans = now.map((sample) => spanOf(before, sample));
+  const pairs = now.map((sample) => pairWithPrevious(before, sample));
   // If two nodes claim to be the leader, the one with the higher term wins.
   const [leader] = now
     .filter(({ row }) => row.status?.role === "leader")
     .sort((a, b) => (b.row.status?.term ?? 0) - (a.row.status?.term ?? 0));
   const lags = lagsOf(leader);
   const latency = (name: string, share: number): number | null =>
-    inMs(quantile(bucketsTogether(spans.map((span) => bucketsOf(span, name))), share));
+    inMs(quantile(bucketsTogether(pairs.map((pair) => bucketsOf(pair, name))), share));
   const streams = leader?.metrics?.value("raftkv_streams") ?? null;
   const terms = now.flatMap(({ row }) => row.status?.term ?? []);
   return {
@@ -171,9 +175,9 @@ export function figuresOf(before: readonly NodeSample[], now: readonly NodeSampl
     term: terms.length === 0 ? null : Math.max(...terms),
     nodesReached: now.filter(({ row }) => row.reachable).length,
     nodesKnown: now.length,
-    writesPerSecond: sumOfKnown(spans.map((span) => perSecond(span, writesOf))),
-    readsPerSecond: sumOfKnown(spans.map((span) => perSecond(span, readsOf))),
-    errorsPerSecond: sumOfKnown(spans.map((span) => perSecond(span, errorsOf))),
+    writesPerSecond: sumOfKnown(pairs.map((pair) => perSecond(pair, writesOf))),
+    readsPerSecond: sumOfKnown(pairs.map((pair) => perSecond(pair, readsOf))),
+    errorsPerSecond: sumOfKnown(pairs.map((pair) => perSecond(pair, errorsOf))),
     writeP50Ms: latency("raftkv_write_seconds", 0.5),
     writeP99Ms: latency("raftkv_write_seconds", 0.99),
     readP50Ms: latency("raftkv_read_seconds", 0.5),
@@ -181,7 +185,9 @@ export function figuresOf(before: readonly NodeSample[], now: readonly NodeSampl
     streams,
     streamBytes: leader?.metrics?.value("raftkv_stream_bytes") ?? null,
     recordsPerSecond:
-      leader === undefined || streams === null ? null : perSecond(spanOf(before, leader), recordsOf),
-    nodes: now.map((sample, at) => nodeFigures(sample, spans[at] ?? null, lags)),
+      leader === undefined || streams === null
+        ? null
+        : perSecond(pairWithPrevious(before, leader), recordsOf),
+    nodes: now.map((sample, at) => nodeFigures(sample, pairs[at] ?? null, lags)),
   };
 }

@@ -17,13 +17,13 @@ function shownMs(value: number | null): string {
 export function shownSize(value: number | null): string {
   if (value === null) return UNKNOWN;
   const units = ["B", "KiB", "MiB", "GiB", "TiB"];
-  let left = value;
+  let scaled = value;
   let unit = 0;
-  while (left >= 1_000 && unit < units.length - 1) {
-    left /= KIB;
+  while (scaled >= 1_000 && unit < units.length - 1) {
+    scaled /= KIB;
     unit += 1;
   }
-  return `${unit === 0 || left >= 100 ? Math.round(left) : left.toFixed(1)} ${units[unit]}`;
+  return `${unit === 0 || scaled >= 100 ? Math.round(scaled) : scaled.toFixed(1)} ${units[unit]}`;
 }
 
 function shownPercent(value: number | null): string {
@@ -63,6 +63,7 @@ const COLUMNS: readonly Column<NodeFigures>[] = [
 ];
 const GAP = "  ";
 
+/** Lays out a header line and one line for each row, with as many of the columns as fit into `width`. */
 export function table<Row>(
   columns: readonly Column<Row>[],
   rows: readonly Row[],
@@ -71,11 +72,11 @@ export function table<Row>(
   const lines = [""].concat(rows.map(() => ""));
   for (const [at, { cell, head, isText }] of columns.entries()) {
     const texts = [head.toUpperCase(), ...rows.map(cell)];
-    const wide = Math.max(...texts.map((text) => text.length));
+    const columnWidth = Math.max(...texts.map((text) => text.length));
     const gap = at === 0 ? "" : GAP;
-    if ((lines[0]?.length ?? 0) + gap.length + wide > width) break;
+    if ((lines[0]?.length ?? 0) + gap.length + columnWidth > width) break;
     for (const [row, text] of texts.entries())
-      lines[row] += gap + (isText === true ? text.padEnd(wide) : text.padStart(wide));
+      lines[row] += gap + (isText === true ? text.padEnd(columnWidth) : text.padStart(columnWidth));
   }
   return lines;
 }

@@ -49,6 +49,7 @@ function required(fields: Fields, name: string, where: string): Buffer {
   return bytes;
 }
 
+/** Reads which keys are meant: `key`, `start` with an optional `end`, or `prefix` with optional bounds within it. */
 function keysIn(fields: Fields, where: string): Keys {
   const [key, prefix, start, end] = ["key", "prefix", "start", "end"].map((name) =>
     bytesIn(fields, name, where),
@@ -58,9 +59,9 @@ function keysIn(fields: Fields, where: string): Keys {
       throw badTxn(where, "beside a prefix, start and end must begin with the prefix");
     return { prefix, ...(start ? { start } : {}), ...(end ? { end } : {}) };
   }
-  const given = [key, prefix, start].filter((bytes) => bytes !== null && bytes !== undefined);
-  const [bytes] = given;
-  if (given.length !== 1 || bytes === undefined) throw badTxn(where, "give one of key, prefix and start");
+  const selectors = [key, prefix, start].filter((bytes) => bytes !== null && bytes !== undefined);
+  const [bytes] = selectors;
+  if (selectors.length !== 1 || bytes === undefined) throw badTxn(where, "give one of key, prefix and start");
   if (end && bytes !== start) throw badTxn(where, "end requires start");
   if (bytes === key) return bytes;
   if (bytes === prefix) return { prefix: bytes };
@@ -176,8 +177,13 @@ function listIn<T>(
   return value.map((item, index) => each(item, `${path}[${index}]`));
 }
 
-function planIn(value: unknown, where: string, warn: Warn, more: readonly string[] = []): TxnPlan {
-  const fields = fieldsOf(value, where === "" ? "at the top level" : where, ["if", "then", "else", ...more]);
+function planIn(value: unknown, where: string, warn: Warn, extraFields: readonly string[] = []): TxnPlan {
+  const fields = fieldsOf(value, where === "" ? "at the top level" : where, [
+    "if",
+    "then",
+    "else",
+    ...extraFields,
+  ]);
   return {
     compares: listIn(fields, "if", where, (compare, at) => compareIn(compare, at, warn)),
     then: listIn(fields, "then", where, (operation, at) => operationIn(operation, at, warn)),

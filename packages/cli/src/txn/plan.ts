@@ -59,6 +59,7 @@ export type OperationPlan =
   | { readonly op: "del"; readonly keys: Keys; readonly previous: boolean }
   | { readonly op: "txn"; readonly plan: TxnPlan };
 
+/** A transaction as parsed from its text or JSON form. `txnOf` turns it into a client's `Txn`. */
 export interface TxnPlan {
   readonly compares: readonly ComparePlan[];
   readonly then: readonly OperationPlan[];
@@ -84,36 +85,40 @@ function ttlOf({ ttlMs }: { readonly ttlMs: number }): { readonly ttlSeconds?: n
   return ttlMs === 0 ? {} : { ttlSeconds: ttlMs / 1000 };
 }
 
-function operationOf(client: ClientPackage, plan: OperationPlan): Operation<Uint8Array> | Txn<Uint8Array> {
+function operationOf(library: ClientPackage, plan: OperationPlan): Operation<Uint8Array> | Txn<Uint8Array> {
   switch (plan.op) {
     case "put":
-      return client.put(plan.key, plan.value, { lease: plan.lease, ...ttlOf(plan), previous: plan.previous });
+      return library.put(plan.key, plan.value, {
+        lease: plan.lease,
+        ...ttlOf(plan),
+        previous: plan.previous,
+      });
     case "incr":
-      return client.increment(plan.key, { by: plan.by, ...ttlOf(plan) });
+      return library.increment(plan.key, { by: plan.by, ...ttlOf(plan) });
     case "append":
-      return client.append(
+      return library.append(
         plan.stream,
         plan.records.map((body) => ({ body })),
       );
     case "get": {
       const { op: _op, keys, ...options } = plan;
-      return client.get(keys, options);
+      return library.get(keys, options);
     }
     case "del":
-      return client.del(plan.keys, { previous: plan.previous });
+      return library.del(plan.keys, { previous: plan.previous });
     case "txn":
-      return filled(client, client.txn<Uint8Array>(), plan.plan);
+      return fillTxn(library, library.txn<Uint8Array>(), plan.plan);
   }
 }
 
-function filled(client: ClientPackage, txn: Txn<Uint8Array>, plan: TxnPlan): Txn<Uint8Array> {
+function fillTxn(library: ClientPackage, txn: Txn<Uint8Array>, plan: TxnPlan): Txn<Uint8Array> {
   return txn
-    .if(...plan.compares.map((compare) => compareOf(client, compare)))
-    .then(...plan.then.map((operation) => operationOf(client, operation)))
-    .else(...plan.else.map((operation) => operationOf(client, operation)));
+    .if(...plan.compares.map((compare) => compareOf(library, compare)))
+    .then(...plan.then.map((operation) => operationOf(library, operation)))
+    .else(...plan.else.map((operation) => operationOf(library, operation)));
 }
 
 export async function txnOf(client: Client, plan: TxnPlan): Promise<{ readonly txn: Txn<Uint8Array> }> {
   // A Txn has a `then` method, so `await` would mistake it for a promise. Wrapping it in an object prevents that.
-  return { txn: filled(await import("@raftkv/client"), client.txn<Uint8Array>(), plan) };
+  return { txn: fillTxn(await import("@raftkv/client"), client.txn<Uint8Array>(), plan) };
 }

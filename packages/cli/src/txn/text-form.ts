@@ -20,6 +20,7 @@ const QUOTED = /"(?:[^"\\]|\\.)*"|'[^']*'/su.source;
 const BARE = /[^\s"'][^\s"]*/u.source;
 const WORD = new RegExp(`${QUOTED}|${BARE}`, "gsu");
 const LINE = new RegExp(`^(?:(?:${QUOTED}|${BARE})(?:\\s+|$))*$`, "su");
+/** Captures the four parts of `TARGET(KEY) RELATION OPERAND`. */
 const COMPARE = new RegExp(
   `^(\\w+)\\(\\s*(${QUOTED}|[^\\s"')][^\\s")]*)\\s*\\)\\s*(!=|=|<|>)\\s*(${QUOTED}|${BARE})$`,
   "su",
@@ -64,7 +65,7 @@ function compareOf(line: string, where: string): ComparePlan {
   const target = Object.hasOwn(TARGETS, name) ? TARGETS[name as keyof typeof TARGETS] : null;
   if (match === null || target === null) {
     const [first = ""] = line.split(/\s/u, 1);
-    if (Object.hasOwn(ALLOWED, first))
+    if (Object.hasOwn(SYNTAX_BY_OPERATION, first))
       throw badTxn(
         where,
         `${first} is in the compares section: put an empty line before it, even if there are no compares`,
@@ -80,6 +81,7 @@ function compareOf(line: string, where: string): ComparePlan {
   return { ...facts, target, operand: numberOfWord("the operand", operand, where) };
 }
 
+/** An operation's arguments: the positional ones (`bytes`), the options without a value, and those with one. */
 interface Words {
   readonly bytes: readonly Buffer[];
   readonly flags: ReadonlySet<string>;
@@ -89,7 +91,8 @@ interface Words {
 const TAKES_NUMBER = new Set(["--lease", "--limit", "--ttl"]);
 /** etcdctl's names for our options. */
 const OTHER_NAMES: Readonly<Record<string, string>> = { "--prev-kv": "--prev" };
-const ALLOWED: Readonly<
+/** `words` is the least and the greatest number of positional arguments. */
+const SYNTAX_BY_OPERATION: Readonly<
   Record<string, { usage: string; options: readonly string[]; words: readonly [number, number] }>
 > = {
   put: {
@@ -111,12 +114,17 @@ const ALLOWED: Readonly<
   },
 };
 
-function wordsOf(given: readonly string[], usage: string, options: readonly string[], where: string): Words {
+function wordsOf(
+  rawWords: readonly string[],
+  usage: string,
+  options: readonly string[],
+  where: string,
+): Words {
   const bytes: Buffer[] = [];
   const flags = new Set<string>();
   const numbers = new Map<string, number>();
-  for (let at = 0; at < given.length; at++) {
-    const word = given[at] ?? "";
+  for (let at = 0; at < rawWords.length; at++) {
+    const word = rawWords[at] ?? "";
     if (!word.startsWith("--")) {
       bytes.push(bytesOfWord(word, where));
       continue;
@@ -130,7 +138,7 @@ function wordsOf(given: readonly string[], usage: string, options: readonly stri
     if (!takesNumber) flags.add(name);
     else {
       const read = name === "--ttl" ? durationOfWord : numberOfWord;
-      numbers.set(name, read(name, rest.length > 0 ? rest.join("=") : (given[++at] ?? ""), where));
+      numbers.set(name, read(name, rest.length > 0 ? rest.join("=") : (rawWords[++at] ?? ""), where));
     }
   }
   return { bytes, flags, numbers };
@@ -138,9 +146,11 @@ function wordsOf(given: readonly string[], usage: string, options: readonly stri
 
 function keysOf({ bytes, flags }: Words, where: string): Keys {
   const [start = Buffer.alloc(0), end] = bytes;
+  // --prefix is redundant, and so ignored, beside an END that itself begins with KEY.
   const isPrefix = flags.has("--prefix") && (end === undefined || !hasPrefix(end, start));
-  const ways = [end !== undefined, isPrefix, flags.has("--from-key")];
-  if (ways.filter(Boolean).length > 1) throw badTxn(where, "give one of END, --prefix and --from-key");
+  const rangeSelectors = [end !== undefined, isPrefix, flags.has("--from-key")];
+  if (rangeSelectors.filter(Boolean).length > 1)
+    throw badTxn(where, "give one of END, --prefix and --from-key");
   if (isPrefix) return { prefix: start };
   if (flags.has("--from-key")) return { start };
   if (end === undefined) return start;
@@ -150,14 +160,14 @@ function keysOf({ bytes, flags }: Words, where: string): Keys {
 
 function operationOf(line: string, where: string): OperationPlan {
   if (!LINE.test(line)) throw badTxn(where, 'a quote is not closed, or is inside a word: write "a \\" b"');
-  const [name = "", ...given] = line.match(WORD) ?? [];
-  const allowed = Object.hasOwn(ALLOWED, name) ? ALLOWED[name] : undefined;
-  if (allowed === undefined)
+  const [name = "", ...rawWords] = line.match(WORD) ?? [];
+  const syntax = Object.hasOwn(SYNTAX_BY_OPERATION, name) ? SYNTAX_BY_OPERATION[name] : undefined;
+  if (syntax === undefined)
     throw badTxn(where, `${name} is not an operation: use put, get, del, incr or append`);
-  const words = wordsOf(given, allowed.usage, allowed.options, where);
-  const [least, most] = allowed.words;
+  const words = wordsOf(rawWords, syntax.usage, syntax.options, where);
+  const [least, most] = syntax.words;
   if (words.bytes.length < least || words.bytes.length > most) {
-    throw badTxn(where, `wrong number of arguments for ${name}: expected ${allowed.usage}`);
+    throw badTxn(where, `wrong number of arguments for ${name}: expected ${syntax.usage}`);
   }
   const [key = Buffer.alloc(0), value = Buffer.alloc(0)] = words.bytes;
   const previous = words.flags.has("--prev");

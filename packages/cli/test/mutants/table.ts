@@ -15,7 +15,10 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   fence("E8", "an import writes without a check", ["      await this.#check();\n", ""]),
-  fence("E8", "a compaction hides a deletion from an import", ["count === keys", "count <= keys"]),
+  fence("E8", "a compaction hides a deletion from an import", [
+    "count === expectedKeys",
+    "count <= expectedKeys",
+  ]),
   inService("embed/child.ts")("C14", "a node outlives its service", [
     'channel.once("close", () => resolve())',
     'channel.once("timeout", () => resolve())',

@@ -31,6 +31,7 @@ function keysOptions<T>(parser: Argv<T>) {
 function keysText({ end, start }: Permission["range"], encoding: Encoding): string {
   const first = shownBytes(start, encoding);
   if (end === null) return start.length === 0 ? "all keys" : `from ${first}`;
+  // A single key's range ends at the key plus a zero byte. A prefix's range ends at its last byte plus one.
   if (Buffer.concat([start, Buffer.of(0)]).equals(end)) return `key ${first}`;
   const afterPrefix = Buffer.concat([start.subarray(0, -1), Buffer.of((start.at(-1) ?? 0) + 1)]);
   if (start.length > 0 && afterPrefix.equals(end)) return `prefix ${first}`;
@@ -48,6 +49,7 @@ function roleJson({ name, permissions }: RoleInfo) {
   };
 }
 
+/** Prints one role, or all roles if `name` is null. */
 async function show(
   context: Context,
   argv: ClusterOptions & { readonly keyEncoding: Encoding },
@@ -72,7 +74,7 @@ async function allow(
   argv: RoleArguments & KeyArguments & { readonly access: string },
 ): Promise<ExitCode> {
   const [role, keys] = [nameOf("NAME", argv.name), keysOf(argv)];
-  const access = ACCESSES.find((one) => one === argv.access.toLowerCase());
+  const access = ACCESSES.find((candidate) => candidate === argv.access.toLowerCase());
   if (access === undefined)
     throw usageError(`ACCESS is "${unescapeText(argv.access)}", but must be one of ${ACCESSES.join(", ")}`);
   await withAuth(context, argv, (auth, options) => auth.allow(role, access, keys, options));
@@ -80,11 +82,11 @@ async function allow(
     context.err.write("warning: * is not a wildcard; to match a prefix, use --prefix without *\n");
   // Printing the granted range helps the user notice a forgotten --prefix.
   const range = keyRangeOf(argv);
-  const given =
+  const rangeText =
     "prefix" in range
       ? `prefix ${shownBytes(range.prefix, argv.keyEncoding)}`
       : keysText({ start: range.start, end: range.end ? Buffer.from(range.end) : null }, argv.keyEncoding);
-  return sayDone(context, argv.json, `role ${role} has ${access} on ${given}`, { role, access });
+  return sayDone(context, argv.json, `role ${role} has ${access} on ${rangeText}`, { role, access });
 }
 
 async function deny(context: Context, argv: RoleArguments & KeyArguments): Promise<ExitCode> {

@@ -41,6 +41,7 @@ async function setPassword(context: Context, argv: PasswordArguments, isNew: boo
   const user = withoutPassword("NAME", nameOf("NAME", argv.name));
   if (noPassword && file !== undefined)
     throw usageError("--no-password and --new-password-file cannot be used together");
+  // This call throws if the login's password comes from standard input too.
   if (file !== undefined && isStandardInput(unescapeText(file))) dataInput(argv, context);
   // Prompt for the caller's own password before the new one, which is the order that people expect.
   await findLogin(argv, context);
@@ -63,9 +64,9 @@ async function setRole(
   return sayDone(context, argv.json, text, { user, role });
 }
 
-async function sayUsers(context: Context, json: boolean, found: UserInfo | readonly UserInfo[]) {
-  const rows = [found].flat().map(({ hasPassword, name, roles }) => [name, hasPassword, roles.join(", ")]);
-  if (json) sayJson(context, found);
+async function sayUsers(context: Context, json: boolean, users: UserInfo | readonly UserInfo[]) {
+  const rows = [users].flat().map(({ hasPassword, name, roles }) => [name, hasPassword, roles.join(", ")]);
+  if (json) sayJson(context, users);
   else await sayTable(context, ["user", "password", "roles"], rows);
   return EXIT.done;
 }

@@ -38,9 +38,10 @@ async function sayServing(
   // A dead node is only a warning, because the cluster serves without it.
   for (const { node, how } of ended) context.err.write(`warning: ${node.name} is not running: ${how}\n`);
   const address = cluster.servesConsole === true ? nodes.find(({ running }) => running)?.client : undefined;
-  const page = address === undefined ? null : `${cluster.tls === null ? "http" : "https"}://${address}/`;
+  const consoleUrl =
+    address === undefined ? null : `${cluster.tls === null ? "http" : "https"}://${address}/`;
   if (options.json) {
-    sayJson(context, { directory, nodes, console: page });
+    sayJson(context, { directory, nodes, console: consoleUrl });
     return;
   }
   const heads = ["name", "pid", "client", "peer", "running"];
@@ -48,7 +49,7 @@ async function sayServing(
   await sayTable(context, heads, rows);
   const steps = nextSteps(context, directory, nodes, options.detach);
   const hints = [
-    ...(page === null ? [] : [`In a browser: ${page}`]),
+    ...(consoleUrl === null ? [] : [`In a browser: ${consoleUrl}`]),
     ...(cluster.servesEtcd && steps.length > 0 ? [etcdctlLine(nodes, cluster.tls !== null)] : []),
   ];
   if (hints.length > 0) say(context, `\n${hints.join("\n")}`);
@@ -63,10 +64,11 @@ function etcdctlLine(nodes: readonly { client: string; running: boolean }[], has
   return `For etcd's clients: etcdctl --endpoints ${endpoints.join(",")} put greeting hello`;
 }
 
+/** Returns the --dir flag for a suggested command, or "" if commands find the cluster without it. */
 function directoryFlag(context: Context, directory: string): string {
   if (findCluster(context.cwd) === directory) return "";
-  const near = relative(context.cwd, directory);
-  return ` --dir ${shellWord(near === "" || near.startsWith("..") ? directory : near)}`;
+  const relativePath = relative(context.cwd, directory);
+  return ` --dir ${shellWord(relativePath === "" || relativePath.startsWith("..") ? directory : relativePath)}`;
 }
 
 /** Returns example commands that the user can paste into a terminal. They refer only to running nodes. */
@@ -78,7 +80,7 @@ export function nextSteps(
 ): readonly string[] {
   const command = context.commandName;
   if (command === null) return [];
-  const isFound = findCluster(context.cwd) === directory;
+  const isDefaultCluster = findCluster(context.cwd) === directory;
   const running = nodes.filter((node) => node.running);
   const endpoints = running.map(({ client }) => client);
   const name = running[0]?.name;
@@ -87,7 +89,7 @@ export function nextSteps(
     "",
     detach ? "Now type:" : "Now type, in another terminal:",
     "",
-    ...(isFound ? [] : [`  export RAFTKV_ENDPOINTS=${endpoints.join(",")}`]),
+    ...(isDefaultCluster ? [] : [`  export RAFTKV_ENDPOINTS=${endpoints.join(",")}`]),
     `  ${command} kv put greeting hello`,
     `  ${command} kv get greeting`,
     `  ${command} status`,
@@ -104,7 +106,7 @@ function warnOfSlowNodes(context: Context, limitMs: number): (names: readonly st
 }
 
 /** Stops the nodes after the cluster file was deleted or damaged, when only this process still knows their pids. */
-async function stopLost(
+async function stopWithoutClusterFile(
   context: Context,
   directory: string,
   nodes: readonly ClusterNode[],
@@ -126,7 +128,8 @@ async function stopAll(
   nodes: readonly ClusterNode[],
   limitMs: number,
 ): Promise<ExitCode> {
-  if (readClusterOrNull(directory) === null) return stopLost(context, directory, nodes, limitMs);
+  if (readClusterOrNull(directory) === null)
+    return stopWithoutClusterFile(context, directory, nodes, limitMs);
   const result = await stopNodes(directory, limitMs, warnOfSlowNodes(context, limitMs));
   if (result.left.length > 0) {
     throw new CliError("STILL_RUNNING", EXIT.unavailable, `${result.left.join(", ")} could not be stopped`);
@@ -134,7 +137,7 @@ async function stopAll(
   return EXIT.done;
 }
 
-async function startAndStay(
+async function startAndSupervise(
   context: Context,
   options: ClusterStartOptions,
   stop: StopSignal,
@@ -152,28 +155,28 @@ async function startAndStay(
   report(
     `${cluster.resumed ? "resuming" : "starting"} ${count} ${count === 1 ? "node" : "nodes"} in ${directory} …`,
   );
-  let late: string | null = null;
+  let lateNodesMessage: string | null = null;
   try {
     const onRecovering = throttled(report);
-    late = await waitUntilServing(cluster, { limitMs: timeoutMs, signal, onRecovering });
+    lateNodesMessage = await waitUntilServing(cluster, { limitMs: timeoutMs, signal, onRecovering });
   } catch (error) {
     await stopAll(context, directory, cluster.state.nodes, timeoutMs);
     throw error;
   }
   let nodes = cluster.state.nodes;
   // An interrupted start exits with an error, so that `cluster start --detach && …` does not continue.
-  const cutOff = stop.exitCode();
-  if (cutOff === null) {
+  const signalExitCode = stop.exitCode();
+  if (signalExitCode === null) {
     // A node that is still starting is not an error, because the cluster serves without it.
-    if (late !== null) report(late);
+    if (lateNodesMessage !== null) report(lateNodesMessage);
     const ended = endedNodes(cluster);
     await sayServing(context, cluster, ended, options);
     if (options.detach) return EXIT.done;
     report("The cluster is up. Ctrl-C stops it.");
-    const known = new Set(ended.map(({ node }) => node.name));
-    const end = await watchNodes(cluster, known, signal, report);
+    const alreadyDown = new Set(ended.map(({ node }) => node.name));
+    const end = await watchNodes(cluster, alreadyDown, signal, report);
     nodes = end.nodes;
-    if (end.why === "lost") return stopLost(context, directory, nodes, timeoutMs);
+    if (end.why === "lost") return stopWithoutClusterFile(context, directory, nodes, timeoutMs);
     if (end.why === "stopped") {
       report("the cluster was stopped");
       return EXIT.done;
@@ -182,14 +185,14 @@ async function startAndStay(
   report("stopping …");
   const code = await stopAll(context, directory, nodes, timeoutMs);
   report("stopped");
-  return cutOff ?? code;
+  return signalExitCode ?? code;
 }
 
 /** Starts the cluster and prints its addresses. Unless detached, supervises it until a signal stops it. */
 export async function runCluster(context: Context, options: ClusterStartOptions): Promise<number> {
   const stop = listenForStop();
   try {
-    return await startAndStay(context, options, stop);
+    return await startAndSupervise(context, options, stop);
   } finally {
     stop.close();
   }

@@ -21,6 +21,7 @@ export interface Deleted {
 }
 
 interface Step extends Deleted {
+  /** The first key that the step deleted. Its history gives the time of the step. */
   readonly first: Uint8Array;
 }
 
@@ -38,19 +39,19 @@ export async function deleteInSteps(context: Context, argv: ClusterOptions, span
       await refuseStreams(client, span);
       total = await countUnlessSlow(client, span);
       // The first and the last step that deleted anything.
-      const ends: Step[] = [];
+      const firstAndLastStep: Step[] = [];
       for await (const step of steps(client, span)) {
-        if (step.deleted > 0) ends[Math.min(ends.length, 1)] = step;
+        if (step.deleted > 0) firstAndLastStep[Math.min(firstAndLastStep.length, 1)] = step;
         revision = step.revision;
         deleted += step.deleted;
         progress.at(Math.min(deleted, total), total);
       }
-      times = await timesOf(client, ends);
+      times = await timesOf(client, firstAndLastStep);
     });
   } catch (error) {
     if (!(error instanceof CliError) || deleted === 0) throw error;
-    const done = `${counted(deleted, "key")} had been deleted by then; the same command deletes the rest`;
-    throw new CliError(error.code, error.exitCode, `${error.message}; ${done}`, { deleted });
+    const progressText = `${counted(deleted, "key")} had been deleted by then; the same command deletes the rest`;
+    throw new CliError(error.code, error.exitCode, `${error.message}; ${progressText}`, { deleted });
   } finally {
     progress.end();
   }
@@ -58,14 +59,15 @@ export async function deleteInSteps(context: Context, argv: ClusterOptions, span
 }
 
 /** The times serve only a hint, so a failure to read them is ignored. */
-async function timesOf(client: Client, ends: readonly Step[]): Promise<Deleted["times"]> {
+async function timesOf(client: Client, firstAndLastStep: readonly Step[]): Promise<Deleted["times"]> {
   const times: number[] = [];
-  for (const { first, revision } of ends) {
-    const found = await client.history(first, { toRevision: revision, limit: 1 }).catch(() => null);
-    const entry = found?.entries[0];
+  for (const { first, revision } of firstAndLastStep) {
+    const history = await client.history(first, { toRevision: revision, limit: 1 }).catch(() => null);
+    const entry = history?.entries[0];
     if (entry?.revision !== revision || entry.time === null || entry.isTimeApproximate) return undefined;
     times.push(entry.time.getTime());
   }
+  // `since` is exclusive, so it lies one millisecond before the first step.
   return times.length === 0
     ? undefined
     : { since: new Date(Math.min(...times) - 1), until: new Date(Math.max(...times)) };
@@ -74,9 +76,11 @@ async function timesOf(client: Client, ends: readonly Step[]): Promise<Deleted["
 /** The cluster would refuse the step that reaches a stream, but only after the earlier keys are gone. */
 async function refuseStreams(client: Client, span: Span): Promise<void> {
   const streams = await streamsIn(client, span, {});
-  const found = streams.find(({ first, name, next }) => next > first && isIn(span, chunksOf(name).start));
-  if (found === undefined) return;
-  const message = `the range holds the stream ${quoted(found.name)}, so nothing was deleted: use \`stream delete\` first`;
+  const streamWithRecords = streams.find(
+    ({ first, name, next }) => next > first && isIn(span, chunksOf(name).start),
+  );
+  if (streamWithRecords === undefined) return;
+  const message = `the range holds the stream ${quoted(streamWithRecords.name)}, so nothing was deleted: use \`stream delete\` first`;
   throw new CliError("RESERVED_KEY", EXIT.refused, message);
 }
 

@@ -36,7 +36,7 @@ const DEFAULT_LIMIT = 30;
 const LIMIT_MAX = 1_000;
 const KEYS_NAMED = 3;
 const SHOWN_CHARACTERS = 60;
-const OWN_AUTHORS = {
+const AUTHOR_LABELS = {
   expiry: "(expiry)",
   leaseExpiry: "(lease expiry)",
   streamUpkeep: "(stream trim)",
@@ -45,12 +45,13 @@ const OWN_AUTHORS = {
 
 export function authorText(author: Author | null): string | null {
   if (author === null) return null;
-  if (author.kind !== "client") return OWN_AUTHORS[author.kind];
+  if (author.kind !== "client") return AUTHOR_LABELS[author.kind];
   const client = [author.client, author.address].filter(Boolean).join(", ") || "unknown client";
   return author.user === null ? client : `${author.user} (${client})`;
 }
 
 export function shortened(bytes: Uint8Array, encoding: Encoding): string {
+  // The first cut only spares splitting a huge value into characters.
   const characters = Array.from(shownBytes(bytes, encoding).slice(0, 4 * SHOWN_CHARACTERS));
   return characters.slice(0, SHOWN_CHARACTERS).join("") + (characters.length > SHOWN_CHARACTERS ? "…" : "");
 }
@@ -87,12 +88,12 @@ async function versionText(
   encoding: Encoding,
 ): Promise<string> {
   if (deletes > 0) return "deleted";
-  const found = await client.get(key, { revision }).catch((error: unknown) => {
+  const keyValue = await client.get(key, { revision }).catch((error: unknown) => {
     const { code, floor } = error as { code?: unknown; floor: number };
     if (code === "COMPACTED") return client.get(key, { revision: floor });
     throw error;
   });
-  return found?.modRevision === revision ? `put ${shortened(found.value, encoding)}` : "put";
+  return keyValue?.modRevision === revision ? `put ${shortened(keyValue.value, encoding)}` : "put";
 }
 
 async function history(context: Context, argv: HistoryArguments): Promise<ExitCode> {
@@ -114,43 +115,44 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
       const toRevision = await revisionOf(context, client, point);
       const read = (fold: boolean) =>
         client.history<Uint8Array>(keys, { ...since, ...by, toRevision, limit, deleted: argv.deleted, fold });
-      let found = await read(!argv.json && !argv.all && !isOneKey);
+      let page = await read(!argv.json && !argv.all && !isOneKey);
       // Folding hides the internal keys of queues and locks. If KEY selects only such keys, the user wants to see them.
-      if (found.hasFolded && found.entries.length === 0 && argv.key) {
-        const all = await read(false);
-        const hasJobs = all.entries.some((entry) => Buffer.concat(entry.keys).includes("queues/"));
-        if (!hasJobs || argv.key.includes("queues")) found = all;
+      if (page.hasFolded && page.entries.length === 0 && argv.key) {
+        const unfoldedPage = await read(false);
+        // A queue's keys are still left out unless KEY itself mentions "queues".
+        const hasJobs = unfoldedPage.entries.some((entry) => Buffer.concat(entry.keys).includes("queues/"));
+        if (!hasJobs || argv.key.includes("queues")) page = unfoldedPage;
       }
       const texts: string[] = [];
-      for (const entry of argv.json ? [] : found.entries)
+      for (const entry of argv.json ? [] : page.entries)
         texts.push(
           key === null
             ? changeText(entry, argv.keyEncoding)
             : await versionText(client, key, entry, argv.valueEncoding),
         );
-      return { ...found, changes: texts };
+      return { ...page, changes: texts };
     },
   );
-  const lost = "older changes were compacted, or have no time";
-  const folded = "the keys of queues and locks are left out; --all lists them";
+  const incompleteNote = "older changes were compacted, or have no time";
+  const foldedNote = "the keys of queues and locks are left out; --all lists them";
   if (entries.length === 0 && hasFolded) {
-    printNote(folded);
+    printNote(foldedNote);
     return EXIT.done;
   }
   if (entries.length === 0) {
     const hints = [
       ...(key === null ? [] : ["--prefix lists the keys that start with KEY"]),
       ...(argv.by === undefined ? [] : ["without --by, the history shows the authors that you may see"]),
-      ...(isComplete ? [] : [lost]),
+      ...(isComplete ? [] : [incompleteNote]),
     ];
     throw new CliError("KEY_NOT_FOUND", EXIT.negative, ["no changes found", ...hints].join("; "));
   }
   if (argv.json) {
-    const shown = entries.map((entry) => ({
+    const jsonEntries = entries.map((entry) => ({
       ...entry,
-      keys: entry.keys.map((one) => bytesFields("key", one)),
+      keys: entry.keys.map((entryKey) => bytesFields("key", entryKey)),
     }));
-    sayJson(context, { entries: shown, more, isComplete });
+    sayJson(context, { entries: jsonEntries, more, isComplete });
     return EXIT.done;
   }
   const rows = entries.map(({ author, isTimeApproximate, revision, time }, at) => [
@@ -160,10 +162,10 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
     changes[at],
   ]);
   await sayTable(context, ["revision", "time", "author", "change"], rows);
-  const older = `for older changes, add --revision ${(entries.at(-1)?.revision ?? 0) - 1}`;
-  if (more) printNote(argv.deleted ? older : `${older}; for deletions only, add --deleted`);
-  else if (!isComplete) printNote(lost);
-  if (hasFolded) printNote(folded);
+  const olderHint = `for older changes, add --revision ${(entries.at(-1)?.revision ?? 0) - 1}`;
+  if (more) printNote(argv.deleted ? olderHint : `${olderHint}; for deletions only, add --deleted`);
+  else if (!isComplete) printNote(incompleteNote);
+  if (hasFolded) printNote(foldedNote);
   for (const line of undoSuggestions(context, argv)) printNote(line);
   return EXIT.done;
 }
@@ -171,17 +173,17 @@ async function history(context: Context, argv: HistoryArguments): Promise<ExitCo
 /** Returns the undo commands to suggest. They name the listed keys, because a revision may also hold others' writes. */
 function undoSuggestions(context: Context, argv: HistoryArguments): string[] {
   const keys = { ...argv, key: argv.key ?? "PREFIX", prefix: argv.prefix || argv.key === undefined };
-  const one =
+  const undoOneLine =
     argv.key === undefined
       ? suggested(context, argv, ["kv", "undo", "REVISION"])
       : lineOnKeys(context, keys, "undo REVISION", []);
-  const many = lineOnKeys(context, keys, argv.deleted ? "undelete" : "revert", [
+  const undoManyLine = lineOnKeys(context, keys, argv.deleted ? "undelete" : "revert", [
     "--since",
     "TIME",
     "--by",
     "AUTHOR",
   ]);
-  return [`to revert a revision: ${one}`, `to revert many: ${many}`];
+  return [`to revert a revision: ${undoOneLine}`, `to revert many: ${undoManyLine}`];
 }
 
 export function historyCommand(parser: Argv, chosen: Chosen): Argv {

@@ -55,9 +55,13 @@ async function sayRows(context: Context, rows: readonly FoundKey[], argv: RangeA
   if (rows.length > 0) await sayTable(context, heads, cells);
 }
 
-async function sayAll(context: Context, found: AsyncIterable<FoundKey>, argv: RangeArguments): Promise<void> {
+async function sayAll(
+  context: Context,
+  keyValues: AsyncIterable<FoundKey>,
+  argv: RangeArguments,
+): Promise<void> {
   let rows: FoundKey[] = [];
-  for await (const kv of found) {
+  for await (const kv of keyValues) {
     if (context.out.isTTY !== true) {
       await sayChunk(
         context,
@@ -71,7 +75,8 @@ async function sayAll(context: Context, found: AsyncIterable<FoundKey>, argv: Ra
   await sayRows(context, rows, argv);
 }
 
-async function read(context: Context, client: Client, options: RangeOptions, argv: RangeArguments) {
+/** Prints the keys or their count. "Ordinary" keys are all but the chunks, which hold the records of streams. */
+async function printRange(context: Context, client: Client, options: RangeOptions, argv: RangeArguments) {
   const keys = spanOf(range(argv));
   const { consistency = "linearizable", revision = 0, timeoutMs = 0 } = options;
   const streams = argv.chunks ? [] : await streamsIn(client, keys, { consistency, timeoutMs });
@@ -97,6 +102,7 @@ async function* entriesOf(
 }
 
 async function rangeAction(context: Context, argv: RangeArguments): Promise<ExitCode> {
+  // This call reports bad key arguments before the command connects.
   range(argv);
   const options = {
     order: argv.order,
@@ -106,7 +112,7 @@ async function rangeAction(context: Context, argv: RangeArguments): Promise<Exit
   };
   const point = readPointOf(argv);
   await withClient(context, argv, async (client, timeoutMs) =>
-    read(
+    printRange(
       context,
       client,
       { ...options, revision: await revisionOf(context, client, point), timeoutMs },
@@ -159,18 +165,18 @@ export async function sayRangePages(
   output: Output,
   pages: AsyncIterable<RangeResult<Uint8Array>>,
 ): Promise<void> {
-  let isBegun = false;
+  let isHeadWritten = false;
   let separator = "";
-  let isMore = false;
+  let hasMore = false;
   for await (const { entries, more, revision } of pages) {
-    let text = isBegun ? "" : `{"revision":${revision},"entries":[`;
+    let text = isHeadWritten ? "" : `{"revision":${revision},"entries":[`;
     for (const kv of entries) {
       text += `${separator}${JSON.stringify(keyValueJson(kv))}`;
       separator = ",";
     }
     await sayChunk(output, text);
-    isBegun = true;
-    isMore = more;
+    isHeadWritten = true;
+    hasMore = more;
   }
-  await sayChunk(output, `],"more":${isMore}}\n`);
+  await sayChunk(output, `],"more":${hasMore}}\n`);
 }

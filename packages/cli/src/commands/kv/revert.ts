@@ -50,27 +50,28 @@ function revisionsOf({ fromRevision, since, toRevision, until }: RevertArguments
 }
 
 function flagsOf({ fromRevision, since, toRevision, until }: Span, by: string | undefined): string[] {
-  const given = {
+  const valuesByFlag = {
     since: since?.toISOString(),
     "from-revision": fromRevision,
     until: until?.toISOString(),
     "to-revision": toRevision,
     by,
   };
-  return Object.entries(given).flatMap(([name, value]) =>
+  return Object.entries(valuesByFlag).flatMap(([name, value]) =>
     value === undefined ? [] : [`--${name}`, `${value}`],
   );
 }
 
+/** Returns a row of the dry run's table: the key, its value now (`from`), and its value after the revert (`to`). */
 function rowOf(
   { from, key, to }: Preview[number],
   { keyEncoding, valueEncoding }: RevertArguments,
 ): string[] {
-  let same = 0;
-  while (same < (from?.length ?? 0) && from?.[same] === to?.[same]) same += 1;
-  let start = same > 2 * CONTEXT_BYTES ? same - CONTEXT_BYTES : 0;
+  let commonBytes = 0;
+  while (commonBytes < (from?.length ?? 0) && from?.[commonBytes] === to?.[commonBytes]) commonBytes += 1;
+  let start = commonBytes > 2 * CONTEXT_BYTES ? commonBytes - CONTEXT_BYTES : 0;
   // The cut must not divide a character of UTF-8.
-  while (start > 0 && start < same && (from?.[start] ?? 0) >> 6 === 0b10) start += 1;
+  while (start > 0 && start < commonBytes && (from?.[start] ?? 0) >> 6 === 0b10) start += 1;
   const cell = (value: Uint8Array | null): string =>
     value === null ? "(no key)" : (start > 0 ? "…" : "") + shortened(value.subarray(start), valueEncoding);
   return [shownBytes(key, keyEncoding), cell(from), cell(to)];
@@ -94,25 +95,31 @@ async function* writesAround(
   { since, toRevision, by }: Span & { readonly by: string | undefined },
   ownName: string,
 ): AsyncGenerator<string> {
-  const near = {
+  const filter = {
     ...(by !== undefined && { by }),
     ...(since && { since: new Date(Math.max(0, +since - NEAR_MS)) }),
     fold: true,
   };
-  const writes = async (page: { limit: number; toRevision?: number }) =>
-    (await client.history(keys, { ...near, ...page })).entries.filter(
+  const clientWrites = async (page: { limit: number; toRevision?: number }) =>
+    (await client.history(keys, { ...filter, ...page })).entries.filter(
       ({ author }) => author?.kind === "client" || author?.kind === "hidden",
     );
   // The history may begin within the period.
-  const start = since && (await client.revisionAt(new Date(+since - 1)).catch(() => undefined));
-  const [before] = start === undefined ? [] : await writes({ limit: 1, toRevision: start });
-  if (before?.time)
-    yield `${authorText(before.author)} also wrote just before the period, at ${shownMoment(before.time)}: if that was bad too, revert with an earlier --since`;
+  const revisionBeforePeriod =
+    since && (await client.revisionAt(new Date(+since - 1)).catch(() => undefined));
+  const [writeBefore] =
+    revisionBeforePeriod === undefined
+      ? []
+      : await clientWrites({ limit: 1, toRevision: revisionBeforePeriod });
+  if (writeBefore?.time)
+    yield `${authorText(writeBefore.author)} also wrote just before the period, at ${shownMoment(writeBefore.time)}: if that was bad too, revert with an earlier --since`;
   if (toRevision === undefined) return;
-  const newest = await writes({ limit: by === undefined ? OWN_REVISIONS_MAX : 1 });
-  const after = newest.find(({ author, revision }) => revision > toRevision && author?.client !== ownName);
-  if (after !== undefined)
-    yield `${authorText(after.author)} also wrote after the period: if that is the bad release, stop it and revert again`;
+  const newestWrites = await clientWrites({ limit: by === undefined ? OWN_REVISIONS_MAX : 1 });
+  const writeAfter = newestWrites.find(
+    ({ author, revision }) => revision > toRevision && author?.client !== ownName,
+  );
+  if (writeAfter !== undefined)
+    yield `${authorText(writeAfter.author)} also wrote after the period: if that is the bad release, stop it and revert again`;
 }
 
 async function revert(context: Context, argv: RevertArguments): Promise<ExitCode> {
@@ -124,34 +131,39 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
   const keepUndos = argv.keepUndos || (argv.since !== undefined && isTimeAgo(argv.since));
   const printNote = (line: string): void => void context.err.write(`${line}\n`);
   /** Returns this command with absolute times and revisions, so that it always selects the same changes. */
-  const fixedLine = (): string =>
+  const exactCommand = (): string =>
     lineOnKeys(context, argv, "revert", [
       ...flagsOf(span, by),
       ...(keepUndos ? ["--keep-undos"] : []),
       ...(argv.partial ? ["--partial"] : []),
     ]);
   const ownName = ownClientName(context).slice(0, 64);
-  let note = null as RevertNote | null;
-  let interrupted = null as Begun | null;
+  // `sendRevert` sets these four. The resume file records the period, so that a later run can continue this one.
+  // `interruptedRun` is what an earlier run has left in that file, if anything. `revision` is the cluster's revision
+  // before this run writes.
+  let resumeFile = null as RevertNote | null;
+  let interruptedRun = null as Begun | null;
   let preview: Preview = [];
   let revision = 0;
 
-  const send = async (client: Client, options: UndoOptions) => {
+  const sendRevert = async (client: Client, options: UndoOptions) => {
     const cluster = findEndpoints(argv.endpoints, context.env, context.cwd).map(({ address }) => address);
     const typed = [argv.since, argv.until, argv.fromRevision, argv.toRevision];
-    note = new RevertNote(context, { subject: [cluster, keys, by], typed });
-    interrupted = note.read(span);
-    span = interrupted?.span ?? span;
-    if (interrupted !== null) printNote(`this continues an interrupted revert: ${fixedLine()}`);
+    resumeFile = new RevertNote(context, { subject: [cluster, keys, by], typed });
+    interruptedRun = resumeFile.read(span);
+    span = interruptedRun?.span ?? span;
+    if (interruptedRun !== null) printNote(`this continues an interrupted revert: ${exactCommand()}`);
     sayTimes(context, span);
     ({ revision } = await client.getRange(keys, { limit: 1, keysOnly: true }));
+    // An open period ends now, so that a continuation does not select the revert's own writes.
     if (span.until === undefined && span.toRevision === undefined) span = { ...span, toRevision: revision };
-    let isNoted = argv.dryRun || interrupted !== null;
-    const onProgress: UndoOptions["onProgress"] = (now) => {
-      if (!isNoted && note?.write({ span, revision }) === false)
-        printNote(`only this command selects the same changes again: ${fixedLine()}`);
-      isNoted = true;
-      options.onProgress?.(now);
+    // The resume file is written at the first progress report. A dry run needs none, and a continuation has one.
+    let isResumeFileDone = argv.dryRun || interruptedRun !== null;
+    const onProgress: UndoOptions["onProgress"] = (progress) => {
+      if (!isResumeFileDone && resumeFile?.write({ span, revision }) === false)
+        printNote(`only this command selects the same changes again: ${exactCommand()}`);
+      isResumeFileDone = true;
+      options.onProgress?.(progress);
     };
     const result = await client.revert<Uint8Array>(keys, {
       ...options,
@@ -161,6 +173,7 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
       onProgress,
     });
     ({ preview } = result);
+    // The warnings are about a bad release's writes, and do not apply when an undo is taken back.
     if (by?.startsWith("undo:") === true) return result;
     try {
       for await (const line of writesAround(client, keys, { ...span, by }, ownName))
@@ -173,32 +186,32 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
     }
     return result;
   };
-  const result = await run(context, argv, send, fixedLine).catch((error: { code?: string }) => {
-    if (error.code === "COMPACTED" || error.code === "NOT_UPGRADED") note?.remove();
+  const result = await run(context, argv, sendRevert, exactCommand).catch((error: { code?: string }) => {
+    if (error.code === "COMPACTED" || error.code === "NOT_UPGRADED") resumeFile?.remove();
     throw error;
   });
-  if (!argv.dryRun) note?.remove();
+  if (!argv.dryRun) resumeFile?.remove();
   if (!argv.json && (result.rest?.length ?? 0) > 0)
-    printNote(`to select the same changes again: ${fixedLine()}`);
+    printNote(`to select the same changes again: ${exactCommand()}`);
 
   // The revisions that this revert has written, including those of an interrupted run.
   const [fromRevision, toRevision] = [
-    interrupted === null ? result.revisions[0] : interrupted.revision + 1,
+    interruptedRun === null ? result.revisions[0] : interruptedRun.revision + 1,
     result.revisions.at(-1) ?? revision,
   ];
   if (!argv.json && preview.length > 0) {
     await sayTable(
       context,
       ["key", "now", "after the revert"],
-      preview.map((one) => rowOf(one, argv)),
+      preview.map((change) => rowOf(change, argv)),
     );
     if (result.restored > preview.length)
       printNote(`and ${counted(result.restored - preview.length, "more key")}`);
-    printNote(`to do exactly this: ${fixedLine()}`);
+    printNote(`to do exactly this: ${exactCommand()}`);
   }
   if (!argv.json && !argv.dryRun && fromRevision !== undefined && fromRevision <= toRevision) {
-    const own = flagsOf({ fromRevision, toRevision }, `undo:${ownName}`);
-    printNote(`to undo this: ${lineOnKeys(context, argv, "revert", own)}`);
+    const ownWritesFlags = flagsOf({ fromRevision, toRevision }, `undo:${ownName}`);
+    printNote(`to undo this: ${lineOnKeys(context, argv, "revert", ownWritesFlags)}`);
   }
   const hints = [
     "found no such change by a client",

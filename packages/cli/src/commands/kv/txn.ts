@@ -60,21 +60,21 @@ function resultJson(result: Result): unknown {
 }
 
 function sayResult(context: Context, result: Result, encodings: Encodings): void {
-  const lines = (kvs: readonly FoundKey[]): void => {
+  const printKeys = (kvs: readonly FoundKey[]): void => {
     for (const kv of kvs) context.out.write(keyValueLine(kv, encodings));
   };
   switch (result.kind) {
     case "put":
       say(context, "put: OK");
-      if (result.previous !== null) lines([result.previous]);
+      if (result.previous !== null) printKeys([result.previous]);
       return;
     case "delete":
       say(context, `del: ${result.deleted}`);
-      lines(result.previous);
+      printKeys(result.previous);
       return;
     case "get":
       say(context, `get: ${result.count ?? result.entries.length}`);
-      lines(result.entries);
+      printKeys(result.entries);
       return;
     case "increment":
       say(context, `incr: ${result.value}`);

@@ -39,7 +39,7 @@ type Revert = (client: Client, options: UndoOptions) => Promise<Result>;
 
 export const STEP_TIMEOUT = "the time limit for each step";
 const PROGRESS_FROM_KEYS = 5_000;
-const REST_NAMED = 50;
+const REST_KEYS_NAMED_MAX = 50;
 const REASONS: Readonly<Record<SkipReason, string>> = {
   changed: "it has changed since",
   expired: "its time to live is over",
@@ -53,13 +53,13 @@ const REASONS: Readonly<Record<SkipReason, string>> = {
 /**
  * Runs `revert` with a progress display. An UNDO_CONFLICT is returned as a result, so that `report` can list the
  * conflicting keys before it fails.
- * @param lineOf returns the command that continues after an interruption, if that is not the same command.
+ * @param continuationOf returns the command that continues after an interruption, if that is not the same command.
  */
 export async function run(
   context: Context,
   argv: RevertArguments,
   revert: Revert,
-  lineOf: ((more: readonly string[]) => string) | null = null,
+  continuationOf: ((extraFlags: readonly string[]) => string) | null = null,
 ): Promise<Result> {
   let done = 0;
   const reportProgress = throttled((line) => void context.err.write(`${line}\n`));
@@ -68,14 +68,15 @@ export async function run(
     format: (total) => `reverting {bar} {percentage}% of ${total} keys`,
     line: (percent) => `reverted ${counted(done, "key")}, ${percent}%`,
   });
-  const onProgress: UndoOptions["onProgress"] = (now) => {
-    if (done === 0 && now.total !== null && now.done < now.total)
+  const onProgress: UndoOptions["onProgress"] = (update) => {
+    // `total` is null while the keys are being checked, and a number once they are being written.
+    if (done === 0 && update.total !== null && update.done < update.total)
       context.err.write(
-        `if this is interrupted, continue with${lineOf === null ? " the same command and --partial" : `: ${lineOf(["--partial"])}`}\n`,
+        `if this is interrupted, continue with${continuationOf === null ? " the same command and --partial" : `: ${continuationOf(["--partial"])}`}\n`,
       );
-    ({ done } = now);
-    if (now.total === null) reportProgress(`checked ${counted(now.checked, "key")}`);
-    else progress.at(done, now.total);
+    ({ done } = update);
+    if (update.total === null) reportProgress(`checked ${counted(update.checked, "key")}`);
+    else progress.at(done, update.total);
   };
   try {
     return await withClient(context, argv, (client) =>
@@ -87,16 +88,19 @@ export async function run(
     );
   } catch (error) {
     if (!(error instanceof CliError)) throw error;
-    const isBegun = done > 0 || error.code === "OUTCOME_UNKNOWN";
+    const mayHaveWritten = done > 0 || error.code === "OUTCOME_UNKNOWN";
     const { WORDING } = await import("@raftkv/client/internal");
     const isCompacted = error.code === "COMPACTED" && WORDING.compactedRevision.test(error.message);
-    if (!isBegun && !isCompacted) throw error;
+    if (!mayHaveWritten && !isCompacted) throw error;
     // The advice includes --partial, because a restored key may change before the command is continued, and must not
     // block the rest. If no step is known to have been applied, the undo can still be all or nothing (F14).
-    const more = argv.partial || done > 0 ? ["--partial"] : [];
-    const again = lineOf === null ? ["the same command", ...more].join(" with ") : `\`${lineOf(more)}\``;
-    const advice = isBegun
-      ? `some keys may be reverted already, and ${again} reverts the rest`
+    const extraFlags = argv.partial || done > 0 ? ["--partial"] : [];
+    const continuation =
+      continuationOf === null
+        ? ["the same command", ...extraFlags].join(" with ")
+        : `\`${continuationOf(extraFlags)}\``;
+    const advice = mayHaveWritten
+      ? `some keys may be reverted already, and ${continuation} reverts the rest`
       : "take the keys from a backup with `export --snapshot`, and use `import --if-absent`";
     const message = error.message.replace(
       WORDING.compactedRevision,
@@ -110,39 +114,39 @@ export async function run(
 
 /**
  * Prints the result, and throws UNDO_CONFLICT if skipped keys have prevented the undo.
- * @param nothing the message if no key was selected.
- * @param own only for `kv revert`: which skipped keys make it fail, and its further fields for --json.
+ * @param notFoundMessage the message if no key was selected.
+ * @param revertExtras only for `kv revert`: which skipped keys make it fail, and its further fields for --json.
  */
 export async function report(
   context: Context,
   argv: RevertArguments & { readonly key: string | undefined },
   result: Result,
-  nothing: string,
-  own?: { readonly stops: (skip: Result["skipped"][number]) => boolean; readonly json: object },
+  notFoundMessage: string,
+  revertExtras?: { readonly stops: (skip: Result["skipped"][number]) => boolean; readonly json: object },
 ): Promise<ExitCode> {
   const { keys, rest = [], restored, revisions, skipped, unchanged } = result;
   if (restored + unchanged + skipped.length === 0)
-    throw new CliError("KEY_NOT_FOUND", EXIT.negative, nothing);
-  const stopping = skipped.filter(own?.stops ?? (() => true));
-  const isConflict = (stopping.length > 0 && !argv.partial) || restored + unchanged === 0;
+    throw new CliError("KEY_NOT_FOUND", EXIT.negative, notFoundMessage);
+  const blockingSkips = skipped.filter(revertExtras?.stops ?? (() => true));
+  const isConflict = (blockingSkips.length > 0 && !argv.partial) || restored + unchanged === 0;
   if (argv.json) {
-    const listed = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
-    sayJson(context, { restored, unchanged, revisions, skipped: listed, ...own?.json });
+    const listedSkips = skipped.map(({ key, reason }) => ({ ...bytesFields("key", key), reason }));
+    sayJson(context, { restored, unchanged, revisions, skipped: listedSkips, ...revertExtras?.json });
   } else {
     // A revert only counts the skipped keys of queues and streams, which would drown out those that need attention.
-    const listed = skipped.filter(
-      ({ reason }) => own === undefined || (reason !== "queue" && reason !== "stream"),
+    const listedSkips = skipped.filter(
+      ({ reason }) => revertExtras === undefined || (reason !== "queue" && reason !== "stream"),
     );
-    if (listed.length < skipped.length)
-      say(context, `skipped ${counted(skipped.length - listed.length, "key")} of queues and streams`);
-    for (const { key, reason } of listed)
+    if (listedSkips.length < skipped.length)
+      say(context, `skipped ${counted(skipped.length - listedSkips.length, "key")} of queues and streams`);
+    for (const { key, reason } of listedSkips)
       await sayChunk(
         context,
-        `${isConflict && own?.stops({ key, reason }) !== false ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`,
+        `${isConflict && revertExtras?.stops({ key, reason }) !== false ? "cannot revert" : "skipped"} ${shownBytes(key, argv.keyEncoding)}: ${REASONS[reason]}\n`,
       );
-    const named = restored === 0 ? "" : ` (${someKeys(keys, restored, argv.keyEncoding)})`;
+    const keyNames = restored === 0 ? "" : ` (${someKeys(keys, restored, argv.keyEncoding)})`;
     const parts = [
-      `${argv.dryRun ? "would revert" : "reverted"} ${counted(restored, "key")}${named}`,
+      `${argv.dryRun ? "would revert" : "reverted"} ${counted(restored, "key")}${keyNames}`,
       unchanged > 0 && `${unchanged} needed no change`,
       skipped.length > 0 && `${skipped.length} skipped`,
       revisions.length === 1 && `revision ${revisions[0]}`,
@@ -152,11 +156,11 @@ export async function report(
   }
   if (!isConflict) return EXIT.done;
   const outcome = revisions.length === 0 ? "nothing was written" : "the undo stopped there";
-  const [others, count] = argv.dryRun ? [keys, restored] : [rest, rest.length];
-  const advice = `: --partial would revert ${counted(count, "other key")} (${someKeys(others, count, argv.keyEncoding, REST_NAMED)})`;
-  const narrower =
+  const [revertibleKeys, count] = argv.dryRun ? [keys, restored] : [rest, rest.length];
+  const advice = `: --partial would revert ${counted(count, "other key")} (${someKeys(revertibleKeys, count, argv.keyEncoding, REST_KEYS_NAMED_MAX)})`;
+  const narrowingHint =
     count > 1 && argv.key === undefined ? "; to revert fewer, name a key after the revision" : "";
-  const message = `${counted(stopping.length || skipped.length, "key")} cannot be reverted, so ${outcome}${count > 0 ? advice + narrower : ""}`;
+  const message = `${counted(blockingSkips.length || skipped.length, "key")} cannot be reverted, so ${outcome}${count > 0 ? advice + narrowingHint : ""}`;
   throw new CliError("UNDO_CONFLICT", EXIT.refused, message);
 }
 
@@ -220,8 +224,8 @@ async function undelete(context: Context, argv: UndeleteArguments): Promise<Exit
     }
     return client.undelete<Uint8Array>(keys, { ...options, ...selection });
   };
-  const result = await run(context, argv, revert, (more) =>
-    undeleteLine(context, argv, { until, ...selection }, more),
+  const result = await run(context, argv, revert, (extraFlags) =>
+    undeleteLine(context, argv, { until, ...selection }, extraFlags),
   );
   const hints = [
     "found no such deletion by a client",

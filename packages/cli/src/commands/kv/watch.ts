@@ -74,7 +74,8 @@ async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> 
     noPut: argv.delete,
     noDelete: argv.put,
   };
-  let left = argv.count === undefined ? Number.POSITIVE_INFINITY : wholeNumber("--count", argv.count, 1);
+  let eventsLeft =
+    argv.count === undefined ? Number.POSITIVE_INFINITY : wholeNumber("--count", argv.count, 1);
   endWithReader(context);
   await withClient(context, argv, async (client) => {
     const events = client.watch(keys, options);
@@ -87,8 +88,8 @@ async function watch(context: Context, argv: WatchArguments): Promise<ExitCode> 
       if (!argv.chunks && (await isChunk(event))) continue;
       const line = argv.json ? `${JSON.stringify(eventJson(event, argv.prev))}\n` : eventLine(event, argv);
       await sayChunk(context, line);
-      left -= 1;
-      if (left === 0) break;
+      eventsLeft -= 1;
+      if (eventsLeft === 0) break;
     }
   });
   return EXIT.done;

@@ -18,6 +18,7 @@ export interface QueueArguments extends QueuesArguments {
   readonly name: string;
 }
 
+/** Optional string arguments with the given names. */
 export type Texts<Name extends string> = { readonly [Key in Name]?: string | undefined };
 
 /** Looks for the queue in other namespaces, in case --namespace is wrong or missing. See namespace-hint.ts. */
@@ -68,12 +69,12 @@ export function withExistingQueue<T>(
   body: (queue: Queue, client: Client) => Promise<T>,
 ): Promise<T> {
   return withQueue(context, argv, async (queue, hint, client) => {
-    const elsewhere = await hint();
+    const otherNamespaceHint = await hint();
     if (!(await exists(client, queue)))
-      throw new CliError("QUEUE_NOT_FOUND", EXIT.negative, hinted(noQueue(queue), elsewhere));
+      throw new CliError("QUEUE_NOT_FOUND", EXIT.negative, hinted(noQueue(queue), otherNamespaceHint));
     const result = await body(queue, client);
     // The hint is useful even now, since a job that was added without --namespace creates a second queue of this name.
-    if (argv.namespace === undefined && !argv.json) sayHint(context, elsewhere);
+    if (argv.namespace === undefined && !argv.json) sayHint(context, otherNamespaceHint);
     return result;
   });
 }
@@ -82,11 +83,12 @@ export function withExistingQueue<T>(
 export async function whyEmpty(
   client: Client,
   queue: Queue,
-  elsewhere: string | null,
+  otherNamespaceHint: string | null,
 ): Promise<string | null> {
-  return elsewhere ?? ((await exists(client, queue).catch(() => true)) ? null : noQueue(queue));
+  return otherNamespaceHint ?? ((await exists(client, queue).catch(() => true)) ? null : noQueue(queue));
 }
 
+/** A queue exists if it has any key or, as a queue without jobs may have none, its `time` stream. */
 async function exists(client: Client, { name }: Queue): Promise<boolean> {
   const root = `queues/${name}/v1/`;
   const { entries } = await client.getRange({ prefix: root }, { limit: 1, keysOnly: true });

@@ -25,8 +25,8 @@ import {
 import type { QueueArguments, Texts } from "./access.js";
 
 async function dataOf(context: Context, argv: QueueArguments & Texts<"data">): Promise<unknown> {
-  const given = argv.data === undefined ? "-" : nonEmptyText("DATA", argv.data);
-  const text = given === "-" ? await readText(dataInput(argv, context)) : given;
+  const argument = argv.data === undefined ? "-" : nonEmptyText("DATA", argv.data);
+  const text = argument === "-" ? await readText(dataInput(argv, context)) : argument;
   try {
     return JSON.parse(text.replace(/^\uFEFF/, ""), (_, value: unknown) => {
       if (typeof value !== "number" || Math.abs(value) <= Number.MAX_SAFE_INTEGER) return value;
@@ -56,10 +56,11 @@ export async function add(
   const { added, id } = await withQueue(context, argv, async (queue, hint, client) => {
     // Other namespaces are searched only for a new queue, which has no time stream yet. A user who may not read that
     // stream gets no hint.
-    const time = client.stream(`queues/${queue.name}/v1/time`);
-    const elsewhere = (await time.info().catch(() => undefined)) === null ? await hint() : null;
+    const timeStream = client.stream(`queues/${queue.name}/v1/time`);
+    const otherNamespaceHint =
+      (await timeStream.info().catch(() => undefined)) === null ? await hint() : null;
     const [result] = await Promise.all([queue.add(data, options), hintAtPause(context, argv, client, queue)]);
-    if (result.added) sayHint(context, elsewhere);
+    if (result.added) sayHint(context, otherNamespaceHint);
     return result;
   });
   if (!added)
@@ -98,10 +99,12 @@ export async function purge(
     const states =
       which === "all" ? [...STATES, ...(counts.done > 0 ? (["done"] as const) : [])] : ([which] as const);
     if (argv.yes) {
-      const revision = async (): Promise<number> =>
+      // `queue unpurge` needs the purge's range of revisions, so the revision is read before and after it.
+      const currentRevision = async (): Promise<number> =>
         (await client.getRange({ prefix: `queues/${queue.name}/v1/dead/` }, { limit: 1, keysOnly: true }))
           .revision;
-      const from = (await revision()) + 1;
+      const firstRevision = (await currentRevision()) + 1;
+      // `to` holds the last revision, or nothing if that could not be read.
       const suggestUnpurge = (...to: number[]): void => {
         const namespace =
           argv.namespace === undefined ? [] : ["--namespace", nonEmptyText("--namespace", argv.namespace)];
@@ -109,15 +112,16 @@ export async function purge(
           context,
           argv,
           ["queue", "unpurge", ...namespace],
-          [queue.name, from, ...to].map(String),
+          [queue.name, firstRevision, ...to].map(String),
         );
         if (!argv.json) context.err.write(`to bring the jobs back: ${line}\n`);
       };
       const count = await queue.purge(which).catch(async (error: unknown) => {
-        await revision().then(suggestUnpurge, () => suggestUnpurge());
+        // A failed purge may have removed some of the jobs.
+        await currentRevision().then(suggestUnpurge, () => suggestUnpurge());
         throw error;
       });
-      if (count > 0) await revision().then(suggestUnpurge, () => suggestUnpurge());
+      if (count > 0) await currentRevision().then(suggestUnpurge, () => suggestUnpurge());
       if (count === 0) sayHint(context, await whyEmpty(client, queue, await hint()));
       return count;
     }

@@ -53,42 +53,47 @@ export async function show(context: Context, argv: QueueArguments & Texts<"limit
     await hintAtPause(context, argv, client, queue);
     for await (const job of queue.dead()) if (deadJobs.push(job) === limit) break;
     for await (const job of queue.list({ state: "active" })) if (activeJobs.push(job) === limit) break;
-    const found = await queue.counts();
-    if (argv.namespace === undefined || STATES.every((state) => found[state] === 0))
+    const stateCounts = await queue.counts();
+    if (argv.namespace === undefined || STATES.every((state) => stateCounts[state] === 0))
       sayHint(context, await whyEmpty(client, queue, await hint()));
-    return { name: queue.name, ...found };
+    return { name: queue.name, ...stateCounts };
   });
   if (argv.json) {
     sayJson(context, { ...counts, deadJobs, activeJobs });
     return EXIT.done;
   }
   await sayCounts(context, [counts]);
-  const dead = deadJobs.map(({ attempts, data, diedAtMs, error, id }) => {
+  const deadRows = deadJobs.map(({ attempts, data, diedAtMs, error, id }) => {
     return [cellOf(id), attempts, momentOf(diedAtMs), jsonCell(data), cellOf(error)];
   });
-  const active = activeJobs.map((job) => [job.id, momentOf(job.sinceMs), jsonCell(job.data), noteOf(job)]);
-  await sayFurtherTable(context, ["id", "attempts", "died", "data", "error"], dead);
-  await sayFurtherTable(context, ["active", "since", "data", "worker"], active);
+  const activeRows = activeJobs.map((job) => [
+    job.id,
+    momentOf(job.sinceMs),
+    jsonCell(job.data),
+    noteOf(job),
+  ]);
+  await sayFurtherTable(context, ["id", "attempts", "died", "data", "error"], deadRows);
+  await sayFurtherTable(context, ["active", "since", "data", "worker"], activeRows);
   return EXIT.done;
 }
 
 export async function status(context: Context, argv: QueueArguments): Promise<ExitCode> {
   const schedules: Schedule[] = [];
-  const found = await withExistingQueue(context, argv, async (queue, client) => {
+  const queueStatus = await withExistingQueue(context, argv, async (queue, client) => {
     await hintAtPause(context, argv, client, queue);
     for await (const schedule of queue.schedules()) schedules.push(schedule);
     return { name: queue.name, ...(await queue.status()) };
   });
   if (argv.json) {
-    sayJson(context, { ...found, schedules });
+    sayJson(context, { ...queueStatus, schedules });
     return EXIT.done;
   }
-  const { done, name, oldestWaitingMs, outdatedWorkers, paused, waiting, workers } = found;
+  const { done, name, oldestWaitingMs, outdatedWorkers, paused, waiting, workers } = queueStatus;
   const oldest = waiting === 0 ? null : formatDuration(Math.round(oldestWaitingMs));
-  const row = [name, ...STATES.map((state) => found[state]), done, oldest, workers, paused];
+  const row = [name, ...STATES.map((state) => queueStatus[state]), done, oldest, workers, paused];
   await sayTable(context, ["name", ...STATES, "done", "oldest", "workers", "paused"], [row]);
-  if (found.heldByRate !== undefined) {
-    const { max, perMs, untilMs } = found.heldByRate;
+  if (queueStatus.heldByRate !== undefined) {
+    const { max, perMs, untilMs } = queueStatus.heldByRate;
     say(
       context,
       `the rate of ${max} in ${formatLongDuration(perMs)} is used up, so the jobs wait until ${momentOf(untilMs)}`,
@@ -96,12 +101,12 @@ export async function status(context: Context, argv: QueueArguments): Promise<Ex
   }
   if (outdatedWorkers > 0)
     sayHint(context, `${outdatedWorkers} of the workers run 0.3.0, and ignore a pause and a rate`);
-  const rows = schedules.map((one) => [
-    cellOf(one.name),
-    one.overlap === false ? `${one.cron} (no overlap)` : one.cron,
-    one.timeZone,
-    momentOf(one.nextAtMs),
-    jsonCell(one.data),
+  const rows = schedules.map((schedule) => [
+    cellOf(schedule.name),
+    schedule.overlap === false ? `${schedule.cron} (no overlap)` : schedule.cron,
+    schedule.timeZone,
+    momentOf(schedule.nextAtMs),
+    jsonCell(schedule.data),
   ]);
   await sayFurtherTable(context, ["schedule", "cron", "zone", "next", "data"], rows);
   return EXIT.done;
@@ -112,20 +117,20 @@ export async function jobs(
   argv: QueueArguments & Texts<"limit"> & { state: JobState | undefined },
 ): Promise<ExitCode> {
   const limit = wholeNumber("--limit", argv.limit ?? "20", 1);
-  const found: JobInfo[] = [];
+  const listedJobs: JobInfo[] = [];
   await withExistingQueue(context, argv, async (queue) => {
     for (const state of argv.state === undefined ? JOB_STATES : [argv.state]) {
       let count = 0;
       for await (const job of queue.list({ state })) {
         if ((count += 1) > limit) break;
-        found.push(job);
+        listedJobs.push(job);
       }
       if (count > limit) sayHint(context, `there are more than ${limit} ${state} jobs: raise --limit`);
     }
   });
-  if (argv.json) sayJson(context, found);
+  if (argv.json) sayJson(context, listedJobs);
   else {
-    const rows = found.map((job) => [
+    const rows = listedJobs.map((job) => [
       // An id is never cut, because other commands take it.
       job.id,
       job.state,
@@ -177,6 +182,7 @@ async function sayFurtherTable(context: Context, heads: readonly string[], rows:
   await sayTable(context, heads, rows);
 }
 
+/** Returns the "note" cell: an active job's worker and progress, a finished job's result, or else the job's error. */
 function noteOf({ error, progress, result, state, worker }: JobInfo): string | null {
   if (state === "active") return [worker, jsonCell(progress)].filter((part) => part !== null).join(" ");
   return state === "done" ? jsonCell(result) : error === null ? null : cellOf(error);

@@ -31,17 +31,21 @@ export interface NodeRestore {
 /** The flags override the settings, as they do for `node start`. */
 async function readSettings(context: Context, config: string, overrides: Overrides) {
   const path = fileArgument(context, "--config", unescapeText(config));
-  const given = Object.entries(overrides).map(([key, text]) => [key, text && unescapeText(text)] as const);
+  const flagEntries = Object.entries(overrides).map(
+    ([key, text]) => [key, text && unescapeText(text)] as const,
+  );
   const options = await withNodeErrors(async () => {
-    // The variable names the key that reads the backup, which need not be the one that the node writes with.
-    const hasOwnKey = existsSync(keyFileInSettings(context, config) ?? "");
-    const env = hasOwnKey ? { ...context.env, [KEY_VARIABLE]: undefined } : context.env;
-    return parseNodeOptions({ config: path, ...Object.fromEntries(given) }, env);
+    // `KEY_VARIABLE` names the key for reading the backup. It must not override the key in the node's settings, with
+    // which the node will write new backups.
+    const hasKeyInSettings = existsSync(keyFileInSettings(context, config) ?? "");
+    const env = hasKeyInSettings ? { ...context.env, [KEY_VARIABLE]: undefined } : context.env;
+    return parseNodeOptions({ config: path, ...Object.fromEntries(flagEntries) }, env);
   });
   return { path, options };
 }
 
-function whileStopped<T>(name: string, work: Promise<T>): Promise<T> {
+/** Rewords the error that `work` throws if a running node has the log locked. */
+function explainIfRunning<T>(name: string, work: Promise<T>): Promise<T> {
   return work.catch((error: Error & { code?: string }) => {
     if (error.code !== "WAL_LOCKED") throw error;
     error.message = `${name} is running: stop all nodes of the cluster before a restore (${error.message})`;
@@ -49,7 +53,10 @@ function whileStopped<T>(name: string, work: Promise<T>): Promise<T> {
   });
 }
 
-/** Checks the node's settings, and that it is stopped, before the backup's replay begins, which may take an hour. */
+/**
+ * Checks the node's settings, and that it is stopped, before the backup's replay begins, which may take an hour.
+ * Returns notes for the user, and as `own` the node's identity, which helps to recognize its cluster in the backup.
+ */
 export async function beforeReplay(
   context: Context,
   config: string,
@@ -59,22 +66,26 @@ export async function beforeReplay(
   const { formerClusterOf, membersToRestore, requireStopped } = await import("@raftkv/node/internal");
   const { options } = await readSettings(context, config, overrides);
   const { advertisePeer, backupKeyFile, name } = options;
-  await whileStopped(name, requireStopped(options));
+  await explainIfRunning(name, requireStopped(options));
   if (overrides.initialCluster === undefined) membersToRestore(options);
-  const keyFile = findKeyFile(context, argv);
-  const isKept = readBackupKeys(keyFile).some((key) =>
-    key.equals(readBackupKeys(backupKeyFile ?? keyFile)[0]),
+  const readingKeyFile = findKeyFile(context, argv);
+  // The node will encrypt with the first key of its `backupKeyFile`. The user's key file should have that key too.
+  const hasWritingKey = readBackupKeys(readingKeyFile).some((key) =>
+    key.equals(readBackupKeys(backupKeyFile ?? readingKeyFile)[0]),
   );
-  const note = `${name} will encrypt with the key in ${backupKeyFile}, which ${keyFile} lacks: keep that key too, or replace it before the start`;
+  const missingKeyNote = `${name} will encrypt with the key in ${backupKeyFile}, which ${readingKeyFile} lacks: keep that key too, or replace it before the start`;
   const own = {
     clusterId: formerClusterOf(options),
     backupTo: options.backupTo ?? null,
     peer: addressOf(advertisePeer.host, advertisePeer.port),
   };
-  return { own, notes: isKept ? [] : [note] };
+  return { own, notes: hasWritingKey ? [] : [missingKeyNote] };
 }
 
-/** Implements `snapshot restore --config`. */
+/**
+ * Implements `snapshot restore --config`. `approve` throws to refuse the backup. It gets the id of the backup's
+ * cluster, and the ids of the node's cluster and of those from which that was restored.
+ */
 export async function restoreWithSettings(
   context: Context,
   config: string,
@@ -86,31 +97,38 @@ export async function restoreWithSettings(
   const { options, path } = await readSettings(context, config, overrides);
   const { dataDir, initialCluster, name } = options;
   const members = overrides.initialCluster === undefined ? membersToRestore(options) : initialCluster;
-  const restored = await whileStopped(name, restoreNode(options, { ...restore, members }, approve));
+  const restored = await explainIfRunning(name, restoreNode(options, { ...restore, members }, approve));
   const { about, aside, formerCluster, formerRevision, revision } = restored;
-  const notes = fitSettings(path, members);
-  const voters = members.map((member) => member.name).filter((one) => !restored.standbys.includes(one));
-  // Names the voters whenever they may not be the expected ones. Only a cluster with a continuous backup records its
-  // standbys (permanent learners), and one that has grown may have had some.
+  const notes = updateSettingsFile(path, members);
+  const voters = members
+    .map((member) => member.name)
+    .filter((memberName) => !restored.standbys.includes(memberName));
+  // The voters are named whenever they may surprise the user: a member stays a standby (a permanent learner), the
+  // cluster has more members than the settings list, or their number is even. In the last two cases a standby may have
+  // become a voter, because only a cluster with a continuous backup records its standbys.
   if (voters.length < members.length || members.length > initialCluster.length || members.length % 2 === 0)
     notes.push(
-      `the voters are ${voters.join(", ")}${restored.standbys.map((one) => `; ${one} stays a learner`).join("")}`,
+      `the voters are ${voters.join(", ")}${restored.standbys.map((memberName) => `; ${memberName} stays a learner`).join("")}`,
     );
   if (aside !== null) notes.push(`the earlier data of ${name} is kept in ${aside}`);
   if (formerCluster !== null && formerCluster !== about.clusterId)
     notes.push(`the backup is of cluster ${about.clusterId}, but ${name} last belonged to ${formerCluster}`);
-  // The node may have missed many of its cluster's last writes, so the new revision must be well above its old one.
-  const leadMin = Math.min(restore.bumpRevision, BUMP_REVISION) / 10;
-  if (formerRevision > 0 && revision < formerRevision + leadMin) {
-    const enough = (Math.round(formerRevision / BUMP_REVISION) + 1) * BUMP_REVISION;
+  // The node may have missed many of its cluster's last writes, so the new revision must be well above its old one. A
+  // tenth of the bump counts as enough.
+  const headroomMin = Math.min(restore.bumpRevision, BUMP_REVISION) / 10;
+  if (formerRevision > 0 && revision < formerRevision + headroomMin) {
+    // The quotient estimates how many earlier restores have raised the revision. The advice adds one more bump.
+    const suggestedBump = (Math.round(formerRevision / BUMP_REVISION) + 1) * BUMP_REVISION;
     notes.push(
       `${name} had reached revision ${formerRevision}, so fencing tokens may repeat. To keep them rising, ` +
-        `restore every member again with --bump-revision ${enough}`,
+        `restore every member again with --bump-revision ${suggestedBump}`,
     );
   }
-  const omitted = initialCluster.filter((listed) => !members.some((member) => member.name === listed.name));
-  if (omitted.length > 0) {
-    const names = omitted.map((member) => member.name).join(", ");
+  const omittedMembers = initialCluster.filter(
+    (listed) => !members.some((member) => member.name === listed.name),
+  );
+  if (omittedMembers.length > 0) {
+    const names = omittedMembers.map((member) => member.name).join(", ");
     notes.push(
       `the settings also list ${names}, which ${name} last did not know as members; --initial-cluster chooses the members`,
     );
@@ -123,34 +141,34 @@ export async function restoreWithSettings(
  * would override the restored ones at the first start. It sets `join` instead, because a node with neither data nor a
  * cluster id could otherwise form a new cluster.
  */
-function fitSettings(path: string, members: readonly InitialMember[]): string[] {
-  const given = (option: string): string | null =>
+function updateSettingsFile(path: string, members: readonly InitialMember[]): string[] {
+  const settingText = (option: string): string | null =>
     openConfigFile(path, undefined)?.given(option)?.text ?? null;
-  const hasOldId = given("clusterId") !== null;
-  const hasOldAddress = (parseMembers(given("initialCluster") ?? "") ?? []).some((listed) =>
+  const hasOldId = settingText("clusterId") !== null;
+  const hasOldAddress = (parseMembers(settingText("initialCluster") ?? "") ?? []).some((listed) =>
     members.some((member) => member.name === listed.name && entryOf(member) !== entryOf(listed)),
   );
   if (!hasOldId && !hasOldAddress) return [];
-  const list = members.map(entryOf);
+  const memberEntries = members.map(entryOf);
   const changes = {
     "cluster-id": undefined,
     init: undefined,
     join: true,
-    ...(hasOldAddress ? { "initial-cluster": list } : {}),
+    ...(hasOldAddress ? { "initial-cluster": memberEntries } : {}),
   };
-  const what = [
+  const changesText = [
     ...(hasOldId ? ['"join: true" in place of the old cluster-id'] : []),
-    ...(hasOldAddress ? [`${list.join()} as initial-cluster`] : []),
+    ...(hasOldAddress ? [`${memberEntries.join()} as initial-cluster`] : []),
   ].join(", and ");
   try {
     writeFileSync(path, changedSettings(path, changes), { flush: true });
   } catch (error) {
     throw usageError(
-      `the data is restored, but ${path} still needs ${what} (${(error as Error).message})`,
+      `the data is restored, but ${path} still needs ${changesText} (${(error as Error).message})`,
       "BAD_OUTPUT",
     );
   }
-  return [`${path} now has ${what}`];
+  return [`${path} now has ${changesText}`];
 }
 
 function entryOf({ host, name, port, witness }: InitialMember): string {

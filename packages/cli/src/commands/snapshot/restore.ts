@@ -49,15 +49,15 @@ export interface RestoreArguments extends BackupArguments, ReadPointArguments {
   readonly isStrict?: boolean;
 }
 
-interface Where {
+interface Placement {
   readonly members: readonly InitialMember[];
   readonly targets: readonly { readonly name: string; readonly dataDir: string }[];
 }
 
-export function restore(context: Context, given: RestoreArguments): Promise<ExitCode> {
+export function restore(context: Context, typedArgv: RestoreArguments): Promise<ExitCode> {
   // A time such as "10m" would mean another moment on each member, so it is fixed here and printed for the others.
-  const point = readPointOf(given);
-  const argv = { ...given, at: point instanceof Date ? point.toISOString() : undefined };
+  const point = readPointOf(typedArgv);
+  const argv = { ...typedArgv, at: point instanceof Date ? point.toISOString() : undefined };
   const { config, dataDir, initialCluster, name } = argv;
   if (config !== undefined) return restoreNode(context, argv, config);
   if (name === undefined && dataDir === undefined && initialCluster === undefined)
@@ -82,9 +82,9 @@ export async function restoreBackup(
 
 function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArguments, flag: string): void {
   const local = { "--dir": dir, "--nodes": nodes, "--client-port": clientPort, "--peer-port": peerPort };
-  const odd = Object.entries(local).find(([, value]) => value !== undefined);
-  if (odd !== undefined)
-    throw usageError(`${odd[0]} applies to a local cluster, and cannot be used with ${flag}`);
+  const localFlag = Object.entries(local).find(([, value]) => value !== undefined);
+  if (localFlag !== undefined)
+    throw usageError(`${localFlag[0]} applies to a local cluster, and cannot be used with ${flag}`);
 }
 
 /**
@@ -92,13 +92,14 @@ function refuseLocalOptions({ clientPort, dir, nodes, peerPort }: RestoreArgumen
  * cluster and those from which it was restored (B15).
  */
 function approve(context: Context, argv: RestoreArguments, source: string, lineage: readonly string[]): void {
-  const asked = unescapeText(argv.cluster ?? "")
+  const idPrefix = unescapeText(argv.cluster ?? "")
     .trim()
     .toLowerCase();
-  const found = `the backup is of cluster ${source}`;
-  if (!source.startsWith(asked)) throw usageError(`${found}, and not of ${asked}`, "BACKUP_MISSING");
-  if (asked !== "" || lineage.length === 0 || lineage.includes(source)) return;
-  const text = `${found}, but this node belongs to ${lineage[0]}, which is not known to descend from it`;
+  const sourceText = `the backup is of cluster ${source}`;
+  if (!source.startsWith(idPrefix))
+    throw usageError(`${sourceText}, and not of ${idPrefix}`, "BACKUP_MISSING");
+  if (idPrefix !== "" || lineage.length === 0 || lineage.includes(source)) return;
+  const text = `${sourceText}, but this node belongs to ${lineage[0]}, which is not known to descend from it`;
   if (argv.isStrict)
     throw usageError(`${text}. To take its data, give --cluster ${source}`, "BACKUP_AMBIGUOUS");
   context.err.write(`warning: ${visible(text)}\n`);
@@ -107,12 +108,14 @@ function approve(context: Context, argv: RestoreArguments, source: string, linea
 async function restoreNode(context: Context, argv: RestoreArguments, config: string): Promise<ExitCode> {
   refuseLocalOptions(argv, "--config");
   const overrides = { name: argv.name, dataDir: argv.dataDir, initialCluster: argv.initialCluster };
-  const { notes: early, ...node } = isLocation(context, argv.file)
+  // A location's replay takes long, so the node is checked first. For a file, --cluster is normally refused. With
+  // `backup restore` it is hidden from that check, because there it confirms the file's cluster to `approve`.
+  const { notes: replayNotes, ...sourceArguments } = isLocation(context, argv.file)
     ? await beforeReplay(context, config, overrides, argv)
     : { notes: [], cluster: argv.isStrict ? undefined : argv.cluster };
-  const { dataDir, members, name, notes, restored } = await withOptions(
+  const { dataDir, members, name, notes, restored } = await withRestoreOptions(
     context,
-    { ...argv, ...node },
+    { ...argv, ...sourceArguments },
     (options) =>
       restoreWithSettings(context, config, overrides, options, (...ids) => approve(context, argv, ...ids)),
   );
@@ -123,7 +126,7 @@ async function restoreNode(context: Context, argv: RestoreArguments, config: str
       ? `${name} is its only member. Start it.`
       : `Do the same for ${others.join(", ")}, with ${sameOptions(argv)}. Then start them all.`,
   ]);
-  for (const note of [...notes, ...early]) context.err.write(`note: ${visible(note)}\n`);
+  for (const note of [...notes, ...replayNotes]) context.err.write(`note: ${visible(note)}\n`);
   return EXIT.done;
 }
 
@@ -139,17 +142,17 @@ async function restoreMember(context: Context, argv: RestoreArguments): Promise<
   if (members === null)
     throw usageError(`--initial-cluster is "${initialCluster}", but must be ${MEMBERS_ALLOWED}`);
   const path = directoryArgument(context, "--data-dir", dataDir);
-  const own = unescapeText(name);
+  const memberName = unescapeText(name);
   if (isLocation(context, argv.file)) await (await import("@raftkv/node/internal")).requireEmptyDataDir(path);
-  const targets = [{ name: own, dataDir: path }];
+  const targets = [{ name: memberName, dataDir: path }];
   const [peer = ""] = members
-    .filter((member) => member.name === own)
+    .filter((member) => member.name === memberName)
     .map(({ host, port }) => addressOf(host, port));
-  const restored = await withOptions(context, { ...argv, own: { clusterId: null, peer } }, (options) =>
-    run({ ...options, members, targets }),
+  const restored = await withRestoreOptions(context, { ...argv, own: { clusterId: null, peer } }, (options) =>
+    runRestore({ ...options, members, targets }),
   );
   report(context, argv, restored, path, [
-    `restored ${own} in ${path}`,
+    `restored ${memberName} in ${path}`,
     `Do the same for each member (${members.map((member) => member.name).join(", ")}), with ${sameOptions(argv)}. ` +
       "Put --join in place of any --cluster-id; then start them all.",
   ]);
@@ -167,20 +170,20 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
   checkWish(wish);
   const directory = directoryArgument(context, "--dir", argv.dir ?? DEFAULT_DIRECTORY);
   if (isLocation(context, argv.file)) requireEmpty(directory, argv.dir);
-  const restored = await withOptions(context, argv, async (options) => {
-    const made = makeDirectory(directory);
+  const restored = await withRestoreOptions(context, argv, async (options) => {
+    const createdDirectories = makeDirectory(directory);
     try {
       return await withClusterLock(directory, async () => {
         requireEmpty(directory, argv.dir);
         const state = await planCluster(wish);
-        const done = await run({ ...options, ...whereOf(directory, state) });
+        const result = await runRestore({ ...options, ...placementOf(directory, state) });
         // The cluster file is written last, and marks the nodes as initialized so that none starts empty (R25).
         const nodes = state.nodes.map((node) => ({ ...node, created: true }));
         writeCluster(directory, { ...state, nodes });
-        return done;
+        return result;
       });
     } catch (error) {
-      removeEmpty(made);
+      removeEmpty(createdDirectories);
       throw error;
     }
   });
@@ -193,20 +196,20 @@ async function restoreCluster(context: Context, argv: RestoreArguments): Promise
   return EXIT.done;
 }
 
-function requireEmpty(directory: string, asked: string | undefined): void {
-  const name = asked ?? directory;
+function requireEmpty(directory: string, typedDirectory: string | undefined): void {
+  const name = typedDirectory ?? directory;
   if (readCluster(directory) !== null) {
     throw usageError(`${name} holds a cluster: restore into a new --dir`, "NOT_EMPTY");
   }
   // Two kinds of entry are ignored: our own files, such as `cluster.lock`, and a new file system's lost+found.
-  const found = existsSync(directory)
+  const foreignEntry = existsSync(directory)
     ? readdirSync(directory).find((entry) => !entry.startsWith("cluster.") && entry !== "lost+found")
     : null;
-  if (found === null || found === undefined) return;
-  throw usageError(`${name} is not empty (${found} …): restore into a new --dir`, "NOT_EMPTY");
+  if (foreignEntry === null || foreignEntry === undefined) return;
+  throw usageError(`${name} is not empty (${foreignEntry} …): restore into a new --dir`, "NOT_EMPTY");
 }
 
-function whereOf(directory: string, state: ClusterState): Where {
+function placementOf(directory: string, state: ClusterState): Placement {
   const members = state.nodes.flatMap(({ name, peer }) => {
     const address = splitAddress(peer);
     return address === null ? [] : [{ name, ...address, witness: false }];
@@ -217,7 +220,7 @@ function whereOf(directory: string, state: ClusterState): Where {
   };
 }
 
-async function run(options: RestoreOptions): Promise<Restored> {
+async function runRestore(options: RestoreOptions): Promise<Restored> {
   return (await import("@raftkv/node")).restoreSnapshot(options);
 }
 
@@ -225,6 +228,7 @@ function sameOptions({ at }: RestoreArguments): string {
   return at === undefined ? "the same backup and options" : `--at ${at} and the same other options`;
 }
 
+/** Returns how far to raise the revision. With --config a bump is the default, so only there 0 may be given. */
 function bumpOf({ bumpRevision, config }: RestoreArguments): number {
   if (bumpRevision !== undefined)
     return wholeNumber("--bump-revision", bumpRevision, config === undefined ? 1 : 0);
@@ -232,19 +236,20 @@ function bumpOf({ bumpRevision, config }: RestoreArguments): number {
 }
 
 /** Opens the snapshot file, and runs `body` with the options that do not depend on the restore's target. */
-function withOptions<T>(
+function withRestoreOptions<T>(
   context: Context,
   argv: RestoreArguments,
-  body: (options: Omit<RestoreOptions, keyof Where>) => Promise<T>,
+  body: (options: Omit<RestoreOptions, keyof Placement>) => Promise<T>,
 ): Promise<T> {
   const { control, holdExpiry, markCompacted } = argv;
-  const asked = { bumpRevision: bumpOf(argv), control, holdExpiry, markCompacted };
+  const requestedOptions = { bumpRevision: bumpOf(argv), control, holdExpiry, markCompacted };
   const source = { ...argv, location: argv.file };
   return withSnapshotOf(context, source, readPointOf(argv) || null, async (file, fetched) => {
+    // `fetched` is null for a snapshot file. A restore from a location begins by default above all revisions there.
     const options =
       fetched === null || argv.bumpRevision !== undefined
-        ? asked
-        : { ...asked, bumpRevision: fetched.nextRevision - fetched.revision, markCompacted: true };
+        ? requestedOptions
+        : { ...requestedOptions, bumpRevision: fetched.nextRevision - fetched.revision, markCompacted: true };
     const progress = bytesProgress(context, "restoring");
     try {
       return await untilSignalled(async (signal) => {
@@ -253,9 +258,9 @@ function withOptions<T>(
           signal.throwIfAborted();
           progress.at(bytes, total);
         };
-        const done = await body({ ...options, file, onProgress });
+        const result = await body({ ...options, file, onProgress });
         if (signal.aborted) context.err.write("\nthe signal came too late: the snapshot has been restored\n");
-        return done;
+        return result;
       });
     } catch (error) {
       throw asDamageError(error);
@@ -270,20 +275,20 @@ function report(
   argv: RestoreArguments,
   restored: Restored,
   directory: string,
-  [done = "", next = ""]: readonly string[],
+  [summary = "", nextStep = ""]: readonly string[],
 ): void {
   const { about, floor, hash, index, keys, revision, source, stateHash } = restored;
   const { holdExpiry, json } = argv;
   // The new revision is above all those in the location. But the location knows nothing of a restored cluster that
   // never stored an object there, so tokens could still repeat (B9).
   const isAboveLocation = argv.bumpRevision === undefined && isLocation(context, argv.file);
-  const repeatsTokens = isAboveLocation || bumpOf(argv) === 0;
-  const tokens = isAboveLocation
+  const mayRepeatTokens = isAboveLocation || bumpOf(argv) === 0;
+  const tokensNote = isAboveLocation
     ? `Fencing tokens go on above ${revision}. They repeat only if a cluster was restored from here before, and stored nothing here: then restore with --mark-compacted --bump-revision ${revision + BUMP_REVISION}.`
     : `Fencing tokens above ${revision} are given out again, so a lock's holder from before can outrank a new one. ` +
       `To keep them rising, restore with --bump-revision ${BUMP_REVISION}, or more if the lost cluster came from a restore too.`;
   if (json) {
-    if (repeatsTokens) context.err.write(`note: ${tokens}\n`);
+    if (mayRepeatTokens) context.err.write(`note: ${tokensNote}\n`);
     sayJson(context, {
       directory,
       fromCluster: about.clusterId,
@@ -299,14 +304,14 @@ function report(
   }
   // `hash` is the hash of the restored keys and values, or null without --control. It is printed so that the user can
   // compare it with the output of `snapshot inspect`.
-  const controlled = hash === null ? "" : `; controlled, hash ${hash}`;
-  say(context, `${done}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlled}`);
+  const controlText = hash === null ? "" : `; controlled, hash ${hash}`;
+  say(context, `${summary}: ${counted(keys, "key")} at revision ${revision}, index ${index}${controlText}`);
   say(
     context,
     `The backup was saved at ${about.savedAt}. With these options, its fingerprint on every member is ${source}.`,
   );
   say(context, `It is a new cluster: members and clients of ${about.clusterId} will not recognize it.`);
-  if (repeatsTokens) say(context, tokens);
+  if (mayRepeatTokens) say(context, tokensNote);
   if (holdExpiry) say(context, "Nothing expires or is trimmed until: raftkv admin resume-expiry");
-  say(context, next);
+  say(context, nextStep);
 }

@@ -39,9 +39,9 @@ export async function save(context: Context, argv: SaveArguments): Promise<ExitC
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   // The target is opened first, so that the reader of a named pipe does not wait for ever if no node answers.
   const received = await target.fill(async (write) => {
-    const given = findEndpoints(argv.endpoints, context.env, context.cwd);
+    const allEndpoints = findEndpoints(argv.endpoints, context.env, context.cwd);
     const wanted = namedCluster(argv, context.env) ?? wantedCluster(argv.endpoints, context.env, context.cwd);
-    const endpoints = await endpointsOfOneCluster(given, wanted, {
+    const endpoints = await endpointsOfOneCluster(allEndpoints, wanted, {
       timeoutMs,
       tls: findTls(argv, context),
       login: await findLogin(argv, context),
@@ -87,7 +87,7 @@ async function requestSnapshot(
   const tls = findTls(argv, context);
   const login = await findLogin(argv, context);
   const question = { timeoutMs, tls, login };
-  // A witness has no data, but passes the request on to a member that has.
+  // The endpoints come first. If one was a witness, which has no data, the members that have data are tried next.
   async function* routes(): AsyncGenerator<Route> {
     yield* endpoints;
     const { WORDING } = await import("@raftkv/client/internal");
@@ -96,15 +96,16 @@ async function requestSnapshot(
       if (status?.witness === false) yield route;
   }
   for await (const route of routes()) {
-    const asked = await ask(route, argv.consistency, timeoutMs, tls, login);
+    const responseOrReason = await ask(route, argv.consistency, timeoutMs, tls, login);
     const askAgain: AskAgain = async (path) => {
-      const late = new AbortController();
-      const timer = setTimeout(() => late.abort(), timeoutMs);
-      const page = { path, headers: headersOf(login), signal: late.signal };
-      return requestAlong(route, tls, page).finally(() => clearTimeout(timer));
+      const timeLimit = new AbortController();
+      const timer = setTimeout(() => timeLimit.abort(), timeoutMs);
+      const request = { path, headers: headersOf(login), signal: timeLimit.signal };
+      return requestAlong(route, tls, request).finally(() => clearTimeout(timer));
     };
-    if (typeof asked !== "string") return { response: asked, address: route.address, askAgain };
-    reasons.push(`${route.member ?? route.address}: ${asked}`);
+    if (typeof responseOrReason !== "string")
+      return { response: responseOrReason, address: route.address, askAgain };
+    reasons.push(`${route.member ?? route.address}: ${responseOrReason}`);
   }
   const hint = stoppedHint(argv.endpoints, context.env, context.cwd);
   throw new CliError(
@@ -114,6 +115,7 @@ async function requestSnapshot(
   );
 }
 
+/** Requests a snapshot from one node. Returns the response, or the reason why the node provides none. */
 async function ask(
   route: Route,
   consistency: string,
@@ -121,16 +123,16 @@ async function ask(
   tls: Tls | null,
   login: Login | null,
 ): Promise<IncomingMessage | string> {
-  const late = new AbortController();
-  const timer = setTimeout(() => late.abort(), timeoutMs);
+  const timeLimit = new AbortController();
+  const timer = setTimeout(() => timeLimit.abort(), timeoutMs);
   const path = `/v1/snapshot?consistency=${consistency}&stamps=true&bandwidth=auto&resumable=true`;
-  const page = { path, headers: headersOf(login) };
+  const request = { path, headers: headersOf(login) };
   try {
-    const response = await requestAlong(route, tls, { ...page, signal: late.signal });
-    return response.statusCode === 200 ? response : refusal(response);
+    const response = await requestAlong(route, tls, { ...request, signal: timeLimit.signal });
+    return response.statusCode === 200 ? response : refusalReason(response);
   } catch (error) {
     if (error instanceof CliError) throw error;
-    return late.signal.aborted ? `no answer within ${timeoutMs} ms` : whyNoAnswer(error as Error, tls);
+    return timeLimit.signal.aborted ? `no answer within ${timeoutMs} ms` : whyNoAnswer(error as Error, tls);
   } finally {
     clearTimeout(timer);
   }
@@ -139,7 +141,7 @@ async function ask(
 /**
  * Returns the reason for an error response. Throws if access was denied, because every other node would deny it too.
  */
-async function refusal(response: IncomingMessage): Promise<string> {
+async function refusalReason(response: IncomingMessage): Promise<string> {
   let body = "";
   try {
     for await (const piece of response) if (body.length < ERROR_BYTES_MAX) body += String(piece);
@@ -181,6 +183,7 @@ async function receive(
   );
   const parser = new SnapshotFileParser("the received snapshot");
   let bytes = 0;
+  // Pieces wait here until the snapshot's header (`about`) has arrived and has passed `check`.
   const unwritten: Buffer[] = [];
   try {
     for await (const piece of resumed(response, askAgain, timeoutMs)) {
@@ -195,14 +198,14 @@ async function receive(
     }
     parser.end();
   } catch (error) {
-    throw failure(error as NodeJS.ErrnoException, address);
+    throw downloadError(error as NodeJS.ErrnoException, address);
   } finally {
     progress.end();
   }
   return { parser, bytes };
 }
 
-function failure(error: NodeJS.ErrnoException, address: string): Error {
+function downloadError(error: NodeJS.ErrnoException, address: string): Error {
   if (error.code === "SNAPSHOT_DAMAGED")
     return new CliError(error.code, EXIT.negative, `${address}: ${error.message}`);
   // Local errors, such as a full disk or an unknown format, do not mean that the node is unavailable.

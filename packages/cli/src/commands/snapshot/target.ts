@@ -26,15 +26,16 @@ const DESCRIPTOR = /^\/(?:dev|proc\/self)\/fd\/\d+$/;
 export function snapshotTarget(context: Context, file: string, force: boolean): SnapshotTarget {
   if (STANDARD_OUTPUT.includes(file)) return standardOutput(context);
   const path = fileArgument(context, "FILE", file);
-  const found = existsSync(path) ? statSync(path) : null;
-  if (found !== null && (found.isFIFO() || (found.isFile() && DESCRIPTOR.test(path)))) return stream(path);
+  const stats = existsSync(path) ? statSync(path) : null;
+  if (stats !== null && (stats.isFIFO() || (stats.isFile() && DESCRIPTOR.test(path))))
+    return directTarget(path);
   const requireWritable = (): void => {
     if (!existsSync(path)) return;
-    const now = statSync(path);
+    const currentStats = statSync(path);
     // Only a regular file may be replaced, because the final rename would also replace a device such as `/dev/null`.
-    if (!now.isFile())
+    if (!currentStats.isFile())
       throw usageError(
-        `${file} is ${now.isDirectory() ? "a directory" : "not a regular file"}: give a file name`,
+        `${file} is ${currentStats.isDirectory() ? "a directory" : "not a regular file"}: give a file name`,
         "BAD_OUTPUT",
       );
     if (!force)
@@ -57,7 +58,8 @@ function standardOutput(context: Context): SnapshotTarget {
   return { path: "-", fill: (body) => body(write) };
 }
 
-function stream(path: string): SnapshotTarget {
+/** Writes straight to a named pipe or a descriptor, without a temporary file. */
+function directTarget(path: string): SnapshotTarget {
   return {
     path,
     fill: (body) =>
@@ -78,6 +80,7 @@ function atomicFile(path: string, requireWritable: () => void): SnapshotTarget {
     fill: (body) =>
       removingAfterwards(temporary, async () => {
         const result = await withOpen(temporary, "wx", (file) => fillSynced(file, body));
+        // A file of that name may have appeared during the download.
         requireWritable();
         await rename(temporary, path);
         await withOpen(dirname(path), "r", (directory) => directory.sync());
@@ -92,18 +95,18 @@ async function fillSynced<T>(
   body: (write: (piece: Buffer) => Promise<void>) => Promise<T>,
 ): Promise<T> {
   let syncs = Promise.resolve();
-  let unsynced = 0;
-  const filled = await body(async (piece) => {
+  let unsyncedBytes = 0;
+  const result = await body(async (piece) => {
     await file.writeFile(piece);
-    if ((unsynced += piece.length) < SYNC_BYTES) return;
-    unsynced = 0;
+    if ((unsyncedBytes += piece.length) < SYNC_BYTES) return;
+    unsyncedBytes = 0;
     syncs = syncs.then(() => file.datasync());
     // The error is thrown at the end, because the kernel reports it to only one sync.
     syncs.catch(() => undefined);
   });
   await syncs;
   await file.sync();
-  return filled;
+  return result;
 }
 
 async function withOpen<T>(path: string, flags: string, body: (file: FileHandle) => Promise<T>): Promise<T> {

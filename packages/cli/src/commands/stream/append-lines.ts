@@ -11,15 +11,18 @@ const POLL_MS = 250;
 
 /** Feeds input lines to a stream writer, counts the acknowledged lines, and keeps the first failure. */
 export class LineAppender {
+  /** The number of acknowledged lines. */
   records = 0;
+  /** The acknowledged lines have the sequence numbers [first, next). Both are null until there is such a line. */
   first: number | null = null;
   next: number | null = null;
   readonly #context: Context;
   readonly #writer: StreamWriter;
   readonly #encoding: Encoding;
-  #taken = 0;
+  #submittedLines = 0;
   #failure: RaftKvError | null = null;
-  #isReading = false;
+  /** False during the first lines of `run`, when a failure must leave the input open for the caller's retry. */
+  #isReadingRest = false;
 
   constructor(context: Context, writer: StreamWriter, encoding: Encoding) {
     this.#context = context;
@@ -29,9 +32,10 @@ export class LineAppender {
 
   /** The number of lines that have been read but not acknowledged. */
   get waiting(): number {
-    return this.#taken - this.records;
+    return this.#submittedLines - this.records;
   }
 
+  /** A suffix for error messages that says how many lines were appended. */
   get progress(): string {
     const { records } = this;
     return records === 0
@@ -44,17 +48,17 @@ export class LineAppender {
    * are acknowledged. If `first` is rejected, the caller can therefore retry with the same input.
    */
   async run({ first, rest }: Ahead): Promise<void> {
-    let stopped: unknown = null;
+    let thrownError: unknown = null;
     try {
       await this.#append(first);
       await this.#writer.flush();
-      this.#isReading = true;
+      this.#isReadingRest = true;
       for await (const lines of rest) await this.#append(lines);
     } catch (error) {
-      stopped = error;
+      thrownError = error;
     }
     await this.#writer.close();
-    const failure = this.#failure ?? stopped;
+    const failure = this.#failure ?? thrownError;
     if (failure === null) return;
     if (failure instanceof Error) failure.message += this.progress;
     throw failure;
@@ -92,14 +96,14 @@ export class LineAppender {
   async #append(lines: readonly Buffer[]): Promise<void> {
     for (const line of lines) {
       await this.#writer.append([{ body: this.#bodyOf(line) }], this.#onResult);
-      this.#taken += 1;
+      this.#submittedLines += 1;
     }
   }
 
   #bodyOf(line: Buffer): Buffer {
     if (this.#encoding === "raw") return line;
     try {
-      return decodeBytes(`line ${this.#taken + 1}`, line.toString("latin1").trim(), this.#encoding);
+      return decodeBytes(`line ${this.#submittedLines + 1}`, line.toString("latin1").trim(), this.#encoding);
     } catch (error) {
       throw usageError((error as Error).message, "BAD_INPUT");
     }
@@ -109,7 +113,7 @@ export class LineAppender {
     if (result === null) {
       this.#failure ??= error;
       // Closing the input lets the command exit even if a slow pipe never delivers another line.
-      if (this.#isReading) this.#context.input.destroy();
+      if (this.#isReadingRest) this.#context.input.destroy();
       return;
     }
     this.records += result.next - result.first;

@@ -35,7 +35,7 @@ interface AppendArguments extends Omit<StreamArguments, "timeout"> {
   readonly valueEncoding: Encoding;
 }
 
-const TIMEOUT = "5s";
+const DEFAULT_TIMEOUT = "5s";
 /** Stands for "no timeout": 24 days is about the longest delay that a timer supports (J). */
 const NO_TIMEOUT_MS = 24 * 86_400_000;
 /** The session lasts an hour, so that the cluster can still deduplicate a resent batch after a long outage (F3). */
@@ -45,12 +45,12 @@ const ENDING_MS = 1_000;
 
 /** Runs the appender until its input ends or the process receives a termination signal. */
 function runToEnd(context: Context, client: Client, appender: LineAppender, ahead: Ahead): Promise<void> {
-  return untilSignalled(async (ending) => {
-    const running = appender.run(ahead);
-    await Promise.race([running, once(ending, "abort")]);
-    if (!ending.aborted) return;
+  return untilSignalled(async (stopSignal) => {
+    const appending = appender.run(ahead);
+    await Promise.race([appending, once(stopSignal, "abort")]);
+    if (!stopSignal.aborted) return;
     context.input.destroy();
-    await Promise.race([running.catch(() => null), sleep(ENDING_MS)]);
+    await Promise.race([appending.catch(() => null), sleep(ENDING_MS)]);
     const { records, waiting } = appender;
     if (waiting > 0)
       context.err.write(
@@ -74,7 +74,7 @@ async function runThroughOutages(
   };
   const timers = [
     appender.reportOutages(),
-    appender.timeOutAfterInputEnds(ahead, parseDuration("--timeout", TIMEOUT), giveUp),
+    appender.timeOutAfterInputEnds(ahead, parseDuration("--timeout", DEFAULT_TIMEOUT), giveUp),
   ];
   try {
     await runToEnd(context, client, appender, ahead);
@@ -82,7 +82,7 @@ async function runThroughOutages(
     const { code } = error as { readonly code?: unknown };
     if (!hasGivenUp || (code !== "CLOSED" && code !== "OUTCOME_UNKNOWN")) throw error;
     const { RaftKvError } = await import("@raftkv/client");
-    const what = `the input has ended, and the cluster has accepted no line for ${TIMEOUT}${appender.progress}`;
+    const what = `the input has ended, and the cluster has accepted no line for ${DEFAULT_TIMEOUT}${appender.progress}`;
     if (code === "CLOSED") throw new RaftKvError("UNAVAILABLE", what);
     throw new RaftKvError(
       code,
@@ -102,13 +102,14 @@ function warnIfBinaryFile(context: Context, firstLine: Buffer | undefined): void
 
 async function append(context: Context, argv: AppendArguments): Promise<ExitCode> {
   const name = nonEmptyText("NAME", argv.name);
-  const cluster = { ...argv, timeout: argv.timeout ?? TIMEOUT };
-  const timeoutMs = parseDuration("--timeout", cluster.timeout);
+  const connectArguments = { ...argv, timeout: argv.timeout ?? DEFAULT_TIMEOUT };
+  const timeoutMs = parseDuration("--timeout", connectArguments.timeout);
   const conditions = {
     ...(argv.matchSeq === undefined ? {} : { matchSeq: wholeNumber("--match-seq", argv.matchSeq) }),
     ...(argv.fence === undefined ? {} : { fence: nonEmptyText("--fence", argv.fence) }),
   };
   const input = dataInput(argv, context);
+  // The input, with its first lines already read. It outlives `appendAll`, so that the retry below loses no line.
   let ahead: Ahead | null = null;
   const appendAll = async (client: Client): Promise<LineAppender> => {
     if (ahead === null && (input as { isTTY?: boolean }).isTTY === true)
@@ -117,14 +118,14 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
       ahead = await readAhead(input, argv.verbatim);
       if (!argv.verbatim) warnIfBinaryFile(context, ahead.first[0]);
     }
-    const outlasts = ahead.isLive() && argv.timeout === undefined;
-    const batchTimeoutMs = outlasts ? NO_TIMEOUT_MS : timeoutMs;
+    const waitsOutOutages = ahead.isLive() && argv.timeout === undefined;
+    const batchTimeoutMs = waitsOutOutages ? NO_TIMEOUT_MS : timeoutMs;
     const writer = client.stream(name).writer({ ...conditions, batchTimeoutMs });
     const appender = new LineAppender(context, writer, argv.valueEncoding);
-    await (outlasts ? runThroughOutages : runToEnd)(context, client, appender, ahead);
+    await (waitsOutOutages ? runThroughOutages : runToEnd)(context, client, appender, ahead);
     return appender;
   };
-  const { first, next, records } = await withClient(context, cluster, appendAll, LONG_SESSION)
+  const { first, next, records } = await withClient(context, connectArguments, appendAll, LONG_SESSION)
     .catch(async (error: unknown) => {
       const { WORDING } = await import("@raftkv/client/internal");
       // A cluster with a low --max-ttl-ms rejects `LONG_SESSION`, so retry with the default session. That is safe,
@@ -133,7 +134,7 @@ async function append(context: Context, argv: AppendArguments): Promise<ExitCode
         error instanceof CliError &&
         error.code === "INVALID_ARGUMENT" &&
         error.message.includes(WORDING.ttlLimit);
-      if (isTooLong) return withClient(context, cluster, appendAll);
+      if (isTooLong) return withClient(context, connectArguments, appendAll);
       throw error;
     })
     .finally(() => input.destroy());
@@ -153,7 +154,7 @@ export function appendCommand(parser: Argv, chosen: Chosen): Argv {
           "timeout",
           textOption(
             "the time limit for each batch of lines: 500ms, 5s, 1m",
-            `${TIMEOUT}; no limit while a pipe stays open`,
+            `${DEFAULT_TIMEOUT}; no limit while a pipe stays open`,
           ),
         )
         .option("json", jsonOption)

@@ -55,10 +55,14 @@ async function isNeverCompacted(
   if (leader === undefined || leader.client === null) return false;
   const timeoutMs = parseDuration("--timeout", argv.timeout);
   const [tls, login] = [findTls(argv, context), await findLogin(argv, context)];
-  const [given] = findEndpoints(argv.endpoints, context.env, context.cwd);
-  const relayed = given && (await probeMetrics({ ...given, member: leader.name }, timeoutMs, tls, login));
-  const found = relayed?.ok ? relayed : await probeMetrics({ address: leader.client }, timeoutMs, tls, login);
-  return found.ok && new MetricsText(found.value).value("raftkv_history_keep_seconds") === 0;
+  const [firstEndpoint] = findEndpoints(argv.endpoints, context.env, context.cwd);
+  // The leader is asked through an endpoint that relays the request, and failing that at its own address.
+  const relayed =
+    firstEndpoint && (await probeMetrics({ ...firstEndpoint, member: leader.name }, timeoutMs, tls, login));
+  const metrics = relayed?.ok
+    ? relayed
+    : await probeMetrics({ address: leader.client }, timeoutMs, tls, login);
+  return metrics.ok && new MetricsText(metrics.value).value("raftkv_history_keep_seconds") === 0;
 }
 
 async function create(context: Context, argv: CreateArguments): Promise<ExitCode> {
