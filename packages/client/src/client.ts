@@ -113,8 +113,8 @@ export class Client extends KeyValueClient {
     this.#namespace = namespace;
     this.#shared = shared ?? { turns: new KeyTurns(), closing: new AbortController() };
     this.#requests = requests;
-    const submit = (call: Call, given: RequestOptions): Promise<unknown> =>
-      submitCall(requests, settings, call, given);
+    const submit = (call: Call, options: RequestOptions): Promise<unknown> =>
+      submitCall(requests, settings, call, options);
     this.#submit = submit;
     const { turns, closing } = this.#shared;
     const closed = closing.signal;
@@ -129,7 +129,7 @@ export class Client extends KeyValueClient {
       stm: { client: this, turns, prefix, closed, requestTimeoutMs: settings.timeoutMs },
     };
     this.#past = {
-      submit: (call, given) => submitCall(dispatcher, settings, call, given),
+      submit: (call, options) => submitCall(dispatcher, settings, call, options),
       limits: this.#streams.limits,
       namespace,
     };
@@ -204,8 +204,12 @@ export class Client extends KeyValueClient {
     keys: Range<string>,
     options: MirrorOptions<Value> = NO_OPTIONS,
   ): Promise<Mirror<Value>> {
-    const around = { client: this, closed: this.#shared.closing.signal, timeoutMs: this.#settings.timeoutMs };
-    return Mirror.open(around, keys, options);
+    const context = {
+      client: this,
+      closed: this.#shared.closing.signal,
+      timeoutMs: this.#settings.timeoutMs,
+    };
+    return Mirror.open(context, keys, options);
   }
 
   /** Grants a lease and keeps it alive in the background. Fails like `put`. */
@@ -272,8 +276,12 @@ export class Client extends KeyValueClient {
    * @throws {RaftKvError} INVALID_ARGUMENT.
    */
   namespace(prefix: Bytes): Client {
-    const own = toBytes("key", prefix);
-    return new Client(this.#channel, new Namespace(this.#namespace?.key(own) ?? own), this.#shared);
+    const prefixBytes = toBytes("key", prefix);
+    return new Client(
+      this.#channel,
+      new Namespace(this.#namespace?.key(prefixBytes) ?? prefixBytes),
+      this.#shared,
+    );
   }
 
   /** Tells when and by whom a key or range was changed, newest first. Fails like `get`, or with NOT_UPGRADED. */

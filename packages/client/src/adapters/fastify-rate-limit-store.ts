@@ -21,13 +21,13 @@ interface Limiter {
   readonly routeInfo?: { readonly method?: string | string[]; readonly url?: string };
 }
 
-type Counted = (error: Error | null, result?: { current: number; ttl: number }) => void;
+type HitsCallback = (error: Error | null, result?: { current: number; ttl: number }) => void;
 
 /** The methods that @fastify/rate-limit calls. */
 interface FastifyStore {
-  incr(caller: string, callback: Counted, windowMs: number): void;
-  read(caller: string, callback: Counted, windowMs: number): void;
-  decr(caller: string, callback: Counted, windowMs: number): void;
+  incr(caller: string, callback: HitsCallback, windowMs: number): void;
+  read(caller: string, callback: HitsCallback, windowMs: number): void;
+  decr(caller: string, callback: HitsCallback, windowMs: number): void;
   child(limiter: object): FastifyStore;
 }
 
@@ -41,7 +41,7 @@ export function fastifyRateLimitStore(
 
   return class Store implements FastifyStore {
     readonly #scope: string;
-    readonly #counters = new Map<number, RateLimitStore>();
+    readonly #storesByWindowMs = new Map<number, RateLimitStore>();
     /** Callers above this limit are refused from memory. It is null if each hit must be counted in the cluster. */
     #limit: unknown;
 
@@ -62,20 +62,20 @@ export function fastifyRateLimitStore(
       this.#limit = (limiter.ban ?? -1) < 0 ? limiter.max : null;
     }
 
-    incr(caller: string, callback: Counted, windowMs: number): void {
-      report(this.#countersOf(windowMs).increment(this.#scope + caller), callback);
+    incr(caller: string, callback: HitsCallback, windowMs: number): void {
+      report(this.#storeFor(windowMs).increment(this.#scope + caller), callback);
     }
 
-    read(caller: string, callback: Counted, windowMs: number): void {
-      report(this.#countersOf(windowMs).get(this.#scope + caller), callback);
+    read(caller: string, callback: HitsCallback, windowMs: number): void {
+      report(this.#storeFor(windowMs).get(this.#scope + caller), callback);
     }
 
-    decr(caller: string, callback: Counted, windowMs: number): void {
+    decr(caller: string, callback: HitsCallback, windowMs: number): void {
       // A hit that may be taken back must have been counted in the cluster.
       this.#limit = null;
-      const [counters, key] = [this.#countersOf(windowMs), this.#scope + caller];
+      const [store, key] = [this.#storeFor(windowMs), this.#scope + caller];
       report(
-        counters.decrement(key).then(() => counters.get(key)),
+        store.decrement(key).then(() => store.get(key)),
         callback,
       );
     }
@@ -84,14 +84,14 @@ export function fastifyRateLimitStore(
       return new Store(limiter);
     }
 
-    #countersOf(windowMs: number): RateLimitStore {
-      let counters = this.#counters.get(windowMs);
-      if (counters === undefined) {
-        if (this.#counters.size === WINDOW_LENGTHS_MAX) this.#counters.clear();
-        this.#counters.set(windowMs, (counters = new RateLimitStore(client, prefix)));
+    #storeFor(windowMs: number): RateLimitStore {
+      let store = this.#storesByWindowMs.get(windowMs);
+      if (store === undefined) {
+        if (this.#storesByWindowMs.size === WINDOW_LENGTHS_MAX) this.#storesByWindowMs.clear();
+        this.#storesByWindowMs.set(windowMs, (store = new RateLimitStore(client, prefix)));
       }
-      counters.init({ windowMs, limit: this.#limit });
-      return counters;
+      store.init({ windowMs, limit: this.#limit });
+      return store;
     }
   };
 }
@@ -106,7 +106,7 @@ function scopeOf({ groupId, max, routeInfo }: Limiter): string {
   return `${String(routeInfo.method)} ${routeInfo.url}\n`;
 }
 
-function report(work: ReturnType<RateLimitStore["get"]>, listener: Counted): void {
+function report(work: ReturnType<RateLimitStore["get"]>, listener: HitsCallback): void {
   work.then(
     (hits) => {
       const ttl = hits === undefined ? 0 : Math.max(0, hits.resetTime.getTime() - Date.now());

@@ -27,7 +27,7 @@ interface Hits {
 }
 
 /** A caller who is over the limit in the current window. */
-interface Blocked {
+interface BlockedCaller {
   totalHits: number;
   checkedAtMs: number;
   isStillOver: Promise<boolean>;
@@ -42,12 +42,13 @@ export function rateLimitStore(client: Client, options: AdapterOptions): RateLim
 export class RateLimitStore {
   readonly prefix: string;
   readonly #client: Client;
-  readonly #blocked = new Map<string, Blocked>();
+  readonly #blockedByKey = new Map<string, BlockedCaller>();
+  /** NaN until the limiter calls `init`. */
   #windowMs = NaN;
   /** Callers with more hits than this are refused from memory. */
   #blockAbove = Infinity;
   /** The window of this copy's latest hit. */
-  #window = NaN;
+  #latestWindow = NaN;
 
   /** Use `rateLimitStore`. */
   constructor(client: Client, prefix: string) {
@@ -58,19 +59,20 @@ export class RateLimitStore {
   init({ limit, skipFailedRequests, skipSuccessfulRequests, windowMs }: Limiter): void {
     this.#windowMs = windowMs;
     // A caller can get back under the limit if hits are taken back, or if a function computes the limit.
-    const isFinal = typeof limit === "number" && !skipFailedRequests && !skipSuccessfulRequests;
+    const staysOverLimit = typeof limit === "number" && !skipFailedRequests && !skipSuccessfulRequests;
     // With a limit of 0, the limiter's handler gets every request and needs the true count.
-    this.#blockAbove = isFinal && limit > 0 ? limit : Infinity;
+    this.#blockAbove = staysOverLimit && limit > 0 ? limit : Infinity;
   }
 
   async increment(caller: string): Promise<Hits> {
     const { key, resetTime, window } = this.#counterOf(caller);
-    if (window !== this.#window) this.#blocked.clear();
-    this.#window = window;
-    const blocked = this.#blocked.get(key);
-    if (blocked !== undefined) {
-      if (await this.#isStillOver(key, blocked)) return { totalHits: (blocked.totalHits += 1), resetTime };
-      this.#blocked.delete(key);
+    if (window !== this.#latestWindow) this.#blockedByKey.clear();
+    this.#latestWindow = window;
+    const blockedCaller = this.#blockedByKey.get(key);
+    if (blockedCaller !== undefined) {
+      if (await this.#isStillOver(key, blockedCaller))
+        return { totalHits: (blockedCaller.totalHits += 1), resetTime };
+      this.#blockedByKey.delete(key);
     }
     const ttlSeconds = toTtlSeconds(resetTime.getTime() - Date.now() + CLOCK_MARGIN_MS);
     const { value: totalHits } = await this.#client.increment(key, { ttlSeconds });
@@ -82,8 +84,8 @@ export class RateLimitStore {
   async decrement(caller: string): Promise<void> {
     const { key, window } = this.#counterOf(caller);
     // The window may have ended since the library looked at the clock.
-    if (window !== this.#window) return;
-    this.#blocked.delete(key);
+    if (window !== this.#latestWindow) return;
+    this.#blockedByKey.delete(key);
     // The compare also fails for a missing key, so a counter that was reset neither returns nor becomes negative.
     await this.#client.txn().if(compare(key).value.notEquals("0")).then(increment(key, -1)).commit();
   }
@@ -98,7 +100,7 @@ export class RateLimitStore {
   async resetKey(caller: string): Promise<void> {
     const { key, prefix } = this.#counterOf(caller);
     await this.#client.delete({ prefix });
-    this.#blocked.delete(key);
+    this.#blockedByKey.delete(key);
   }
 
   #counterOf(caller: unknown): { prefix: string; key: string; window: number; resetTime: Date } {
@@ -111,20 +113,25 @@ export class RateLimitStore {
   }
 
   #block(key: string, totalHits: number): void {
-    this.#blocked.set(key, { totalHits, checkedAtMs: performance.now(), isStillOver: Promise.resolve(true) });
+    this.#blockedByKey.set(key, {
+      totalHits,
+      checkedAtMs: performance.now(),
+      isStillOver: Promise.resolve(true),
+    });
     // A forgotten caller is still refused, at the cost of one more write.
-    if (this.#blocked.size > BLOCKED_MAX) this.#blocked.delete(this.#blocked.keys().next().value as string);
+    if (this.#blockedByKey.size > BLOCKED_MAX)
+      this.#blockedByKey.delete(this.#blockedByKey.keys().next().value as string);
   }
 
   /** Concurrent requests share one read. If the read fails, the caller stays blocked. */
-  #isStillOver(key: string, blocked: Blocked): Promise<boolean> {
-    if (performance.now() - blocked.checkedAtMs >= RECHECK_MS) {
-      blocked.checkedAtMs = performance.now();
-      blocked.isStillOver = this.#client.get(key, { timeoutMs: RECHECK_MS }).then(
+  #isStillOver(key: string, blockedCaller: BlockedCaller): Promise<boolean> {
+    if (performance.now() - blockedCaller.checkedAtMs >= RECHECK_MS) {
+      blockedCaller.checkedAtMs = performance.now();
+      blockedCaller.isStillOver = this.#client.get(key, { timeoutMs: RECHECK_MS }).then(
         (kv) => Number(kv?.text() ?? 0) > this.#blockAbove,
         () => true,
       );
     }
-    return blocked.isStillOver;
+    return blockedCaller.isStillOver;
   }
 }

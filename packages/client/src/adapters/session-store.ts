@@ -122,21 +122,21 @@ class Sessions {
 
   async get(id: string): Promise<SessionData | null> {
     const key = this.#keyOf(id);
-    const [kv, life] = await Promise.all([this.#client.get(key), this.#client.timeToLive(key)]);
-    if (kv === null || life === null) return null;
-    if (life.remainingMs === 0) {
+    const [kv, ttl] = await Promise.all([this.#client.get(key), this.#client.timeToLive(key)]);
+    if (kv === null || ttl === null) return null;
+    if (ttl.remainingMs === 0) {
       // An expired key exists until the leader deletes it, and a request that is still running could renew it.
-      const ending = this.#client.txn().if(compare(key).modRevision.equals(kv.modRevision)).then(del(key));
-      return (await ending.commit()).succeeded ? null : this.get(id);
+      const deletion = this.#client.txn().if(compare(key).modRevision.equals(kv.modRevision)).then(del(key));
+      return (await deletion.commit()).succeeded ? null : this.get(id);
     }
     const session = decode(kv);
     // A touch renews only the key's TTL, so the stored date may be out of date.
     if (
       session.cookie?.expires &&
       typeof session.cookie.originalMaxAge === "number" &&
-      life.remainingMs !== null
+      ttl.remainingMs !== null
     )
-      session.cookie.expires = new Date(Date.now() + life.remainingMs).toISOString();
+      session.cookie.expires = new Date(Date.now() + ttl.remainingMs).toISOString();
     this.#setOrigin(session, kv, this.#lifetimeMsOf(session));
     return session;
   }
@@ -151,8 +151,8 @@ class Sessions {
       .if(...(origin === null ? [] : [compare(key).createRevision.equals(origin.createRevision)]))
       .then(write, get(key, { keysOnly: true }))
       .commit();
-    const stored = results[1]?.kind === "get" ? results[1].kv : null;
-    if (stored !== null) this.#setOrigin(session, stored, lifetimeMs);
+    const savedKv = results[1]?.kind === "get" ? results[1].kv : null;
+    if (savedKv !== null) this.#setOrigin(session, savedKv, lifetimeMs);
   }
 
   /**
@@ -162,8 +162,11 @@ class Sessions {
   async compareAndSet(id: string, generation: string, session: SessionData): Promise<void> {
     const key = this.#keyOf(id);
     const write = put(key, encode(session), { ttlSeconds: toTtlSeconds(this.#lifetimeMsOf(session)) });
-    const start = `{"${METADATA}":{"generation":${JSON.stringify(generation)}`;
-    let conditions = [compare(key).value.greaterThan(start), compare(key).value.lessThan(`${start}~`)];
+    const jsonPrefix = `{"${METADATA}":{"generation":${JSON.stringify(generation)}`;
+    let conditions = [
+      compare(key).value.greaterThan(jsonPrefix),
+      compare(key).value.lessThan(`${jsonPrefix}~`),
+    ];
     for (;;) {
       const { results, succeeded } = await this.#client
         .txn<string>()
@@ -194,10 +197,12 @@ class Sessions {
       });
       return;
     }
-    const newer = await this.#renew(key, origin?.modRevision ?? 0, lifetimeMs);
-    if (newer === null || (origin !== null && newer.createRevision !== origin.createRevision)) return;
+    // Without an origin, revision 0 matches nothing, so this call only fetches the current version.
+    const newerVersion = await this.#renew(key, origin?.modRevision ?? 0, lifetimeMs);
+    if (newerVersion === null || (origin !== null && newerVersion.createRevision !== origin.createRevision))
+      return;
     // The newer version may have another lifetime. If this attempt fails too, a third write has just renewed the key.
-    await this.#renew(key, newer.modRevision, this.#lifetimeMsOf(decode(newer)));
+    await this.#renew(key, newerVersion.modRevision, this.#lifetimeMsOf(decode(newerVersion)));
   }
 
   /** Renews the key if it is still at `modRevision`. Otherwise, returns the key's current version, if it has one. */

@@ -138,18 +138,18 @@ export class Members {
     const startedMs = performance.now();
     const list = new MemberListCall(isLinearizable((options as MemberListOptions).consistency));
     const members = (await this.#submit(list, options)) as readonly MemberInfo[];
-    const member = members.find((one) => one.name === name);
+    const member = members.find((candidate) => candidate.name === name);
     if (member === undefined) {
-      const names = members.map((one) => one.name).join(", ");
+      const names = members.map((candidate) => candidate.name).join(", ");
       throw new RaftKvError("MEMBER_NOT_FOUND", `there is no member "${name}": there are ${names}`);
     }
     const { timeoutMs } = options;
     // The lookup and the change share one timeout.
-    const left =
+    const remainingTimeout =
       timeoutMs === undefined
         ? {}
         : { timeoutMs: Math.max(1, Math.ceil(timeoutMs - (performance.now() - startedMs))) };
-    return this.#change(changeOf(member.serverId), { ...options, ...left });
+    return this.#change(changeOf(member.serverId), { ...options, ...remainingTimeout });
   }
 
   /**

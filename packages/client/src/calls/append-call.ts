@@ -23,6 +23,7 @@ export interface RecordsCall extends Call {
   timestampOf(index: number, result: AppendResult): number;
 }
 
+/** A part is a run of encoded records that share a timestamp. Several parts need a transaction. */
 export function appendCall(target: AppendTarget, parts: readonly [Part, ...Part[]]): RecordsCall {
   return parts.length === 1 ? new AppendCall(target, parts[0]) : new PartsCall(target, parts);
 }
@@ -78,6 +79,7 @@ class PartsCall extends TxnCall implements RecordsCall {
   #timestamps: readonly number[] = [];
 
   constructor(target: AppendTarget, parts: readonly Part[]) {
+    // Only the first append can start at `matchSeq`.
     const withoutMatchSeq = { ...target, matchSeq: null };
     const then = parts.map((part, at) => appendOp(at === 0 ? target : withoutMatchSeq, part));
     super({ txn: { compares: [], then, else: [] }, then: [], else: [] });

@@ -158,6 +158,7 @@ export class IncrementCall extends WriteCall implements Call {
 
 export class DeleteCall extends WriteCall implements Call {
   readonly #range: KeyRange;
+  /** Whether the deleted keys are returned as strings, or null if the deleted entries were not requested. */
   readonly #previousAsText: boolean | null;
 
   constructor(range: KeyRange, previousAsText: boolean | null) {

@@ -23,22 +23,23 @@ export function txnCall(transaction: Transaction): Call {
 
 /** A transaction or an appender's batch. It resolves with a `TxnResult`. */
 export class TxnCall extends WriteCall implements Call {
-  readonly #txn: Transaction;
+  readonly #transaction: Transaction;
   /** `fault` sets these two fields, and always runs before the call is sent. */
   isBulk = false;
   isOfVersion3 = false;
 
   constructor(txn: Transaction) {
     super();
-    this.#txn = txn;
+    this.#transaction = txn;
   }
 
   get op(): typeof Op.txn {
     return Op.txn;
   }
 
+  /** Returns the error for a transaction that exceeds the cluster's limits, or null. */
   fault(limits: Limits): RaftKvError | null {
-    const fault = txnFault(this.#txn.txn, limits);
+    const fault = txnFault(this.#transaction.txn, limits);
     if (fault !== null) return fault;
     const wire = sizedWire(this);
     const bytes = requestBytes(wire);
@@ -48,13 +49,13 @@ export class TxnCall extends WriteCall implements Call {
   }
 
   toWire(id: number, deadlineMs: number, predecessor: number): WireRequest {
-    return txnRequest(id, deadlineMs, this.#txn.txn, predecessor);
+    return txnRequest(id, deadlineMs, this.#transaction.txn, predecessor);
   }
 
   resultOf(reply: Exclude<Reply, ErrorReply>): unknown {
     if (reply.op !== Op.txn) return undefined;
     const { revision, succeeded } = reply;
-    const branch = succeeded ? this.#txn.then : this.#txn.else;
+    const branch = succeeded ? this.#transaction.then : this.#transaction.else;
     return { revision, succeeded, results: resultsOf(reply.results, branch) };
   }
 }

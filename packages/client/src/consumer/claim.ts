@@ -18,7 +18,7 @@ const REVOKE_MS = 1_000;
 /** The timeout of a lease grant. It is short because a slow grant delays the records and uses up the lease's TTL. */
 const GRANT_MS = 1_500;
 /** After a failed grant, a copy works without a lease for this long before it asks again. */
-const UNCLAIMED_MS = 30_000;
+const LEASELESS_MS = 30_000;
 /** A grant that fails with one of these codes was only delayed, for example by an election. It is retried once. */
 const DELAY_CODES = new Set(["LEASE_NOT_FOUND", "OUTCOME_UNKNOWN", "TIMEOUT", "UNAVAILABLE"]);
 
@@ -30,11 +30,13 @@ const DELAY_CODES = new Set(["LEASE_NOT_FOUND", "OUTCOME_UNKNOWN", "TIMEOUT", "U
 export class Claim {
   readonly #client: RecipeClient;
   readonly #options: RequestOptions;
+  /** Null before `hold`, after `release`, and after a failed grant. */
   #lease: Lease | null = null;
-  #timer: Timer | null = null;
-  #revoked: Promise<void> = Promise.resolve();
-  #unclaimedUntilMs = 0;
-  #paceAtMs = 0;
+  #releaseTimer: Timer | null = null;
+  #lastRevocation: Promise<void> = Promise.resolve();
+  /** After a failed grant, this copy may work without a lease until this time. */
+  #leaselessUntilMs = 0;
+  #nextYieldMs = 0;
   #hasWarned = false;
   /** The id of this copy's latest lease, even after its release. It is 0 if no lease was granted. */
   id = 0;
@@ -46,7 +48,7 @@ export class Claim {
 
   /** Whether this copy has a live lease, or is allowed to work without one after a failed grant. */
   get mayWork(): boolean {
-    return this.#lease === null ? performance.now() < this.#unclaimedUntilMs : this.#lease.remainingMs > 0;
+    return this.#lease === null ? performance.now() < this.#leaselessUntilMs : this.#lease.remainingMs > 0;
   }
 
   /** Returns whether `worker` is a live lease of another copy. */
@@ -83,7 +85,7 @@ export class Claim {
   #continueWithoutLease(error: unknown): null {
     this.#options.signal?.throwIfAborted();
     if (!(error instanceof RaftKvError) || error.code === "CLOSED") throw error;
-    this.#unclaimedUntilMs = performance.now() + UNCLAIMED_MS;
+    this.#leaselessUntilMs = performance.now() + LEASELESS_MS;
     if (this.#hasWarned) return null;
     this.#hasWarned = true;
     const message = `a consumer could not get a lease, so its other copies may repeat its work: ${error.code}: ${error.message}`;
@@ -95,18 +97,20 @@ export class Claim {
    * Yields to the event loop at most every `PACE_MS`, so that a long batch of handlers does not delay lease renewals.
    */
   async pace(): Promise<void> {
-    if (performance.now() < this.#paceAtMs) return;
+    if (performance.now() < this.#nextYieldMs) return;
     await this.#lease?.[RENEWALS].pace();
-    this.#paceAtMs = performance.now() + PACE_MS;
+    this.#nextYieldMs = performance.now() + PACE_MS;
   }
 
+  /** Restarts the countdown after which an idle consumer releases its lease. */
   idle(): void {
     this.releaseAfter(IDLE_MS, () => {});
   }
 
+  /** Schedules the lease's release, in place of any release that was scheduled before. */
   releaseAfter(ms: number, onRelease: () => void): void {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => {
+    clearTimeout(this.#releaseTimer);
+    this.#releaseTimer = setTimeout(() => {
       void this.release();
       onRelease();
     }, ms);
@@ -114,9 +118,10 @@ export class Claim {
 
   /** Never rejects, because a lease that cannot be revoked expires anyway. */
   release(): Promise<void> {
-    clearTimeout(this.#timer);
-    if (this.#lease !== null) this.#revoked = this.#lease.revoke({ timeoutMs: REVOKE_MS }).catch(() => {});
+    clearTimeout(this.#releaseTimer);
+    if (this.#lease !== null)
+      this.#lastRevocation = this.#lease.revoke({ timeoutMs: REVOKE_MS }).catch(() => {});
     this.#lease = null;
-    return this.#revoked;
+    return this.#lastRevocation;
   }
 }

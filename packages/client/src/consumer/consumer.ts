@@ -50,18 +50,19 @@ class RecordFailure extends Error {
  */
 export class Consumer {
   readonly #config: ConsumerConfig;
-  readonly #key: PositionKey;
+  readonly #positionKey: PositionKey;
+  /** The lease that marks this copy as the worker. */
   readonly #claim: Claim;
-  readonly #limit: BatchLimit;
+  readonly #batchLimit: BatchLimit;
   readonly #outageWarning: OutageWarning;
   #endSeq: number;
   #hasWarnedOfHandler = false;
 
   constructor(config: ConsumerConfig) {
     this.#config = config;
-    this.#key = new PositionKey(config.context, config.name, config.key, config.plan);
-    this.#claim = new Claim(config.context.stm.client, this.#key.options);
-    this.#limit = new BatchLimit(config.batchSize);
+    this.#positionKey = new PositionKey(config.context, config.name, config.key, config.plan);
+    this.#claim = new Claim(config.context.stm.client, this.#positionKey.options);
+    this.#batchLimit = new BatchLimit(config.batchSize);
     this.#outageWarning = new OutageWarning(config.context.watches, "a consumer");
     this.#endSeq = config.plan.endSeq;
   }
@@ -91,23 +92,25 @@ export class Consumer {
   /** Consumes from the stored position. Returns true when finished, and false if the position must be reread. */
   async #consume(): Promise<boolean> {
     const { context, name, plan } = this.#config;
-    const found = await this.#key.settle();
-    if (found === null) return !(await this.#awaitStream());
-    let { position } = found;
+    const start = await this.#positionKey.settle();
+    // There is no stream to read yet. Its first record means another try, and the end of the read means finished.
+    if (start === null) return !(await this.#awaitStream());
+    let { position } = start;
     // Without `follow`, stop where the stream ended when it was first read. If the end moved with the stream, a standby
     // copy might never reach it.
-    if (!plan.follow) this.#endSeq = Math.min(this.#endSeq, found.stream.next);
-    if (position.next >= found.stream.next) this.#outageWarning.passed();
-    const onwards = { ...plan, from: startOf(position), id: found.stream.id, endSeq: this.#endSeq };
-    let hasTurn = false;
-    for await (const records of new StreamReading(context, name, onwards).batches()) {
+    if (!plan.follow) this.#endSeq = Math.min(this.#endSeq, start.stream.next);
+    if (position.next >= start.stream.next) this.#outageWarning.passed();
+    const resumePlan = { ...plan, from: startOf(position), id: start.stream.id, endSeq: this.#endSeq };
+    let isWorker = false;
+    for await (const records of new StreamReading(context, name, resumePlan).batches()) {
       for (let at = 0; at < records.length;) {
-        if (!(hasTurn && this.#claim.mayWork) && !(await this.#takeTurn(position))) return false;
-        hasTurn = true;
-        const batch = records.slice(at, at + this.#limit.records);
-        const moved = await this.#commit(batch, position);
-        if (moved === null) return false;
-        position = moved;
+        // The worker's role is claimed before the first batch, and again whenever the lease has lapsed.
+        if (!(isWorker && this.#claim.mayWork) && !(await this.#becomeWorker(position))) return false;
+        isWorker = true;
+        const batch = records.slice(at, at + this.#batchLimit.records);
+        const nextPosition = await this.#commit(batch, position);
+        if (nextPosition === null) return false;
+        position = nextPosition;
         at += batch.length;
       }
     }
@@ -124,21 +127,22 @@ export class Consumer {
   }
 
   /** Waits until no other copy is active, then records this copy as the worker. Returns false if the position moved. */
-  async #takeTurn(position: Position): Promise<boolean> {
+  async #becomeWorker(position: Position): Promise<boolean> {
     const claim = this.#claim;
     for (;;) {
-      const stored = await this.#key.read();
+      const stored = await this.#positionKey.read();
+      // A key that is missing, or was not written by a consumer, must go through `settle` again.
       if (stored?.isOriginal !== true) return false;
-      const isTaken = await claim.isHeldByOther(stored.worker);
-      if (isTaken) {
+      const isOtherWorking = await claim.isHeldByOther(stored.worker);
+      if (isOtherWorking) {
         this.#outageWarning.passed();
         void claim.release();
         await delay(STANDBY_MS, {});
       }
       if (!isSame(stored, position)) return false;
-      if (isTaken) continue;
+      if (isOtherWorking) continue;
       await claim.hold();
-      return stored.worker === claim.id || this.#key.write(position, claim.id, stored.kv);
+      return stored.worker === claim.id || this.#positionKey.write(position, claim.id, stored.kv);
     }
   }
 
@@ -163,10 +167,10 @@ export class Consumer {
       const options = { timeoutMs: plan.timeoutMs, requestMsMin: plan.timeoutMs, signal: plan.signal };
       if (!(await transact(context.stm, body, options))) return null;
     } catch (error) {
-      this.#refused(batch, error);
+      this.#handleFailedCommit(batch, error);
       return null;
     }
-    this.#limit.committed();
+    this.#batchLimit.committed();
     this.#outageWarning.passed();
     return to;
   }
@@ -191,13 +195,13 @@ export class Consumer {
   }
 
   /** Handles a failed commit. Returns if retrying the records may succeed, and throws otherwise. */
-  #refused(batch: readonly StreamRecord[], error: unknown): void {
+  #handleFailedCommit(batch: readonly StreamRecord[], error: unknown): void {
     const [first] = batch as [StreamRecord];
     const isLost: boolean = error instanceof LostTransactionError;
     if (!(error instanceof RaftKvError) || (!isLost && isTransient(error))) throw error;
     // A commit that is rejected or keeps conflicting (`isLost`) does not reveal which record is at fault. The batch is
     // therefore made smaller until that record is committed alone.
-    if (batch.length > 1) this.#limit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
+    if (batch.length > 1) this.#batchLimit.lowerTo(isLost ? 1 : Math.ceil(batch.length / 2));
     else if (isLost && this.#config.plan.follow)
       this.#outageWarning.failed(new RaftKvError("TIMEOUT", `at the record ${first.seq}, ${error.message}`));
     else throw new RecordFailure(error, first);

@@ -47,12 +47,12 @@ export class PositionKey {
     return kv === null ? null : parsePosition(kv);
   }
 
-  /** Writes the position. Returns false if the key has changed since `old` was read. */
-  async write(position: Position, worker: number, old: KeyValue | null): Promise<boolean> {
+  /** Writes the position. Returns false if the key has changed since `previousKv` was read. */
+  async write(position: Position, worker: number, previousKv: KeyValue | null): Promise<boolean> {
     const { succeeded } = await this.#context.stm.client
       .txn()
-      .if(compare(this.key).modRevision.equals(old?.modRevision ?? 0))
-      .then(put(this.key, textOf(position, worker, old)))
+      .if(compare(this.key).modRevision.equals(previousKv?.modRevision ?? 0))
+      .then(put(this.key, textOf(position, worker, previousKv)))
       .commit(this.options);
     return succeeded;
   }
@@ -64,10 +64,12 @@ export class PositionKey {
    * @throws {RaftKvError} NOT_A_NUMBER; STREAM_TRIMMED if the record at `from` has been trimmed.
    */
   async settle(): Promise<{ readonly position: Position; readonly stream: StreamInfo } | null> {
+    // After each write the key is read again, since another copy of the consumer may have written first. The worker 0
+    // in these writes means that no copy is active.
     for (;;) {
       const stored = await this.read();
       if (stored === null) {
-        await this.write(await this.#start(), 0, null);
+        await this.write(await this.#initialPosition(), 0, null);
         continue;
       }
       const { stream } = await this.#peek(null);
@@ -83,30 +85,32 @@ export class PositionKey {
   }
 
   /** Turns the `from` option into a fixed position, so that `{ last: 0 }` does not move as the stream grows. */
-  async #start(): Promise<Position> {
+  async #initialPosition(): Promise<Position> {
     const { by, at } = this.#plan.from ?? { by: "first", at: 0 };
+    // For a time, `chunk` is the sequence number at which the records from that time on begin.
     const { chunk, stream } = await this.#peek(by === "timestampMs" ? { by: "time", at } : null);
     if (by === "seq") {
       if (stream === null) return { ...EMPTY_POSITION, next: at };
       this.#source().checkNotTrimmed(at, stream.first, this.#plan.endSeq);
-      return this.#at(stream, at);
+      return this.#positionAt(stream, at);
     }
     if (stream === null) return { ...EMPTY_POSITION, fromTimestampMs: by === "timestampMs" ? at : 0 };
+    // No record is that recent yet, so the time stays in the position.
     if (by === "timestampMs" && chunk >= stream.next)
-      return { ...(await this.#at(stream, stream.next)), fromTimestampMs: at };
+      return { ...(await this.#positionAt(stream, stream.next)), fromTimestampMs: at };
     const next = { first: 0, last: stream.next - at, timestampMs: chunk }[by];
-    return next > stream.first ? this.#at(stream, next) : atFirst(stream);
+    return next > stream.first ? this.#positionAt(stream, next) : atFirst(stream);
   }
 
   /** Waits for a suspected import to finish. Returns false if the stream stops growing short of the position. */
-  async #awaitImport(found: StreamInfo, stored: StoredPosition): Promise<boolean> {
+  async #awaitImport(streamAtStart: StreamInfo, stored: StoredPosition): Promise<boolean> {
     const why = `which may be an unfinished import: it ends before the position ${stored.next}`;
     this.#warn(`a consumer waits for ${this.#source().shownName}, ${why}`);
-    for (let { next } = found, looks = 0; looks < IMPORT.looks;) {
+    for (let { next } = streamAtStart, pollsWithoutGrowth = 0; pollsWithoutGrowth < IMPORT.looks;) {
       await delay(IMPORT.lookMs, {});
       const { stream } = await this.#peek(null);
-      if (stream?.id !== found.id || !mayBeUnderImport(stream, stored)) return true;
-      looks = stream.next === next ? looks + 1 : 0;
+      if (stream?.id !== streamAtStart.id || !mayBeUnderImport(stream, stored)) return true;
+      pollsWithoutGrowth = stream.next === next ? pollsWithoutGrowth + 1 : 0;
       ({ next } = stream);
     }
     return false;
@@ -178,7 +182,7 @@ export class PositionKey {
     process.emitWarning(message, { code: "RAFTKV_NEW_STREAM" });
   }
 
-  async #at(stream: StreamInfo, next: number): Promise<Position> {
+  async #positionAt(stream: StreamInfo, next: number): Promise<Position> {
     const record = await this.#recordBefore(stream, next);
     return record === null
       ? { ...EMPTY_POSITION, next, stream: stream.id }
@@ -202,6 +206,7 @@ export class PositionKey {
   }
 }
 
+/** A `fromTimestampMs` of 0 selects whichever record is the first when the consumer reads, even after a trim. */
 function atFirst({ first, id }: StreamInfo): Position {
   return { ...EMPTY_POSITION, next: first, stream: id, fromTimestampMs: 0 };
 }

@@ -47,11 +47,11 @@ export function digestOf({ body, headers }: StreamRecord): string {
 }
 
 /**
- * Encodes a position that replaces the entry `old`. The `stamp` field predicts the key's create revision and version
- * after this write, by which `parsePosition` distinguishes the original from a copy.
+ * Encodes a position that replaces `previousKv`. The `stamp` field predicts the key's create revision and version after
+ * this write, by which `parsePosition` distinguishes the original from a copy.
  */
-export function textOf(position: Position, worker: number, old: KeyValue | null): string {
-  const stamp = stampOf(old?.createRevision ?? 0, (old?.version ?? 0) + 1);
+export function textOf(position: Position, worker: number, previousKv: KeyValue | null): string {
+  const stamp = stampOf(previousKv?.createRevision ?? 0, (previousKv?.version ?? 0) + 1);
   return `${headOf(position)}"worker":${worker},"stamp":"${stamp}"}`;
 }
 
