@@ -1,3 +1,5 @@
+// `raftkv setup` and its subcommands write settings and certificates into a setup directory. They change nothing on
+// other machines, and instead print the commands that the user runs next.
 import { existsSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import type { Argv } from "yargs";
@@ -57,6 +59,7 @@ interface Arguments {
   readonly json: boolean;
 }
 
+/** The parsed arguments of `setup`, or of any subcommand but `refresh`. */
 interface SetupRequest extends Target {
   /** The positional arguments, joined by spaces. */
   readonly text: string;
@@ -67,8 +70,9 @@ interface SetupRequest extends Target {
   readonly restore: string | null;
   readonly isEmbedded: boolean;
   readonly isNewCa: boolean;
-  /** The name of the command, and the setup directory, as they appear in the suggested commands. */
+  /** The name by which the suggested commands call raftkv. */
   readonly raftkv: string;
+  /** The setup directory as it is shown in messages and suggested commands. */
   readonly shown: string;
 }
 
@@ -132,7 +136,7 @@ function firstSteps(request: SetupRequest, members: readonly Machine[]): string[
   ];
 }
 
-async function forCluster(request: SetupRequest): Promise<Outcome> {
+async function setUpCluster(request: SetupRequest): Promise<Outcome> {
   const members = parseMachines(request.text);
   const next = firstSteps(request, members);
   const issued = await createSetup(
@@ -152,7 +156,7 @@ async function forCluster(request: SetupRequest): Promise<Outcome> {
   return { issued, members, next, notes };
 }
 
-async function forBackup(request: SetupRequest): Promise<Outcome> {
+async function setUpBackup(request: SetupRequest): Promise<Outcome> {
   if (request.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
   const members = await readMembers(request.directory);
   setBackup(request.directory, members, request.backupTo, request.keyFile);
@@ -161,7 +165,7 @@ async function forBackup(request: SetupRequest): Promise<Outcome> {
   return { issued: [], members, next, notes };
 }
 
-async function forMember(request: SetupRequest): Promise<Outcome> {
+async function setUpMember(request: SetupRequest): Promise<Outcome> {
   const [word = "", ...more] = wordsOf(request.text);
   if (more.length > 0) throw usageError("give one member: a cluster adds its members one at a time");
   // A name may be listed already, if the user has deleted that member's folder in order to get a new one.
@@ -175,37 +179,39 @@ async function forMember(request: SetupRequest): Promise<Outcome> {
   return { issued: [issued], members, next: [add, deployCommand(request, machine)] };
 }
 
-async function forClient(request: SetupRequest): Promise<Outcome> {
+async function setUpClient(request: SetupRequest): Promise<Outcome> {
   const issued = await addClient(request, request.text);
   const next = issued.name === "root" ? [] : [`${request.raftkv} user add ${issued.name} --no-password`];
   return { issued: [issued], members: [], next };
 }
 
-async function forRenewal(request: SetupRequest): Promise<Outcome> {
+async function renewCertificates(request: SetupRequest): Promise<Outcome> {
   const members = await readMembers(request.directory);
-  const running = request.isNewCa ? await runningIn(request.directory, members) : [];
-  const issued = await renew(request, wordsOf(request.text), request.isNewCa, running);
+  const runningNames = request.isNewCa ? await runningIn(request.directory, members) : [];
+  const issued = await renew(request, wordsOf(request.text), request.isNewCa, runningNames);
   const isRenewed = (member: Machine): boolean =>
     issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
   // A node on this machine reads its certificate from the setup directory, so it needs no copy.
-  const remote = members.filter((member) => isRenewed(member) && !isLocal(member));
-  if (!request.isNewCa && kubernetesNamespace(remote) !== null)
+  const remoteMembers = members.filter((member) => isRenewed(member) && !isLocal(member));
+  if (!request.isNewCa && kubernetesNamespace(remoteMembers) !== null)
     return { issued, members, next: [kubernetesRenewal(request.shown)] };
-  const next = remote.map((member) => deployCommand(request, member));
+  const next = remoteMembers.map((member) => deployCommand(request, member));
   if (!request.isNewCa) return { issued, members, next };
-  for (const name of running) {
+  // With a new CA, everyone must trust it before any node presents its certificates. A node that is running from this
+  // directory has therefore got its files under the prefix `new-`, and the user moves them into place last.
+  for (const name of runningNames) {
     const path = (file: string): string => shellWord(join(request.shown, "nodes", name, file));
     next.push(["key.pem", "cert.pem"].map((file) => `mv ${path(`new-${file}`)} ${path(file)}`).join(" && "));
   }
   const ca = shellWord(join(request.shown, "ca", "ca.pem"));
-  const trust = remote.map(
+  const trustCommands = remoteMembers.map(
     ({ host, name }) => `ssh root@${host} 'cat >> /etc/raftkv/${name}/ca.pem' < ${ca}`,
   );
   const notes = [
     `first append ${ca} to the ca.pem of every client, and give the clients their new folders at the end`,
     `the old CA is locked out once ${ca} has replaced the ca.pem of every node`,
   ];
-  return { issued, members, next: next.length === 0 ? [] : [...trust, "sleep 30", ...next], notes };
+  return { issued, members, next: next.length === 0 ? [] : [...trustCommands, "sleep 30", ...next], notes };
 }
 
 async function report(
@@ -216,7 +222,7 @@ async function report(
 ): Promise<void> {
   const { issued, members, next, notes = [] } = outcome;
   const folders = issued.map(({ expires, kind, name }) => {
-    const member = members.find((one) => kind === "nodes" && one.name === name);
+    const member = members.find((candidate) => kind === "nodes" && candidate.name === name);
     return {
       path: join(json ? request.directory : request.shown, kind, name),
       client: member === undefined ? null : addressOf(member.host, member.clientPort),
@@ -246,8 +252,10 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
   const { changed, notes } = refreshed;
   const access = { timeoutMs: parseDuration("--timeout", argv.timeout), tls: findTls(argv, asRoot) };
   const rows = await readNodeRows(findEndpoints(argv.endpoints, asRoot.env, context.cwd), access);
-  const [promise] = rows.flatMap(({ status }) => status?.backupPromise ?? []);
-  const differences = promise ? backupDifferences(directory, await readMembers(directory), promise) : [];
+  const [clusterBackup] = rows.flatMap(({ status }) => status?.backupPromise ?? []);
+  const differences = clusterBackup
+    ? backupDifferences(directory, await readMembers(directory), clusterBackup)
+    : [];
   for (const note of [...notes, ...differences]) context.err.write(`warning: ${note}\n`);
   if (argv.json) sayJson(context, { changed });
   else say(context, changed.map((path) => `updated ${path}`).join("\n") || `${directory} is up to date`);
@@ -256,7 +264,8 @@ async function refresh(context: Context, argv: ClusterOptions & { readonly dir: 
 
 const dirOption = { ...textOption("the directory for the CA and the folders"), default: "raftkv-setup" };
 
-async function requestOf(context: Context, argv: Arguments, commandWords: number): Promise<SetupRequest> {
+/** @param commandWords how many words of `argv._` name the command: 1 for `setup`, and 2 for a subcommand. */
+async function parseRequest(context: Context, argv: Arguments, commandWords: number): Promise<SetupRequest> {
   const { backupKeyFile, restoreFrom: location } = argv;
   const urlOf = (text: string): string =>
     locationOf({ setting: "the backup's location", text: unescapeText(text) }, context);
@@ -269,7 +278,7 @@ async function requestOf(context: Context, argv: Arguments, commandWords: number
       "give --backup-to as well: the old location for a cluster that is lost, and a new one for a copy",
     );
   const directory = fileArgument(context, "--dir", unescapeText(argv.dir));
-  const below = relative(context.cwd, directory);
+  const relativePath = relative(context.cwd, directory);
   return {
     directory,
     lifetimeMs: parseLongDuration("--valid-for", argv.validFor),
@@ -290,7 +299,7 @@ async function requestOf(context: Context, argv: Arguments, commandWords: number
     isNewCa: argv.newCa === true,
     raftkv: context.commandName ?? "raftkv",
     // A shell would read a path that starts with a dash as an option, and one with `=` as an assignment.
-    shown: /^\w[^=]*$/.test(below) ? below : directory,
+    shown: /^\w[^=]*$/.test(relativePath) ? relativePath : directory,
   };
 }
 
@@ -316,9 +325,9 @@ const keyOption = {
 } as const;
 
 export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
-  const choose = (work: (request: SetupRequest) => Promise<Outcome>, argv: Arguments): void =>
+  const runWith = (work: (request: SetupRequest) => Promise<Outcome>, argv: Arguments): void =>
     chosen.runs(async (context) => {
-      const request = await requestOf(context, argv, work === forCluster ? 1 : 2);
+      const request = await parseRequest(context, argv, work === setUpCluster ? 1 : 2);
       await report(context, request, argv.json, await work(request));
       return EXIT.done;
     })(argv);
@@ -331,13 +340,13 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
           setupOptions(command, "member NAME=HOST")
             .option("extra-hosts", extraHostsOption)
             .example("$0 setup member n4=10.0.0.4", "prints the commands that add and start n4"),
-        (argv) => choose(forMember, argv),
+        (argv) => runWith(setUpMember, argv),
       )
       .command(
         "client",
         "write a client folder whose certificate logs in as a user",
         (command) => setupOptions(command, "client USER").example("$0 setup client billing", "for a service"),
-        (argv) => choose(forClient, argv),
+        (argv) => runWith(setUpClient, argv),
       )
       .command(
         "backup",
@@ -351,7 +360,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
               "prints the commands that bring it to the machines",
             ),
         (argv) =>
-          choose(forBackup, { ...argv, backupTo: argv._.length === 3 ? String(argv._[2]) : undefined }),
+          runWith(setUpBackup, { ...argv, backupTo: argv._.length === 3 ? String(argv._[2]) : undefined }),
       )
       .command(
         "renew",
@@ -364,7 +373,7 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
             )
             .example("$0 setup renew", "renew the certificates of all nodes and clients")
             .example("$0 setup renew n1 billing", "renew only these two"),
-        (argv) => choose(forRenewal, argv),
+        (argv) => runWith(renewCertificates, argv),
       )
       .command(
         "refresh",
@@ -416,6 +425,6 @@ export function register(parser: Argv, chosen: Chosen, heading: Heading): Argv {
         .example("$0 setup n1=10.0.0.1 n2=10.0.0.2 n3=10.0.0.3", "three machines")
         .example("$0 setup n1=db1 n2=db2 n3=db3 --backup-to s3://acme-backups/shop", "with a backup")
         .example("$0 setup n1=localhost n2=localhost n3=localhost", "three nodes on this machine"),
-    (argv) => choose(forCluster, argv),
+    (argv) => runWith(setUpCluster, argv),
   );
 }
