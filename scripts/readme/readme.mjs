@@ -68,7 +68,8 @@ export async function followReadme(blocks, { shell, folder, check }) {
       });
     }),
   );
-  await check("the demo", () => runBlock(blocks.demo, shell));
+  // The demo must ignore the cluster that its user has chosen.
+  await check("the demo", () => runBlock(`export RAFTKV_CLIENT_DIR=/nowhere\n${blocks.demo}`, shell));
   await check("a project with the tarball", async () => {
     await runBlock(blocks.pack, shell);
     await install("from-tarball", blocks.fromTarball);

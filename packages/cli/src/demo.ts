@@ -17,9 +17,6 @@ import { sayError } from "./output/output.js";
 const KEYS = 200;
 const CONVERGE_LIMIT_MS = 20_000;
 const PROBE_TIMEOUT_MS = 2_000;
-/** The variables that would point the demo at another cluster or enable TLS. The demo ignores them. */
-const IGNORED_VARIABLES =
-  /^RAFTKV_(?:ENDPOINTS|CACERT|CLIENT_CERT_AUTH|(?:PEER_)?(?:CERT|KEY|CERT_FILE|KEY_FILE|TRUSTED_CA_FILE))$/;
 
 const key = (number: number): string => `demo/${String(number).padStart(4, "0")}`;
 const value = (number: number): string => `value ${number}`;
@@ -30,7 +27,8 @@ const context: Context = {
   out: process.stdout,
   err: process.stderr,
   input: process.stdin,
-  env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !IGNORED_VARIABLES.test(name))),
+  // The user's variables could point the demo at a real cluster, or its nodes at a real backup.
+  env: Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith("RAFTKV_"))),
   cwd: directory,
   commandName: null,
 };

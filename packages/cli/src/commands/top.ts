@@ -130,7 +130,7 @@ async function showLive<Figures>(
     draw(screen);
     let before: readonly NodeSample[] = [];
     while (!quit.signal.aborted) {
-      const now = await Promise.race([aborted(quit.signal), view.take(quit.signal)]);
+      const now = await unlessAborted(view.take(quit.signal), quit.signal);
       if (now === null) break;
       requireOneCluster(
         now.map(({ row }) => row),
@@ -147,10 +147,12 @@ async function showLive<Figures>(
   return EXIT.done;
 }
 
-function aborted(signal: AbortSignal): Promise<null> {
-  return new Promise((resolve) => {
-    if (signal.aborted) resolve(null);
-    else signal.addEventListener("abort", () => resolve(null), { once: true });
+/** Resolves with null if the signal aborts first. It leaves no listener behind, since a view may run for months. */
+function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T | null> {
+  return new Promise((resolve, reject) => {
+    const onAbort = (): void => resolve(null);
+    signal.addEventListener("abort", onAbort);
+    work.finally(() => signal.removeEventListener("abort", onAbort)).then(resolve, reject);
   });
 }
 
