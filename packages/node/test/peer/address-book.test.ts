@@ -25,16 +25,16 @@ function identity(name: string, more: Partial<PeerIdentity> = {}): PeerIdentity 
   };
 }
 
-describe("where else a member is looked for (R25)", () => {
+describe("AddressBook.elsewhere (R25)", () => {
   const listed = [{ name: "n2", host: "listed", port: 7501, witness: false }];
 
-  it("is nowhere for one that was added and never met, whatever an old list says of its name", () => {
+  it("returns nothing for an added member that was never met, even if an old list has its name", () => {
     const addressBook = new AddressBook(listed);
     expect(addressBook.elsewhere(member("n2"))).to.deep.equal(["listed:7501"]);
     expect(addressBook.elsewhere({ ...member("n2"), serverId: null })).to.deep.equal([]);
   });
 
-  it("is nowhere for one that has not moved, and that this node reaches through a tunnel of its own", () => {
+  it("returns nothing for an unmoved member that this node reaches through a tunnel", () => {
     const addressBook = new AddressBook([]);
     const tunnel = member("n2", "tunnel:1");
     const own = identity("n1", { members: [member("n1"), tunnel, member("n3")] });
@@ -42,7 +42,7 @@ describe("where else a member is looked for (R25)", () => {
     expect(addressBook.elsewhere(tunnel)).to.deep.equal([]);
   });
 
-  it("is where it said last that it is, and no longer once it is back", () => {
+  it("returns the address that a member last advertised, until it moves back", () => {
     const addressBook = new AddressBook([]);
     const found = ["first:1", "second:1", "n2:7501"].map((advertisePeer) => {
       addressBook.heard(identity("n2", { advertisePeer }), identity("n1"));
@@ -52,7 +52,7 @@ describe("where else a member is looked for (R25)", () => {
   });
 });
 
-describe("where others are told that a member is (R25)", () => {
+describe("AddressBook.asHeard (R25)", () => {
   /** Handshakes with n2, each with what it said and where it was dialled, and the address that is told afterwards. */
   const cases: readonly (readonly [string, readonly (readonly [string, string | null])[], string])[] = [
     ["is the configured address while it answers there", [["inner:1", "n2:7501"]], "n2:7501"],

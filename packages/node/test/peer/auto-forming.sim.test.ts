@@ -155,7 +155,7 @@ describe("forming a cluster with --auto (R31)", () => {
       expect(new Set(await clusterIds(cluster)).size).to.equal(1);
     }));
 
-  it("lets a founder's twin win nobody for a round that another founder has left", () =>
+  it("keeps a second node with a founder's name from completing a round that another founder has left", () =>
     simulate(OPTIONS, async (cluster) => {
       const { initialCluster } = cluster.settings.get("n2") ?? {};
       const part = (one: string, other: string) => [cluster.cut(one, other), cluster.cut(other, one)];

@@ -17,7 +17,7 @@ const PEERS: Readonly<Record<string, string>> = {
 };
 const id = (name: string): string => name.slice(1).padStart(16, "a");
 
-describe("what a node knows of the members (R21, R25)", () => {
+describe("Formation (R21, R25)", () => {
   let dir: string;
   let events: string[];
 
@@ -109,20 +109,20 @@ describe("what a node knows of the members (R21, R25)", () => {
     };
   };
 
-  it("a founder ignores a cluster that does not list its name", () => {
+  it("ignores a cluster that does not list this founder's name", () => {
     const founder = formation("n1", "init");
     expect(founder.meet(formed("n2", [member("n2"), member("n3")], 7))).to.equal(NOT_THEIRS);
     expect([founder.formed, events]).to.deep.equal([false, []]);
   });
 
-  it("a node with --cluster-id does not join another cluster that lists it (R31)", () => {
+  it("with --cluster-id, joins no other cluster that lists this node (R31)", () => {
     const node = formation("n1", "auto", undefined, { clusterId: "d".repeat(32) });
     const all = [member("n1", { serverId: node.record.serverId }), member("n2"), member("n3")];
     expect(node.meet(formed("n2", all, 7))?.code).to.equal("WRONG_CLUSTER");
     expect([node.record.clusterId, events]).to.deep.equal([null, []]);
   });
 
-  it("a founder counts as kept out when it has refused a cluster, not when it has refused another founder", () => {
+  it("reports a refusal after refusing a cluster, but not after refusing another founder", () => {
     const n1 = formation("n1", "init", ["n1", "n2"]);
     expect(n1.meet(formation("n2", "init").identity())?.code).to.equal("WRONG_CLUSTER");
     expect(n1.refusal).to.equal(null);
@@ -145,7 +145,7 @@ describe("what a node knows of the members (R21, R25)", () => {
   const moved = (all: readonly PeerMember[], name: string, peer: string): PeerMember[] =>
     all.map((one) => (one.name === name ? { ...one, peer } : one));
 
-  it("an entry that is truncated takes its addresses along, also when there was no directory before it (R21)", () => {
+  it("forgets a truncated entry's addresses, even if the previous configuration has no directory (R21)", () => {
     const { all, node } = joined(0);
     node.configured(configuration(moved(all, "n2", "127.0.0.1:7999")), 9, false);
     expect(peerOf(node, "n2")).to.equal("127.0.0.1:7999");
@@ -155,14 +155,14 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect(events, "the others are dialled there").to.deep.equal(["members"]);
   });
 
-  it("an entry that is truncated takes its addresses along, also when what is in force then is older than what was heard (R21)", () => {
+  it("forgets a truncated entry's addresses, even if the previous configuration is older than a peer's list (R21)", () => {
     const { all, node } = joined(5);
     node.configured(configuration(moved(all, "n2", "127.0.0.1:7999")), 9, false);
     node.configured(configuration(all), 3, true);
     expect(peerOf(node, "n2")).to.equal(PEERS["n2"]);
   });
 
-  it("what others have committed goes before an older entry that this node has not (R21)", () => {
+  it("prefers a peer's committed member list to its own older, uncommitted one (R21)", () => {
     const { all, node } = joined(5);
     node.configured(configuration(moved(all, "n2", "127.0.0.1:7999")), 9, false);
     expect(node.meet(formed("n3", moved(all, "n2", "127.0.0.1:7888"), 12))).to.equal(null);
@@ -172,7 +172,7 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect(peerOf(node, "n2"), "a newer one stays").to.equal("127.0.0.1:7777");
   });
 
-  it("a member that was away while the others formed the cluster and changed it takes part: it cannot meet all of them any more (R25)", () => {
+  it("joins a cluster that formed and changed its members while this founder was away (R25)", () => {
     const node = formation("n1", "init");
     const left = [member("n1", { serverId: node.record.serverId }), member("n2")];
     expect(node.meet(formed("n2", [...left, member("n3")], 0)), "as they formed").to.equal(null);
@@ -183,7 +183,7 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect(node.record.members.map(({ name }) => name)).to.deep.equal(["n1", "n2"]);
   });
 
-  it("knows who answered at a member's address, and does not take for that who has dialled (R25)", () => {
+  it("records the server that answers at a member's address, and not one that dials in (R25)", () => {
     const { all, node } = joined(5);
     const n3 = formed("n3", all, 5);
     node.meet(n3);
@@ -205,7 +205,7 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect(events).to.deep.equal(["members"]);
   });
 
-  it("a server that is not among later members was removed, whoever has its name now (R25)", () => {
+  it("treats a server that a newer list lacks as removed, even if its name is in use again (R25)", () => {
     const { all, node } = joined(5);
     const another = all.map((one) => (one.name === "n1" ? { ...one, serverId: "b".repeat(16) } : one));
     node.meet(formed("n2", another, 5));
@@ -215,7 +215,7 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect(events).to.include("removed");
   });
 
-  it("those that were told different members refuse each other, naming both lists, and form nothing (R25)", () => {
+  it("refuses a founder with a different member list, names both lists, and forms no cluster (R25)", () => {
     const two = ["n1", "n2"];
     const three = [...two, "n3"];
     const withWitness = [...two, "n3/witness"];
@@ -235,7 +235,7 @@ describe("what a node knows of the members (R21, R25)", () => {
     }
   });
 
-  it("a list that was wrong can be put right until the cluster has formed, and who was met stays who it is (R25)", () => {
+  it("accepts a corrected list until the cluster has formed, and keeps the ids that it has learned (R25)", () => {
     const before = formation("n1", "init", ["n1", "n2"]);
     const n2 = formation("n2", "init", ["n1", "n2"]);
     before.meet(n2.identity());
@@ -249,7 +249,7 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect(n1.meet(formation("n2", "init").identity())).to.equal(null);
   });
 
-  it("what a member confirmed under another list does not count (R25)", () => {
+  it("discards a confirmation that was given under another list (R25)", () => {
     const n1 = formation("n1", "init");
     const n2 = formation("n2", "init");
     n2.meet(n1.identity());
@@ -259,7 +259,7 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect(n1.missing).to.deep.equal(["n2", "n3"]);
   });
 
-  it("a cluster that has formed without this node's confirmation is another one if its members are others (R25)", () => {
+  it("refuses a cluster that has formed with other members and without this node's confirmation (R25)", () => {
     const n1 = formation("n1", "init", ["n1", "n2"]);
     const all = [member("n1", { serverId: n1.record.serverId }), member("n2"), member("n3")];
     const refusal = n1.meet(formed("n2", all, 0));
@@ -268,14 +268,14 @@ describe("what a node knows of the members (R21, R25)", () => {
     expect(formation("n1", "init").meet(formed("n2", all, 0))).to.equal(null);
   });
 
-  it("a snapshot stays that of the members for whom it was restored, whatever list a start has (R23)", () => {
+  it("keeps the members that a snapshot was restored for, whatever list the node starts with (R23)", () => {
     const { record } = formation("n1", "init", ["n1", "n2"]);
     const restored = { index: 7, term: 2, source: "s" };
     saveRecord(join(dir, "n1"), { ...record, restored });
     expect(formation("n1", "init").members.map(({ name }) => name)).to.deep.equal(["n1", "n2"]);
   });
 
-  it("a node for a new cluster is not taken for one that joins, and says how it should be started (R25)", () => {
+  it("does not let a founder join a running cluster, and says how to start it instead (R25)", () => {
     const node = formation("n1", "init");
     const all = [member("n1", { serverId: null }), member("n2"), member("n3")];
     const refusal = node.meet(formed("n2", all, 7));

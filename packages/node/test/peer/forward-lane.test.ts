@@ -3,7 +3,7 @@ import { ForwardLane } from "../../dist/peer/forward-lane.js";
 import type { ForwardEnds } from "../../dist/peer/forward-lane.js";
 import type { Dialling } from "../../dist/peer/member-lane.js";
 
-describe("the lane forward", () => {
+describe("ForwardLane", () => {
   it("is not dialled to a member that is away, or whose version does not know it", () => {
     const untouched = new Proxy(
       {},

@@ -25,8 +25,8 @@ const unheard = {
   onDown: () => undefined,
 } as const;
 
-describe("a lane to an address that is none", () => {
-  it("says so, and ends nobody: it may stand in the log", () => {
+describe("LaneConnection to an invalid address", () => {
+  it("reports it without throwing, because the address may come from the log", () => {
     const said: string[] = [];
     const lane = new LaneConnection({
       ...unheard,
@@ -39,7 +39,7 @@ describe("a lane to an address that is none", () => {
   });
 });
 
-describe("a lane to a peer that was away", () => {
+describe("LaneConnection to a peer that was away", () => {
   let server: Server;
   let dials = 0;
   let retries = 0;
@@ -63,7 +63,7 @@ describe("a lane to a peer that was away", () => {
     server.close();
   });
 
-  it("dials at once when that one has dialled, and not a second time while it does", async () => {
+  it("dials as soon as the peer has dialled in, but only once at a time", async () => {
     const [port = 0] = await freePorts(1);
     const lane = new LaneConnection({ ...unheard, address: `127.0.0.1:${port}`, retryAfter: never });
     lane.dial();
@@ -79,8 +79,8 @@ describe("a lane to a peer that was away", () => {
   });
 });
 
-describe("a lane to a peer that cuts it for what comes over it", () => {
-  it("is dialled ever more seldom, though each time it is welcome", async () => {
+describe("LaneConnection to a peer that disconnects because of its messages", () => {
+  it("backs off, although every handshake succeeds", async () => {
     const delaysMs: number[] = [];
     const retryAfter = (dial: () => void, delayMs: number): NodeJS.Timeout => {
       delaysMs.push(delayMs);

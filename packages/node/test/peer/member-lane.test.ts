@@ -8,7 +8,7 @@ import { WaitingNode } from "../support/waiting-node.js";
 const freePort = async (): Promise<number> => (await freePorts(1))[0] ?? 0;
 const nowhere = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 
-describe("a lane to a member whose address changes (R21)", () => {
+describe("MemberLane after a change of address (R21)", () => {
   let old: WaitingNode;
   let lane: MemberLane;
   /** Where the member answered, connection for connection. */
@@ -42,7 +42,7 @@ describe("a lane to a member whose address changes (R21)", () => {
     old.close();
   });
 
-  it("stays connected to where it was until the member answers at the new one, and not longer", async () => {
+  it("keeps the old connection exactly until the member answers at the new address", async () => {
     lane.move(await nowhere());
     expect(lane.up).to.equal(true);
     const next = await WaitingNode.listen("n2", await freePort());
@@ -58,14 +58,14 @@ describe("a lane to a member whose address changes (R21)", () => {
     }
   });
 
-  it("finds the member again where it was, as long as it does not answer at the new one", async () => {
+  it("reconnects to the old address while the new one does not answer", async () => {
     lane.move(await nowhere());
     old.cut();
     await until("it is connected again", () => lane.up && met.length === 2);
     expect(met).to.deep.equal([old.peer, old.peer]);
   });
 
-  it("is as it was when the change is taken back", async () => {
+  it("stays with the old address when the change is reverted", async () => {
     lane.move(await nowhere());
     lane.move(old.peer);
     expect(lane.up).to.equal(true);

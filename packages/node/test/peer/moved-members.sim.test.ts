@@ -34,7 +34,7 @@ async function expectAllToFollow(cluster: SimulatedCluster, client: Client): Pro
 }
 
 describe("a running member whose address is changed (R21)", () => {
-  it("leads on if it is the leader: the others reach it where it is until it answers at the new address", () =>
+  it("keeps leading, because the others use its old address until the new one answers", () =>
     simulate({}, async (cluster, { name, term }) => {
       const [client, machine] = [await cluster.connect(), cluster.newMachine(name)];
       await client.members.update(name, { peer: peerOn(machine) });
@@ -46,7 +46,7 @@ describe("a running member whose address is changed (R21)", () => {
       await expectAllToFollow(cluster, client);
     }));
 
-  it("is still there when the address was mistyped, so that it can be corrected: of two both are needed", () =>
+  it("stays reachable after a mistyped address, so that a cluster of two can correct it", () =>
     simulate({ nodes: 2 }, async (cluster, { name }) => {
       const [follower = ""] = cluster.others(name);
       const [client, machine] = [await cluster.connect(), cluster.newMachine(follower)];

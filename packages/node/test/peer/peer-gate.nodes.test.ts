@@ -73,7 +73,7 @@ describe("the peer address (R25, C6)", () => {
     return answer === null || answer.accepted ? "none" : answer.code;
   }
 
-  it("takes the member that it knows", async () => {
+  it("accepts a known member", async () => {
     expect(await refusalOf(honest())).to.equal("none");
   });
 
@@ -99,7 +99,7 @@ describe("the peer address (R25, C6)", () => {
     expect(await refusalOf({ ...honest(), versionMin: 9, versionMax: 9 })).to.equal("UNSUPPORTED_VERSION");
   });
 
-  it("refuses who does not understand the log any more, naming both formats: it would end in the middle of it", async () => {
+  it("refuses a peer whose log format is too old, and names both formats", async () => {
     const { answer, socket } = await dial(encodePeerHello({ ...honest(), logFormat: LOG_FORMAT - 1 }));
     socket.terminate();
     expect(answer).to.deep.equal({
@@ -109,7 +109,7 @@ describe("the peer address (R25, C6)", () => {
     });
   });
 
-  it("takes an upgrade request that names nobody or who dials, and none that names another or is no name (C6)", async () => {
+  it("accepts an upgrade request with the caller's name or none, and refuses a wrong or invalid name (C6)", async () => {
     const takes = async (headers: Record<string, string>): Promise<boolean> => {
       const { answer, socket } = await dial(encodePeerHello(honest()), headers);
       socket.terminate();

@@ -58,7 +58,7 @@ class Stranger {
   }
 }
 
-describe("what strangers may take of a node at its peer address (C7)", () => {
+describe("the peer address before a handshake (C7)", () => {
   let nodes: LocalNodes;
   const open: Stranger[] = [];
 
@@ -85,7 +85,7 @@ describe("what strangers may take of a node at its peer address (C7)", () => {
 
   const over = (one: Stranger): Promise<boolean> => until("the node has ended it", () => one.isOver);
 
-  it("a connection that sends nothing, or is upgraded and says no hello, is cut", async () => {
+  it("closes a connection that sends nothing, or no hello after its upgrade", async () => {
     nodes.change("n1", { handshakeTimeoutMs: 3_000 });
     await nodes.restart();
     const cutBefore = await figure("cut_total");
@@ -97,14 +97,14 @@ describe("what strangers may take of a node at its peer address (C7)", () => {
     expect(await figure("cut_total")).to.equal(cutBefore + 1);
   });
 
-  it("a gRPC client that has the wrong port is turned away", async () => {
+  it("turns away a gRPC client that has the wrong port", async () => {
     const lost = stranger();
     lost.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
     await over(lost);
     expect([lost.text.slice(0, 12), nodes.failures.size]).to.deep.equal(["HTTP/1.1 400", 0]);
   });
 
-  it("of too many that have said no hello the oldest gives way", async () => {
+  it("closes the oldest connection when too many have sent no hello", async () => {
     const first = await stranger().upgraded(PEER_PATH);
     const refusedBefore = await figure("refused_total");
     const others = await Promise.all(Array.from({ length: 16 }, () => stranger().upgraded(PEER_PATH)));
@@ -113,7 +113,7 @@ describe("what strangers may take of a node at its peer address (C7)", () => {
     expect(others.length).to.equal(16);
   });
 
-  it("a hello that is too large is cut before it is whole: what is kept of it is bounded", async () => {
+  it("closes a connection before it has buffered all of an oversized hello", async () => {
     const one = await stranger().upgraded(PEER_PATH);
     const cutBefore = await figure("cut_total");
     one.write(Buffer.concat([beginOfFrame(1024 * 1024), Buffer.alloc(PEER_HELLO_BYTES_MAX)]));
@@ -121,7 +121,7 @@ describe("what strangers may take of a node at its peer address (C7)", () => {
     expect(await figure("cut_total")).to.equal(cutBefore + 1);
   });
 
-  it("who is refused at the hello is gone soon, whether or not it says goodbye", async () => {
+  it("disconnects a refused peer soon, even if the peer does not close", async () => {
     const peer = await stranger().upgraded(PEER_PATH);
     const refusedBefore = await figure("refused_total");
     const hello = {
@@ -150,7 +150,7 @@ describe("what strangers may take of a node at its peer address (C7)", () => {
     expect(await figure("refused_total")).to.equal(refusedBefore + 1);
   });
 
-  it("is told by HTTP that this is no address for it, however often it asks", async () => {
+  it("answers every HTTP request by saying that this is the wrong address", async () => {
     const { host, port } = nodes.option("n1").listenPeer;
     for (let i = 0; i < 40; i += 1) {
       const response = await ask(`${host}:${port}`, "/health");

@@ -89,7 +89,7 @@ describe("floors (R27)", () => {
   for (const [what, [before, after]] of Object.entries(HONEST))
     it(`do not accuse one that ${what}`, () => expect(verdict(remembering(before), after)).to.equal(null));
 
-  it("are held against what a running server has now, and do not fall for a hello that comes late", () => {
+  it("are compared with a running server's current state, so that a late hello accuses nobody", () => {
     const b = remembering({ term: 3, last: 10 });
     b.meet({ name: "na", serverId: "a", floors: [{ serverId: "a", term: 1, index: 2 }] });
     expect(b.all()).to.deep.include({ serverId: "a", term: 3, index: 10 });
@@ -105,7 +105,7 @@ describe("floors (R27)", () => {
     expect(a.meet({ name: "of an older version", serverId: "c" })).to.equal(null);
   });
 
-  it("take of acknowledgements what is committed, outlast a restart, and are forgotten when their file is damaged", async () => {
+  it("record only committed entries, survive a restart, and are dropped if their file is damaged", async () => {
     await server("b", { term: 3, last: 10, commit: 8, progress: [{ id: "a", matchIndex: 10 }] }).save();
     const restarted = (): Watermarks => server("b", { term: 3, last: 10 });
     expect(verdict(restarted(), { term: 4, last: 8 })).to.equal(null);

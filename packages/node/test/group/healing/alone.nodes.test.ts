@@ -43,7 +43,7 @@ describe("damage that cannot heal (S12)", () => {
     expect(remedyFor(nodes.option("n1"))).to.contain("raftkv snapshot restore");
   });
 
-  it("is not waited out by a node whose only other member is a witness: it tries its store again (R24)", async () => {
+  it("makes a node try its own store again if the only other member is a witness (R24)", async () => {
     nodes = await startCluster({ nodes: 1 });
     const { listenPeer } = await nodes.prepareToJoin("n2");
     const client = await nodes.connect();
@@ -58,7 +58,7 @@ describe("damage that cannot heal (S12)", () => {
     await client.close();
   });
 
-  it("is named by the start after a crash, if it is a table that would kill the node with SIGBUS", async () => {
+  it("is reported at the start after a crash, if the damaged table would kill the node with SIGBUS", async () => {
     await written("paid");
     await nodes.kill("n1");
     const tables = storeFiles(nodes, "n1", /\.ldb$/);
@@ -69,7 +69,7 @@ describe("damage that cannot heal (S12)", () => {
     expect(message).to.contain("SIGBUS").and.to.contain("check the disk");
   });
 
-  it("is answered with the commands that replace the member, also without its node.json", async () => {
+  it("is reported with the commands that replace the member, even if node.json is missing", async () => {
     nodes = await planCluster({ witnesses: 1 });
     const { dataDir, listenPeer } = nodes.option("n3");
     expect(remedyFor(nodes.option("n3"))).to.equal(

@@ -8,8 +8,8 @@ const IDLE_MS = 1_000;
 const newSources = (): Sources =>
   new Sources({ members: () => [FIRST, SECOND], leader: () => FIRST, idleMs: IDLE_MS });
 
-describe("the members that a damaged store asks for a snapshot (R26)", () => {
-  it("get twice the time after a stream has stalled, so that a slow one gets through", () => {
+describe("Sources (R26)", () => {
+  it("doubles the timeout after a stream has stalled, so that a slow sender gets through", () => {
     const sources = newSources();
     expect(sources.next(0)).to.equal(FIRST);
     sources.heard(FIRST, 0);
@@ -22,7 +22,7 @@ describe("the members that a damaged store asks for a snapshot (R26)", () => {
     expect(sources.next(5_000), "the next healing starts with the setting").to.equal(SECOND);
   });
 
-  it("may reconnect for as long as their stream has run, but not for longer than the idle timeout", () => {
+  it("waits for a reconnect as long as the stream has run, up to the idle timeout", () => {
     const sources = new Sources({ members: () => [FIRST, SECOND], leader: () => FIRST, idleMs: 10_000 });
     sources.next(0);
     sources.heard(FIRST, 3_000);
@@ -35,7 +35,7 @@ describe("the members that a damaged store asks for a snapshot (R26)", () => {
     expect(sources.next(70_500), "no stream had started").to.equal(FIRST);
   });
 
-  it("get no more time because one of them is down or refuses", () => {
+  it("does not extend the timeout when a member is down or declines", () => {
     const sources = newSources();
     expect([sources.next(0), sources.next(2_000)]).to.deep.equal([FIRST, SECOND]);
     sources.heard(SECOND, 2_000);

@@ -13,7 +13,7 @@ function waitMs(setting: string, sender?: { isQuiet: boolean }): number {
 }
 
 describe("--snapshot-bytes-per-second", () => {
-  it("auto is the default while clients are active or unknown, and otherwise no limit", () => {
+  it("with auto, applies the default limit unless clients are known to be idle", () => {
     expect([
       waitMs("auto", { isQuiet: false }),
       waitMs("auto"),
@@ -21,14 +21,14 @@ describe("--snapshot-bytes-per-second", () => {
     ]).to.deep.equal([1_000, 1_000, 0]);
   });
 
-  it("holds a number without clients too, and takes no 0 for auto", () => {
+  it("applies a number even without clients, and rejects 0", () => {
     expect(waitMs("32MiB", { isQuiet: true })).to.equal(1_000);
     expect(parseKnob(KNOBS.snapshotBytesPerSecond, "0")).to.equal(null);
   });
 });
 
-describe("the bandwidth of snapshots (C7)", () => {
-  it("spreads what is sent over time, whoever sends it, and does not save up what was not used", () => {
+describe("Bandwidth (C7)", () => {
+  it("paces all senders together, and does not save up unused time", () => {
     const bandwidth = new Bandwidth(1_000_000);
     let nowMs = 5_000;
     let sentBytes = 0;

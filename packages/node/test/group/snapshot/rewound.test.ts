@@ -6,8 +6,8 @@ import { Transfer } from "../../../dist/group/snapshot/transfer.js";
 const IDLE_MS = 10_000;
 const VALUE = Buffer.alloc(4_000, "v");
 
-describe("a stream that is rewound while a chunk is read (S10)", () => {
-  it("goes on with the chunk that was asked for, and skips none", async () => {
+describe("Transfer (S10)", () => {
+  it("skips no chunk when it is rewound during a read", async () => {
     const sent: number[] = [];
     let isRewound = false;
     const chunk = (number: number): Promise<Buffer | null> => {

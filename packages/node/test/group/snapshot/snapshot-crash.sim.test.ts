@@ -169,7 +169,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
       expect(receiver.hasIncoming).to.equal(false);
     }));
 
-  it("looks at its disk when what it takes in may have used up the rest (W12)", () =>
+  it("checks the free space again when received chunks may have used it up (W12)", () =>
     withReceiver(async ({ cluster, name }, revision) => {
       const disk = new SmallDisk(1_024 * MIB);
       // Writes are taken as long as 64 MiB and a segment are free.

@@ -40,8 +40,8 @@ class SlowReader extends Writable {
   }
 }
 
-describe("snapshots that are saved (C7)", () => {
-  it("of a reader that is waited for often nothing piles up", async () => {
+describe("snapshot downloads (C7)", () => {
+  it("accumulate nothing while they wait for a slow reader", async () => {
     const reader = {
       chunk: async (number: number) => (number < CHUNKS ? Buffer.alloc(8) : null),
       release: () => undefined,
@@ -56,7 +56,7 @@ describe("snapshots that are saved (C7)", () => {
     expect(response.listenersMax).to.be.within(1, 4);
   });
 
-  it("end with their connection, also the one whose turn to be answered had not come", async () => {
+  it("end with their connection, including a request that is still queued", async () => {
     const nodes = await planCluster({
       nodes: 1,
       settings: { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "2" },
@@ -115,7 +115,7 @@ describe("snapshots that are saved (C7)", () => {
     },
   );
 
-  it("announce about their size, which includes the history", async () => {
+  it("announce their approximate size, which includes the history", async () => {
     const nodes = await planCluster({ nodes: 1, settings: { snapshotBytesPerSecond: "auto" } });
     try {
       await nodes.start();
@@ -133,7 +133,7 @@ describe("snapshots that are saved (C7)", () => {
     }
   });
 
-  it("are as many at one time as --max-snapshot-saves says, each of which keeps memory and disk; another is told so", async () => {
+  it("are limited by --max-snapshot-saves, and one more is refused with that reason", async () => {
     const nodes = await planCluster({
       nodes: 1,
       settings: { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "1" },

@@ -58,8 +58,8 @@ function tasks(options: { readonly stopped?: () => boolean } = {}) {
 
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
-describe("what the core says about snapshots (R23, S10)", () => {
-  it("S10: is handed on in its order, so that nothing later takes away what is being installed", async () => {
+describe("the core's snapshot tasks (R23, S10)", () => {
+  it("S10: run in order, so that a later one cannot discard the snapshot being installed", async () => {
     const { calls, made } = tasks();
     made.prepare([INSTALL])(1);
     // The next Ready, while the base is not durable yet: another leader's log begins further on.
@@ -68,7 +68,7 @@ describe("what the core says about snapshots (R23, S10)", () => {
     expect(calls).to.deep.equal(["install", "receive"]);
   });
 
-  it("S10: is all handed on where one Ready has several tasks", () => {
+  it("S10: all run when one Ready has several", () => {
     const discard: SnapshotTask = { kind: "discard" };
     for (const several of [
       [discard, RECEIVE],
@@ -81,7 +81,7 @@ describe("what the core says about snapshots (R23, S10)", () => {
     }
   });
 
-  it("S10: an installation begins with the base durable in the log, and with nothing being applied", async () => {
+  it("S10: install only once the base is durable in the log and nothing is being applied", async () => {
     for (const first of ["durable", "idle"] as const) {
       const { calls, waits, made } = tasks();
       made.prepare([INSTALL])(1);
@@ -96,7 +96,7 @@ describe("what the core says about snapshots (R23, S10)", () => {
     }
   });
 
-  it("is given up when the node stops, or the log fails", async () => {
+  it("cancel an installation when the node stops or the log fails", async () => {
     const stopped = tasks({ stopped: () => true });
     stopped.made.prepare([INSTALL])(1);
     stopped.waits.durable(null);

@@ -207,7 +207,7 @@ class Link {
   }
 }
 
-describe("a snapshot on its way (S10, R23)", () => {
+describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => {
   let link: Link;
 
   beforeEach(async () => {
@@ -215,7 +215,7 @@ describe("a snapshot on its way (S10, R23)", () => {
   });
   afterEach(() => link.close());
 
-  it("is fetched, taken in, installed, and reported as done; the leader then keeps nothing open", async () => {
+  it("ends with the snapshot installed, the core informed and the leader's stream closed", async () => {
     link.announce();
     expect(link.sender.coveredFor(FOLLOWER)).to.equal(100);
     await link.installs();
@@ -237,7 +237,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(chunks.size).to.be.above(5);
   });
 
-  it("goes on at the chunk where its connection was cut, out of the same stream, whatever was lost", async () => {
+  it("resumes the same stream at the first lost chunk after a cut connection", async () => {
     // Each message is lost the first two times that it is sent, except what must only come once.
     const seen = new Map<string, number>();
     link.onWay = ({ message }) => {
@@ -274,7 +274,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(link.opened, "streams").to.equal(2);
   });
 
-  it("W12: gives back what it has taken in when the disk has no room for the rest, and tries again later", async () => {
+  it("W12: deletes its partial snapshot when the disk has no room for the rest, and retries later", async () => {
     const hasRoom = link.hasRoom;
     let asked = 0;
     link.onWay = ({ message }) => {
@@ -292,7 +292,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     await link.installs();
   });
 
-  it("W12: gives back a part that has used up the room, although no further chunk arrives", async () => {
+  it("W12: deletes a partial snapshot that has filled the disk, even if no further chunk arrives", async () => {
     link.onWay = ({ message }) => (message.kind === "chunk" && message.number >= 2 ? null : message);
     link.announce();
     await until("a part is stored", () => (link.kinds().get("ack") ?? 0) >= 2);
@@ -302,7 +302,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(link.receiver.lacksRoom).to.equal(true);
   });
 
-  it("W12: says how much it takes from the disk: a fast one could fill that between two looks at it", async () => {
+  it("W12: reserves space for each chunk, since it could fill the disk between two checks", async () => {
     let bytes = 0;
     link.hasRoom = (more) => {
       bytes += more;
@@ -313,7 +313,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(bytes).to.equal(link.receiver.receivedBytes);
   });
 
-  it("is not sent again with each question over a link that takes a second for a chunk: the same would be on its way ever more often, before what is new", async () => {
+  it("does not resend chunks at every repeated fetch on a slow link", async () => {
     await link.apply(400);
     const onLink: SnapshotMessage[] = [];
     const numbers = new Set<number>();
@@ -382,7 +382,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     await link.installs();
   });
 
-  it("is begun anew for a follower that was restarted, and knows nothing of it", async () => {
+  it("starts over when the follower has restarted", async () => {
     let count = 0;
     link.onWay = ({ message }) => (message.kind === "chunk" && (count += 1) > 4 ? null : message);
     link.announce();
@@ -446,7 +446,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(fetches).to.equal(2);
   });
 
-  it("S10: is not discarded for a newer one once it is being installed: that one waits, and comes through as well", async () => {
+  it("S10: finishes its installation before a newer snapshot is received", async () => {
     link.announce();
     await link.passes("the snapshot is there", () => link.received.length > 0);
     let intentIsDurable = (): void => undefined;
@@ -470,7 +470,7 @@ describe("a snapshot on its way (S10, R23)", () => {
     expect(link.received[1]?.base.index).to.equal(250);
   });
 
-  it("S10: stays for the next start when its installation is given up, whatever the core has discarded behind it: the log may name it", async () => {
+  it("S10: keeps its files after a cancelled installation and a discard, because the log may refer to them", async () => {
     link.announce();
     await link.passes("the snapshot is there", () => link.received.length > 0);
     let stops = (): void => undefined;
