@@ -92,7 +92,7 @@ describe("LevelUpkeep", () => {
             await database.flushChanges();
             const batch = database.batch();
             for (let at = 0; at < 20; at++) {
-              const text = Array.from({ length: 1 + random.below(9) }, () => random.next()).join();
+              const text = Array.from({ length: 1 + random.below(9) }, () => random.fraction()).join();
               const [revision, value] = [
                 random.below(100),
                 random.chance(0.2) ? undefined : Buffer.from(text.repeat(9)),

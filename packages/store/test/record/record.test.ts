@@ -15,7 +15,7 @@ function encode(header: Header, value: Buffer): Buffer {
 }
 
 function randomRevision(random: Random): number {
-  return Math.floor(random.next() * 2 ** random.pick([1, 7, 8, 14, 31, 32, 33, 53]));
+  return Math.floor(random.fraction() * 2 ** random.pick([1, 7, 8, 14, 31, 32, 33, 53]));
 }
 
 const FIRST: Header = {

@@ -40,7 +40,7 @@ export function randomLog(random: Random, length: number): Operation[] {
   let isPlain = false;
   for (let i = 0; i < length; i++) {
     if (i % STRETCH === 0) isPlain = random.chance(0.5);
-    const dice = random.next();
+    const dice = random.fraction();
     if (isPlain) operations.push({ ...randomChange(random, i), key: random.pick(KEYS.slice(1)) });
     else if (dice < 0.05) operations.push({ kind: "noop" });
     else if (dice < 0.08) operations.push({ kind: "compact", behind: random.below(40) });

@@ -108,7 +108,7 @@ describe("A range over deleted keys", () => {
       const store = await openWithGroup(await makeDirectory());
       const [model, log, running] = [new Model(), [] as Operation[], [] as Promise<unknown>[]];
       for (let step = 0; step < 120; step++) {
-        const [from, dice] = [random.below(1_000), random.next()];
+        const [from, dice] = [random.below(1_000), random.fraction()];
         if (step === 0) log.push(change("put", 0, 1_000));
         else if (dice < 0.02) log.push({ kind: "compact", behind: random.below(20) });
         else if (dice < 0.6) log.push(change("put", from, random.pick([1, 1, 2, 100])));
