@@ -1,19 +1,11 @@
 import { expect } from "chai";
 import { failure } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
-import { WORDING } from "@raftkv/protocol/internal";
 import { STILL_HELD } from "../dist/peer/formation/founding-hold.js";
 
 describe("the wording that released versions match", () => {
-  it("is unchanged", () => {
+  it("is in a held founder's refusal", () => {
     expect(STILL_HELD).to.equal("founds no cluster before it has settled what its backup holds");
-    expect(WORDING).to.deep.equal({
-      tooManyClients: "too many clients",
-      witness: "it is a witness",
-      rangeDeleteLimit: "rangeDeleteKeysMax",
-      ttlLimit: "(ttlMsMax)",
-      compactedRevision: /^revision \d+ is compacted/,
-    });
   });
 
   it("is in the refusals of the state machine and the store", () =>
@@ -23,10 +15,10 @@ describe("the wording that released versions match", () => {
       const second = await client.put("k/2", "v");
       await client.compact(second.revision);
       const messageOf = async (call: Promise<unknown>) => (await failure(call)).message;
-      expect(await messageOf(client.delete({ prefix: "k/" }))).to.include(WORDING.rangeDeleteLimit);
-      expect(await messageOf(client.lease({ ttlSeconds: 601 }))).to.include(WORDING.ttlLimit);
+      expect(await messageOf(client.delete({ prefix: "k/" }))).to.include("rangeDeleteKeysMax");
+      expect(await messageOf(client.lease({ ttlSeconds: 601 }))).to.include("(ttlMsMax)");
       expect(await messageOf(client.get("k/1", { revision: first.revision }))).to.match(
-        WORDING.compactedRevision,
+        /^revision \d+ is compacted/,
       );
     }));
 });

@@ -5,7 +5,7 @@
 export const WORDING = {
   tooManyClients: "too many clients",
   witness: "it is a witness",
-  // The state machine and the store write these three without loading the protocol. A test keeps both sides equal.
+  // The state machine and the store write these three without loading the protocol. Tests pin both sides.
   rangeDeleteLimit: "rangeDeleteKeysMax",
   ttlLimit: "(ttlMsMax)",
   compactedRevision: /^revision \d+ is compacted/,
