@@ -37,10 +37,10 @@ export class ConsoleUser {
     request: IncomingMessage,
     response: ServerResponse,
   ): Promise<ConsoleUser> {
-    const base = service.auth.ofSocket(request.socket);
+    const socketLogin = service.auth.ofSocket(request.socket);
     const ticket = request.headers[TICKET_HEADER];
-    const login = typeof ticket === "string" ? await service.auth.ofToken(base, ticket) : base;
-    return new ConsoleUser(service, login ?? base.anonymous(), response);
+    const login = typeof ticket === "string" ? await service.auth.ofToken(socketLogin, ticket) : socketLogin;
+    return new ConsoleUser(service, login ?? socketLogin.anonymous(), response);
   }
 
   get isWaiting(): boolean {
@@ -55,8 +55,8 @@ export class ConsoleUser {
 
   /** Identifies the person for fair shares: by the account if there is one, and otherwise by the address. */
   get sender(): string {
-    const number = this.login.numberIn(this.service.data()?.machine.users ?? null);
-    return number === 0 ? this.login.address : `user ${number}`;
+    const userNumber = this.login.numberIn(this.service.data()?.machine.users ?? null);
+    return userNumber === 0 ? this.login.address : `user ${userNumber}`;
   }
 
   get connection(): ServiceConnection {

@@ -69,9 +69,10 @@ export class StateMachine {
   readonly #stamp = new EntryStamp();
   readonly #store: Store;
   readonly #state: MachineState;
+  /** Positioned at the entry that is being applied. The private methods read that entry's envelope from it. */
   readonly #reader: CommandReader;
   readonly #sliceBytes: number;
-  #term: number;
+  #appliedTerm: number;
   /** Called synchronously at each `hashCheck` or `hashPart` entry. The callback must not change the state (F1). */
   onHashCheck: ((point: HashPoint) => void) | null = null;
 
@@ -89,7 +90,7 @@ export class StateMachine {
     this.#reader = new CommandReader(logFormat);
     const state = new MachineState(groupId, (name) => store.state(name), logFormat);
     this.#state = state;
-    this.#term = store.applied.term;
+    this.#appliedTerm = store.applied.term;
     this.#sliceBytes = sliceBytes;
     this.streams = new StreamReads(state.streams, store);
     this.expiring = new ExpiringKeys(store);
@@ -208,7 +209,7 @@ export class StateMachine {
       let batch = this.#store.beginBatch();
       for (const entry of entries) {
         if (entry.kind !== "command") {
-          this.#begin(batch, entry);
+          this.#beginEntry(batch, entry);
           results.push(null);
           continue;
         }
@@ -225,12 +226,13 @@ export class StateMachine {
         let command = reader.kind === "put" ? null : reader.command();
         let denial = this.#state.users.enabled ? authorizeEntry(reader, command, this.#state) : null;
         if (denial?.kind === "leases") {
+          // This is no denial yet. The permission depends on the keys of these leases, which must be read first.
           await this.#store.applyMutationsRaft(batch);
           const forbidden = await this.#state.leaseGuard.forbidden(denial.leases, denial.rights, this.#store);
-          const left = withoutForbidden(command, forbidden);
+          const permittedPart = withoutForbidden(command, forbidden);
           denial = null;
-          if (left?.kind === "refused") denial = left;
-          else command = left;
+          if (permittedPart?.kind === "refused") denial = permittedPart;
+          else command = permittedPart;
           batch = this.#store.beginBatch();
         }
         let decision: Decision | null = null;
@@ -239,7 +241,7 @@ export class StateMachine {
           const logTimeMs = this.#logTimeAfter(reader);
           const loaded = await load(command, this.#store, this.#state, logTimeMs);
           batch = this.#store.beginBatch();
-          const renewedMs = entry.term === this.#term ? null : this.#state.logTimeMs;
+          const renewedMs = entry.term === this.#appliedTerm ? null : this.#state.logTimeMs;
           decision = decide(command, { batch, state: this.#state, logTimeMs, renewedMs }, loaded);
           await this.#store.writeAhead(batch, decision.changes);
         }
@@ -275,10 +277,10 @@ export class StateMachine {
   }
 
   /** Every entry advances the applied index (F2). The first entry of a term also renews leases and sessions (F5). */
-  #begin(batch: MutationBatch, entry: CommittedEntry): void {
+  #beginEntry(batch: MutationBatch, entry: CommittedEntry): void {
     batch.beginEntry(entry.index, entry.term);
-    if (entry.term === this.#term) return;
-    this.#term = entry.term;
+    if (entry.term === this.#appliedTerm) return;
+    this.#appliedTerm = entry.term;
     this.#state.beginTerm(batch.revision);
   }
 
@@ -293,15 +295,16 @@ export class StateMachine {
     const reader = this.#reader;
     // The revision is read first, because beginning the entry reveals the changes that were written ahead.
     const { revision } = batch;
-    this.#begin(batch, entry);
+    this.#beginEntry(batch, entry);
     state.advance(reader.stampMs, revision);
     if (reader.session === 0) return this.#evaluate(batch, entry.index, command, decision);
     const { sessions, settings } = state;
     const session = sessions.find(reader.session);
     if (reader.user !== 0 && session?.owner === 0) session.owner = ownerOf(reader, state);
-    const answer = sessions.answerTo(session, reader, settings);
+    // The session answers a retry, or a command that it refuses. Null means that the command is new.
+    const sessionAnswer = sessions.answerTo(session, reader, settings);
     if (session !== null) sessions.touch(session, reader.answeredBelow, state.logTimeMs);
-    if (answer !== null) return answer;
+    if (sessionAnswer !== null) return sessionAnswer;
     const result =
       (session === null ? null : sessions.predecessorRefusal(session, reader)) ??
       this.#evaluate(batch, entry.index, command, decision);
@@ -316,17 +319,19 @@ export class StateMachine {
   #deny(batch: MutationBatch, entry: CommittedEntry, denial: Refused): CommandResult {
     const state = this.#state;
     const reader = this.#reader;
-    this.#begin(batch, entry);
+    this.#beginEntry(batch, entry);
     state.advance(reader.stampMs, batch.revision);
     if (reader.session === 0 || denial.code !== "PERMISSION_DENIED") return denial;
     const { sessions, settings } = state;
     const session = sessions.find(reader.session);
-    const answer = sessions.answerTo(session, reader, settings);
-    if (session === null) return answer ?? denial;
+    const sessionAnswer = sessions.answerTo(session, reader, settings);
+    if (session === null) return sessionAnswer ?? denial;
     if (session.owner === 0) session.owner = ownerOf(reader, state);
     sessions.touch(session, reader.answeredBelow, state.logTimeMs);
-    if (answer !== null)
-      return session.results.has(reader.number) ? withheld(answer, denial, batch.revision) : answer;
+    if (sessionAnswer !== null)
+      return session.results.has(reader.number)
+        ? withheld(sessionAnswer, denial, batch.revision)
+        : sessionAnswer;
     sessions.record(session, reader.number, denial, batch.revision, settings);
     return denial;
   }
@@ -357,6 +362,7 @@ export class StateMachine {
       if (result.kind === "upkeep") this.expiring.expired += result.deleted;
       return result;
     }
+    // Only a put is left. If it has no flags and needs no checks, it goes from the entry's bytes straight to the batch.
     const reader = this.#reader;
     const flags = reader.byte();
     if (flags === 0 && state.ownsAllKeys) {

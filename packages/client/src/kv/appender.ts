@@ -43,14 +43,22 @@ const WAIT_OPTIONS = new OptionNames<RequestOptions>(REQUEST_NAMES, {
 const PIPELINE_SIZE = { default: 2, min: 1, max: 16 };
 
 /** Lets an appender detect that it is being called from inside one of its own callbacks. */
-const running = new AsyncLocalStorage<{ readonly appender: Appender; isOver: boolean }>();
+const callbackScope = new AsyncLocalStorage<{ readonly appender: Appender; isOver: boolean }>();
 
+/**
+ * A batch passes through four phases:
+ * - waiting for room in the pipeline, as part of a `Waiter`;
+ * - accepted, which means that it has been submitted;
+ * - answered, once `answer` holds its outcome;
+ * - reported, once its callback has finished.
+ */
 class Batch {
   readonly call: TxnCall;
   readonly callback: AppendCallback | null;
   /** Called as soon as the reply arrives, without waiting for the callbacks of earlier batches. */
   readonly onAnswer: AppendCallback | null;
   answer: { readonly result: TxnResult | null; readonly error: RaftKvError | null } | null = null;
+  /** `flush` and `close` wait in these two lists for the phase of that name. A refusal calls both lists. */
   readonly onAnswered: (() => void)[] = [];
   readonly onReported: (() => void)[] = [];
 
@@ -85,8 +93,9 @@ export class Appender {
   /** The accepted batches, in order. A batch is removed when its callback starts. */
   readonly #batches: Batch[] = [];
   /** The batch whose callback is running. */
-  #reporting: Batch | null = null;
-  #unanswered = 0;
+  #batchInCallback: Batch | null = null;
+  #unansweredCount = 0;
+  /** The appends that were made outside callbacks and are waiting for room in the pipeline. */
   #waiters: Waiter[] = [];
   /**
    * The appends that were made inside a callback and are waiting for room in the pipeline. They are admitted before
@@ -94,9 +103,10 @@ export class Appender {
    * end.
    */
   #callbackWaiters: Waiter[] = [];
+  /** The error of the first batch that failed. Once it is set, no batch is accepted. */
   #failure: RaftKvError | null = null;
   #closed = false;
-  #isReporting = false;
+  #isRunningCallbacks = false;
 
   /** Use `client.appender`. */
   constructor(requests: Requests, options: AppenderOptions) {
@@ -132,13 +142,13 @@ export class Appender {
     }
     if (callback !== null) return this.#accept(operations, callback, options);
     return new Promise((resolve, reject) => {
-      const byDefault = this.#defaultCallback;
+      const defaultCallback = this.#defaultCallback;
       const settle: AppendCallback = (result, error) => (error === null ? resolve(result) : reject(error));
       const onReported: AppendCallback = (result, error) => {
         settle(result, error);
-        return byDefault?.(result, error);
+        return defaultCallback?.(result, error);
       };
-      this.#accept(operations, onReported, options, this.#isInside ? settle : null).catch(reject);
+      this.#accept(operations, onReported, options, this.#isInCallback ? settle : null).catch(reject);
     });
   }
 
@@ -170,9 +180,9 @@ export class Appender {
   }
 
   /** Whether the current code was called from one of this appender's callbacks. */
-  get #isInside(): boolean {
-    const store = running.getStore();
-    return store !== undefined && store.appender === this && !store.isOver;
+  get #isInCallback(): boolean {
+    const scope = callbackScope.getStore();
+    return scope !== undefined && scope.appender === this && !scope.isOver;
   }
 
   #accept(
@@ -181,7 +191,7 @@ export class Appender {
     { timeoutMs, signal }: RequestOptions,
     onAnswer: AppendCallback | null = null,
   ): Promise<void> {
-    const isInside = this.#isInside;
+    const isInCallback = this.#isInCallback;
     return new Promise((resolve, reject) => {
       toCallback("the callback", callback);
       toSignal(signal);
@@ -189,8 +199,8 @@ export class Appender {
       if (this.#failure !== null) throw brokenError(this.#failure);
       signal?.throwIfAborted();
       const batch = new Batch(toCall(operations, this.#requests), callback, onAnswer);
-      const others = isInside ? this.#callbackWaiters : this.#waiters;
-      if (others.length === 0 && this.#hasRoom(isInside)) {
+      const waitList = isInCallback ? this.#callbackWaiters : this.#waiters;
+      if (waitList.length === 0 && this.#hasRoom(isInCallback)) {
         this.#send(batch);
         resolve();
         return;
@@ -198,18 +208,18 @@ export class Appender {
       const waitMs = toMilliseconds("timeoutMs", timeoutMs, 0);
       const forgetSignal = signal ? whenAborted(signal, () => giveUp(signal.reason)) : null;
       const timer = waitMs === 0 ? null : setTimeout(() => giveUp(noRoomError(waitMs)), waitMs);
-      const end = (): void => {
+      const stopWaiting = (): void => {
         if (timer !== null) clearTimeout(timer);
         forgetSignal?.();
       };
       const waiter: Waiter = {
         batch,
         accept: () => {
-          end();
+          stopWaiting();
           resolve();
         },
         refuse: (error) => {
-          end();
+          stopWaiting();
           reject(error);
           for (const listener of [...batch.onAnswered, ...batch.onReported]) listener();
         },
@@ -219,7 +229,7 @@ export class Appender {
         this.#callbackWaiters = this.#callbackWaiters.filter((one) => one !== waiter);
         waiter.refuse(error);
       };
-      others.push(waiter);
+      waitList.push(waiter);
     });
   }
 
@@ -228,14 +238,14 @@ export class Appender {
    * callback must also wait while `pipelineSize` answered batches are waiting for their callbacks, so that slow
    * callbacks slow down the producer.
    */
-  #hasRoom(isInside: boolean): boolean {
-    if (this.#unanswered >= this.pipelineSize) return false;
-    return isInside || this.#batches.length - this.#unanswered < this.pipelineSize;
+  #hasRoom(isInCallback: boolean): boolean {
+    if (this.#unansweredCount >= this.pipelineSize) return false;
+    return isInCallback || this.#batches.length - this.#unansweredCount < this.pipelineSize;
   }
 
   #send(batch: Batch): void {
     this.#batches.push(batch);
-    this.#unanswered += 1;
+    this.#unansweredCount += 1;
     this.#requests.submit(batch.call, this.#batchTimeoutMs, null, this.#chain).then(
       (result) => this.#answered(batch, result as TxnResult, null),
       (error: unknown) => this.#answered(batch, null, error as RaftKvError),
@@ -245,7 +255,7 @@ export class Appender {
   /** Frees the batch's pipeline slot before its callback runs (C3). */
   #answered(batch: Batch, result: TxnResult | null, error: RaftKvError | null): void {
     batch.answer = { result, error };
-    this.#unanswered -= 1;
+    this.#unansweredCount -= 1;
     batch.onAnswer?.(result, error);
     for (const listener of batch.onAnswered) listener();
     if (error !== null && this.#failure === null) {
@@ -253,7 +263,7 @@ export class Appender {
       this.#refuseWaiters(brokenError(error));
     }
     this.#admit();
-    if (!this.#isReporting) void this.#runCallbacks();
+    if (!this.#isRunningCallbacks) void this.#runCallbacks();
   }
 
   #admit(): void {
@@ -276,17 +286,17 @@ export class Appender {
   }
 
   async #runCallbacks(): Promise<void> {
-    this.#isReporting = true;
+    this.#isRunningCallbacks = true;
     for (;;) {
       const batch = this.#batches[0];
       const answer = batch?.answer ?? null;
       if (batch === undefined || answer === null) break;
       this.#batches.shift();
-      this.#reporting = batch;
+      this.#batchInCallback = batch;
       this.#admit();
-      const store = { appender: this, isOver: false };
+      const scope = { appender: this, isOver: false };
       try {
-        const returned = running.run(store, () => batch.callback?.(answer.result, answer.error));
+        const returned = callbackScope.run(scope, () => batch.callback?.(answer.result, answer.error));
         if (isPromise(returned)) await returned;
       } catch (error) {
         // The error surfaces as an uncaught exception, as it would from an event listener. The appender continues (J).
@@ -294,26 +304,27 @@ export class Appender {
           throw error;
         });
       }
-      store.isOver = true;
-      this.#reporting = null;
+      scope.isOver = true;
+      this.#batchInCallback = null;
       for (const listener of batch.onReported) listener();
     }
-    this.#isReporting = false;
+    this.#isRunningCallbacks = false;
   }
 
+  /** Waits until the current batches are reported, or inside a callback only until they are answered. */
   async #settled(): Promise<void> {
-    const isInside = this.#isInside;
+    const isInCallback = this.#isInCallback;
     // Inside a callback, `#waiters` are skipped. They may get room only after the callback has returned, so waiting for
     // them here could deadlock.
-    const waiters = isInside ? this.#callbackWaiters : [...this.#callbackWaiters, ...this.#waiters];
+    const waiters = isInCallback ? this.#callbackWaiters : [...this.#callbackWaiters, ...this.#waiters];
     const waiting = waiters.map(({ batch }) => batch);
-    const reporting = this.#reporting === null ? [] : [this.#reporting];
-    const all = [...reporting, ...this.#batches, ...waiting].map((batch) => {
-      if (isInside && batch.answer !== null) return Promise.resolve();
-      const listeners = isInside ? batch.onAnswered : batch.onReported;
+    const reporting = this.#batchInCallback === null ? [] : [this.#batchInCallback];
+    const completions = [...reporting, ...this.#batches, ...waiting].map((batch) => {
+      if (isInCallback && batch.answer !== null) return Promise.resolve();
+      const listeners = isInCallback ? batch.onAnswered : batch.onReported;
       return new Promise<void>((resolve) => listeners.push(resolve));
     });
-    await Promise.all(all);
+    await Promise.all(completions);
   }
 }
 

@@ -176,15 +176,15 @@ export class KeyValueClient {
     keys: Range<K>,
     options: RangeOptions = NO_OPTIONS,
   ): Promise<RangeResult<KindOf<K>>> {
-    let all: KeyValue[] = [];
+    let entries: KeyValue[] = [];
     let revision = 0;
     let more = false;
     for await (const page of this.#ranges.pages("getRange", keys, options)) {
-      if (all.length === 0) all = page.entries.slice();
-      else for (const kv of page.entries) all.push(kv);
+      if (entries.length === 0) entries = page.entries.slice();
+      else for (const kv of page.entries) entries.push(kv);
       ({ revision, more } = page);
     }
-    return { revision, entries: all as KeyValue<KindOf<K>>[], more };
+    return { revision, entries: entries as KeyValue<KindOf<K>>[], more };
   }
 
   /** Counts the keys in a range. Fails like `get`. */

@@ -87,31 +87,34 @@ export class RangeReader {
     const signal = toSignal(options.signal);
     let revision = toCount("revision", options.revision, 0);
     const skipsStreams = options.skipStreams === true;
-    // `left` is the number of keys still wanted, and `rest` the unread part of the range. A limit of 0 means none.
-    let left = selection.limit;
-    let rest: KeyRange | null = range;
-    while (rest !== null) {
-      const limit = left === 0 || (pageSize > 0 && pageSize < left) ? pageSize : left;
+    // In `keysLeft`, `pageSize` and `limit`, 0 means no limit. Each request takes the stricter of the first two.
+    let keysLeft = selection.limit;
+    let unreadRange: KeyRange | null = range;
+    while (unreadRange !== null) {
+      const limit = keysLeft === 0 || (pageSize > 0 && pageSize < keysLeft) ? pageSize : keysLeft;
       const call = new RangeCall(
-        { ...selection, range: rest, limit, linearizable, revision },
+        { ...selection, range: unreadRange, limit, linearizable, revision },
         asText,
         AT_LEADER in Object(options),
       );
-      const found: FoundPage = await (rest === range
+      const rawPage: FoundPage = await (unreadRange === range
         ? this.#page(call, timeoutMs, signal)
         : this.#nextPage(call, timeoutMs, signal));
       const page = skipsStreams
-        ? { ...found, entries: found.entries.filter(({ key }) => !isChunkKey(key)) }
-        : found;
+        ? { ...rawPage, entries: rawPage.entries.filter(({ key }) => !isChunkKey(key)) }
+        : rawPage;
       const { lastKey } = page;
       // A stream stores its records in consecutive keys, its chunks. If the page ends among them, skip the others.
-      const isInStream = skipsStreams && lastKey !== null && isChunkKey(lastKey);
-      const edge: Uint8Array | null = isInStream ? outermostChunk(lastKey, selection.order) : lastKey;
-      rest = page.more && edge !== null ? remainingRange(edge, rest, selection.order) : null;
-      yield rest === null && isInStream ? { ...page, more: false } : page;
-      if (left > 0) {
-        left -= page.entries.length;
-        if (left <= 0) return;
+      const endsInStream = skipsStreams && lastKey !== null && isChunkKey(lastKey);
+      const resumeAfter: Uint8Array | null = endsInStream
+        ? outermostChunk(lastKey, selection.order)
+        : lastKey;
+      unreadRange =
+        page.more && resumeAfter !== null ? remainingRange(resumeAfter, unreadRange, selection.order) : null;
+      yield unreadRange === null && endsInStream ? { ...page, more: false } : page;
+      if (keysLeft > 0) {
+        keysLeft -= page.entries.length;
+        if (keysLeft <= 0) return;
       }
       revision = page.revision;
     }
@@ -156,10 +159,10 @@ export class RangeReader {
 
   /** A node counts every key, so the keys are listed and counted here. */
   async #countWithoutStreams(keys: Range, options: CountOptions): Promise<number> {
-    const reading = Object.entries(options).filter(([name]) => Object.hasOwn(GET_NAMES, name));
-    const listing = { ...Object.fromEntries(reading), keysOnly: true, skipStreams: true };
+    const getOptions = Object.entries(options).filter(([name]) => Object.hasOwn(GET_NAMES, name));
+    const listOptions = { ...Object.fromEntries(getOptions), keysOnly: true, skipStreams: true };
     let count = 0;
-    for await (const { entries } of this.pages("count", keys, listing)) count += entries.length;
+    for await (const { entries } of this.pages("count", keys, listOptions)) count += entries.length;
     return count;
   }
 }
@@ -169,6 +172,7 @@ function outermostChunk(key: Uint8Array, order: "ascending" | "descending"): Uin
   return Buffer.from(key).fill(order === "ascending" ? "9" : "0", key.indexOf(0) + 1);
 }
 
+/** Returns the part of `range` that follows `key` in the given order, or null if nothing is left. */
 function remainingRange(
   key: Uint8Array,
   range: KeyRange,

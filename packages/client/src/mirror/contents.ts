@@ -26,7 +26,10 @@ const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** The keys and decoded values that a mirror holds. */
 export class Contents<Value> {
   readonly values = new Map<string, Value>();
-  /** The stored form of every key, including the invalid ones. Both strings are Latin-1, which can hold any bytes. */
+  /**
+   * Maps each key's `name` to its `stored` value, even if that is invalid. Both are the raw bytes as Latin-1 strings,
+   * which can be compared and can index a Map.
+   */
   readonly #stored = new Map<string, string>();
   readonly #schema: Schema<unknown, Value> | null;
   readonly #maxBytes: number;
@@ -46,17 +49,17 @@ export class Contents<Value> {
 
   /** Deletes every key that `writes` does not have, and applies `writes`. */
   replace(writes: readonly Write[]): Applied<Value> {
-    const kept = new Set(writes.map(({ key }) => latin1(key)));
-    const gone = [...this.#stored.keys()].filter((name) => !kept.has(name));
+    const newNames = new Set(writes.map(({ key }) => latin1(key)));
+    const removedNames = [...this.#stored.keys()].filter((name) => !newNames.has(name));
     return this.apply([
-      ...gone.map((name) => ({ key: Buffer.from(name, "latin1"), bytes: null })),
+      ...removedNames.map((name) => ({ key: Buffer.from(name, "latin1"), bytes: null })),
       ...writes,
     ]);
   }
 
   /** Applies all writes, which have distinct keys, or none of them. @throws {RaftKvError} TOO_LARGE. */
   apply(writes: readonly Write[]): Applied<Value> {
-    const effective = writes
+    const changingWrites = writes
       .filter(({ key }) => !isChunkKey(key))
       .map(({ key, bytes }) => ({
         key,
@@ -65,13 +68,13 @@ export class Contents<Value> {
         stored: bytes === null ? undefined : latin1(bytes),
       }))
       .filter(({ name, stored }) => stored !== this.#stored.get(name));
-    let total = this.#bytes;
-    for (const { name, stored } of effective)
-      total += sizeOf(name, stored) - sizeOf(name, this.#stored.get(name));
-    this.checkSize(total);
-    this.#bytes = total;
+    let totalBytes = this.#bytes;
+    for (const { name, stored } of changingWrites)
+      totalBytes += sizeOf(name, stored) - sizeOf(name, this.#stored.get(name));
+    this.checkSize(totalBytes);
+    this.#bytes = totalBytes;
     const applied: Applied<Value> = { changes: [], invalid: [] };
-    for (const write of effective) {
+    for (const write of changingWrites) {
       if (write.stored === undefined) this.#stored.delete(write.name);
       else this.#stored.set(write.name, write.stored);
       this.#decode(write, applied);
@@ -79,6 +82,7 @@ export class Contents<Value> {
     return applied;
   }
 
+  /** Updates `values` for one write, and adds to `changes` and `invalid`. An invalid value counts as missing. */
   #decode(write: Write, { changes, invalid }: Applied<Value>): void {
     let key: string | undefined;
     let value: Value | undefined;

@@ -57,6 +57,8 @@ const BACKOFF_MS = { first: 10, last: 1_000 };
 /**
  * A copy of a range in memory, which always equals that range at `revision`. The mirror reads the range once and then
  * applies the events of a watch. If compaction overtakes the watch, it reads the range again.
+ *
+ * It ends by `close` or by an error, and both abort `#end`. An error also sets `#hasFailed`, which makes reads throw.
  */
 export class Mirror<Value = string> implements Iterable<[key: string, value: Value]> {
   readonly #client: KeyValueClient & RecipeClient;
@@ -68,7 +70,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
   readonly #end = new AbortController();
   readonly #forgetClient: () => void;
   /** The callbacks of `reach` that wait for the next revision or for the end. */
-  readonly #waiting = new Set<() => void>();
+  readonly #revisionWaiters = new Set<() => void>();
   #revision = 0;
   /** The number of keys in the range at `#revision`, including invalid keys and the chunks of streams. */
   #keyCount = 0;
@@ -93,12 +95,12 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
 
   /** @internal Use `client.mirror`. */
   static async open<Value>(
-    around: MirrorContext,
+    context: MirrorContext,
     keys: Range<string>,
     options: MirrorOptions<Value>,
   ): Promise<Mirror<Value>> {
-    const mirror = new Mirror(around, keys, options);
-    const { signal, timeoutMs = around.timeoutMs } = options;
+    const mirror = new Mirror(context, keys, options);
+    const { signal, timeoutMs = context.timeoutMs } = options;
     try {
       await mirror.#load(signal === undefined ? { timeoutMs } : { timeoutMs, signal });
     } catch (error) {
@@ -149,14 +151,14 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     REQUEST_OPTIONS.check("reach", options);
     const target = toCount("revision", revision ?? Number.NaN, 0);
     const timeoutMs = toMilliseconds("timeoutMs", options.timeoutMs, this.#timeoutMs);
-    const over = new AbortController();
-    const reaching = this.#reach(target, { timeoutMs, signal: over.signal });
+    const cancellation = new AbortController();
+    const reaching = this.#reach(target, { timeoutMs, signal: cancellation.signal });
     reaching.catch(() => {});
     try {
       const message = (): string => `the mirror has not reached revision ${target} within ${timeoutMs} ms`;
       await waitWithin(reaching, { ...options, timeoutMs }, message);
     } finally {
-      over.abort();
+      cancellation.abort();
     }
   }
 
@@ -178,14 +180,14 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
   async #load(options: RequestOptions): Promise<void> {
     for (;;) {
       try {
-        return await this.#read(options);
+        return await this.#loadOnce(options);
       } catch (error) {
         if (!isCompacted(error)) throw error;
       }
     }
   }
 
-  async #read(options: RequestOptions): Promise<void> {
+  async #loadOnce(options: RequestOptions): Promise<void> {
     const writes: Write[] = [];
     let [revision, size] = [0, 0];
     for await (const page of this.#client.rangePages(this.#range, { ...options, skipStreams: true })) {
@@ -215,11 +217,11 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
       } catch (error) {
         if (!isCompacted(error)) throw error;
       }
-      await this.#reload();
+      await this.#loadThroughOutages();
     }
   }
 
-  async #reload(): Promise<void> {
+  async #loadThroughOutages(): Promise<void> {
     const { signal } = this;
     for (let tries = 0; ; tries += 1) {
       try {
@@ -239,18 +241,19 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     // `reach` may have skipped revisions whose changes cancel each other out.
     if (revision <= this.#revision || this.signal.aborted) return;
     let keyCount = this.#keyCount;
+    // A deletion removes a key, and a put with version 1 creates one.
     for (const { kv } of events) keyCount += kv === null ? -1 : Number(kv.version === 1);
     const writes = events.map(({ key, kv }) => ({ key, bytes: kv?.value ?? null }));
     this.#advance(revision, keyCount, this.#contents.apply(writes));
   }
 
   #advance(revision: number, keyCount: number, { changes, invalid }: Applied<Value>): void {
-    const isFirst = this.#revision === 0;
+    const isFirstLoad = this.#revision === 0;
     this.#revision = revision;
     this.#keyCount = keyCount;
     for (const { error, key } of invalid) callListener(() => this.#onInvalid(key, error));
-    if (!isFirst && changes.length > 0) callListener(() => this.#onChange?.(changes, revision));
-    for (const wake of this.#waiting) wake();
+    if (!isFirstLoad && changes.length > 0) callListener(() => this.#onChange?.(changes, revision));
+    for (const wake of this.#revisionWaiters) wake();
   }
 
   /**
@@ -260,14 +263,15 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
   async #reach(target: number, options: Required<RequestOptions>): Promise<void> {
     while (this.#revision < target) {
       this.signal.throwIfAborted();
-      const from = this.#revision;
-      const latest = await this.#unchangedUntil(target, options).catch((error: unknown) => {
+      const startRevision = this.#revision;
+      const unchangedRevision = await this.#unchangedUntil(target, options).catch((error: unknown) => {
         if (this.#revision < target && !isCompacted(error)) throw error;
-        return from;
+        // The watch has reached the target anyway, or a compaction interfered. Leave the decision to the next round.
+        return startRevision;
       });
-      if (this.#revision !== from || this.signal.aborted) continue;
-      if (latest === null) await this.#nextRevision(options.signal);
-      else this.#advance(latest, this.#keyCount, { changes: [], invalid: [] });
+      if (this.#revision !== startRevision || this.signal.aborted) continue;
+      if (unchangedRevision === null) await this.#nextRevision(options.signal);
+      else this.#advance(unchangedRevision, this.#keyCount, { changes: [], invalid: [] });
     }
   }
 
@@ -277,8 +281,8 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
    */
   async #unchangedUntil(target: number, options: RequestOptions): Promise<number | null> {
     const keyCount = this.#keyCount;
-    const modified = { ...options, minModRevision: this.#revision + 1, limit: 1, keysOnly: true };
-    const { entries, revision } = await this.#client.getRange(this.#range, modified);
+    const modifiedKeysQuery = { ...options, minModRevision: this.#revision + 1, limit: 1, keysOnly: true };
+    const { entries, revision } = await this.#client.getRange(this.#range, modifiedKeysQuery);
     if (revision < target)
       throw new RaftKvError("FUTURE_REVISION", `the cluster is at revision ${revision}, before ${target}`, {
         revision,
@@ -292,12 +296,12 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
     signal.throwIfAborted();
     await new Promise<void>((resolve) => {
       const wake = (): void => {
-        this.#waiting.delete(wake);
+        this.#revisionWaiters.delete(wake);
         forget();
         resolve();
       };
       const forget = whenAborted(signal, wake);
-      this.#waiting.add(wake);
+      this.#revisionWaiters.add(wake);
     });
   }
 
@@ -311,7 +315,7 @@ export class Mirror<Value = string> implements Iterable<[key: string, value: Val
   #stop(reason: unknown): void {
     this.#forgetClient();
     this.#end.abort(reason);
-    for (const wake of this.#waiting) wake();
+    for (const wake of this.#revisionWaiters) wake();
   }
 }
 

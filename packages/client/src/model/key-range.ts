@@ -36,9 +36,9 @@ export function toKeyRange(given: Bytes | Range): CheckedRange {
   }
   const fields = given as { prefix?: unknown; start?: unknown; end?: unknown } | null | undefined;
   if (fields?.prefix !== undefined) {
-    const whole = prefixRange(toBytes("key", fields.prefix));
-    const start = isWithin(whole, fields.start) ? toBytes("key", fields.start) : whole.start;
-    const end = isWithin(whole, fields.end) ? toBytes("key", fields.end) : whole.end;
+    const prefixKeys = prefixRange(toBytes("key", fields.prefix));
+    const start = isWithin(prefixKeys, fields.start) ? toBytes("key", fields.start) : prefixKeys.start;
+    const end = isWithin(prefixKeys, fields.end) ? toBytes("key", fields.end) : prefixKeys.end;
     return { range: nonEmpty(start, end), asText: typeof fields.prefix === "string" };
   }
   if (fields?.start === undefined) {
@@ -64,10 +64,10 @@ function isWithin({ start, end }: KeyRange, bound: unknown): boolean {
 function strayBound(range: Range): "start" | "end" | null {
   const { prefix, start = null, end = null } = range as { prefix?: unknown; start?: unknown; end?: unknown };
   if (!isBytes(prefix) || (start === null && end === null)) return null;
-  const whole = prefixRange(toBytes("key", prefix));
-  if (start !== null && !isWithin(whole, start)) return "start";
-  const isOwnEnd = isBytes(end) && whole.end !== null && Buffer.from(end).equals(whole.end);
-  return end === null || isOwnEnd || isWithin(whole, end) ? null : "end";
+  const prefixKeys = prefixRange(toBytes("key", prefix));
+  if (start !== null && !isWithin(prefixKeys, start)) return "start";
+  const isEndOfPrefix = isBytes(end) && prefixKeys.end !== null && Buffer.from(end).equals(prefixKeys.end);
+  return end === null || isEndOfPrefix || isWithin(prefixKeys, end) ? null : "end";
 }
 
 /** Checks the option names of the method named `call`, and the fields of its range. */
@@ -79,10 +79,10 @@ export function checkKeysAndOptions<Options extends object>(
 ): void {
   names.check(call, options, keys);
   if (!hasFields(keys)) return;
-  const others: string[] = [];
+  const nonOptionFields: string[] = [];
   for (const field in keys) {
     const value: unknown = Reflect.get(keys, field);
-    if (!names.passes(field)) others.push(field);
+    if (!names.passes(field)) nonOptionFields.push(field);
     else if (
       names.names.includes(field) &&
       value !== undefined &&
@@ -94,7 +94,7 @@ export function checkKeysAndOptions<Options extends object>(
       );
     }
   }
-  checkFields(keys, others);
+  checkFields(keys, nonOptionFields);
 }
 
 export function checkRangeFields(keys: Bytes | Range): void {
@@ -117,8 +117,9 @@ export function refuseWiderRange(call: string, verb: string, keys: Bytes | Range
     refuseOption(`${call}() has no option "${name}": ${advice}`);
   for (const name of Object.keys(keys)) {
     if (RANGE_FIELDS.includes(name) || (Reflect.get(keys, name) ?? null) === null) continue;
-    const meant = misspeltOption(keys, name, ["start", "end"]);
-    const advice = meant === null ? whyNotIgnored(call, keys, name) : `did you mean "${meant}"?`;
+    const intendedName = misspeltOption(keys, name, ["start", "end"]);
+    const advice =
+      intendedName === null ? whyNotIgnored(call, keys, name) : `did you mean "${intendedName}"?`;
     if (advice !== null) refuse(name, advice);
     else if (selectsPart(keys, name)) refuse(name);
   }
@@ -135,8 +136,12 @@ export function refuseWiderRange(call: string, verb: string, keys: Bytes | Range
 
 /** A prefix in the options restricts nothing if the range's own prefix extends it. */
 function hasLongerPrefix(range: Range, options: object, name: string): boolean {
-  const [own, other]: unknown[] = [Reflect.get(range, name), Reflect.get(options, name)];
-  return name === "prefix" && isBytes(other) && isWithin(prefixRange(Buffer.from(other)), own);
+  const [rangePrefix, optionsPrefix]: unknown[] = [Reflect.get(range, name), Reflect.get(options, name)];
+  return (
+    name === "prefix" &&
+    isBytes(optionsPrefix) &&
+    isWithin(prefixRange(Buffer.from(optionsPrefix)), rangePrefix)
+  );
 }
 
 function hasFields(keys: Bytes | Range): keys is Range {
@@ -152,14 +157,14 @@ function checkFields(range: Range, fields: readonly string[]): void {
   const has = (field: string): boolean => (Reflect.get(range, field) ?? null) !== null;
   if (strayBound(range) !== null)
     warnOfOption("beside a prefix, start and end are ignored unless they begin with the prefix");
-  const isWhole = "prefix" in range || "end" in range;
-  const own: string[] = [];
+  const hasUpperBound = "prefix" in range || "end" in range;
+  const unrelatedFields: string[] = [];
   for (const field of fields) {
     if (RANGE_FIELDS.includes(field) || !has(field)) continue;
-    if (isWhole || misspeltOption(range, field, RANGE_FIELDS) === null) own.push(field);
+    if (hasUpperBound || misspeltOption(range, field, RANGE_FIELDS) === null) unrelatedFields.push(field);
     else refuseOption(`a range has no field "${field}": ${adviceOnRange(field)}`);
   }
-  tolerateFields("a range", own, adviceOnRange);
+  tolerateFields("a range", unrelatedFields, adviceOnRange);
 }
 
 function adviceOnRange(field: string): string {

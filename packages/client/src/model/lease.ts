@@ -79,9 +79,10 @@ export class Lease {
   readonly #onLost: ((reason: RaftKvError) => void) | null;
   readonly #lost = new AbortController();
   /** The `performance.now()` time until which the cluster is guaranteed to keep the lease. */
-  #untilMs: number;
-  #isKept = true;
-  #keepTimer: Timer | null = null;
+  #expiresAtMs: number;
+  /** False once the lease is stopped, revoked or lost. */
+  #isRenewing = true;
+  #renewalTimer: Timer | null = null;
   #lossTimer: Timer | null = null;
 
   /** Use `client.lease`. */
@@ -92,7 +93,7 @@ export class Lease {
     this[RENEWALS] = new Renewals(granted.ttlMs, () => keeper.keepUp());
     this.#keeper = keeper;
     this.#onLost = onLost;
-    this.#untilMs = granted.sentAt + granted.ttlMs;
+    this.#expiresAtMs = granted.sentAt + granted.ttlMs;
     this.#rearm(0);
   }
 
@@ -103,7 +104,7 @@ export class Lease {
 
   /** The time for which the cluster is guaranteed to keep the lease without another renewal. */
   get remainingMs(): number {
-    return this.#isKept ? Math.max(0, this.#untilMs - performance.now()) : 0;
+    return this.#isRenewing ? Math.max(0, this.#expiresAtMs - performance.now()) : 0;
   }
 
   /** Revokes the lease and deletes its keys. */
@@ -120,16 +121,16 @@ export class Lease {
 
   /** Stops renewing the lease, so that it expires after its TTL. Nothing is sent to the cluster. */
   stop(): void {
-    this.#isKept = false;
-    this.#clear();
+    this.#isRenewing = false;
+    this.#clearTimers();
     this.#keeper.forget(this);
   }
 
   /** @internal Records a successful renewal that was requested at the `performance.now()` time `sentAt`. */
   renewed(sentAt: number, ttlMs: number): void {
     this[RENEWALS].ended(true);
-    if (!this.#isKept) return;
-    this.#untilMs = Math.max(this.#untilMs, sentAt + ttlMs);
+    if (!this.#isRenewing) return;
+    this.#expiresAtMs = Math.max(this.#expiresAtMs, sentAt + ttlMs);
     this.#rearm(0);
   }
 
@@ -137,59 +138,60 @@ export class Lease {
   notRenewed(): void {
     this[RENEWALS].ended(false);
     // Retries speed up near the deadline, so that a cluster that recovers at the last moment still gets a renewal.
-    if (this.#isKept) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#untilLostMs / 4)));
+    if (this.#isRenewing) this.#rearm(Math.max(1, Math.min(this.ttlMs / 10, this.#msUntilLost / 4)));
   }
 
   /** @internal */
   lose(reason: RaftKvError): void {
-    if (!this.#isKept) return;
+    if (!this.#isRenewing) return;
     this.stop();
     this.#lost.abort(reason);
     // Closing the client is deliberate, so `onLost` is not called.
     if (reason.code !== "CLOSED") callListener(() => this.#onLost?.(reason));
   }
 
-  get #untilLostMs(): number {
-    return this.#untilMs - this.#marginMs - performance.now();
+  get #msUntilLost(): number {
+    return this.#expiresAtMs - this.#marginMs - performance.now();
   }
 
   /** Sets the timers that renew the lease after a third of the TTL, and report it lost `#marginMs` before expiry. */
   #rearm(pauseMs: number): void {
-    this.#clear();
-    this.#lossTimer = timer(this.#untilLostMs, () => this.#expire(false));
+    this.#clearTimers();
+    this.#lossTimer = timer(this.#msUntilLost, () => this.#checkForLoss(false));
     const renewals = this[RENEWALS];
     if (renewals.isUnanswered) return;
     const nowMs = performance.now();
-    renewals.dueAtMs = Math.max(nowMs + pauseMs, this.#untilMs - (this.ttlMs * 2) / 3);
-    this.#keepTimer = timer(renewals.dueAtMs - nowMs, () => {
+    // The renewal is due when two thirds of the TTL are left, but not before `pauseMs` has passed.
+    renewals.dueAtMs = Math.max(nowMs + pauseMs, this.#expiresAtMs - (this.ttlMs * 2) / 3);
+    this.#renewalTimer = timer(renewals.dueAtMs - nowMs, () => {
       // The renewal may have been sent ahead of this timer.
       if (!renewals.isUnanswered) this.#keeper.renew(this);
     });
   }
 
-  #expire(hasReadReplies: boolean): void {
-    if (!this.#isKept) return;
-    if (this.#untilLostMs > 0) {
+  #checkForLoss(hasReadReplies: boolean): void {
+    if (!this.#isRenewing) return;
+    if (this.#msUntilLost > 0) {
       // The lease was renewed meanwhile, or the timer fired early, as it does when the delay exceeds TIMER_MS_MAX.
       clearTimeout(this.#lossTimer);
-      this.#lossTimer = timer(this.#untilLostMs, () => this.#expire(false));
+      this.#lossTimer = timer(this.#msUntilLost, () => this.#checkForLoss(false));
       return;
     }
-    const [renewals, untilMs] = [this[RENEWALS], this.#untilMs];
-    renewals.lateMs = Math.max(renewals.lateMs, -this.#untilLostMs);
+    const [renewals, expiresAtMs] = [this[RENEWALS], this.#expiresAtMs];
+    renewals.lateMs = Math.max(renewals.lateMs, -this.#msUntilLost);
     // After a blocked event loop, timers fire before sockets are read, so a renewal's reply may still be unread. The
     // check is therefore repeated after the next read. If that read extends the lease, the program may have blocked
     // again since, so the reply to a later renewal gets the same chance.
-    if (!hasReadReplies && renewals.mayHaveSaved(untilMs, this.#marginMs))
-      return void setImmediate(() => this.#expire(this.#untilMs === untilMs));
+    if (!hasReadReplies && renewals.mayHaveSaved(expiresAtMs, this.#marginMs))
+      return void setImmediate(() => this.#checkForLoss(this.#expiresAtMs === expiresAtMs));
     const message = `lease ${this.id} was not kept alive within its ${this.ttlMs} ms`;
     this.lose(new RaftKvError("LEASE_NOT_FOUND", message + renewals.hint, { lease: this.id }));
   }
 
-  #clear(): void {
-    if (this.#keepTimer !== null) clearTimeout(this.#keepTimer);
+  #clearTimers(): void {
+    if (this.#renewalTimer !== null) clearTimeout(this.#renewalTimer);
     if (this.#lossTimer !== null) clearTimeout(this.#lossTimer);
-    this.#keepTimer = null;
+    this.#renewalTimer = null;
     this.#lossTimer = null;
   }
 }

@@ -182,8 +182,8 @@ export function append(
   conditions: AppendConditions = NO_OPTIONS,
 ): Operation<never> {
   CONDITIONS.check("append", conditions);
-  const [{ bytes, timestampMs }, other] = toParts(records);
-  if (other !== undefined) {
+  const [{ bytes, timestampMs }, secondPart] = toParts(records);
+  if (secondPart !== undefined) {
     const message =
       "in a transaction, the records of one append() must share one timestampMs: use one append() per timestamp";
     throw invalid(message);
@@ -355,7 +355,7 @@ export interface Comparable {
 export function compare(keys: Bytes | Range): Comparable {
   checkRangeFields(keys);
   const { range } = toKeyRange(keys);
-  const number = (target: "version" | "create" | "mod" | "lease"): Comparison<number> =>
+  const numberComparison = (target: "version" | "create" | "mod" | "lease"): Comparison<number> =>
     new Comparison((relation, operand) => {
       return { range, target, relation, operand: toCount("the operand", operand, 0) };
     });
@@ -363,9 +363,9 @@ export function compare(keys: Bytes | Range): Comparable {
     value: new Comparison((relation, operand) => {
       return { range, target: "value", relation, operand: toBytes("value", operand) };
     }),
-    version: number("version"),
-    createRevision: number("create"),
-    modRevision: number("mod"),
-    lease: number("lease"),
+    version: numberComparison("version"),
+    createRevision: numberComparison("create"),
+    modRevision: numberComparison("mod"),
+    lease: numberComparison("lease"),
   };
 }

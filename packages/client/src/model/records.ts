@@ -74,22 +74,23 @@ export function toParts(records: readonly NewRecord[]): [Part, ...Part[]] {
   if (!Array.isArray(records) || records.length === 0)
     throw invalid("an append takes an array of at least one record, as in [{ body }]");
   const parts: Part[] = [];
-  let run: StreamRecordBytes[] = [];
+  let partRecords: StreamRecordBytes[] = [];
   let headers = 0;
   let timestampMs: number | null = null;
   for (const record of records as readonly NewRecord[]) {
-    const checked = toRecordBytes(record);
-    const own = record.timestampMs === undefined ? null : toCount("timestampMs", record.timestampMs, 0);
-    if (own !== timestampMs && run.length > 0) {
-      parts.push({ bytes: encodeRecords(run), count: run.length, headers, timestampMs });
-      run = [];
+    const recordBytes = toRecordBytes(record);
+    const recordTimestampMs =
+      record.timestampMs === undefined ? null : toCount("timestampMs", record.timestampMs, 0);
+    if (recordTimestampMs !== timestampMs && partRecords.length > 0) {
+      parts.push({ bytes: encodeRecords(partRecords), count: partRecords.length, headers, timestampMs });
+      partRecords = [];
       headers = 0;
     }
-    timestampMs = own;
-    headers = Math.max(headers, checked.headers.length);
-    run.push(checked);
+    timestampMs = recordTimestampMs;
+    headers = Math.max(headers, recordBytes.headers.length);
+    partRecords.push(recordBytes);
   }
-  parts.push({ bytes: encodeRecords(run), count: run.length, headers, timestampMs });
+  parts.push({ bytes: encodeRecords(partRecords), count: partRecords.length, headers, timestampMs });
   return parts as [Part, ...Part[]];
 }
 
@@ -132,9 +133,11 @@ export function streamOfKey(key: Bytes): Uint8Array | null {
 
 /** Returns whether a key ends like a chunk's. The stream's name may be empty, because a namespace may have cut it off. */
 export function isChunkKey(key: Bytes): boolean {
-  const at = key.length - CHUNK_KEY_BYTES;
-  if (at < 0 || (typeof key === "string" ? key.indexOf("\0") : key.indexOf(0)) !== at) return false;
-  const digits = key.slice(at + 1);
+  // A chunk's key is the stream's name, a zero byte, and a sequence number with a fixed number of digits.
+  const separatorAt = key.length - CHUNK_KEY_BYTES;
+  if (separatorAt < 0 || (typeof key === "string" ? key.indexOf("\0") : key.indexOf(0)) !== separatorAt)
+    return false;
+  const digits = key.slice(separatorAt + 1);
   return /^\d+$/.test(typeof digits === "string" ? digits : String.fromCharCode(...digits));
 }
 

@@ -41,8 +41,8 @@ export class Txn<K extends Bytes = Bytes> {
 
   /** Adds compares, all of which must hold. */
   if(...compares: readonly Compare[]): Txn<K> {
-    for (const one of compares) {
-      if ((one as Compare | undefined)?.range === undefined)
+    for (const condition of compares) {
+      if ((condition as Compare | undefined)?.range === undefined)
         throw invalid("if() takes conditions such as compare(key).version.equals(0)");
     }
     return new Txn<K>(this.#commit, [...this.#compares, ...compares], this.#then, this.#else);

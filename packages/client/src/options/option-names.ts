@@ -22,10 +22,8 @@ const BOOLEANS = [...SWITCHES, "anyKey", "keepTtl", "onlyIfExists", "skipStreams
 const SAFEGUARDS = ["keepTtl", "witness", "learner"];
 const MEANT_AS_TRUE: readonly unknown[] = [1, "1", "true", "yes"];
 
-/**
- * The size limit of the cache `#ownFields`. Field names may come from a program's data, so their number is unbounded.
- */
-const OWN_FIELDS_MAX = 100;
+/** The size limit of `#unrelatedFields`. Field names may come from a program's data, so their number is unbounded. */
+const UNRELATED_FIELDS_MAX = 100;
 
 export const RANGE_FIELDS = ["prefix", "start", "end"];
 
@@ -48,30 +46,32 @@ interface Leniency {
 
 /**
  * Checks the options of one call, whose mistakes plain JavaScript would ignore silently. An unknown field is rejected
- * if it misspells an option, or if ignoring it would do harm. Any other is taken for the program's "own" field, such as
- * a trace id in a shared object, and only causes a warning.
+ * if it misspells an option, or if ignoring it would do harm. Any other counts as unrelated, such as a trace id in a
+ * shared object, and only causes a warning.
  */
 export class OptionNames<Options extends object> {
   readonly names: readonly string[];
   /** Maps each accepted option name to whether its value is checked to be a boolean. */
-  readonly #passing: ReadonlyMap<string, boolean>;
+  readonly #acceptedNames: ReadonlyMap<string, boolean>;
   /** Caches field names that resemble no option, because the similarity search is too slow to run on every call. */
-  readonly #ownFields = new Set<string>();
+  readonly #unrelatedFields = new Set<string>();
   readonly #leniency: Leniency;
   /** The options whose misspellings are refused. */
-  readonly #established: readonly string[];
+  readonly #establishedNames: readonly string[];
 
   constructor(names: NamesOf<Options>, leniency: Leniency = {}) {
     const { ignores = [], recent = [] } = leniency;
     this.names = Object.keys(names);
-    this.#established = this.names.filter((name) => !recent.includes(name));
-    const passing = [...this.names, ...SHARED_BY_ALL, ...ignores];
-    this.#passing = new Map(passing.map((name) => [name, name in names && BOOLEANS.includes(name)]));
+    this.#establishedNames = this.names.filter((name) => !recent.includes(name));
+    const acceptedNames = [...this.names, ...SHARED_BY_ALL, ...ignores];
+    this.#acceptedNames = new Map(
+      acceptedNames.map((name) => [name, name in names && BOOLEANS.includes(name)]),
+    );
     this.#leniency = leniency;
   }
 
   passes(name: string): boolean {
-    return this.#passing.has(name);
+    return this.#acceptedNames.has(name);
   }
 
   /** Throws INVALID_ARGUMENT for a misspelled option. `subject` is the first argument of the method named `call`. */
@@ -81,13 +81,13 @@ export class OptionNames<Options extends object> {
       this.#checkNonObject(call, options);
       return;
     }
-    let unknown: string[] | null = null;
+    let unknownNames: string[] | null = null;
     for (const name in options) {
-      const isBoolean = this.#passing.get(name);
-      if (isBoolean === undefined) (unknown ??= []).push(name);
+      const isBoolean = this.#acceptedNames.get(name);
+      if (isBoolean === undefined) (unknownNames ??= []).push(name);
       else if (isBoolean) checkBoolean(call, name, options[name]);
     }
-    if (unknown !== null) this.#checkUnknown(call, options, unknown, subject);
+    if (unknownNames !== null) this.#checkUnknown(call, options, unknownNames, subject);
   }
 
   #checkNonObject(call: string, options: unknown): void {
@@ -102,7 +102,7 @@ export class OptionNames<Options extends object> {
 
   #checkUnknown(call: string, options: object, names: readonly string[], subject: unknown): void {
     const advice = (name: string): string => this.#advice(name, options);
-    const own: string[] = [];
+    const unrelatedFields: string[] = [];
     // In a call like `put(row.key, row.value, row)`, the options are the caller's own record.
     const isRecord = subject !== undefined && Object.values(options).includes(subject);
     for (const name of names) {
@@ -110,21 +110,21 @@ export class OptionNames<Options extends object> {
       if (this.#isMistake(options, name)) refuseOption(`${call}() has no option "${name}": ${advice(name)}`);
       else {
         const harm = isRecord ? null : whyNotIgnored(call, options, name);
-        if (harm === null) own.push(name);
+        if (harm === null) unrelatedFields.push(name);
         else refuseOption(`${call}() has no option "${name}": ${harm}`);
       }
     }
-    tolerateFields(`${call}()`, own, advice);
+    tolerateFields(`${call}()`, unrelatedFields, advice);
   }
 
   #isMistake(options: object, name: string): boolean {
     if (this.#leniency.isStrict === true) return true;
     // Users who know etcdctl tend to write `get("user/", { prefix: true })`.
     if (name === "prefix") return Reflect.get(options, name) === true;
-    if (this.#ownFields.has(name)) return false;
-    if (mistakenName(name, this.#established) !== null)
-      return misspeltOption(options, name, this.#established) !== null;
-    if (this.#ownFields.size < OWN_FIELDS_MAX) this.#ownFields.add(name);
+    if (this.#unrelatedFields.has(name)) return false;
+    if (mistakenName(name, this.#establishedNames) !== null)
+      return misspeltOption(options, name, this.#establishedNames) !== null;
+    if (this.#unrelatedFields.size < UNRELATED_FIELDS_MAX) this.#unrelatedFields.add(name);
     return false;
   }
 

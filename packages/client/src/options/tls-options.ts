@@ -39,20 +39,20 @@ export function toSecureDial(tls: TlsOptions | (() => TlsOptions)): () => Secure
     return () => dial;
   }
   let dial = readTls(tls());
-  let reported: string | null = null;
+  let lastWarnedReason: string | null = null;
   return () => {
     try {
       dial = readTls(tls());
-      reported = null;
+      lastWarnedReason = null;
     } catch (error) {
-      const why = (error as Partial<Error> | null | undefined)?.message ?? String(error);
+      const reason = (error as Partial<Error> | null | undefined)?.message ?? String(error);
       // Warn, because requests keep working with the old certificates, and the problem would otherwise go unnoticed
       // until they expire.
-      if (why !== reported)
-        process.emitWarning(`certificates are not renewed, the old ones stay: ${why}`, {
+      if (reason !== lastWarnedReason)
+        process.emitWarning(`certificates are not renewed, the old ones stay: ${reason}`, {
           code: "RAFTKV_TLS_NOT_RENEWED",
         });
-      reported = why;
+      lastWarnedReason = reason;
     }
     return dial;
   };

@@ -101,19 +101,19 @@ class UndoConflictError extends RaftKvError {
 
   constructor(result: UndoResult, rest: readonly Bytes[]) {
     const { restored, skipped } = result;
-    const named = skipped
+    const examples = skipped
       .slice(0, 3)
       .map(({ key, reason }) => `${JSON.stringify(readable(key))} (${reason})`);
     const outcome = restored === 0 ? "nothing was written" : `the undo stopped after ${restored} keys`;
-    const keys = `${skipped.length} ${skipped.length === 1 ? "key" : "keys"} must be skipped`;
-    const others = rest
+    const skippedText = `${skipped.length} ${skipped.length === 1 ? "key" : "keys"} must be skipped`;
+    const revertibleKeys = rest
       .slice(0, KEYS_SHOWN)
       .map((key) => JSON.stringify(readable(key)))
       .join(", ");
     const more = rest.length > KEYS_SHOWN ? ` and ${rest.length - KEYS_SHOWN} more` : "";
     super(
       "UNDO_CONFLICT",
-      `${keys}, such as ${named.join(", ")}, so ${outcome}: a partial undo reverts ${others || "no other key"}${more}`,
+      `${skippedText}, such as ${examples.join(", ")}, so ${outcome}: a partial undo reverts ${revertibleKeys || "no other key"}${more}`,
     );
     this.result = result;
     this.rest = rest;
@@ -143,13 +143,15 @@ export async function history(
   const fromRevision = (since?.revision ?? 0) + 1;
   const filter = { by: authorOf(options), isFolded: toSwitch("fold", options.fold) };
   const read = (query: HistoryQuery) => context.submit(historyCall(query), options) as Promise<HistoryPage>;
-  const { floor, revisions, ...folded } = await readHistory(
+  const { floor, revisions, ...foldingFlag } = await readHistory(
     (query) => {
+      // A node of 0.4.0 cannot filter. The history is still right without folding, but not without `by`.
       if (filter.by !== null) return read({ ...query, filter });
       return filter.isFolded
         ? read({ ...query, filter }).catch(onNotUpgraded(() => read(query)))
         : read(query);
     },
+    // The one revision beyond the limit shows whether there are more.
     { range, fromRevision, toRevision, limit: limit + 1, isDeleted },
   );
   const entries = revisions.slice(0, limit).map(({ timeMs, ...entry }) => ({
@@ -159,7 +161,7 @@ export async function history(
   }));
   const isComplete =
     (since === null || !lacksChanges(since)) && floor <= Math.max(FIRST_REVISION, fromRevision - 1);
-  return { entries, more: revisions.length > limit, isComplete, ...folded };
+  return { entries, more: revisions.length > limit, isComplete, ...foldingFlag };
 }
 
 export async function undo(
@@ -204,15 +206,16 @@ export async function revert(
   checkKeysAndOptions("revert", keys, REVERT_OPTIONS, options);
   refuseWiderRange("revert", "reverts", keys, {});
   const { asText, range } = prefixedRange(context, keys);
-  const [first, last] = [
+  const [firstRevision, lastRevision] = [
     toCount("fromRevision", options.fromRevision, 0),
     toCount("toRevision", options.toRevision, 0),
   ];
-  if ((options.since === undefined) === (first === 0))
+  if ((options.since === undefined) === (firstRevision === 0))
     throw invalid('revert() needs either "since" or "fromRevision"');
-  if (options.until !== undefined && last !== 0)
+  if (options.until !== undefined && lastRevision !== 0)
     throw invalid('revert() takes either "until" or "toRevision"');
-  if (last !== 0 && last < first) throw invalid("the last revision is before the first");
+  if (lastRevision !== 0 && lastRevision < firstRevision)
+    throw invalid("the last revision is before the first");
   const selection = {
     range,
     by: authorOf(options),
@@ -223,8 +226,8 @@ export async function revert(
   const query = {
     ...selection,
     revision: 0,
-    fromRevision: first || span.fromRevision,
-    toRevision: last || span.toRevision,
+    fromRevision: firstRevision || span.fromRevision,
+    toRevision: lastRevision || span.toRevision,
   };
   const { rest, result } = await takeBack(context, query, asText, options);
   const preview = [];
@@ -233,6 +236,7 @@ export async function revert(
     const key = unprefixedKey(context, change.key, asText);
     const read = (revision: number) =>
       valueAt(unprefixedKey(context, change.key, false), { ...requestOptionsOf(options), revision });
+    // A key's reverted changes run from `revision` to `last`, so the value to restore is the one just before them.
     const [from, to] = await Promise.all([
       read(change.last ?? change.revision),
       change.verdict === "expired" ? null : read(change.revision - 1),
@@ -265,11 +269,15 @@ async function spanOf(
   const { since, until } = options;
   if (since !== undefined && until !== undefined && toTimeMs("until", until) < toTimeMs("since", since))
     throw invalid('"until" is before "since"');
-  const first = since === undefined ? null : await momentOf(context, "since", since, options, earlierMs);
-  if (first !== null && lacksChanges(first)) throw tooEarly(first, earlierMs);
-  const last = until === undefined ? null : await momentOf(context, "until", until, options);
-  if (last !== null && lacksChanges(last)) throw tooEarly(last);
-  return { fromRevision: first === null ? 0 : first.revision + 1, toRevision: last?.revision ?? 0 };
+  const sinceMoment =
+    since === undefined ? null : await momentOf(context, "since", since, options, earlierMs);
+  if (sinceMoment !== null && lacksChanges(sinceMoment)) throw tooEarly(sinceMoment, earlierMs);
+  const untilMoment = until === undefined ? null : await momentOf(context, "until", until, options);
+  if (untilMoment !== null && lacksChanges(untilMoment)) throw tooEarly(untilMoment);
+  return {
+    fromRevision: sinceMoment === null ? 0 : sinceMoment.revision + 1,
+    toRevision: untilMoment?.revision ?? 0,
+  };
 }
 
 /** Runs an undo, undelete or revert. Throws UNDO_CONFLICT if skipped keys have stopped it. */
@@ -284,18 +292,23 @@ async function takeBack(
   const check = (page: UndoQuery) => context.submit(undoCheckCall(page), options) as Promise<UndoPage>;
   const source: UndoSource = {
     check(page) {
-      const { runs: _, ...plain } = page;
-      return page.revision === 0 ? check(page) : check(page).catch(onNotUpgraded(() => check(plain)));
+      // A node of 0.4.0 does not know `runs`. The undo of a single revision can do without them.
+      const { runs: _, ...withoutRuns } = page;
+      return page.revision === 0 ? check(page) : check(page).catch(onNotUpgraded(() => check(withoutRuns)));
     },
     write: (step) => context.submit(undoCall(step), options) as Promise<UndoOutcome>,
     limits: () => context.limits() ?? DEFAULT_LIMITS,
   };
-  const { rest, ...whole } = await runUndo(source, query, { isPartial, isDryRun, onProgress });
-  const skipped = whole.skipped.map(({ key, reason }) => ({
+  const { rest, ...prefixedResult } = await runUndo(source, query, { isPartial, isDryRun, onProgress });
+  const skipped = prefixedResult.skipped.map(({ key, reason }) => ({
     key: unprefixedKey(context, key, asText),
     reason,
   }));
-  const result = { ...whole, keys: whole.keys.map((key) => unprefixedKey(context, key, asText)), skipped };
+  const result = {
+    ...prefixedResult,
+    keys: prefixedResult.keys.map((key) => unprefixedKey(context, key, asText)),
+    skipped,
+  };
   if (isPartial || isDryRun || !hasConflict(query, skipped)) return { rest, result };
   throw new UndoConflictError(
     result,

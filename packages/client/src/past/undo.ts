@@ -91,12 +91,14 @@ export interface UndoMode {
  */
 export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMode): Promise<UndoRun> {
   const { isDryRun, onProgress } = mode;
+  // The steps of a revert are always partial, because some skipped keys are no conflict for it (see `stopsRevert`).
+  // Whether a conflict stops the whole procedure depends on `mode.isPartial` alone.
   const isPartial = mode.isPartial || isRevert(query);
   const skipped: { key: Uint8Array; reason: SkipReason }[] = [];
-  const wanted: CheckedChange[] = [];
-  const restored: Uint8Array[] = [];
+  const changesToRevert: CheckedChange[] = [];
+  const restoredKeys: Uint8Array[] = [];
   const revisions: number[] = [];
-  const cancelled: CheckedChange[] = [];
+  const cancelledChanges: CheckedChange[] = [];
   let [checked, unchanged, done] = [0, 0, 0];
   const result = (keys: readonly Uint8Array[]): UndoRun => ({
     restored: keys.length,
@@ -104,7 +106,7 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
     revisions,
     unchanged,
     skipped,
-    rest: cancelled.concat(wanted.slice(done)),
+    rest: cancelledChanges.concat(changesToRevert.slice(done)),
   });
   for await (const { changes } of pages(source, query)) {
     for (const change of changes) {
@@ -116,13 +118,14 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
       if (verdict === "done") unchanged += 1;
       // A restored job could run twice, or beside its own later state (F15).
       else if (isOfQueue) skipped.push({ key, reason: "queue" });
-      else if (verdict === "restore" || (verdict === "expired" && isRevert(query))) wanted.push(change);
+      else if (verdict === "restore" || (verdict === "expired" && isRevert(query)))
+        changesToRevert.push(change);
       else skipped.push({ key, reason: verdict });
     }
     onProgress?.({ checked, total: null, done });
   }
-  if (isDryRun) return result(wanted.map(({ key }) => key));
-  for (const changes of steps(wanted, source.limits())) {
+  if (isDryRun) return result(changesToRevert.map(({ key }) => key));
+  for (const changes of steps(changesToRevert, source.limits())) {
     if (!mode.isPartial && hasConflict(query, skipped)) break;
     const { revision, verdicts } = await source.write({ kind: "undo", changes, isPartial });
     for (const [at, { key }] of changes.entries()) {
@@ -131,24 +134,24 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
       else if (verdict !== "restore") skipped.push({ key, reason: verdict });
     }
     // Unless the step is partial, the cluster has written none of its keys if it has skipped one.
-    const possible = changes.filter((_, at) => verdicts[at] === "restore");
-    if (!isPartial && skipped.length > 0) cancelled.push(...possible);
-    else if (possible.length > 0) {
-      restored.push(...possible.map(({ key }) => key));
+    const restorableChanges = changes.filter((_, at) => verdicts[at] === "restore");
+    if (!isPartial && skipped.length > 0) cancelledChanges.push(...restorableChanges);
+    else if (restorableChanges.length > 0) {
+      restoredKeys.push(...restorableChanges.map(({ key }) => key));
       revisions.push(revision);
     }
     done += changes.length;
-    onProgress?.({ checked, total: wanted.length, done });
+    onProgress?.({ checked, total: changesToRevert.length, done });
   }
-  return result(restored);
+  return result(restoredKeys);
 }
 
-async function* pages(source: UndoSource, first: UndoQuery): AsyncGenerator<UndoPage, void, void> {
-  for (let query = first; ;) {
+async function* pages(source: UndoSource, firstQuery: UndoQuery): AsyncGenerator<UndoPage, void, void> {
+  for (let query = firstQuery; ;) {
     const page = await source.check(query);
     yield page;
     if (page.next === null) return;
-    query = { ...first, range: { ...first.range, start: page.next }, toRevision: page.revision };
+    query = { ...firstQuery, range: { ...firstQuery.range, start: page.next }, toRevision: page.revision };
   }
 }
 
@@ -161,9 +164,9 @@ function* steps(
   const keyBytesMax = Math.min(STEP_KEY_BYTES_MAX, limits.frameBytes / 4);
   let [step, keyBytes, valueBytes] = [[] as CheckedChange[], 0, 0];
   for (const change of changes) {
-    const isOver =
+    const exceedsBytes =
       keyBytes + change.key.length > keyBytesMax || valueBytes + change.bytes > STEP_VALUE_BYTES_MAX;
-    if (step.length === changesMax || (isOver && step.length > 0)) {
+    if (step.length === changesMax || (exceedsBytes && step.length > 0)) {
       yield step;
       [step, keyBytes, valueBytes] = [[], 0, 0];
     }

@@ -34,10 +34,12 @@ export class ChunkSource {
   /** Aborted when the read ends. */
   readonly signal: AbortSignal;
   readonly outageWarning: OutageWarning;
-  #id: number | null;
-  #revision = 0;
-  /** The number of retries since the last chunk was read, and the time of the first retry. */
-  #stalled: { tries: number; readonly sinceMs: number } | null = null;
+  /** The id that the stream must keep. It is null until the stream is first seen, unless the plan names one. */
+  #streamId: number | null;
+  /** The newest revision at which `peek` has seen the stream's state. */
+  #newestRevision = 0;
+  /** The number of retries since the last chunk was read, and the time of the first. Null if there was none. */
+  #stall: { tries: number; readonly sinceMs: number } | null = null;
 
   constructor(context: StreamContext, name: Uint8Array, plan: ReadPlan, signal: AbortSignal) {
     this.context = context;
@@ -45,7 +47,7 @@ export class ChunkSource {
     this.plan = plan;
     this.signal = signal;
     this.outageWarning = new OutageWarning(context.watches, "a follower of a stream");
-    this.#id = plan.id;
+    this.#streamId = plan.id;
   }
 
   /** Like `fetchView`, but a missing stream is not an error unless this read has seen the stream before. */
@@ -55,14 +57,14 @@ export class ChunkSource {
         streamInfoCall(this.name, this.plan.linearizable, seek),
       )) as StreamInfoReply;
       // A serializable read may reach a node that lags behind the one that answered last. If so, ask again.
-      if (reply.revision < this.#revision) {
+      if (reply.revision < this.#newestRevision) {
         await this.pause();
         continue;
       }
-      this.#revision = reply.revision;
-      if (this.#id !== null && reply.stream?.id !== this.#id)
+      this.#newestRevision = reply.revision;
+      if (this.#streamId !== null && reply.stream?.id !== this.#streamId)
         throw this.#notFound("was deleted while it was read");
-      this.#id = reply.stream?.id ?? null;
+      this.#streamId = reply.stream?.id ?? null;
       return reply;
     }
   }
@@ -84,9 +86,9 @@ export class ChunkSource {
   async *pages(view: View, from: number, to: number): AsyncGenerator<readonly KeyValue[], void, undefined> {
     if (from >= to) return;
     let range: KeyRange = { start: chunkKey(this.name, from), end: chunkKey(this.name, to) };
-    let ahead: Promise<FoundPage> | null = this.#page(range, PAGE.firstChunks);
-    while (ahead !== null) {
-      const { entries, more, revision }: FoundPage = await ahead;
+    let nextPage: Promise<FoundPage> | null = this.#page(range, PAGE.firstChunks);
+    while (nextPage !== null) {
+      const { entries, more, revision }: FoundPage = await nextPage;
       const last = entries.at(-1);
       // A page from an older revision than the view comes from a lagging node. A chunk that was modified after the view
       // belongs to a recreated stream, because chunks are immutable.
@@ -95,7 +97,7 @@ export class ChunkSource {
       range = this.plan.isBackwards
         ? { start: range.start, end: chunkKey(this.name, seqOf(last)) }
         : { start: chunkKey(this.name, seqOf(last) + 1), end: range.end };
-      ahead = more ? this.#page(range, nextPageChunks(entries)) : null;
+      nextPage = more ? this.#page(range, nextPageChunks(entries)) : null;
       yield entries;
     }
   }
@@ -109,20 +111,20 @@ export class ChunkSource {
 
   progressed(): void {
     this.outageWarning.passed();
-    this.#stalled = null;
+    this.#stall = null;
   }
 
   /** Backs off before a retry. @throws {RaftKvError} TIMEOUT if a read without `follow` has stalled for `timeoutMs`. */
   async pause(): Promise<void> {
     const { follow, timeoutMs } = this.plan;
-    this.#stalled ??= { tries: 0, sinceMs: performance.now() };
-    if (!follow && performance.now() - this.#stalled.sinceMs > timeoutMs)
+    this.#stall ??= { tries: 0, sinceMs: performance.now() };
+    if (!follow && performance.now() - this.#stall.sinceMs > timeoutMs)
       throw new RaftKvError(
         "TIMEOUT",
         `no node had the next records of ${this.shownName} within ${timeoutMs} ms`,
       );
-    this.#stalled.tries += 1;
-    await delay(backoffMs(this.#stalled.tries - 1, BACKOFF_MS), { signal: this.signal });
+    this.#stall.tries += 1;
+    await delay(backoffMs(this.#stall.tries - 1, BACKOFF_MS), { signal: this.signal });
   }
 
   get shownName(): string {
@@ -153,6 +155,7 @@ export class ChunkSource {
 export function seqOf({ key }: Pick<KeyValue, "key">): number {
   const bytes = key as Uint8Array;
   let seq = 0;
+  // The key ends with the number in ASCII digits, and 0x30 is "0".
   for (let at = bytes.length - CHUNK_KEY_BYTES + 1; at < bytes.length; at += 1)
     seq = seq * 10 + ((bytes[at] as number) - 0x30);
   return seq;

@@ -15,7 +15,7 @@ import type { StreamRecord } from "../model/records.js";
 const EMPTY_POLL_MS = 5_000;
 
 /** Caches decoded chunks. A client's watches share their event objects, so its followers decode a chunk only once. */
-const decoded = new WeakMap<KeyValue, readonly StreamRecord[]>();
+const decodedChunks = new WeakMap<KeyValue, readonly StreamRecord[]>();
 
 type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
 
@@ -28,19 +28,20 @@ type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
  */
 export class ForwardReader {
   readonly #source: ChunkSource;
-  /** Where to start or resume. After the first record, it is the next sequence number. */
-  #from: Start;
+  /** The position that `#locate` looks up. It begins as the plan's start, and moves on as records are read. */
+  #resumeAt: Start;
   /** The sequence number of the next record to yield. */
-  #wanted = 0;
-  /** The first sequence number of the next expected chunk. */
-  #nextChunk = 0;
-  /** The first sequence number of the last chunk that was read, or -1. */
-  #lastChunk = -1;
+  #nextRecordSeq = 0;
+  /** Where the next chunk must start. It is below `#nextRecordSeq` if the read begins in the middle of a chunk. */
+  #nextChunkSeq = 0;
+  /** Where the last chunk that was read starts, or -1 before the first chunk. */
+  #lastChunkSeq = -1;
+  /** The exclusive end of the read. Without `follow`, it is at most the tail that the first view showed. */
   #endSeq: number;
 
   constructor(source: ChunkSource) {
     this.#source = source;
-    this.#from = source.plan.from ?? { by: "first", at: 0 };
+    this.#resumeAt = source.plan.from ?? { by: "first", at: 0 };
     this.#endSeq = source.plan.endSeq;
   }
 
@@ -63,48 +64,49 @@ export class ForwardReader {
   }
 
   get #isAtEnd(): boolean {
-    return this.#wanted >= this.#endSeq;
+    return this.#nextRecordSeq >= this.#endSeq;
   }
 
+  /** Fetches the stream's state, and sets `#nextRecordSeq` and `#nextChunkSeq` from `#resumeAt`. */
   async #locate(): Promise<View> {
     const source = this.#source;
-    if (source.plan.follow && this.#lastChunk < 0) await this.#awaitStream();
-    let { at } = this.#from;
-    const { by } = this.#from;
+    if (source.plan.follow && this.#lastChunkSeq < 0) await this.#awaitStream();
+    let { at } = this.#resumeAt;
+    const { by } = this.#resumeAt;
     if (by === "last") at = Math.max(0, (await source.fetchView(null)).stream.next - at);
     const view = await source.fetchView({ by: by === "timestampMs" ? "time" : "seq", at });
     const { first } = view.stream;
     if (by === "seq") source.checkNotTrimmed(at, first, this.#endSeq);
-    this.#wanted = Math.max(first, by === "timestampMs" ? view.chunk : at);
-    this.#nextChunk = view.chunk;
+    this.#nextRecordSeq = Math.max(first, by === "timestampMs" ? view.chunk : at);
+    this.#nextChunkSeq = view.chunk;
     // Turn `{ last: n }` into a fixed position, so that a retry after an outage does not start from a newer tail.
-    if (by === "last") this.#from = { by: at > first ? "seq" : "first", at };
+    if (by === "last") this.#resumeAt = { by: at > first ? "seq" : "first", at };
     return view;
   }
 
   async #awaitStream(): Promise<void> {
     for (
-      let seen = await this.#source.peek(null);
-      seen.stream === null;
-      seen = await this.#source.peek(null)
+      let reply = await this.#source.peek(null);
+      reply.stream === null;
+      reply = await this.#source.peek(null)
     ) {
       // The stream does not exist yet, so all its records will be new.
-      if (this.#from.by === "last") this.#from = { by: "first", at: 0 };
-      const watch = new ChunkWatch(this.#source, seen.revision + 1);
+      if (this.#resumeAt.by === "last") this.#resumeAt = { by: "first", at: 0 };
+      const watch = new ChunkWatch(this.#source, reply.revision + 1);
       await watch.next(null).finally(() => watch.close());
     }
   }
 
   /** Yields the records that existed in `view`, and then follows if asked. Stops early at an unexpected chunk. */
   async *#readView(view: View): Pages {
-    const to = Math.min(view.stream.next, this.#endSeq, this.#wanted + this.#source.plan.limit);
-    for await (const chunks of this.#source.pages(view, this.#nextChunk, this.#isAtEnd ? 0 : to)) {
+    const to = Math.min(view.stream.next, this.#endSeq, this.#nextRecordSeq + this.#source.plan.limit);
+    for await (const chunks of this.#source.pages(view, this.#nextChunkSeq, this.#isAtEnd ? 0 : to)) {
       const page: StreamRecord[] = [];
-      const isWhole = chunks.every((kv) => this.#add(page, recordsOf(seqOf(kv), kv.value)));
+      const isContiguous = chunks.every((kv) => this.#addChunk(page, recordsOf(seqOf(kv), kv.value)));
       if (page.length > 0) yield page;
-      if (!isWhole) return;
+      if (!isContiguous) return;
     }
-    if (this.#source.plan.follow && this.#nextChunk === view.stream.next && !this.#isAtEnd)
+    if (this.#source.plan.follow && this.#nextChunkSeq === view.stream.next && !this.#isAtEnd)
       yield* this.#follow(view);
   }
 
@@ -112,18 +114,18 @@ export class ForwardReader {
     const watch = new ChunkWatch(this.#source, revision + 1);
     this.#source.outageWarning.passed();
     // Pin the position, so that a retry cannot skip records even if none has been delivered yet.
-    this.#from = { by: "seq", at: this.#wanted };
+    this.#resumeAt = { by: "seq", at: this.#nextRecordSeq };
     // The watch detects a deleted stream by its deleted chunks. An empty stream has no chunks, so it is polled.
-    let mayBeGone = stream.first === stream.next;
+    let isEmpty = stream.first === stream.next;
     try {
       while (!this.#isAtEnd) {
-        const transactions = await watch.next(mayBeGone ? EMPTY_POLL_MS : null);
-        if (mayBeGone) mayBeGone = await this.#isEmpty();
+        const transactions = await watch.next(isEmpty ? EMPTY_POLL_MS : null);
+        if (isEmpty) isEmpty = await this.#fetchIsEmpty();
         const page: StreamRecord[] = [];
-        const stop = this.#addEvents(page, transactions);
+        const interruption = this.#addEvents(page, transactions);
         if (page.length > 0) yield page;
-        if (stop === "gap") return;
-        if (stop === "deletion") mayBeGone = await this.#isEmpty();
+        if (interruption === "gap") return;
+        if (interruption === "deletion") isEmpty = await this.#fetchIsEmpty();
       }
     } finally {
       watch.close();
@@ -135,46 +137,48 @@ export class ForwardReader {
    * chunk was deleted.
    */
   #addEvents(page: StreamRecord[], transactions: readonly Transaction[]): "deletion" | "gap" | null {
-    let isDeleted = false;
+    let isNewestDeleted = false;
     for (const events of transactions) {
       for (const event of events) {
-        if (event.kv === null) isDeleted ||= seqOf(event) >= this.#lastChunk;
+        if (event.kv === null) isNewestDeleted ||= seqOf(event) >= this.#lastChunkSeq;
         // If the newest chunk was deleted, the stream may have been deleted and recreated. A later chunk is then not
         // trusted, even if it starts at the expected sequence number.
-        else if (isDeleted || !this.#add(page, decodeOnce(event.kv))) return "gap";
+        else if (isNewestDeleted || !this.#addChunk(page, decodeOnce(event.kv))) return "gap";
       }
     }
-    return isDeleted ? "deletion" : null;
+    return isNewestDeleted ? "deletion" : null;
   }
 
-  async #isEmpty(): Promise<boolean> {
+  /** @throws {RaftKvError} STREAM_NOT_FOUND if the stream was deleted, which ends the read. */
+  async #fetchIsEmpty(): Promise<boolean> {
     const { stream } = await this.#source.fetchView(null);
     return stream.first === stream.next;
   }
 
   /** Adds a chunk's requested records to a page. Returns false if it is not the expected chunk. */
-  #add(page: StreamRecord[], records: readonly StreamRecord[]): boolean {
-    const head = records[0];
-    if (head?.seq !== this.#nextChunk) return false;
-    this.#lastChunk = head.seq;
-    this.#nextChunk += records.length;
+  #addChunk(page: StreamRecord[], records: readonly StreamRecord[]): boolean {
+    const firstRecord = records[0];
+    if (firstRecord?.seq !== this.#nextChunkSeq) return false;
+    this.#lastChunkSeq = firstRecord.seq;
+    this.#nextChunkSeq += records.length;
     this.#source.progressed();
     const { from } = this.#source.plan;
-    const isEarly = from?.by === "timestampMs" && head.timestampMs < from.at;
-    if (this.#nextChunk <= this.#wanted) return true;
-    if (!isEarly) {
-      const end = Math.min(records.length, this.#endSeq - head.seq);
-      for (let at = Math.max(0, this.#wanted - head.seq); at < end; at += 1)
+    // If the start time lies beyond the tail, chunks that are appended later may still be older than it.
+    const isBeforeStartTime = from?.by === "timestampMs" && firstRecord.timestampMs < from.at;
+    if (this.#nextChunkSeq <= this.#nextRecordSeq) return true;
+    if (!isBeforeStartTime) {
+      const end = Math.min(records.length, this.#endSeq - firstRecord.seq);
+      for (let at = Math.max(0, this.#nextRecordSeq - firstRecord.seq); at < end; at += 1)
         page.push(records[at] as StreamRecord);
     }
-    this.#wanted = this.#nextChunk;
-    this.#from = { by: "seq", at: this.#nextChunk };
+    this.#nextRecordSeq = this.#nextChunkSeq;
+    this.#resumeAt = { by: "seq", at: this.#nextChunkSeq };
     return true;
   }
 }
 
 function decodeOnce(kv: KeyValue): readonly StreamRecord[] {
-  let records = decoded.get(kv);
-  if (records === undefined) decoded.set(kv, (records = recordsOf(seqOf(kv), kv.value)));
+  let records = decodedChunks.get(kv);
+  if (records === undefined) decodedChunks.set(kv, (records = recordsOf(seqOf(kv), kv.value)));
   return records;
 }

@@ -106,11 +106,12 @@ function toStart(from: StreamStart | undefined): Start | null {
   return from === "first" ? { by: "first", at: 0 } : toPlace("from", from, ["seq", "timestampMs", "last"]);
 }
 
+/** Parses an object such as `{ seq: 5 }`, which must define exactly one field, and one that is `allowed`. */
 function toPlace(name: string, given: object, allowed: readonly Start["by"][]): Start {
   const fields = Object.entries(Object(given) as Record<string, number | undefined>);
-  const [[field, value] = ["", 0], ...others] = fields.filter(([, one]) => one !== undefined);
-  const by = allowed.find((one) => one === field);
+  const [[field, value] = ["", 0], ...others] = fields.filter(([, fieldValue]) => fieldValue !== undefined);
+  const by = allowed.find((kind) => kind === field);
   if (by !== undefined && others.length === 0) return { by, at: toCount(`${name}.${by}`, value, 0) };
-  const forms = [...allowed.map((one) => `{ ${one} }`), ...(name === "from" ? ['"first"'] : [])];
+  const forms = [...allowed.map((kind) => `{ ${kind} }`), ...(name === "from" ? ['"first"'] : [])];
   throw invalid(`${name} is one of ${forms.join(", ")}`);
 }

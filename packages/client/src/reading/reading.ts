@@ -18,6 +18,7 @@ import type { StreamContext } from "./stream-context.js";
  */
 export class StreamReading implements AsyncIterable<StreamRecord> {
   readonly #source: ChunkSource;
+  /** Aborted by `close`, by the caller's signal, or when the client closes. Only `close` also sets `#isClosed`. */
   readonly #ending = new AbortController();
   #isBegun = false;
   #isClosed = false;
@@ -53,9 +54,9 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
     plan.signal?.throwIfAborted();
     // Throw if the client is already closed. Ending quietly would make a program that restarts its loop spin forever.
     if (context.closed.aborted) throw closedError();
-    const listening = [whenAborted(context.closed, () => this.#ending.abort(closedError()))];
+    const unsubscribers = [whenAborted(context.closed, () => this.#ending.abort(closedError()))];
     if (plan.signal !== null)
-      listening.push(whenAborted(plan.signal, () => this.#ending.abort(plan.signal?.reason)));
+      unsubscribers.push(whenAborted(plan.signal, () => this.#ending.abort(plan.signal?.reason)));
     const bounds = new Bounds(plan);
     try {
       for await (const page of plan.isBackwards ? backwardPages(source) : new ForwardReader(source).pages()) {
@@ -66,10 +67,10 @@ export class StreamReading implements AsyncIterable<StreamRecord> {
       }
     } catch (error) {
       plan.signal?.throwIfAborted();
-      const isQuiet = this.#isClosed || (plan.follow && context.closed.aborted);
-      if (!isQuiet) throw ending.aborted ? ending.reason : error;
+      const endsWithoutError = this.#isClosed || (plan.follow && context.closed.aborted);
+      if (!endsWithoutError) throw ending.aborted ? ending.reason : error;
     } finally {
-      for (const forget of listening) forget();
+      for (const forget of unsubscribers) forget();
       this.close();
     }
   }
@@ -86,29 +87,33 @@ const ENDED = new RaftKvError("CLOSED", "the reading was closed");
 /** Applies a read's `limit`, `maxBytes` and end time to its pages. */
 class Bounds {
   readonly #plan: ReadPlan;
-  readonly #hasAny: boolean;
+  readonly #hasBounds: boolean;
   #records = 0;
   #bytes = 0;
   isReached = false;
 
   constructor(plan: ReadPlan) {
     this.#plan = plan;
-    this.#hasAny = [plan.limit, plan.maxBytes, plan.endMs].some(Number.isFinite);
+    this.#hasBounds = [plan.limit, plan.maxBytes, plan.endMs].some(Number.isFinite);
   }
 
   clip(page: readonly StreamRecord[]): readonly StreamRecord[] {
-    if (!this.#hasAny) return page;
+    if (!this.#hasBounds) return page;
     const { endMs, isBackwards, limit, maxBytes } = this.#plan;
-    let taken = 0;
+    let count = 0;
     for (const { body, timestampMs } of page) {
-      const isPast = isBackwards ? timestampMs <= endMs : timestampMs >= endMs;
-      if (isPast || this.#records === limit || (this.#records > 0 && this.#bytes + body.length > maxBytes))
+      const isPastEndTime = isBackwards ? timestampMs <= endMs : timestampMs >= endMs;
+      if (
+        isPastEndTime ||
+        this.#records === limit ||
+        (this.#records > 0 && this.#bytes + body.length > maxBytes)
+      )
         break;
       this.#records += 1;
       this.#bytes += body.length;
-      taken += 1;
+      count += 1;
     }
-    this.isReached = taken < page.length || this.#records === limit || this.#bytes >= maxBytes;
-    return taken === page.length ? page : page.slice(0, taken);
+    this.isReached = count < page.length || this.#records === limit || this.#bytes >= maxBytes;
+    return count === page.length ? page : page.slice(0, count);
   }
 }

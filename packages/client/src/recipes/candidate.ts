@@ -32,18 +32,18 @@ export interface Candidacy {
 class Candidate {
   readonly #client: RecipeClient;
   readonly #candidacy: Candidacy;
-  readonly #cancelled: AbortSignal;
+  readonly #cancellation: AbortSignal;
   readonly #outageWarning: OutageWarning;
   #lease: Lease | null = null;
   /** The revision of the last write or event that this candidate has seen. */
-  #revision = 0;
+  #lastSeenRevision = 0;
   /** The error that currently prevents reading the queue, or null. */
   lastFailure: RaftKvError | null = null;
 
   constructor(client: RecipeClient, candidacy: Candidacy, cancellation: AbortSignal) {
     this.#client = client;
     this.#candidacy = candidacy;
-    this.#cancelled = cancellation;
+    this.#cancellation = cancellation;
     this.#outageWarning = new OutageWarning(client, "a lock or an election");
   }
 
@@ -57,12 +57,12 @@ class Candidate {
         await this.#waitForTurn(entry);
         return entry;
       } catch (error) {
-        if (this.#cancelled.aborted || !isTransient(error)) throw error;
+        if (this.#cancellation.aborted || !isTransient(error)) throw error;
         this.lastFailure = error;
         this.#outageWarning.failed(error);
         if (isLeaseGone(error)) this.#lease?.stop();
       }
-      await pause(tries, this.#cancelled);
+      await pause(tries, this.#cancellation);
     }
   }
 
@@ -70,10 +70,10 @@ class Candidate {
   async tryNow(): Promise<LineEntry | null> {
     // Join the queue only if it is empty. An entry that was added just to test the lock would become the head of the
     // queue if the holder left at that moment. Another client's `tryNow` would then fail although nobody held the lock.
-    const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancelled });
+    const { entries } = await this.#candidacy.queue.entries({ keysOnly: true, signal: this.#cancellation });
     if (entries.length > 0) return null;
     const entry = await this.#enqueue();
-    const { before } = await this.#findPredecessor(entry, this.#cancelled);
+    const { before } = await this.#findPredecessor(entry, this.#cancellation);
     if (before === null) return entry;
     await this.leave();
     return null;
@@ -89,7 +89,7 @@ class Candidate {
   async #takeLease(): Promise<Lease> {
     const lease = this.#lease;
     if (lease !== null && lease.remainingMs > 0) return lease;
-    const options = { signal: this.#cancelled, marginPercent: this.#candidacy.marginPercent };
+    const options = { signal: this.#cancellation, marginPercent: this.#candidacy.marginPercent };
     if (lease !== null) {
       // Stop the old Lease object, or a late keep-alive reply would make it go on renewing forever.
       lease.stop();
@@ -117,30 +117,33 @@ class Candidate {
       .if(compare(key).createRevision.equals(0))
       .then(put(key, value, { lease }))
       .else(get(key))
-      .commit({ signal: AbortSignal.any([this.#cancelled, lease.signal]) });
-    this.#revision = revision;
-    const [found] = results;
-    if (succeeded || found?.kind !== "get" || found.kv === null) return { key, token: revision, lease };
-    return { key, token: found.kv.createRevision, lease };
+      .commit({ signal: AbortSignal.any([this.#cancellation, lease.signal]) });
+    this.#lastSeenRevision = revision;
+    const [result] = results;
+    if (succeeded || result?.kind !== "get" || result.kv === null) return { key, token: revision, lease };
+    return { key, token: result.kv.createRevision, lease };
   }
 
   async #waitForTurn(entry: LineEntry): Promise<void> {
-    const signal = AbortSignal.any([this.#cancelled, entry.lease.signal]);
+    const signal = AbortSignal.any([this.#cancellation, entry.lease.signal]);
     for (;;) {
       const { before, revision } = await this.#findPredecessor(entry, signal);
       this.lastFailure = null;
       this.#outageWarning.passed();
       if (before === null) return;
       const watch = this.#client.watch(before, { fromRevision: revision + 1, noPut: true, signal });
-      for await (const gone of watch) {
-        this.#revision = gone.revision;
+      for await (const deletion of watch) {
+        this.#lastSeenRevision = deletion.revision;
         break;
       }
       signal.throwIfAborted();
     }
   }
 
-  /** Finds the key of the preceding entry. @throws {RaftKvError} LEASE_NOT_FOUND if this candidate's entry is gone. */
+  /**
+   * Returns the key of the preceding entry as `before`, which is null at the head of the queue.
+   * @throws {RaftKvError} LEASE_NOT_FOUND if this candidate's entry is gone.
+   */
   async #findPredecessor(
     { key, token, lease }: LineEntry,
     signal: AbortSignal,
@@ -148,8 +151,9 @@ class Candidate {
     const query = { keysOnly: true, maxCreateRevision: token, signal };
     const { queue } = this.#candidacy;
     // Nobody can join ahead of this entry, so a view that is recent enough needs no confirmation by a majority (C22).
-    const local = await queue.entries({ ...query, ...UNCONFIRMED });
-    const { entries, revision } = local.revision >= this.#revision ? local : await queue.entries(query);
+    const unconfirmedView = await queue.entries({ ...query, ...UNCONFIRMED });
+    const { entries, revision } =
+      unconfirmedView.revision >= this.#lastSeenRevision ? unconfirmedView : await queue.entries(query);
     const at = entries.findIndex((entry) => entry.key === key);
     // Check the lease's remaining time too. If this process stalled after the read, the lease may have expired and
     // another candidate may hold the lock, before any timer has reported the loss.

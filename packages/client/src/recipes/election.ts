@@ -54,8 +54,8 @@ export class Election {
   readonly #queue: WaitingLine;
   readonly #ttlSeconds: number | undefined;
   readonly #marginPercent: number | undefined;
-  #isWaiting = false;
-  /** The queue entry of this candidate's latest leadership. */
+  #isCampaigning = false;
+  /** The queue entry of this candidate's latest leadership, which may have ended. Null until it first wins. */
   #entry: LineEntry | null = null;
 
   /** Use `client.election`. @param closed aborts when the client is closed. */
@@ -82,7 +82,7 @@ export class Election {
   async campaign(value: Bytes = "", options: RequestOptions = NO_OPTIONS): Promise<Leadership> {
     CAMPAIGN_OPTIONS.check("campaign", options, value);
     this.#warnOfElectionOptions(options as ElectionOptions);
-    if (this.#isWaiting || (this.#entry !== null && this.#entry.lease.remainingMs > 0)) {
+    if (this.#isCampaigning || (this.#entry !== null && this.#entry.lease.remainingMs > 0)) {
       const message = `this candidate of ${this.#label} is already campaigning or leading: create another with client.election()`;
       throw invalid(message);
     }
@@ -93,13 +93,13 @@ export class Election {
       marginPercent: this.#marginPercent,
       timeoutMessage: `${this.#label} was not won`,
     };
-    this.#isWaiting = true;
+    this.#isCampaigning = true;
     try {
       const entry = await takeTurn(this.#client, candidacy, options);
       this.#entry = entry;
       return { token: entry.token, key: entry.key, signal: entry.lease.signal };
     } finally {
-      this.#isWaiting = false;
+      this.#isCampaigning = false;
     }
   }
 
@@ -168,6 +168,7 @@ export class Election {
     }
   }
 
+  /** Yields the head of the queue now and after each change to the queue, so the same leader may come repeatedly. */
   async *#leaders(
     signal: AbortSignal,
     outageWarning: OutageWarning,
@@ -195,10 +196,10 @@ export class Election {
 
   /** Warns about election options that are passed only to `campaign`, where they have no effect. */
   #warnOfElectionOptions({ marginPercent, ttlSeconds }: ElectionOptions): void {
-    const doubt = (name: string): void =>
+    const warn = (name: string): void =>
       warnOfOption(`campaign() has no option "${name}": election() takes it`);
-    if ((ttlSeconds ?? this.#ttlSeconds) !== this.#ttlSeconds) doubt("ttlSeconds");
-    if ((marginPercent ?? this.#marginPercent) !== this.#marginPercent) doubt("marginPercent");
+    if ((ttlSeconds ?? this.#ttlSeconds) !== this.#ttlSeconds) warn("ttlSeconds");
+    if ((marginPercent ?? this.#marginPercent) !== this.#marginPercent) warn("marginPercent");
   }
 
   get #label(): string {

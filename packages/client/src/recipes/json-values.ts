@@ -127,23 +127,34 @@ export class JsonValues<Input = unknown, Output = Input> {
   /** Reads one page in key order. Each page has its own revision, so `next` can be used at any later time. */
   async page(options: JsonPageOptions = NO_OPTIONS): Promise<JsonPage<Output>> {
     if (typeof options !== "object" || options === null) throw invalid("page() takes an object of options");
-    const unknown = Object.keys(options).find((name) => !PAGE_OPTIONS.includes(name));
-    if (unknown !== undefined)
-      throw invalid(`page() has no option ${JSON.stringify(unknown)}, only ${PAGE_OPTIONS.join(", ")}`);
-    const { after, limit = PAGE_LIMIT, prefix = "", ...rest } = options;
+    const unknownName = Object.keys(options).find((name) => !PAGE_OPTIONS.includes(name));
+    if (unknownName !== undefined)
+      throw invalid(`page() has no option ${JSON.stringify(unknownName)}, only ${PAGE_OPTIONS.join(", ")}`);
+    const { after, limit = PAGE_LIMIT, prefix = "", ...rangeOptions } = options;
     if (!Number.isSafeInteger(limit) || limit < 1)
       throw invalid(`limit is ${JSON.stringify(limit)}: a whole number from 1 is expected`);
     // An empty `after` usually asks for the first page. In an ascending listing without a prefix it is a real cursor,
     // because such a page can end with the empty name.
-    const isFirst = after === "" ? prefix !== "" || rest.order === "descending" : (after ?? null) === null;
-    const last = isFirst ? null : this.#prefix + toText("cursor", after);
-    const bound = last === null ? {} : rest.order === "descending" ? { end: last } : { start: `${last}\0` };
+    const isFirstPage =
+      after === "" ? prefix !== "" || rangeOptions.order === "descending" : (after ?? null) === null;
+    const cursorKey = isFirstPage ? null : this.#prefix + toText("cursor", after);
+    // Both bounds exclude the cursor's key: `end` is exclusive, and appending a zero byte gives the next possible key.
+    const bound =
+      cursorKey === null
+        ? {}
+        : rangeOptions.order === "descending"
+          ? { end: cursorKey }
+          : { start: `${cursorKey}\0` };
     const range = { prefix: this.#prefix + toText("prefix", prefix), ...bound };
-    if (last?.startsWith(range.prefix) === false)
+    if (cursorKey?.startsWith(range.prefix) === false)
       throw invalid("after does not begin with the prefix, so it comes from another listing");
-    if (last === range.prefix && rest.order === "descending") return { entries: [], next: null };
+    if (cursorKey === range.prefix && rangeOptions.order === "descending") return { entries: [], next: null };
     // One more entry than asked for tells whether there is another page, even if only streams follow.
-    const { entries } = await this.#client.getRange(range, { ...rest, limit: limit + 1, skipStreams: true });
+    const { entries } = await this.#client.getRange(range, {
+      ...rangeOptions,
+      limit: limit + 1,
+      skipStreams: true,
+    });
     const page = entries.slice(0, limit).map((kv) => this.#entryOf(kv));
     return { entries: page, next: entries.length > limit ? (page.at(-1)?.[0] ?? null) : null };
   }

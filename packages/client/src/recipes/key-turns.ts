@@ -66,11 +66,11 @@ export class KeyTurns {
     for (const name of turn.keys.keys()) {
       const queue = this.#queues.get(name);
       if (queue === undefined || !(queue.front.delete(turn) || queue.behind.delete(turn))) continue;
-      for (const next of queue.behind) {
-        if (!queue.admit(next, next.keys.get(name) === true)) break;
-        queue.behind.delete(next);
-        next.blockedIn -= 1;
-        if (next.blockedIn === 0) next.wake?.();
+      for (const waiter of queue.behind) {
+        if (!queue.admit(waiter, waiter.keys.get(name) === true)) break;
+        queue.behind.delete(waiter);
+        waiter.blockedIn -= 1;
+        if (waiter.blockedIn === 0) waiter.wake?.();
       }
       if (queue.front.size === 0) this.#queues.delete(name);
     }
@@ -85,13 +85,13 @@ export class KeyTurns {
   inviteBehind(turn: Turn, used: ReadonlyMap<string, boolean>): void {
     for (const [name, isWriter] of turn.keys) {
       if (!isWriter || used.get(name) === true) continue;
-      let left = INVITED_PER_KEY;
-      for (const next of this.#queues.get(name)?.behind ?? []) {
-        if (next === turn || next.isInvited) continue;
-        next.isInvited = true;
-        next.wake?.();
-        left -= 1;
-        if (left === 0) break;
+      let invitationsLeft = INVITED_PER_KEY;
+      for (const waiter of this.#queues.get(name)?.behind ?? []) {
+        if (waiter === turn || waiter.isInvited) continue;
+        waiter.isInvited = true;
+        waiter.wake?.();
+        invitationsLeft -= 1;
+        if (invitationsLeft === 0) break;
       }
     }
   }
@@ -115,6 +115,7 @@ export class KeyTurns {
     return this.#queues.get(name)?.front.has(turn) === true;
   }
 
+  /** Returns the turns at the front of each queue that `turn` has joined, which may include `turn` itself. */
   inFrontOf(turn: Turn): Turn[] {
     return [...turn.keys.keys()].flatMap((name) => [...(this.#queues.get(name)?.front ?? [])]);
   }

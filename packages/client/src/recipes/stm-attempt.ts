@@ -55,7 +55,7 @@ export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
 
 /** The number of times that a read may be retried at a newer revision because its revision was compacted. */
-const RENEWALS_MAX = 3;
+const SNAPSHOT_ADVANCES_MAX = 3;
 
 /**
  * One run of a transaction's body. It reads at one revision and buffers the writes, which `commit` applies if the keys
@@ -71,17 +71,20 @@ export class Attempt implements Stm {
    * the snapshot advances to the current revision, provided that every key read so far is unchanged.
    */
   #snapshot: Promise<{ readonly revision: number }> | null = null;
-  /** The entries that were read. Keys are copied to strings, because the caller may reuse a key's array. */
+  /**
+   * The entries that were read, by key name. Null means that the key did not exist.
+   * Keys are copied to strings, because the caller may reuse a key's array.
+   */
   readonly #reads = new Map<string, KeyValue | null>();
   /** For each key name, the conditions that the commit checks instead of the default one, that the key is unchanged. */
-  readonly #reliedOn = new Map<string, readonly Compare[]>();
+  readonly #customConditions = new Map<string, readonly Compare[]>();
   /** The last write of each key. */
   readonly #writes = new Map<string, Operation>();
   readonly #appends: Operation[] = [];
   /** The jobs to add, by the name of the key that makes each one unique. */
   readonly #jobs = new Map<string, Operation>();
   /** The error of a failed read. Once it is set, the attempt cannot commit, even if the body caught the error. */
-  #failure: Error | null = null;
+  #readFailure: Error | null = null;
   #isOver = false;
 
   constructor(client: RecipeClient, namespace: string, options: () => RequestOptions) {
@@ -95,10 +98,10 @@ export class Attempt implements Stm {
     let result: Awaited<Result>;
     try {
       result = await body(this);
-      if (this.#failure !== null) throw this.#failure;
+      if (this.#readFailure !== null) throw this.#readFailure;
     } catch (error) {
       // A read failed because the snapshot was compacted and could not advance. Run the body again at a newer revision.
-      if (isCompacted(this.#failure)) return null;
+      if (isCompacted(this.#readFailure)) return null;
       throw error;
     } finally {
       this.#isOver = true;
@@ -112,12 +115,12 @@ export class Attempt implements Stm {
 
   /** Returns whether `error` came from a read rather than from the body's own code. */
   hasFailedWith(error: unknown): boolean {
-    return this.#failure !== null && this.#failure === error;
+    return this.#readFailure !== null && this.#readFailure === error;
   }
 
   /** Allows a key that was read to change before the commit, as long as `compares` hold. */
   relyOn(key: Bytes, compares: readonly Compare[]): void {
-    this.#reliedOn.set(this.#nameOf(key), compares);
+    this.#customConditions.set(this.#nameOf(key), compares);
   }
 
   /** Returns the accessed keys, with `prefix` in front. A key's value in the map is true if the attempt writes it. */
@@ -133,13 +136,13 @@ export class Attempt implements Stm {
 
   async get<K extends Bytes>(key: K): Promise<KeyValue<KindOf<K>> | null> {
     const name = this.#nameOf(key);
-    const written = this.#writes.get(name);
+    const pendingWrite = this.#writes.get(name);
     let kv: KeyValue | null = null;
-    if (written === undefined || dependsOnKey(written.op)) {
-      const known = this.#reads.get(name);
-      kv = known === undefined ? await this.#read(name) : known;
+    if (pendingWrite === undefined || dependsOnKey(pendingWrite.op)) {
+      const earlierRead = this.#reads.get(name);
+      kv = earlierRead === undefined ? await this.#read(name) : earlierRead;
     }
-    if (written !== undefined) kv = entryAfter(written.op, kv);
+    if (pendingWrite !== undefined) kv = entryAfter(pendingWrite.op, kv);
     return kv === null ? null : new KeyValue(key as unknown as KindOf<K>, new Uint8Array(kv.value), kv);
   }
 
@@ -188,7 +191,7 @@ export class Attempt implements Stm {
   /** Returns the writes and their conditions. All reads came from one revision, so without writes nothing is checked. */
   changes(): { readonly compares: readonly Compare[]; readonly operations: readonly Operation[] } {
     const operations = [...this.#writes.values(), ...this.#appends, ...this.#jobs.values()];
-    return { compares: operations.length === 0 ? [] : this.#unchanged(), operations };
+    return { compares: operations.length === 0 ? [] : this.#readConditions(), operations };
   }
 
   /** Resolves with false, having written nothing, if a key that was read has changed. */
@@ -199,34 +202,37 @@ export class Attempt implements Stm {
     return (await txn.then(...operations).commit(options)).succeeded;
   }
 
-  #unchanged(): Compare[] {
+  #readConditions(): Compare[] {
     return [...this.#reads].flatMap(
-      ([name, found]) =>
-        this.#reliedOn.get(name) ?? [compare(keyOf(name)).modRevision.equals(found?.modRevision ?? 0)],
+      ([name, kv]) =>
+        this.#customConditions.get(name) ?? [compare(keyOf(name)).modRevision.equals(kv?.modRevision ?? 0)],
     );
   }
 
   async #read(name: string): Promise<KeyValue | null> {
     try {
-      if (this.#snapshot !== null) return await this.#readLater(name, this.#snapshot);
-      const first = this.#client
+      if (this.#snapshot !== null) return await this.#readAtSnapshot(name, this.#snapshot);
+      const firstRead = this.#client
         .txn()
         .then(get(keyOf(name)))
         .commit(this.#options());
-      this.#snapshot = first;
-      const [result] = (await first).results;
+      this.#snapshot = firstRead;
+      const [result] = (await firstRead).results;
       const kv = result?.kind === "get" ? result.kv : null;
       this.#reads.set(name, kv);
       return kv;
     } catch (error) {
-      this.#failure ??= error as Error;
+      this.#readFailure ??= error as Error;
       throw error;
     }
   }
 
   /** Reads at the snapshot's revision. After a compaction the snapshot advances, so that a slow body can finish. */
-  async #readLater(name: string, from: Promise<{ readonly revision: number }>): Promise<KeyValue | null> {
-    for (let snapshot = from, renewals = 0; ; snapshot = this.#snapshot ?? from, renewals += 1) {
+  async #readAtSnapshot(
+    name: string,
+    from: Promise<{ readonly revision: number }>,
+  ): Promise<KeyValue | null> {
+    for (let snapshot = from, advances = 0; ; snapshot = this.#snapshot ?? from, advances += 1) {
       const { revision } = await snapshot;
       try {
         const kv = await this.#client.get(keyOf(name), { ...this.#options(), revision });
@@ -236,18 +242,18 @@ export class Attempt implements Stm {
         this.#reads.set(name, kv);
         return kv;
       } catch (error) {
-        if (!isCompacted(error) || renewals >= RENEWALS_MAX) throw error;
-        if (snapshot === this.#snapshot) this.#snapshot = this.#renew(error);
+        if (!isCompacted(error) || advances >= SNAPSHOT_ADVANCES_MAX) throw error;
+        if (snapshot === this.#snapshot) this.#snapshot = this.#advanceSnapshot(error);
       }
     }
   }
 
   /** Returns the current revision if every key that was read is unchanged, and throws `compacted` otherwise. */
-  async #renew(compacted: RaftKvError): Promise<{ readonly revision: number }> {
-    const check = this.#client.txn().if(...this.#unchanged());
-    const found = await check.commit(this.#options()).catch(() => null);
-    if (found?.succeeded !== true) throw compacted;
-    return found;
+  async #advanceSnapshot(compacted: RaftKvError): Promise<{ readonly revision: number }> {
+    const check = this.#client.txn().if(...this.#readConditions());
+    const result = await check.commit(this.#options()).catch(() => null);
+    if (result?.succeeded !== true) throw compacted;
+    return result;
   }
 
   /** Returns the same name for a key whether it is given as a string or as bytes. */

@@ -21,14 +21,14 @@ const TURN_MS_MIN = 100;
 /** A body or commit is overdue when it takes this many times as long as the previous run. */
 const OVERDUE_FACTOR = 4;
 /** Each conflict multiplies the maximum backoff by this factor, which quickly spreads out even 100 clients. */
-const PAUSE_GROWTH = 4;
+const BACKOFF_GROWTH = 4;
 /** The maximum backoff, as a multiple of the last run's duration. */
-const PAUSE_RUNS_MAX = 64;
+const BACKOFF_RUNS_MAX = 64;
 /**
  * A backoff is capped so that it does not outlast the contention. The cap is `ms`, or `runs` times the duration of the
  * last run if that is longer.
  */
-const LONG_PAUSE = { ms: 1_000, runs: 8 };
+const BACKOFF_CAP = { ms: 1_000, runs: 8 };
 /** One backoff, or one run that holds a turn, may take at most this fraction of the transaction's time. */
 const TIME_SHARE_MAX = 1 / 4;
 /** After this many conflicts a transaction is urgent: the same client's new transactions may not overtake it. */
@@ -89,15 +89,16 @@ export async function transact<Result>(
   return new RetryLoop(context, options).run(body);
 }
 
-/** One call of `stm`, including all its retries. */
+/** One call of `stm`. It repeats four steps until a commit succeeds: run, commit, back off, and wait for the turn. */
 class RetryLoop {
   readonly #context: StmContext;
   readonly #timeoutMs: number;
   readonly #requestMsMin: number;
   readonly #signal: AbortSignal | null;
-  readonly #ownCommit: TransactOptions["commit"];
+  readonly #customCommit: TransactOptions["commit"];
   readonly #isTimedFromConflict: boolean;
-  #endMs: number;
+  #deadlineMs: number;
+  /** Null until the transaction first queues, and after it has released its turn. */
   #turn: Turn | null = null;
   #conflicts = 0;
   #conflictsInTurn = 0;
@@ -112,9 +113,9 @@ class RetryLoop {
     this.#timeoutMs = timeoutMs;
     this.#requestMsMin = requestMsMin;
     this.#signal = signal;
-    this.#ownCommit = commit;
+    this.#customCommit = commit;
     this.#isTimedFromConflict = isTimedFromConflict;
-    this.#endMs = performance.now() + timeoutMs;
+    this.#deadlineMs = performance.now() + timeoutMs;
   }
 
   async run<Result>(body: AttemptBody<Result>): Promise<Result> {
@@ -126,27 +127,27 @@ class RetryLoop {
         const startedMs = performance.now();
         this.#deferredMs = null;
         const attempt = new Attempt(client, prefix, () => this.#requestOptions(readMsMin));
-        const done = await this.#limitTurn(attempt.run(body)).catch((error: unknown) => {
+        const outcome = await this.#limitTurn(attempt.run(body)).catch((error: unknown) => {
           this.#inviteBehind(null);
           throw error;
         });
-        if (done !== null && (await this.#commit(attempt, done.result))) {
+        if (outcome !== null && (await this.#commit(attempt, outcome.result))) {
           this.#inviteBehind(attempt);
-          return done.result;
+          return outcome.result;
         }
         this.#runMs = Math.max(1, performance.now() - startedMs - (this.#deferredMs ?? 0));
         if (this.#conflicts === 0 && this.#isTimedFromConflict)
-          this.#endMs = performance.now() + this.#timeoutMs;
+          this.#deadlineMs = performance.now() + this.#timeoutMs;
         this.#conflicts += 1;
         await this.#awaitNextRun(attempt.keys(prefix));
       }
     } finally {
-      this.#leave();
+      this.#releaseTurn();
     }
   }
 
   get #leftMs(): number {
-    return this.#endMs - performance.now();
+    return this.#deadlineMs - performance.now();
   }
 
   /** The time available for waiting, which leaves enough for one more run before the deadline. */
@@ -166,7 +167,10 @@ class RetryLoop {
   async #limitTurn<T>(running: Promise<T>): Promise<T> {
     if (this.#turn === null) return running;
     const overdueMs = Math.max(TURN_MS_MIN, OVERDUE_FACTOR * this.#runMs);
-    const timer = setTimeout(() => this.#leave(), Math.min(overdueMs, this.#timeoutMs * TIME_SHARE_MAX));
+    const timer = setTimeout(
+      () => this.#releaseTurn(),
+      Math.min(overdueMs, this.#timeoutMs * TIME_SHARE_MAX),
+    );
     try {
       return await running;
     } finally {
@@ -182,15 +186,15 @@ class RetryLoop {
     // A waiting transaction may be invited to run before its turn, in the hope that it writes nothing. If the run does
     // update a key that the transaction is still waiting for, it gives way. Committing it would cause a conflict for
     // the transaction whose turn it is.
-    const isEarly =
+    const isOutOfTurn =
       turn !== null &&
       turn.blockedIn > 0 &&
       !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name));
     // A first run has no turn. It gives way to an urgent transaction, provided that it has enough time left to wait.
-    const mayYield = this.#conflicts === 0 && attempt.reads.size > 0 && this.#leftMs > this.#timeoutMs / 2;
-    const givesWay = isEarly || (mayYield && turns.isClaimed(attempt.keys(prefix)));
-    if (this.#ownCommit !== undefined)
-      return this.#ownCommit(attempt, result, givesWay ? () => this.#defer(attempt) : null);
+    const mayGiveWay = this.#conflicts === 0 && attempt.reads.size > 0 && this.#leftMs > this.#timeoutMs / 2;
+    const givesWay = isOutOfTurn || (mayGiveWay && turns.isClaimed(attempt.keys(prefix)));
+    if (this.#customCommit !== undefined)
+      return this.#customCommit(attempt, result, givesWay ? () => this.#defer(attempt) : null);
     if (givesWay) return false;
     const overdueMs = Math.max(COMMIT_MS_MIN, OVERDUE_FACTOR * this.#runMs);
     return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
@@ -206,6 +210,7 @@ class RetryLoop {
       return turns.noteReads(prefix, attempt.reads);
     });
     const end = (): void => {
+      // An invitation is what makes `#awaitTurn` return before the turn is granted.
       turn.isInvited = true;
       turn.wake?.();
     };
@@ -217,43 +222,43 @@ class RetryLoop {
     // Backoff is meant for conflicts with other clients. A run that was invited to start before its turn, or has
     // given way, has instead lost to this client's own transactions, so it skips the backoff and waits for its turn.
     if (this.#turn?.isInvited === true) this.#turn.isInvited = false;
-    else if (this.#deferredMs === null) await this.#pause();
+    else if (this.#deferredMs === null) await this.#backOff();
     this.#turn ??= this.#context.turns.join(keys);
     this.#turn.isUrgent = this.#conflicts >= URGENT_CONFLICTS;
     const mayRun = await this.#awaitTurn(this.#turn);
     if (mayRun && this.#leftMs > 0) return;
-    const lost = this.#conflicts === 1 ? "once" : `${this.#conflicts} times`;
-    const message = `the transaction conflicted with other writers ${lost}, and its ${this.#timeoutMs} ms leave no time for a retry: nothing was written`;
+    const howOften = this.#conflicts === 1 ? "once" : `${this.#conflicts} times`;
+    const message = `the transaction conflicted with other writers ${howOften}, and its ${this.#timeoutMs} ms leave no time for a retry: nothing was written`;
     throw new LostTransactionError("TIMEOUT", message);
   }
 
-  async #pause(): Promise<void> {
+  async #backOff(): Promise<void> {
     if (this.#turn !== null) {
       this.#conflictsInTurn += 1;
       // The turn is not urgent during the backoff, so that other transactions may write its keys in the meantime.
       this.#turn.isUrgent = false;
     }
-    if (this.#conflictsInTurn >= CONFLICTS_IN_TURN_MAX) this.#leave();
-    await this.#wait(Math.random() * this.#pauseMsMax(), null);
+    if (this.#conflictsInTurn >= CONFLICTS_IN_TURN_MAX) this.#releaseTurn();
+    await this.#wait(Math.random() * this.#backoffMsMax(), null);
   }
 
-  #pauseMsMax(): number {
-    const runs = Math.min(PAUSE_GROWTH ** (this.#conflicts - 1), PAUSE_RUNS_MAX);
-    const longMs = Math.max(LONG_PAUSE.ms, LONG_PAUSE.runs * this.#runMs);
-    return Math.min(runs * this.#runMs, longMs, this.#spareMs * TIME_SHARE_MAX);
+  #backoffMsMax(): number {
+    const runs = Math.min(BACKOFF_GROWTH ** (this.#conflicts - 1), BACKOFF_RUNS_MAX);
+    const capMs = Math.max(BACKOFF_CAP.ms, BACKOFF_CAP.runs * this.#runMs);
+    return Math.min(runs * this.#runMs, capMs, this.#spareMs * TIME_SHARE_MAX);
   }
 
   /** Resolves with false if the time runs out first. */
   async #awaitTurn(turn: Turn): Promise<boolean> {
     if (turn.blockedIn === 0) return true;
     const { turns } = this.#context;
-    const before = new Set(turns.inFrontOf(turn));
+    const initialHolders = new Set(turns.inFrontOf(turn));
     await this.#wait(this.#spareMs / 2, turn);
     if (turn.blockedIn === 0 || turn.isInvited) return true;
     // Half of the spare time has passed, and the same transactions still hold the keys. Their timeouts may be far
     // longer than this transaction's, so leave the queues and run without a turn.
-    if (turns.inFrontOf(turn).every((other) => before.has(other))) {
-      this.#leave();
+    if (turns.inFrontOf(turn).every((other) => initialHolders.has(other))) {
+      this.#releaseTurn();
       return true;
     }
     await this.#wait(this.#spareMs, turn);
@@ -268,11 +273,11 @@ class RetryLoop {
       await new Promise<void>((resolve) => {
         const wake = (): void => {
           clearTimeout(timer);
-          for (const forget of listening) forget();
+          for (const forget of unsubscribers) forget();
           resolve();
         };
         const timer = setTimeout(wake, ms);
-        const listening = signals.map((signal) => whenAborted(signal, wake));
+        const unsubscribers = signals.map((signal) => whenAborted(signal, wake));
         if (turn !== null) turn.wake = wake;
       });
     }
@@ -286,7 +291,7 @@ class RetryLoop {
     if (this.#turn !== null) turns.inviteBehind(this.#turn, last?.keys(prefix) ?? new Map());
   }
 
-  #leave(): void {
+  #releaseTurn(): void {
     if (this.#turn !== null) this.#context.turns.leave(this.#turn);
     this.#turn = null;
     this.#conflictsInTurn = 0;

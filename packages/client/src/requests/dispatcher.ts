@@ -23,7 +23,12 @@ import { whenAborted } from "../base/when-aborted.js";
  * Replies to these operations bypass `Resumptions`, because the client itself must act on them before its next timer or
  * frame.
  */
-const OWN_OPS: ReadonlySet<Op> = new Set([Op.leaseKeepAlive, Op.sessionOpen, Op.sessionKeepAlive, Op.watch]);
+const UNPACED_OPS: ReadonlySet<Op> = new Set([
+  Op.leaseKeepAlive,
+  Op.sessionOpen,
+  Op.sessionKeepAlive,
+  Op.watch,
+]);
 
 /** A request that is waiting for its retry. */
 class Delay extends Timed {
@@ -34,7 +39,13 @@ class Delay extends Timed {
   }
 }
 
-/** Manages the life of each request: queues it, matches its reply, retries it if safe, and settles it exactly once. */
+/**
+ * Manages the life of each request: queues it, matches its reply, retries it if safe, and settles it exactly once.
+ *
+ * An unsettled request is always in `#deadlines`. It moves from `#queue` to a connection's `inFlight`, and returns to
+ * `#queue` for a retry, possibly after waiting in `#delays`, for a login, or for its predecessor. Only the batches of
+ * an appender or a stream's writer have predecessors: they form a `Chain`, which is applied in order.
+ */
 export class Dispatcher implements SessionTransport {
   readonly resumptions = new Resumptions();
   readonly #finder: LeaderFinder;
@@ -70,11 +81,11 @@ export class Dispatcher implements SessionTransport {
   #submit(call: Call, timeoutMs: number, signal: AbortSignal | null, chain: Chain | null): Promise<unknown> {
     if (this.#closed) return Promise.reject(closedError());
     if (signal?.aborted === true) return Promise.reject(signal.reason as Error);
-    const fault = chain === null ? this.#fault(call) : chain.faultOf(this.#fault(call));
+    const fault = chain === null ? this.#limitError(call) : chain.faultOf(this.#limitError(call));
     if (fault !== null) return Promise.reject(fault);
     return new Promise((resolve, reject) => {
       const request = new PendingRequest(call, timeoutMs, resolve, reject);
-      if (signal !== null) this.#listen(request, signal);
+      if (signal !== null) this.#failOnAbort(request, signal);
       chain?.add(request);
       this.#deadlines.add(request, timeoutMs);
       this.#queue.add(request);
@@ -83,10 +94,11 @@ export class Dispatcher implements SessionTransport {
 
   /** @throws {RaftKvError} TOO_LARGE if the call exceeds the cluster's limits. */
   check(call: Call): void {
-    const fault = this.#fault(call);
+    const fault = this.#limitError(call);
     if (fault !== null) throw fault;
   }
 
+  /** Submits a request of the `SessionKeeper`, which opens a session or keeps it alive. */
   start(
     call: Call,
     session: Session | null,
@@ -209,7 +221,7 @@ export class Dispatcher implements SessionTransport {
     if (session !== null) this.#finder.connectionFor("write")?.leaveSession(session, this.#queue.nextRead());
   }
 
-  #fault(call: Call): RaftKvError | null {
+  #limitError(call: Call): RaftKvError | null {
     const limits = this.#finder.limits;
     return limits === null ? null : call.fault(limits);
   }
@@ -263,6 +275,8 @@ export class Dispatcher implements SessionTransport {
       case "later":
         // Remember that the write may have been applied, so that a later timeout is reported as OUTCOME_UNKNOWN (C1).
         request.hasLostReply ||= call.isWrite && reply.code === "OUTCOME_UNKNOWN";
+        // A write that had no effect leaves its session while it waits. If the session was full, others can now be
+        // sent.
         if (isWrite && chain === null && !request.hasLostReply && leaveSession(request))
           this.#queue.schedule();
         // A retry that is under way at the deadline would turn a plain refusal into an unknown outcome (C1).
@@ -307,7 +321,7 @@ export class Dispatcher implements SessionTransport {
     this.#fail(request, expired(request, opening, this.#finder));
   }
 
-  #listen(request: PendingRequest, signal: AbortSignal): void {
+  #failOnAbort(request: PendingRequest, signal: AbortSignal): void {
     request.forgetSignal = whenAborted(signal, () => {
       const { reason } = signal;
       this.#fail(request, request.mayBeApplied ? unknownOutcome("the call was aborted", reason) : reason);
@@ -325,10 +339,10 @@ export class Dispatcher implements SessionTransport {
 
   /** Returns whether the caller is resumed through `Resumptions`, which sends lease renewals between callers. */
   #isPaced({ call }: PendingRequest): boolean {
-    return this.resumptions.isNeeded && !OWN_OPS.has(call.op);
+    return this.resumptions.isNeeded && !UNPACED_OPS.has(call.op);
   }
 
-  /** @param failure null if the request succeeded. */
+  /** Releases what a request holds, just before it is settled. @param failure null if the request succeeded. */
   #end(request: PendingRequest, failure: unknown): void {
     request.ended = true;
     request.connection = null;
@@ -337,19 +351,20 @@ export class Dispatcher implements SessionTransport {
     const { session, call, chain, waiter } = request;
     if (call.isWrite && session !== null) {
       const wasFull = session.isFull;
+      // A batch stays in its session until `chain.ended` below releases it.
       if (chain === null) session.remove(request);
       if (wasFull) this.#queue.schedule();
     }
     if (chain === null) return;
     const cause = failure === null || failure instanceof RaftKvError ? failure : closedError();
-    for (const done of chain.ended(request, cause)) done.session?.remove(done);
+    for (const batch of chain.ended(request, cause)) batch.session?.remove(batch);
     request.waiter = null;
     // All batches that were waiting behind this one are requeued together, in order.
     for (let next = waiter; next !== null;) {
-      const behind: PendingRequest | null = next.waiter;
+      const nextWaiter: PendingRequest | null = next.waiter;
       next.waiter = null;
       this.#queue.add(next);
-      next = behind;
+      next = nextWaiter;
     }
   }
 }

@@ -25,8 +25,9 @@ export class LeaseKeeper {
   readonly #timeoutMs: number;
   readonly #limits: () => Limits | null;
   readonly #leases = new Set<Lease>();
-  readonly #due = new Set<Lease>();
-  #nextLookMs = 0;
+  /** The leases that are waiting for the next keep-alive request. */
+  readonly #dueLeases = new Set<Lease>();
+  #nextKeepUpAtMs = 0;
   #closed = false;
 
   /** @param limits returns the cluster's limits, or null until a node has reported them. */
@@ -49,7 +50,7 @@ export class LeaseKeeper {
     const granted = { ...(reply as LeaseGrantReply), sentAt, marginPercent };
     const tookMs = performance.now() - sentAt;
     const untilLostMs = granted.ttlMs * (1 - marginPercent / 100);
-    if (tookMs < (untilLostMs * 2) / 3) return this.#keep(granted, options.onLost);
+    if (tookMs < (untilLostMs * 2) / 3) return this.#startRenewing(granted, options.onLost);
     // The grant was so slow, perhaps because of an election, that the lease will soon count as lost. `attach` renews
     // the lease before returning it.
     const leftMs = Math.max(1, Math.ceil(timeoutMs - tookMs));
@@ -68,7 +69,7 @@ export class LeaseKeeper {
       toSignal(options.signal),
     )) as LeaseKeepAliveReply;
     const [ttlMs = 0] = reply.ttlsMs;
-    if (ttlMs > 0) return this.#keep({ lease, ttlMs, sentAt, marginPercent }, options.onLost);
+    if (ttlMs > 0) return this.#startRenewing({ lease, ttlMs, sentAt, marginPercent }, options.onLost);
     throw new RaftKvError("LEASE_NOT_FOUND", `there is no lease ${lease}`, { lease });
   }
 
@@ -82,16 +83,17 @@ export class LeaseKeeper {
     if (this.#leases.size === 0) this.#dispatcher.resumptions.keepUp = null;
   }
 
+  /** Called by a lease's timer. The first lease that becomes due waits `COLLECT_MS` for others to join it. */
   renew(lease: Lease): void {
-    this.#due.add(lease);
+    this.#dueLeases.add(lease);
     // A late timer shows that the program blocks the event loop, and it may do so again before another timer fires.
     if (performance.now() > lease[RENEWALS].dueAtMs + COLLECT_MS) this.#renewOverdue();
-    else if (this.#due.size === 1) setTimeout(() => this.#renewAll(), COLLECT_MS);
+    else if (this.#dueLeases.size === 1) setTimeout(() => this.#sendDueRenewals(), COLLECT_MS);
   }
 
   /** Sends the renewals that are due, without waiting for their timers. It is cheap enough to call for every job. */
   keepUp(): void {
-    if (performance.now() >= this.#nextLookMs) this.#renewOverdue();
+    if (performance.now() >= this.#nextKeepUpAtMs) this.#renewOverdue();
   }
 
   /** Stops renewing. The leases remain in the cluster until they expire. */
@@ -105,7 +107,7 @@ export class LeaseKeeper {
     for (const lease of this.#leases) lease.lose(reason);
   }
 
-  #keep(granted: Granted, onLost: AttachOptions["onLost"]): Lease {
+  #startRenewing(granted: Granted, onLost: AttachOptions["onLost"]): Lease {
     // The client was closed after the reply arrived. The lease will expire by itself.
     if (this.#closed) throw unknownOutcome("the client was closed", closedError());
     const lease = new Lease(this, granted, onLost ?? null);
@@ -116,21 +118,22 @@ export class LeaseKeeper {
 
   #renewOverdue(): void {
     const nowMs = performance.now();
-    this.#nextLookMs = nowMs + COLLECT_MS;
-    for (const lease of this.#leases) if (lease[RENEWALS].dueAtMs <= nowMs) this.#due.add(lease);
-    this.#renewAll();
+    this.#nextKeepUpAtMs = nowMs + COLLECT_MS;
+    for (const lease of this.#leases) if (lease[RENEWALS].dueAtMs <= nowMs) this.#dueLeases.add(lease);
+    this.#sendDueRenewals();
   }
 
-  #renewAll(): void {
-    const due = [...this.#due].filter((lease) => this.#leases.has(lease));
-    this.#due.clear();
-    if (due.length === 0) return;
-    const atOnce = Math.min(LEASES_IN_REQUEST_MAX, this.#limits()?.operationsInTxn ?? Infinity);
-    for (let from = 0; from < due.length; from += atOnce) this.#renew(due.slice(from, from + atOnce));
+  #sendDueRenewals(): void {
+    const dueLeases = [...this.#dueLeases].filter((lease) => this.#leases.has(lease));
+    this.#dueLeases.clear();
+    if (dueLeases.length === 0) return;
+    const leasesPerRequest = Math.min(LEASES_IN_REQUEST_MAX, this.#limits()?.operationsInTxn ?? Infinity);
+    for (let from = 0; from < dueLeases.length; from += leasesPerRequest)
+      this.#sendKeepAlive(dueLeases.slice(from, from + leasesPerRequest));
     this.#dispatcher.flush();
   }
 
-  #renew(leases: readonly Lease[]): void {
+  #sendKeepAlive(leases: readonly Lease[]): void {
     const sentAt = performance.now();
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));
     // The request may take until the last of these leases expires. If it fails, each lease schedules its own retry.
@@ -144,13 +147,13 @@ export class LeaseKeeper {
   }
 
   #answered(leases: readonly Lease[], sentAt: number, ttlsMs: readonly number[]): void {
-    for (const [i, lease] of leases.entries()) this.#kept(lease, sentAt, ttlsMs[i] ?? 0);
+    for (const [i, lease] of leases.entries()) this.#applyRenewal(lease, sentAt, ttlsMs[i] ?? 0);
     // A reply that was read late may find the next renewal due already.
     const nowMs = performance.now();
     if (leases.some((lease) => lease[RENEWALS].dueAtMs <= nowMs)) this.#renewOverdue();
   }
 
-  #kept(lease: Lease, sentAt: number, ttlMs: number): void {
+  #applyRenewal(lease: Lease, sentAt: number, ttlMs: number): void {
     if (ttlMs > 0) {
       lease.renewed(sentAt, ttlMs);
       return;

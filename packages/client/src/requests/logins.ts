@@ -46,8 +46,9 @@ export class Logins {
   readonly #disowned = new WeakSet<Connection>();
   readonly #timers = new Set<Timer>();
   #ticket: string | null = null;
-  #byPassword: Promise<unknown> | null = null;
-  #renewal: Timer | null = null;
+  /** The latest password login while it is in progress. Other connections may wait for its ticket. */
+  #passwordLogin: Promise<unknown> | null = null;
+  #renewalTimer: Timer | null = null;
   #closed = false;
 
   constructor(credentials: Credentials, timeoutMs: number, owner: LoginsOwner) {
@@ -70,9 +71,9 @@ export class Logins {
    * password. A later request is then rejected for lack of a login, and this method is called again.
    */
   logIn(connection: Connection, isRenewal = false): Promise<RaftKvError | null> {
-    const joined = this.#inProgress.get(connection);
-    if (joined !== undefined) return joined;
-    const limit = this.#after(this.#timeoutMs, () => {
+    const runningLogin = this.#inProgress.get(connection);
+    if (runningLogin !== undefined) return runningLogin;
+    const deadlineTimer = this.#startTimer(this.#timeoutMs, () => {
       const message = `the login did not finish within ${this.#timeoutMs} ms`;
       connection.fail(new RaftKvError("UNAVAILABLE", message));
       this.#inProgress.delete(connection);
@@ -82,13 +83,13 @@ export class Logins {
         () => (this.failure = null),
         async (error: RaftKvError) => {
           if (!error.retryable) this.failure = error;
-          if (this.#keepsCertificate(connection) && (await this.#mayBeAnother(connection)))
+          if (this.#keepsCertificateUser(connection) && (await this.#mayBeAnotherUser(connection)))
             connection.fail(new RaftKvError("UNAVAILABLE", `the login failed: ${error.message}`));
           return error.retryable ? null : error;
         },
       )
       .finally(() => {
-        this.#cancel(limit);
+        this.#cancelTimer(deadlineTimer);
         this.#inProgress.delete(connection);
       });
     this.#inProgress.set(connection, login);
@@ -97,17 +98,17 @@ export class Logins {
 
   close(): void {
     this.#closed = true;
-    for (const timer of this.#timers) this.#cancel(timer);
+    for (const timer of this.#timers) this.#cancelTimer(timer);
   }
 
   /** Returns whether the node would run requests as the certificate's user after a failed login. */
-  #keepsCertificate({ welcome }: Connection): boolean {
+  #keepsCertificateUser({ welcome }: Connection): boolean {
     return this.#owner.hasTls === true && (welcome?.version ?? Infinity) < VERSION_OF_DISOWNING;
   }
 
   /** Returns whether the node may treat the connection as a user other than the configured one. */
-  async #mayBeAnother(connection: Connection): Promise<boolean> {
-    const reply = await this.#ask(connection, { kind: "connection" }).catch(() => null);
+  async #mayBeAnotherUser(connection: Connection): Promise<boolean> {
+    const reply = await this.#sendProof(connection, { kind: "connection" }).catch(() => null);
     // A certificate that names nobody now may name a user once the node has applied more of its log.
     return reply?.user === null ? connection.hasCertificate : reply?.user !== this.#credentials.user;
   }
@@ -115,14 +116,14 @@ export class Logins {
   /** Tries the cheapest proof first: the connection's existing login, then the ticket, then the password. */
   async #prove(connection: Connection, isRenewal: boolean): Promise<void> {
     if (isRenewal && (await this.#isAccepted(connection, { kind: "connection" }))) return;
-    if (this.#ticket === null && this.#byPassword !== null)
-      await this.#pause(TICKET_WAIT_MS, this.#byPassword);
+    if (this.#ticket === null && this.#passwordLogin !== null)
+      await this.#pause(TICKET_WAIT_MS, this.#passwordLogin);
     const ticket = this.#ticket;
     // A rejected ticket is kept until a password login replaces it, because the node may just be lagging.
     if (ticket !== null && (await this.#isAccepted(connection, { kind: "ticket", ticket }))) return;
     const logInWith = (password: Uint8Array): Promise<LoginReply> =>
-      this.#ask(connection, { kind: "password", name: this.#credentials.user, password });
-    const byPassword = this.#credentials.password().then(logInWith, async (error: unknown) => {
+      this.#sendProof(connection, { kind: "password", name: this.#credentials.user, password });
+    const passwordLogin = this.#credentials.password().then(logInWith, async (error: unknown) => {
       // The password is unavailable. Without any login, the node would keep the certificate's user, who may be a
       // different one. A login with an empty password fails, and makes the node drop that user (A5).
       if (this.#owner.hasTls === true && !this.#disowned.has(connection))
@@ -131,20 +132,20 @@ export class Logins {
         });
       throw error;
     });
-    this.#byPassword = byPassword;
+    this.#passwordLogin = passwordLogin;
     try {
-      await byPassword;
+      await passwordLogin;
     } finally {
-      if (this.#byPassword === byPassword) this.#byPassword = null;
+      if (this.#passwordLogin === passwordLogin) this.#passwordLogin = null;
     }
   }
 
   async #isAccepted(connection: Connection, proof: LoginProof): Promise<boolean> {
     try {
-      const { enabled, ticket, user } = await this.#ask(connection, proof);
+      const { enabled, ticket, user } = await this.#sendProof(connection, proof);
       // A node that has just started may not know any users yet, and then reports that authentication is off. The
       // ticket counts as accepted in that case, so that the password is not sent needlessly.
-      if (!enabled && proof.kind === "ticket" && !this.#keepsCertificate(connection)) return true;
+      if (!enabled && proof.kind === "ticket" && !this.#keepsCertificateUser(connection)) return true;
       return user === this.#credentials.user && (ticket !== null || proof.kind === "ticket");
     } catch (error) {
       if ((error as RaftKvError).retryable) throw error;
@@ -152,14 +153,14 @@ export class Logins {
     }
   }
 
-  async #ask(connection: Connection, proof: LoginProof): Promise<LoginReply> {
+  async #sendProof(connection: Connection, proof: LoginProof): Promise<LoginReply> {
     for (let tries = 0; ; tries += 1) {
       const id = this.#owner.nextRequestId();
       const reply = await connection.logIn(id, loginRequest(id, this.#timeoutMs, proof));
       if (reply === null) throw new RaftKvError("UNAVAILABLE", "the connection ended");
       if (reply.op === Op.login) {
         if (reply.ticket !== null && reply.user === this.#credentials.user)
-          this.#keep(reply.ticket, reply.ttlMs);
+          this.#storeTicket(reply.ticket, reply.ttlMs);
         return reply;
       }
       if (!isRefusal(reply))
@@ -169,14 +170,15 @@ export class Logins {
     }
   }
 
-  #keep(ticket: string, ttlMs: number): void {
+  /** Schedules the renewal for half of the ticket's TTL, which leaves the other half for retries. */
+  #storeTicket(ticket: string, ttlMs: number): void {
     this.#ticket = ticket;
     this.#renewIn(Math.min(Math.max(ttlMs / 2, RENEW_MS.soonest), RENEW_MS.latest));
   }
 
   #renewIn(delayMs: number, retryMs = Math.max(delayMs / 4, RETRY_MS.last)): void {
-    this.#cancel(this.#renewal);
-    this.#renewal = this.#after(delayMs, () => {
+    this.#cancelTimer(this.#renewalTimer);
+    this.#renewalTimer = this.#startTimer(delayMs, () => {
       if (this.failure !== null) return;
       // Schedule a retry in case this renewal fails. Receiving a new ticket cancels the retry.
       this.#renewIn(retryMs, retryMs);
@@ -185,19 +187,19 @@ export class Logins {
     });
   }
 
-  #pause(delayMs: number, sooner?: Promise<unknown>): Promise<void> {
+  #pause(delayMs: number, earlyEnd?: Promise<unknown>): Promise<void> {
     return new Promise((resolve) => {
-      const timer = this.#after(delayMs, resolve);
+      const timer = this.#startTimer(delayMs, resolve);
       const end = (): void => {
-        this.#cancel(timer);
+        this.#cancelTimer(timer);
         resolve();
       };
-      sooner?.then(end, end);
+      earlyEnd?.then(end, end);
     });
   }
 
   /** Starts a timer that `close` cancels (C4). */
-  #after(delayMs: number, then: () => void): Timer | null {
+  #startTimer(delayMs: number, then: () => void): Timer | null {
     if (this.#closed) return null;
     const timer = setTimeout(() => {
       this.#timers.delete(timer);
@@ -207,7 +209,7 @@ export class Logins {
     return timer;
   }
 
-  #cancel(timer: Timer | null): void {
+  #cancelTimer(timer: Timer | null): void {
     if (timer === null) return;
     clearTimeout(timer);
     this.#timers.delete(timer);

@@ -23,8 +23,8 @@ export class SendQueue {
   #flushScheduled = false;
   // Writes get odd ids and reads get even ids, from separate counters. A session limits the span between the ids of its
   // unanswered writes, and reads must not use up that span.
-  #lastWrite = -1;
-  #lastRead = 0;
+  #lastWriteId = -1;
+  #lastReadId = 0;
 
   /** @param usesSessions whether writes use a session. An appender's writes always do. */
   constructor(
@@ -60,9 +60,10 @@ export class SendQueue {
     setImmediate(() => this.flush());
   }
 
+  /** Returns the next id for a read. */
   nextRead(): number {
-    this.#lastRead += 2;
-    return this.#lastRead;
+    this.#lastReadId += 2;
+    return this.#lastReadId;
   }
 
   wantsSession({ call, session, chain }: PendingRequest): boolean {
@@ -71,24 +72,25 @@ export class SendQueue {
     return this.#usesSessions || chain !== null;
   }
 
+  /** Sends each waiting request that has a usable connection. The others go back into `#waiting`. */
   flush(): void {
     this.#flushScheduled = false;
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#priority.sort(waiting);
     const now = performance.now();
-    let last: PendingRequest | null = null;
+    let lastSentRequest: PendingRequest | null = null;
     const connections: Record<Exclude<Route, "range">, Connection | null> = {
       write: this.#writable("write"),
       linearizable: this.#writable("linearizable"),
       serializable: this.#writable("serializable"),
     };
-    const used = new Set<Connection>();
-    const ranges = new Map<Connection, number>();
-    const rangesOf = (one: Connection): number => {
-      const known = ranges.get(one) ?? rangesIn(one);
-      ranges.set(one, known);
-      return known;
+    const usedConnections = new Set<Connection>();
+    const rangeReadCounts = new Map<Connection, number>();
+    const rangesOf = (candidate: Connection): number => {
+      const count = rangeReadCounts.get(candidate) ?? rangeReadsInFlight(candidate);
+      rangeReadCounts.set(candidate, count);
+      return count;
     };
     for (const request of waiting) {
       if (request.isOver(now)) continue;
@@ -96,7 +98,7 @@ export class SendQueue {
       const connection =
         route === "range" ? this.#finder.lessBusy(connections.linearizable, rangesOf) : connections[route];
       if (connection === null || connection.congested) {
-        if (connection !== null) this.#priority.noteCongestion(last);
+        if (connection !== null) this.#priority.noteCongestion(lastSentRequest);
         this.#waiting.push(request);
         continue;
       }
@@ -104,13 +106,14 @@ export class SendQueue {
         this.#fail(request, notUpgraded(request, connection.address));
         continue;
       }
+      // The id 0 means that the request has none yet. A resent write keeps its id, by which the session recognizes it.
       if (request.id === 0 && !this.#assignId(request, now)) continue;
-      if (op === Op.range) ranges.set(connection, rangesOf(connection) + 1);
+      if (op === Op.range) rangeReadCounts.set(connection, rangesOf(connection) + 1);
       connection.send(request, now);
-      last = request;
-      used.add(connection);
+      lastSentRequest = request;
+      usedConnections.add(connection);
     }
-    for (const connection of used) connection.flush();
+    for (const connection of usedConnections) connection.flush();
     if (this.#waiting.length > 0) this.#finder.seek();
   }
 
@@ -121,8 +124,8 @@ export class SendQueue {
       return true;
     }
     if (!this.wantsSession(request)) {
-      this.#lastWrite += 2;
-      request.id = this.#lastWrite;
+      this.#lastWriteId += 2;
+      request.id = this.#lastWriteId;
       return true;
     }
     const session = this.#sessions.currentAt(now);
@@ -132,13 +135,17 @@ export class SendQueue {
       return false;
     }
     if (request.chain !== null && !this.#isInOrder(request, session)) return false;
-    this.#lastWrite += 2;
-    request.id = this.#lastWrite;
+    this.#lastWriteId += 2;
+    request.id = this.#lastWriteId;
     session.add(request);
     return true;
   }
 
-  /** Returns whether a batch can be sent in this session now. If not, it waits for its predecessor or fails. */
+  /**
+   * Returns whether a batch can be sent in this session now. If not, it waits for its predecessor or fails.
+   *
+   * `request.after` is the batch that it must follow. The cluster can enforce that order only within one session.
+   */
   #isInOrder(request: PendingRequest, session: Session): boolean {
     const { chain, after } = request;
     if (chain !== null && chain.failure !== null) {
@@ -167,7 +174,12 @@ export class SendQueue {
 const VERSION_OF_PAST_EXPIRY = 5;
 const VERSION_OF_REVERT = 6;
 
-/** A node would disconnect on a request of a newer protocol version, or ignore its new fields. */
+/**
+ * A node would disconnect on a request of a newer protocol version, or ignore its new fields.
+ *
+ * `isOfVersionN` marks a call that needs at least version N. The constants stand for 6, 5, 4 and 3, in the order of
+ * their use below.
+ */
 function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
   if (welcome === null || welcome.version >= VERSION_OF_REVERT) return false;
   if (welcome.version >= VERSION_OF_PAST_EXPIRY) return call.isOfVersion6 === true;
@@ -175,6 +187,6 @@ function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolea
   return call.isOfVersion4 === true || (call.isOfVersion3 === true && welcome.version < VERSION_OF_STREAMS);
 }
 
-function rangesIn({ inFlight }: Connection): number {
+function rangeReadsInFlight({ inFlight }: Connection): number {
   return inFlight.values(({ call }) => call.op === Op.range).length;
 }

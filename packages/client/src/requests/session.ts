@@ -9,7 +9,7 @@ import type { PendingRequest } from "./pending-request.js";
  * The maximum distance between the ids of a session's oldest unanswered write and its newest write. The cluster keeps
  * 16,384 results (`sessionResultsMax`) and rejects ids that are further ahead.
  */
-const NUMBERS_AHEAD_MAX = 16_000;
+const ID_SPAN_MAX = 16_000;
 
 /** The client's view of a session. The cluster applies each of its writes once, however often it is sent (F3). */
 export class Session {
@@ -17,10 +17,11 @@ export class Session {
   readonly ttlMs: number;
   /** A lower bound, in `performance.now()` time, on when the cluster last saw activity in this session. */
   heardAt: number;
-  #first: PendingRequest | null = null;
-  #last: PendingRequest | null = null;
+  /** The ends of the list of unsettled writes, which is in id order and linked through `earlier` and `later`. */
+  #oldestWrite: PendingRequest | null = null;
+  #newestWrite: PendingRequest | null = null;
   /** One more than the id of the newest write that was added. */
-  #next = 1;
+  #nextId = 1;
 
   constructor(id: number, ttlMs: number, heardAt: number) {
     this.id = id;
@@ -33,11 +34,11 @@ export class Session {
    * settled, and it never decreases.
    */
   get header(): SessionPlace {
-    return { session: this.id, answeredBelow: this.#first?.id ?? this.#next };
+    return { session: this.id, answeredBelow: this.#oldestWrite?.id ?? this.#nextId };
   }
 
   get isFull(): boolean {
-    return this.#first !== null && this.#next - this.#first.id >= NUMBERS_AHEAD_MAX;
+    return this.#oldestWrite !== null && this.#nextId - this.#oldestWrite.id >= ID_SPAN_MAX;
   }
 
   /** Returns whether a full TTL has passed since the last confirmed activity, so that the session may have expired. */
@@ -56,19 +57,19 @@ export class Session {
   /** Adds a write, whose id must be higher than all earlier ones. */
   add(request: PendingRequest): void {
     request.session = this;
-    request.earlier = this.#last;
-    if (this.#last === null) this.#first = request;
-    else this.#last.later = request;
-    this.#last = request;
-    this.#next = request.id + 1;
+    request.earlier = this.#newestWrite;
+    if (this.#newestWrite === null) this.#oldestWrite = request;
+    else this.#newestWrite.later = request;
+    this.#newestWrite = request;
+    this.#nextId = request.id + 1;
   }
 
   /** Removes a write that was answered or abandoned. */
   remove(request: PendingRequest): void {
     const { earlier, later } = request;
-    if (earlier === null) this.#first = later;
+    if (earlier === null) this.#oldestWrite = later;
     else earlier.later = later;
-    if (later === null) this.#last = earlier;
+    if (later === null) this.#newestWrite = earlier;
     else later.earlier = earlier;
     request.earlier = null;
     request.later = null;
@@ -109,7 +110,7 @@ export class SessionKeeper {
   readonly #ttlMs: number;
   #current: Session | null = null;
   #opening: PendingRequest | null = null;
-  #timer: Timer | null = null;
+  #keepAliveTimer: Timer | null = null;
 
   constructor(ttlMs: number, transport: SessionTransport) {
     this.#ttlMs = ttlMs;
@@ -133,13 +134,13 @@ export class SessionKeeper {
   open(): void {
     if (this.#opening !== null) return;
     const startedAt = performance.now();
-    const unconfirmed = this.#current;
+    const sessionToConfirm = this.#current;
     this.#opening = this.#transport.start(
-      unconfirmed === null ? sessionOpenCall(this.#ttlMs) : sessionKeepAliveCall(),
-      unconfirmed,
+      sessionToConfirm === null ? sessionOpenCall(this.#ttlMs) : sessionKeepAliveCall(),
+      sessionToConfirm,
       (result) => {
         this.#opening = null;
-        if (unconfirmed === null) this.#opened(result as SessionOpenReply, startedAt);
+        if (sessionToConfirm === null) this.#opened(result as SessionOpenReply, startedAt);
         this.#transport.sessionOpened();
       },
       (error) => {
@@ -165,7 +166,7 @@ export class SessionKeeper {
 
   #opened({ session, ttlMs }: SessionOpenReply, startedAt: number): void {
     this.#current = new Session(session, ttlMs, startedAt);
-    this.#timer = setInterval(() => this.#keepAlive(), Math.max(1, Math.floor(ttlMs / 4)));
+    this.#keepAliveTimer = setInterval(() => this.#keepAlive(), Math.max(1, Math.floor(ttlMs / 4)));
   }
 
   /** Runs four times per TTL, and sends a keep-alive unless there was activity within the last eighth of the TTL. */
@@ -180,7 +181,7 @@ export class SessionKeeper {
   }
 
   #stopTimer(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
-    this.#timer = null;
+    if (this.#keepAliveTimer !== null) clearInterval(this.#keepAliveTimer);
+    this.#keepAliveTimer = null;
   }
 }

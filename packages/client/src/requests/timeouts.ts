@@ -15,10 +15,11 @@ export class Timed {
  */
 export class Timeouts<T extends Timed> {
   readonly #onDue: (item: T) => void;
-  /** Maps a duration in milliseconds to the head of its circular list. */
+  /** Maps a duration in milliseconds to the head of its circular list. The head is a sentinel, not an item. */
   readonly #rings = new Map<number, Timed>();
   #timer: Timer | null = null;
   #immediate: Immediate | null = null;
+  /** The due time for which the timer is set, or infinity if it is not set. */
   #armedFor = Number.POSITIVE_INFINITY;
 
   constructor(onDue: (item: T) => void) {

@@ -64,7 +64,7 @@ export class Stream<K extends Bytes = Bytes> {
     options: StreamCreateOptions = NO_OPTIONS,
   ): Promise<StreamInfo<K> & { readonly created: boolean }> {
     const reply = await this.#change(toCreation(options), options);
-    return { ...this.#changed(reply), created: !reply.existed };
+    return { ...this.#infoAfterChange(reply), created: !reply.existed };
   }
 
   /**
@@ -143,7 +143,7 @@ export class Stream<K extends Bytes = Bytes> {
   /** Removes all records with a sequence number below `seq`. @throws {RaftKvError} STREAM_NOT_FOUND. */
   async trim(seq: number, options: RequestOptions = NO_OPTIONS): Promise<StreamInfo<K>> {
     REQUEST_OPTIONS.check("trim", options);
-    return this.#changed(
+    return this.#infoAfterChange(
       await this.#change({ kind: "trim", seq: toCount("seq", seq ?? Number.NaN, 0) }, options),
     );
   }
@@ -153,7 +153,7 @@ export class Stream<K extends Bytes = Bytes> {
     REQUEST_OPTIONS.check("fence", options);
     // An accidental `undefined` must not clear the fence.
     const fence = token === null ? NO_FENCE : toFence(token ?? "");
-    return this.#changed(await this.#change({ kind: "fence", fence }, options));
+    return this.#infoAfterChange(await this.#change({ kind: "fence", fence }, options));
   }
 
   /** Deletes the stream and its records. The name can be reused once the leader has removed all the records. */
@@ -166,7 +166,7 @@ export class Stream<K extends Bytes = Bytes> {
     return this.#context.submit(streamChangeCall(this.#name, change), options) as Promise<StreamChangeReply>;
   }
 
-  #changed({ stream }: StreamChangeReply): StreamInfo<K> {
+  #infoAfterChange({ stream }: StreamChangeReply): StreamInfo<K> {
     if (stream === null)
       throw new RaftKvError("PROTOCOL", "the answer to a change of a stream names no stream");
     return infoFromReply(stream, typeof this.name === "string") as StreamInfo<K>;

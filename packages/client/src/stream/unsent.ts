@@ -32,7 +32,7 @@ interface Link<Ticket> extends Entry<Ticket> {
  */
 export class Unsent<Ticket> {
   #head: Link<Ticket> | null = null;
-  #last: Link<Ticket> | null = null;
+  #tail: Link<Ticket> | null = null;
   #records = 0;
   #bytes = 0;
 
@@ -51,21 +51,22 @@ export class Unsent<Ticket> {
       bytes += part.bytes.length;
     }
     const link: Link<Ticket> = { parts, ticket, records, bytes, next: null };
-    if (this.#last === null) this.#head = link;
-    else this.#last.next = link;
-    this.#last = link;
+    if (this.#tail === null) this.#head = link;
+    else this.#tail.next = link;
+    this.#tail = link;
     this.#records += records;
     this.#bytes += bytes;
   }
 
   /** Removes as many appends as fit in a batch, and always at least one. Returns null if the queue is empty. */
   cut(max: BatchSize): Batch<Ticket> | null {
+    // Consecutive parts with the same timestamp form a run, and each run becomes one part of the batch.
     const runs: Part[][] = [];
     const members: Batch<Ticket>["members"][number][] = [];
     let [records, bytes] = [0, 0];
     for (let link = this.#head; link !== null; link = this.#head) {
-      const isTooMuch = records + link.records > max.records || bytes + link.bytes > max.bytes;
-      if (members.length > 0 && (isTooMuch || runs.length + link.parts.length > max.parts)) break;
+      const exceedsSize = records + link.records > max.records || bytes + link.bytes > max.bytes;
+      if (members.length > 0 && (exceedsSize || runs.length + link.parts.length > max.parts)) break;
       for (const part of link.parts) {
         const run = runs.at(-1);
         if (run?.[0]?.timestampMs === part.timestampMs) run.push(part);
@@ -76,23 +77,23 @@ export class Unsent<Ticket> {
       bytes += link.bytes;
       this.#head = link.next;
     }
-    if (this.#head === null) this.#last = null;
+    if (this.#head === null) this.#tail = null;
     this.#records -= records;
     this.#bytes -= bytes;
-    const [first, ...others] = runs.map(joined);
+    const [first, ...others] = runs.map(joinParts);
     return first === undefined ? null : { parts: [first, ...others], members };
   }
 
   drain(): Ticket[] {
     const tickets: Ticket[] = [];
     for (let link = this.#head; link !== null; link = link.next) tickets.push(link.ticket);
-    this.#head = this.#last = null;
+    this.#head = this.#tail = null;
     this.#records = this.#bytes = 0;
     return tickets;
   }
 }
 
-function joined(run: readonly Part[]): Part {
+function joinParts(run: readonly Part[]): Part {
   const first = run[0] as Part;
   if (run.length === 1) return first;
   let [count, headers] = [0, 0];

@@ -63,6 +63,7 @@ interface Ticket {
 
 interface SentBatch extends Pick<Batch<Ticket>, "members"> {
   readonly call: RecordsCall;
+  /** Null while the batch is in flight. */
   outcome: AppendResult | RaftKvError | null;
 }
 
@@ -70,6 +71,10 @@ interface SentBatch extends Pick<Batch<Ticket>, "members"> {
  * Appends to one stream in call order. Each append is atomic and applied exactly once, even across reconnects and
  * leader changes. Appends made in one event-loop turn, or while the pipeline is full, are sent as one batch. An append
  * is applied only if all earlier ones were, so the first failed batch ends the writer (F3).
+ *
+ * An append waits in `#unsent`, moves to `#sentBatches` as part of a batch, and is finally reported to its caller. A
+ * full batch is sent as soon as the pipeline has room. A partial one first waits for the timer in `#linger`, or without
+ * `lingerMs` for a `setImmediate` (`#hasImmediate`). The end of that wait sets `#isDue`.
  */
 export class StreamWriter {
   readonly pipelineSize: number;
@@ -80,15 +85,16 @@ export class StreamWriter {
   readonly #chain = new Chain();
   readonly #unsent = new Unsent<Ticket>();
   /** The sent batches whose outcomes have not been reported yet, in order. */
-  readonly #sent: SentBatch[] = [];
+  readonly #sentBatches: SentBatch[] = [];
   /** The pending flushes. Each resolves once `taken` appends have been reported. */
   readonly #flushes: { readonly taken: number; readonly resolve: () => void }[] = [];
+  /** The stream and the conditions of the next batch. `matchSeq` advances with every batch that is sent. */
   #target: AppendTarget;
-  #taken = 0;
-  #reported = 0;
+  #appendCount = 0;
+  #reportedCount = 0;
   /** Whether the linger time is over, so that unsent appends go out as soon as the pipeline has room. */
   #isDue = false;
-  #isScheduled = false;
+  #hasImmediate = false;
   #linger: { readonly timer: Timer; readonly forgetClient: () => void } | null = null;
   #failure: RaftKvError | null = null;
   #closed = false;
@@ -121,12 +127,12 @@ export class StreamWriter {
   append(records: readonly NewRecord[], callback: WriterCallback | null = null): Promise<unknown> {
     if (callback === null) {
       return new Promise((resolve, reject) => {
-        this.#take(records, (result, error) => (error === null ? resolve(result) : reject(error)));
+        this.#enqueue(records, (result, error) => (error === null ? resolve(result) : reject(error)));
       });
     }
     let ticket: Ticket;
     try {
-      ticket = this.#take(records, toCallback("the callback", callback) ?? callback);
+      ticket = this.#enqueue(records, toCallback("the callback", callback) ?? callback);
     } catch (error) {
       return Promise.reject(error);
     }
@@ -161,7 +167,7 @@ export class StreamWriter {
     return this.close();
   }
 
-  #take(records: readonly NewRecord[], report: WriterCallback): Ticket {
+  #enqueue(records: readonly NewRecord[], report: WriterCallback): Ticket {
     if (this.#closed) throw new RaftKvError("CLOSED", "the writer is closed");
     if (this.#failure !== null) throw brokenError(this.#failure);
     if (this.#context.closed.aborted) throw closedError();
@@ -170,27 +176,27 @@ export class StreamWriter {
     this.#context.requests.check(appendCall(this.#target, parts));
     const ticket: Ticket = { report, accept: null };
     this.#unsent.add({ parts, ticket });
-    this.#taken += 1;
+    this.#appendCount += 1;
     if (this.#unsent.fills(this.#batchMax)) this.#send();
     this.#schedule();
     return ticket;
   }
 
   #schedule(): void {
-    if (this.#isDue || this.#isScheduled || this.#linger !== null || this.#unsent.isEmpty) return;
-    const due = (): void => this.#sendAll();
+    if (this.#isDue || this.#hasImmediate || this.#linger !== null || this.#unsent.isEmpty) return;
+    const onDue = (): void => this.#sendAll();
     if (this.#lingerMs > 0) {
       // Closing the client ends the linger early, so that the timer does not keep the process alive (C4).
       this.#linger = {
-        timer: setTimeout(due, this.#lingerMs),
-        forgetClient: whenAborted(this.#context.closed, due),
+        timer: setTimeout(onDue, this.#lingerMs),
+        forgetClient: whenAborted(this.#context.closed, onDue),
       };
       return;
     }
-    this.#isScheduled = true;
+    this.#hasImmediate = true;
     setImmediate(() => {
-      this.#isScheduled = false;
-      due();
+      this.#hasImmediate = false;
+      onDue();
     });
   }
 
@@ -200,7 +206,7 @@ export class StreamWriter {
   }
 
   #send(): void {
-    while (this.#failure === null && this.#sent.length < this.pipelineSize) {
+    while (this.#failure === null && this.#sentBatches.length < this.pipelineSize) {
       const batch =
         this.#isDue || this.#unsent.fills(this.#batchMax) ? this.#unsent.cut(this.#batchMax) : null;
       if (batch === null) break;
@@ -219,36 +225,40 @@ export class StreamWriter {
   }
 
   #submit({ members, parts }: Batch<Ticket>): void {
-    const sent: SentBatch = { members, call: appendCall(this.#target, parts), outcome: null };
+    const batch: SentBatch = { members, call: appendCall(this.#target, parts), outcome: null };
     const { matchSeq } = this.#target;
     if (matchSeq !== null)
       this.#target = { ...this.#target, matchSeq: parts.reduce((sum, { count }) => sum + count, matchSeq) };
-    this.#sent.push(sent);
-    this.#context.requests.submit(sent.call, this.#batchTimeoutMs, null, this.#chain).then(
-      (result) => this.#answered(sent, result as AppendResult),
+    this.#sentBatches.push(batch);
+    this.#context.requests.submit(batch.call, this.#batchTimeoutMs, null, this.#chain).then(
+      (result) => this.#answered(batch, result as AppendResult),
       (error: unknown) => {
         this.#failure ??= error as RaftKvError;
-        this.#answered(sent, error as RaftKvError);
+        this.#answered(batch, error as RaftKvError);
       },
     );
     for (const { ticket } of members) ticket.accept?.();
   }
 
   /** Reports the outcomes of all answered batches at the front of the pipeline, in order (C3). */
-  #answered(answered: SentBatch, outcome: AppendResult | RaftKvError): void {
-    answered.outcome = outcome;
-    for (let batch = this.#sent[0]; batch !== undefined && batch.outcome !== null; batch = this.#sent[0]) {
-      this.#sent.shift();
+  #answered(answeredBatch: SentBatch, outcome: AppendResult | RaftKvError): void {
+    answeredBatch.outcome = outcome;
+    for (
+      let batch = this.#sentBatches[0];
+      batch !== undefined && batch.outcome !== null;
+      batch = this.#sentBatches[0]
+    ) {
+      this.#sentBatches.shift();
       if (batch.outcome instanceof RaftKvError)
         for (const { ticket } of batch.members) this.#report(ticket, null, batch.outcome);
       else this.#reportAppended(batch, batch.outcome);
     }
-    if (this.#failure !== null && this.#sent.length === 0) {
+    if (this.#failure !== null && this.#sentBatches.length === 0) {
       const error = brokenError(this.#failure);
       for (const ticket of this.#unsent.drain()) this.#report(ticket, null, error);
     }
     this.#send();
-    while ((this.#flushes[0]?.taken ?? Infinity) <= this.#reported) this.#flushes.shift()?.resolve();
+    while ((this.#flushes[0]?.taken ?? Infinity) <= this.#reportedCount) this.#flushes.shift()?.resolve();
   }
 
   #reportAppended({ call, members }: SentBatch, result: AppendResult): void {
@@ -264,13 +274,13 @@ export class StreamWriter {
   #report(ticket: Ticket, result: AppendResult | null, error: RaftKvError | null): void {
     ticket.accept?.();
     callListener(() => void ticket.report(result, error));
-    this.#reported += 1;
+    this.#reportedCount += 1;
   }
 
   #settled(): Promise<void> {
-    if (this.#reported === this.#taken) return ACCEPTED;
+    if (this.#reportedCount === this.#appendCount) return ACCEPTED;
     this.#sendAll();
-    return new Promise((resolve) => this.#flushes.push({ taken: this.#taken, resolve }));
+    return new Promise((resolve) => this.#flushes.push({ taken: this.#appendCount, resolve }));
   }
 }
 

@@ -24,6 +24,8 @@ export interface ConnectionPoolOwner extends TopologyListener {
  * Maintains a connection to the leader and a standby connection to another node. The standby can report the next leader
  * if the current leader goes silent. If only one endpoint was given, the pool also stays connected to that endpoint.
  * All other connections are dropped. The pool tracks addresses and backoffs, and `LeaderFinder` tracks the leader.
+ *
+ * If the leader's own address cannot be reached, another node can relay a connection to it. `relays` plans those dials.
  */
 export class ConnectionPool {
   readonly endpoints: Endpoints;
@@ -34,21 +36,21 @@ export class ConnectionPool {
   clusterId: string | null;
   readonly #settings: Settings;
   readonly #owner: ConnectionPoolOwner;
-  readonly #connect: Dial;
+  readonly #createConnection: Dial;
   /** The connections by `keyOf`, including those that are still connecting. */
   readonly #connections = new Map<string | Connection, Connection>();
   /** The `performance.now()` time before which no further endpoint is dialed in parallel. */
   #nextDialAt = 0;
   /** The connections from `dialAll` that have neither completed the handshake nor failed. */
-  readonly #unanswered = new Set<Connection>();
+  readonly #pendingHandshakes = new Set<Connection>();
   #timer: Timer | null = null;
   #closed = false;
-  readonly #isTaken = (address: string): boolean => this.#connections.has(address);
+  readonly #hasConnection = (address: string): boolean => this.#connections.has(address);
 
   constructor(settings: Settings, owner: ConnectionPoolOwner, dial: Dial) {
     this.#settings = settings;
     this.#owner = owner;
-    this.#connect = dial;
+    this.#createConnection = dial;
     this.endpoints = new Endpoints(settings.endpoints);
     this.relays = new RelayPlanner(this.endpoints);
     this.home = settings.endpoints.length === 1 ? (settings.endpoints[0] ?? null) : null;
@@ -67,12 +69,13 @@ export class ConnectionPool {
 
   /** Whether every endpoint from `dialAll` has reported its cluster or failed. */
   get hasHeardAll(): boolean {
-    return this.#unanswered.size === 0;
+    return this.#pendingHandshakes.size === 0;
   }
 
   /** Whether a connection that may reach the leader, directly or through a relay, has not opened yet. */
   isConnecting({ address }: LeaderHint): boolean {
-    for (const one of this.all) if (!one.isOpen && (one.isRelayed || one.address === address)) return true;
+    for (const connection of this.all)
+      if (!connection.isOpen && (connection.isRelayed || connection.address === address)) return true;
     return false;
   }
 
@@ -105,18 +108,18 @@ export class ConnectionPool {
         this.#dial(address);
       }
     }
-    this.#wakeUp(leader, this.#seekRelay(hint, leader, now));
+    this.#setTimer(leader, this.#seekRelay(hint, leader, now));
   }
 
   /** Dials all endpoints at once to learn their clusters. None is dropped before it has answered. */
   dialAll(): void {
-    for (const { address } of this.endpoints.candidates(performance.now(), this.#isTaken))
+    for (const { address } of this.endpoints.candidates(performance.now(), this.#hasConnection))
       this.#dial(address);
-    for (const connection of this.#connections.values()) this.#unanswered.add(connection);
+    for (const connection of this.#connections.values()) this.#pendingHandshakes.add(connection);
   }
 
   opened(connection: Connection): void {
-    this.#unanswered.delete(connection);
+    this.#pendingHandshakes.delete(connection);
     if (!connection.isRelayed) this.endpoints.welcomed(connection.address);
   }
 
@@ -131,7 +134,7 @@ export class ConnectionPool {
   lost(connection: Connection, error: RaftKvError): void {
     const { address, welcome } = connection;
     this.#remove(connection);
-    this.#unanswered.delete(connection);
+    this.#pendingHandshakes.delete(connection);
     if (connection.isRelayed) this.relays.failed(connection, error);
     else this.endpoints.failed(address, error);
     if (welcome !== null && error.code !== "WRONG_CLUSTER") this.endpoints.forgetMisses();
@@ -148,25 +151,26 @@ export class ConnectionPool {
   }
 
   /**
-   * Picks the next address to dial. The leader's address (`missing`) comes first if it may be dialed now. After that
-   * comes the endpoint with the fewest failures.
+   * Picks the next address to dial. The leader's address comes first if it may be dialed now. After that comes the
+   * endpoint with the fewest failures.
    */
-  #nextToDial(missing: LeaderHint | null, now: number): string | null {
-    if (missing !== null && this.#mayDial(missing.address, now)) return missing.address;
-    return this.endpoints.candidates(now, this.#isTaken)[0]?.address ?? null;
+  #nextToDial(unconnectedLeader: LeaderHint | null, now: number): string | null {
+    if (unconnectedLeader !== null && this.#mayDial(unconnectedLeader.address, now))
+      return unconnectedLeader.address;
+    return this.endpoints.candidates(now, this.#hasConnection)[0]?.address ?? null;
   }
 
   /** Starts the dial that relaying needs, if it is due. Returns the time at which the next one is due. */
   #seekRelay(hint: LeaderHint | null, leader: Connection | null, now: number): number {
-    const next = this.relays.next(hint, leader, this.all);
-    if (next === null || next.at > now) return next?.at ?? Number.POSITIVE_INFINITY;
-    this.relays.dialed(next, now);
-    this.#dial(next.address, next.isRelayed);
+    const nextDial = this.relays.next(hint, leader, this.all);
+    if (nextDial === null || nextDial.at > now) return nextDial?.at ?? Number.POSITIVE_INFINITY;
+    this.relays.dialed(nextDial, now);
+    this.#dial(nextDial.address, nextDial.isRelayed);
     return Number.POSITIVE_INFINITY;
   }
 
   #mayDial(address: string, now: number): boolean {
-    return !this.#isTaken(address) && this.endpoints.get(address).retryAt <= now;
+    return !this.#hasConnection(address) && this.endpoints.get(address).retryAt <= now;
   }
 
   #dial(address: string, isRelayed = false): void {
@@ -175,42 +179,43 @@ export class ConnectionPool {
       this.endpoints.failed(address, new RaftKvError("UNAVAILABLE", `${address} is no address`));
       return;
     }
-    const connection = this.#connect({ address, clusterId: this.clusterId, isRelayed }, this.#owner);
+    const connection = this.#createConnection({ address, clusterId: this.clusterId, isRelayed }, this.#owner);
     this.#connections.set(keyOf(connection), connection);
   }
 
   /** Returns the standby connection, which may still be connecting, or null. */
   #standby(leader: Connection): Connection | null {
-    let dialling: Connection | null = null;
+    let connectingStandby: Connection | null = null;
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection.welcome?.nodeName === leader.welcome?.nodeName) continue;
       if (connection.isSuperseded || connection.isRelayed) continue;
       if (connection.isOpen) return connection;
-      dialling ??= connection;
+      connectingStandby ??= connection;
     }
-    return dialling;
+    return connectingStandby;
   }
 
   #dialStandby(leader: Connection, now: number): void {
-    const address = this.endpoints.candidates(now, this.#isNoStandby(leader))[0]?.address;
+    const address = this.endpoints.candidates(now, this.#standbyExclusion(leader))[0]?.address;
     if (address !== undefined) this.#dial(address);
   }
 
   /** Returns a predicate that excludes connected addresses and other addresses of the leader. */
-  #isNoStandby(leader: Connection): (address: string) => boolean {
+  #standbyExclusion(leader: Connection): (address: string) => boolean {
     return (address) =>
-      this.#isTaken(address) || this.endpoints.get(address).nodeName === leader.welcome?.nodeName;
+      this.#hasConnection(address) || this.endpoints.get(address).nodeName === leader.welcome?.nodeName;
   }
 
   /**
    * Drops every connection except the leader, the standby, `home`, and those that are still waiting for a reply.
-   * @param relayed the leader if it is reached through a relay. An attempt at its own address is kept too.
+   * @param relayedLeader the leader if it is reached through a relay. An attempt at its own address is kept too.
    */
-  #dropSpare(leader: Connection, standby: Connection | null, relayed: LeaderHint | null): void {
+  #dropSpare(leader: Connection, standby: Connection | null, relayedLeader: LeaderHint | null): void {
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection === standby || connection.isDirectTo(this.home)) continue;
-      if (relayed !== null && !connection.isOpen && connection.isDirectTo(relayed.address)) continue;
-      if (connection.inFlight.size > 0 || this.#unanswered.has(connection)) continue;
+      if (relayedLeader !== null && !connection.isOpen && connection.isDirectTo(relayedLeader.address))
+        continue;
+      if (connection.inFlight.size > 0 || this.#pendingHandshakes.has(connection)) continue;
       this.#remove(connection);
       this.#owner.left(connection);
       void connection.close();
@@ -224,36 +229,36 @@ export class ConnectionPool {
   }
 
   /** Sets the timer for the next time at which a dial is due or a node's pause ends. */
-  #wakeUp(leader: Connection | null, relayAt: number): void {
+  #setTimer(leader: Connection | null, relayAt: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     const now = performance.now();
-    let at = Number.POSITIVE_INFINITY;
+    let wakeAt = Number.POSITIVE_INFINITY;
     if (leader === null || !leader.mayAsk) {
-      at = Math.max(this.#nextDialAt, this.endpoints.nextRetryAt(this.#isTaken));
-    } else if (this.home !== null && !this.#isTaken(this.home)) {
-      at = this.endpoints.get(this.home).retryAt;
+      wakeAt = Math.max(this.#nextDialAt, this.endpoints.nextRetryAt(this.#hasConnection));
+    } else if (this.home !== null && !this.#hasConnection(this.home)) {
+      wakeAt = this.endpoints.get(this.home).retryAt;
     } else if (this.#standby(leader) === null) {
-      at = this.endpoints.nextRetryAt(this.#isNoStandby(leader));
+      wakeAt = this.endpoints.nextRetryAt(this.#standbyExclusion(leader));
     }
     for (const connection of this.#connections.values()) {
-      if (!connection.mayAsk) at = Math.min(at, connection.askAgainAt);
+      if (!connection.mayAsk) wakeAt = Math.min(wakeAt, connection.askAgainAt);
     }
-    at = Math.min(at, relayAt);
-    if (at === Number.POSITIVE_INFINITY) return;
+    wakeAt = Math.min(wakeAt, relayAt);
+    if (wakeAt === Number.POSITIVE_INFINITY) return;
     this.#timer = setTimeout(
       () => {
         this.#timer = null;
         this.#endPauses();
         this.#owner.due();
       },
-      Math.max(1, Math.ceil(at - now)),
+      Math.max(1, Math.ceil(wakeAt - now)),
     );
   }
 
   /**
    * A node that rejects a request is paused until its `askAgainAt` time. This method ends the pauses that are over. It
-   * must be called only by the timer in `#wakeUp`, because that timer also wakes the requests that are waiting for a
+   * must be called only by the timer in `#setTimer`, because that timer also wakes the requests that are waiting for a
    * node.
    */
   #endPauses(): void {

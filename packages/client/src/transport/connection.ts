@@ -33,7 +33,15 @@ import type { Settings } from "../options/options.js";
 import { SilenceDetector } from "./silence-detector.js";
 import { WebSocket, closeSocket, openSocket } from "./web-socket.js";
 
-/** A connection to one node. It handles the handshake, framing and liveness checks. */
+/**
+ * A connection to one node. It handles the handshake, framing and liveness checks.
+ *
+ * Its phases are:
+ * - connecting, while `welcome` is null;
+ * - logging in, if that is needed, while `#deferredFrames` is set;
+ * - open (`isOpen`);
+ * - ended (`#ended`), which can follow any other phase.
+ */
 export class Connection {
   readonly address: string;
   /** Whether the node at `address` was asked to relay the connection. The node that answers is then the leader. */
@@ -53,6 +61,7 @@ export class Connection {
   isLeaderless = false;
   /** The number of pauses (see `askAgainAt`) since the last successful reply. It determines the backoff. */
   refusals = 0;
+  /** The number of replies that the open connection has received. */
   answers = 0;
   /** Whether the node, a follower, left range reads unanswered. It gets no more of them until it replies again. */
   isSlow = false;
@@ -69,14 +78,15 @@ export class Connection {
   #frame: WireRequest[] = [];
   /** The session of `#frame`, or null for none. It is undefined while no request in the frame has determined it. */
   #frameSession: FrameSession | null | undefined;
+  /** What `#frame` counts against the node's limit `frameRequests`. */
   #frameWeight = 0;
   #frameBytes = 0;
   #lastError: Error | null = null;
   #handshakeTimer: Timer | null;
   #silence: SilenceDetector | null = null;
   /** The node's latest leader and member updates, held back until the first login completes. */
-  #held: Map<string, NodeFrame> | null = null;
-  #login: { readonly id: number; readonly resolve: (reply: Reply | null) => void } | null = null;
+  #deferredFrames: Map<string, NodeFrame> | null = null;
+  #pendingLogin: { readonly id: number; readonly resolve: (reply: Reply | null) => void } | null = null;
 
   constructor(
     { address, clusterId, isRelayed }: DialTarget,
@@ -140,7 +150,7 @@ export class Connection {
   }
 
   get isOpen(): boolean {
-    return this.welcome !== null && !this.#ended && this.#held === null;
+    return this.welcome !== null && !this.#ended && this.#deferredFrames === null;
   }
 
   isDirectTo(address: string | null): boolean {
@@ -154,8 +164,9 @@ export class Connection {
 
   /** Whether the client has a TLS certificate on this connection. It is true if the runtime cannot tell. */
   get hasCertificate(): boolean {
-    const own = (this.#stream as Partial<TLSSocket> | null)?.getCertificate?.();
-    return !own || "raw" in own;
+    const certificate = (this.#stream as Partial<TLSSocket> | null)?.getCertificate?.();
+    // Node.js returns an empty object if there is no certificate.
+    return !certificate || "raw" in certificate;
   }
 
   /** Whether the socket's buffer is over its limit. Senders must then wait for `roomAgain` (J). */
@@ -177,9 +188,9 @@ export class Connection {
     // A frame has one session header. Plain reads fit in any frame, but a request with another session needs a new one.
     const hasFixedSession = call.isWrite || call.isOutsideSessions === true || session !== null;
     const frameSession = hasFixedSession ? session : undefined;
-    const isOther =
+    const isOtherSession =
       frameSession !== undefined && this.#frameSession !== undefined && frameSession !== this.#frameSession;
-    if (isOther || this.#frameWeight + weight > frameRequests || this.#frameBytes + bytes > frameBytes)
+    if (isOtherSession || this.#frameWeight + weight > frameRequests || this.#frameBytes + bytes > frameBytes)
       this.flush();
     this.#frame.push(wire);
     if (frameSession !== undefined) this.#frameSession = frameSession;
@@ -216,7 +227,7 @@ export class Connection {
   logIn(id: number, request: WireRequest): Promise<Reply | null> {
     if (this.#ended || !this.supportsLogin) return Promise.resolve(null);
     return new Promise((resolve) => {
-      this.#login = { id, resolve };
+      this.#pendingLogin = { id, resolve };
       this.#sendFrame([request], null);
     });
   }
@@ -251,7 +262,7 @@ export class Connection {
     if (this.#handshakeTimer !== null) clearTimeout(this.#handshakeTimer);
     this.#handshakeTimer = null;
     this.#silence?.stop();
-    this.#login?.resolve(null);
+    this.#pendingLogin?.resolve(null);
   }
 
   #sendFrame(frame: readonly WireRequest[], session: FrameSession | null, expectedBytes = 0): void {
@@ -282,24 +293,25 @@ export class Connection {
       if (!answer.accepted) this.fail(answer.error);
       else if (answer.limits.frameBytes > this.#settings.maxFrameBytes)
         this.fail(this.#framesTooLarge(answer));
-      else this.#open(answer);
+      else this.#welcomed(answer);
     } else {
       const frame = this.#decode(decodeNodeFrame, data);
       if (frame === null) return;
-      if (this.#login !== null && frame.kind === "replies") this.#findLogin(frame.replies);
-      if (this.#held === null) this.#take(frame);
-      else if (frame.kind === "leader" || frame.kind === "members") this.#held.set(frame.kind, frame);
+      if (this.#pendingLogin !== null && frame.kind === "replies") this.#settleLogin(frame.replies);
+      if (this.#deferredFrames === null) this.#handleFrame(frame);
+      else if (frame.kind === "leader" || frame.kind === "members")
+        this.#deferredFrames.set(frame.kind, frame);
     }
   }
 
-  #findLogin(replies: readonly Reply[]): void {
-    const reply = replies.find(({ requestId }) => requestId === this.#login?.id);
+  #settleLogin(replies: readonly Reply[]): void {
+    const reply = replies.find(({ requestId }) => requestId === this.#pendingLogin?.id);
     if (reply === undefined) return;
-    this.#login?.resolve(reply);
-    this.#login = null;
+    this.#pendingLogin?.resolve(reply);
+    this.#pendingLogin = null;
   }
 
-  #take(frame: NodeFrame): void {
+  #handleFrame(frame: NodeFrame): void {
     switch (frame.kind) {
       case "replies":
         this.#replied(frame.replies);
@@ -348,7 +360,7 @@ export class Connection {
     );
   }
 
-  #open(welcome: Welcome): void {
+  #welcomed(welcome: Welcome): void {
     this.welcome = welcome;
     if (this.#handshakeTimer !== null) clearTimeout(this.#handshakeTimer);
     this.#handshakeTimer = null;
@@ -363,15 +375,15 @@ export class Connection {
     const { logIn } = this.#requester;
     if (logIn === null || !this.supportsLogin || welcome.tookTicket === true)
       this.#topology.opened(this, welcome);
-    else void this.#openAfter(logIn(this), welcome);
+    else void this.#openAfterLogin(logIn(this), welcome);
   }
 
-  async #openAfter(login: Promise<unknown>, welcome: Welcome): Promise<void> {
-    const held = new Map<string, NodeFrame>();
-    this.#held = held;
+  async #openAfterLogin(login: Promise<unknown>, welcome: Welcome): Promise<void> {
+    const deferredFrames = new Map<string, NodeFrame>();
+    this.#deferredFrames = deferredFrames;
     await login;
-    this.#held = null;
+    this.#deferredFrames = null;
     if (!this.#ended) this.#topology.opened(this, welcome);
-    for (const frame of held.values()) if (!this.#ended) this.#take(frame);
+    for (const frame of deferredFrames.values()) if (!this.#ended) this.#handleFrame(frame);
   }
 }

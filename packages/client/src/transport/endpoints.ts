@@ -6,7 +6,7 @@ import { HangUpError, NoRoomError } from "./dial-errors.js";
 const REDIAL_MS = { first: 50, last: 1_000 };
 
 /** The maximum number of discovered addresses to keep, since nodes come and go during a client's life. */
-const LEARNED_MAX = 64;
+const DISCOVERED_MAX = 64;
 
 const PERMANENT_CODES: ReadonlySet<ErrorCode> = new Set([
   "WRONG_CLUSTER",
@@ -52,9 +52,9 @@ export class Endpoints {
     this.#members = members;
     for (const { client, name } of members) this.get(client).nodeName ??= name;
     if (!isWhole) return;
-    const known = new Set(members.map(({ client }) => client));
+    const memberAddresses = new Set(members.map(({ client }) => client));
     for (const { address, given } of this.#byAddress.values()) {
-      if (!given && !known.has(address)) this.#byAddress.delete(address);
+      if (!given && !memberAddresses.has(address)) this.#byAddress.delete(address);
     }
   }
 
@@ -103,12 +103,13 @@ export class Endpoints {
 
   /** Returns the dialable endpoints, fewest failures first. Ties are shuffled to spread clients over the nodes. */
   candidates(now: number, isTaken: (address: string) => boolean): readonly Endpoint[] {
-    const free: { endpoint: Endpoint; draw: number }[] = [];
+    const candidates: { endpoint: Endpoint; draw: number }[] = [];
     for (const endpoint of this.#byAddress.values()) {
-      if (endpoint.retryAt <= now && !isTaken(endpoint.address)) free.push({ endpoint, draw: Math.random() });
+      if (endpoint.retryAt <= now && !isTaken(endpoint.address))
+        candidates.push({ endpoint, draw: Math.random() });
     }
-    free.sort((a, b) => a.endpoint.failures - b.endpoint.failures || a.draw - b.draw);
-    return free.map(({ endpoint }) => endpoint);
+    candidates.sort((a, b) => a.endpoint.failures - b.endpoint.failures || a.draw - b.draw);
+    return candidates.map(({ endpoint }) => endpoint);
   }
 
   /** Returns the earliest time at which an unconnected endpoint may be dialed, or infinity if there is none. */
@@ -144,7 +145,9 @@ export class Endpoints {
    *   has dropped never answers again.
    */
   areAllForeign(): boolean {
-    return [...this.#byAddress.values()].every((one) => one.isMissed && (!one.given || isForeign(one)));
+    return [...this.#byAddress.values()].every(
+      (endpoint) => endpoint.isMissed && (!endpoint.given || isForeign(endpoint)),
+    );
   }
 
   reports(): readonly EndpointReport[] {
@@ -170,8 +173,8 @@ export class Endpoints {
   }
 
   #forgetOldest(): void {
-    const learned = [...this.#byAddress.values()].filter((endpoint) => !endpoint.given);
-    for (const { address } of learned.slice(0, -LEARNED_MAX)) this.#byAddress.delete(address);
+    const discoveredEndpoints = [...this.#byAddress.values()].filter((endpoint) => !endpoint.given);
+    for (const { address } of discoveredEndpoints.slice(0, -DISCOVERED_MAX)) this.#byAddress.delete(address);
   }
 }
 

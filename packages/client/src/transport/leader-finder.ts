@@ -31,7 +31,12 @@ const NODE_BACKOFF_MS = { first: 20, last: 400 };
  */
 export type Route = "write" | "linearizable" | "range" | "serializable";
 
-/** Tracks the leader and picks a pooled connection for each route. With a single endpoint, reads go to that node. */
+/**
+ * Tracks the leader and picks a pooled connection for each route. With a single endpoint, reads go to that node.
+ *
+ * Two fields of a connection steer the choice. `mayAsk` is false during the pause that follows a node's refusal, and
+ * `isSuperseded` marks a node that may have missed a leader change. `#owner.superseded` moves requests off a node.
+ */
 export class LeaderFinder implements ConnectionPoolOwner {
   readonly otherClusters: OtherClusters;
   readonly #owner: LeaderFinderOwner;
@@ -73,11 +78,16 @@ export class LeaderFinder implements ConnectionPoolOwner {
    * Picks the node for a range read. Such a read costs as much as a hundred puts, so concurrent ones are shared between
    * the leader and a follower, the helper. `ranges` counts the range reads in flight on a connection.
    */
-  lessBusy(leader: Connection | null, ranges: (one: Connection) => number): Connection | null {
+  lessBusy(leader: Connection | null, ranges: (connection: Connection) => number): Connection | null {
     if (leader === null || this.#pool.home !== null || leader !== this.#leaderConnection()) return leader;
     const helper = this.#pool.firstOpen(
-      (one) =>
-        one !== leader && !one.isSuperseded && !one.isSlow && one.mayAsk && one.isWritable && !one.congested,
+      (connection) =>
+        connection !== leader &&
+        !connection.isSuperseded &&
+        !connection.isSlow &&
+        connection.mayAsk &&
+        connection.isWritable &&
+        !connection.congested,
     );
     if (helper === null || ranges(helper) >= ranges(leader)) return leader;
     this.#watchHelper(helper);
@@ -87,11 +97,11 @@ export class LeaderFinder implements ConnectionPoolOwner {
   /** Moves the helper's reads back to the leader if the helper stops replying, since it may be frozen or far behind. */
   #watchHelper(helper: Connection): void {
     if (this.#helperTimer !== null) return;
-    const { answers: answered } = helper;
+    const { answers: earlierAnswers } = helper;
     this.#helperTimer = setTimeout(() => {
       this.#helperTimer = null;
       if (helper.inFlight.size === 0 || !helper.isOpen) return;
-      if (helper.answers !== answered) this.#watchHelper(helper);
+      if (helper.answers !== earlierAnswers) this.#watchHelper(helper);
       else {
         helper.isSlow = true;
         this.#owner.superseded(helper);
@@ -103,9 +113,10 @@ export class LeaderFinder implements ConnectionPoolOwner {
   connectionFor(route: Route): Connection | null {
     const home = route === "write" ? null : this.#pool.openHome;
     if (route === "serializable") {
-      const other =
-        this.#leaderConnection() ?? this.#pool.firstOpen((one) => !one.isSuperseded && one.mayAsk);
-      return (home !== null && home.mayAsk ? home : other) ?? this.#pool.firstOpen(() => true);
+      const fallback =
+        this.#leaderConnection() ??
+        this.#pool.firstOpen((connection) => !connection.isSuperseded && connection.mayAsk);
+      return (home !== null && home.mayAsk ? home : fallback) ?? this.#pool.firstOpen(() => true);
     }
     // If the caller gave only one endpoint (`home`), read from that node. Use the leader instead while that node cannot
     // serve, for example just after it has started.
@@ -114,8 +125,10 @@ export class LeaderFinder implements ConnectionPoolOwner {
     if (leader !== null) return leader.mayAsk ? leader : null;
     if (this.#leader !== null && this.#pool.isConnecting(this.#leader)) return null;
     // No reachable leader is known. Any other node will reply with a leader hint, at the cost of one round trip.
-    const current = this.#pool.firstOpen((connection) => connection.mayAsk && !connection.isSuperseded);
-    return current ?? (this.#leader === null ? this.#pool.firstOpen((one) => one.mayAsk) : null);
+    const upToDateNode = this.#pool.firstOpen((connection) => connection.mayAsk && !connection.isSuperseded);
+    return (
+      upToDateNode ?? (this.#leader === null ? this.#pool.firstOpen((connection) => connection.mayAsk) : null)
+    );
   }
 
   seek(): void {
@@ -132,7 +145,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
       this.#pool.endpoints.get(connection.address).said = `${reply.code}: ${reply.message}`;
     }
     if (reply.code === "NOT_LEADER" && isLeader) this.#leader = null;
-    this.#learn(reply.leader, connection);
+    this.#adoptHint(reply.leader, connection);
   }
 
   opened(connection: Connection, welcome: Welcome): void {
@@ -152,7 +165,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
       endpoint.said =
         `node ${welcome.nodeName} answers` + (welcome.leader === null ? ", and knows of no leader" : "");
     }
-    this.#learn(welcome.leader, connection);
+    this.#adoptHint(welcome.leader, connection);
     if (connection.isRelayed && welcome.nodeName !== this.#leader?.name) {
       // An older node ignores the request for a relay, and answers the hello itself.
       const why =
@@ -179,7 +192,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     // Forget the leader only if the leader itself reports that there is none. A follower that knows of no leader may
     // just be partitioned.
     if (leader === null && this.#leaderConnection() === connection) this.#leader = null;
-    this.#learn(leader, connection);
+    this.#adoptHint(leader, connection);
     this.#leaveLeaderless();
     if (leader !== null && connection.welcome?.clusterId === "") this.#reconnect(connection);
     this.seek();
@@ -188,7 +201,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
 
   down(connection: Connection, error: RaftKvError): void {
     this.#pool.lost(connection, error);
-    this.#doubtLeader(connection);
+    this.#forgetLeaderIfUnreachable(connection);
     this.#owner.lost(connection, error);
     this.otherClusters.report();
     const { gone } = this.otherClusters;
@@ -212,10 +225,11 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   /** Forgets the leader if `lost` was the last connection or dial that could reach it. */
-  #doubtLeader(lost: Connection): void {
+  #forgetLeaderIfUnreachable(lost: Connection): void {
     const leader = this.#leader;
     if (leader === null) return;
     if (lost.welcome === null) {
+      // The dial failed before the node gave its name, so only its target shows whether it was meant for the leader.
       if (!lost.isRelayed && lost.address !== leader.address) return;
       // The leader's address has failed, so a relay may be due now.
       this.seek();
@@ -236,17 +250,18 @@ export class LeaderFinder implements ConnectionPoolOwner {
   }
 
   /** Adopts a leader hint from `source`, unless it is stale. A new term also moves requests off the other nodes. */
-  #learn(hint: LeaderHint | null, source: Connection): void {
+  #adoptHint(hint: LeaderHint | null, source: Connection): void {
     if (hint === null || hint.term < this.#leaderTerm) return;
     source.isSuperseded = false;
-    const isNews = hint.term > this.#leaderTerm;
-    const before = this.#leaderConnection();
+    const isNewTerm = hint.term > this.#leaderTerm;
+    const previousLeader = this.#leaderConnection();
     this.#leader = hint;
     this.#leaderTerm = hint.term;
-    if (!isNews) return;
+    if (!isNewTerm) return;
     // The new leader may now accept requests that it rejected earlier.
     this.#pool.elected(hint);
-    const leader = this.#leaderConnection() ?? this.#pool.firstOpen((one) => this.#isLeader(one, hint));
+    const leader =
+      this.#leaderConnection() ?? this.#pool.firstOpen((connection) => this.#isLeader(connection, hint));
     if (leader !== null) {
       leader.askAgainAt = 0;
       leader.isSuperseded = false;
@@ -254,8 +269,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
     for (const connection of this.#pool.all) {
       if (connection === leader || connection === source || !connection.isOpen) continue;
       // The other nodes may have missed the leader change, so their requests are moved. The caller's only endpoint
-      // (`home`) is exempt and keeps serving reads, unless it was the old leader (`before`), which may be frozen.
-      if (connection.isDirectTo(this.#pool.home) && connection !== before) continue;
+      // (`home`) is exempt and keeps serving reads, unless it was the previous leader, which may be frozen.
+      if (connection.isDirectTo(this.#pool.home) && connection !== previousLeader) continue;
       connection.isSuperseded = true;
       this.#owner.superseded(connection);
     }
@@ -265,7 +280,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
   #leaveLeaderless(): void {
     const leader = this.#leaderConnection();
     if (leader === null) return;
-    for (const one of this.#pool.all) if (one !== leader && one.isLeaderless) this.#owner.superseded(one);
+    for (const connection of this.#pool.all)
+      if (connection !== leader && connection.isLeaderless) this.#owner.superseded(connection);
   }
 
   #isLeader(connection: Connection, leader: LeaderHint): boolean {
@@ -278,9 +294,15 @@ export class LeaderFinder implements ConnectionPoolOwner {
     if (leader === null) return null;
     // The advertised address comes first, because a removed member with the leader's name may still be connected.
     return (
-      this.#pool.firstOpen((one) => one.isDirectTo(leader.address) && this.#isLeader(one, leader)) ??
-      this.#pool.firstOpen((one) => !one.isRelayed && this.#isLeader(one, leader) && one.mayAsk) ??
-      this.#pool.firstOpen((one) => one.isRelayed && this.#isLeader(one, leader) && one.mayAsk)
+      this.#pool.firstOpen(
+        (connection) => connection.isDirectTo(leader.address) && this.#isLeader(connection, leader),
+      ) ??
+      this.#pool.firstOpen(
+        (connection) => !connection.isRelayed && this.#isLeader(connection, leader) && connection.mayAsk,
+      ) ??
+      this.#pool.firstOpen(
+        (connection) => connection.isRelayed && this.#isLeader(connection, leader) && connection.mayAsk,
+      )
     );
   }
 }

@@ -29,9 +29,11 @@ export class WatchFeed {
   /** The revision that the consumer is partway through, or 0. */
   #deliveringRevision = 0;
   /** The events of a transaction that has not arrived completely yet. */
-  #partial: Transaction = [];
+  #incompleteEvents: Transaction = [];
+  /** Null while the feed runs. After a normal end, `error` is null. */
   #ending: { readonly error: unknown } | null = null;
-  #consumer: ItemConsumer<WatchEvent> | null = null;
+  /** The consumer whose `take` found the queue empty. It gets the next transaction directly. */
+  #waitingConsumer: ItemConsumer<WatchEvent> | null = null;
 
   constructor(
     query: WatchQuery,
@@ -49,10 +51,10 @@ export class WatchFeed {
 
   /** The first revision that was not fully delivered. A new watch that starts there misses nothing (F6). */
   get firstUndelivered(): number {
-    return this.#deliveringRevision > 0 ? this.#deliveringRevision : this.#firstWaiting;
+    return this.#deliveringRevision > 0 ? this.#deliveringRevision : this.#firstQueuedRevision;
   }
 
-  get #firstWaiting(): number {
+  get #firstQueuedRevision(): number {
     const [next] = this.#queue;
     return next === undefined ? this.nextRevision : revisionOf(next.events);
   }
@@ -62,13 +64,14 @@ export class WatchFeed {
     return this.#queuedBytes > this.#queuedBytesMax;
   }
 
+  /** Whether a paused watch may resume. Half of the buffer must be free, so that it does not pause again at once. */
   get hasRoom(): boolean {
     return this.#queuedBytes <= this.#queuedBytesMax / 2;
   }
 
   /** Drops an incomplete transaction before the watch is registered again. The node will resend all of it. */
   restart(): void {
-    this.#partial = [];
+    this.#incompleteEvents = [];
   }
 
   /** @param revision the store revision at which the node registered the watch. */
@@ -80,15 +83,16 @@ export class WatchFeed {
     for (const events of batch.transactions(this.#naming)) {
       const revision = revisionOf(events);
       if (revision < this.nextRevision) continue;
-      if (this.#partial.length === 0) this.#partial = events;
-      else if (revisionOf(this.#partial) === revision) this.#partial = [...this.#partial, ...events];
+      if (this.#incompleteEvents.length === 0) this.#incompleteEvents = events;
+      else if (revisionOf(this.#incompleteEvents) === revision)
+        this.#incompleteEvents = [...this.#incompleteEvents, ...events];
       else {
-        this.#deliver();
-        this.#partial = events;
+        this.#completeTransaction();
+        this.#incompleteEvents = events;
       }
     }
     if (batch.moreOfRevision) return;
-    this.#deliver();
+    this.#completeTransaction();
     this.nextRevision = Math.max(this.nextRevision, batch.revision + 1);
   }
 
@@ -98,7 +102,7 @@ export class WatchFeed {
     if (next !== undefined) {
       this.#queuedBytes -= next.bytes;
       this.#give(consumer, next.events);
-    } else if (this.#ending === null) this.#consumer = consumer;
+    } else if (this.#ending === null) this.#waitingConsumer = consumer;
     else reportEnd(consumer, this.#ending.error);
   }
 
@@ -116,7 +120,7 @@ export class WatchFeed {
 
   /** Drops the buffered events because the consumer has stopped. */
   discard(): void {
-    this.nextRevision = this.#firstWaiting;
+    this.nextRevision = this.#firstQueuedRevision;
     this.#queue = [];
   }
 
@@ -124,21 +128,22 @@ export class WatchFeed {
   end(error: unknown): void {
     if (this.#ending !== null) return;
     this.#ending = { error };
-    const consumer = this.#consumer;
-    this.#consumer = null;
+    const consumer = this.#waitingConsumer;
+    this.#waitingConsumer = null;
     if (consumer !== null) reportEnd(consumer, error);
   }
 
-  #deliver(): void {
-    const all = this.#partial;
-    if (all.length === 0) return;
-    this.#partial = [];
-    this.nextRevision = revisionOf(all) + 1;
-    const events = this.query.skipsStreams === true ? all.filter(({ key }) => !isChunkKey(key)) : all;
+  #completeTransaction(): void {
+    const allEvents = this.#incompleteEvents;
+    if (allEvents.length === 0) return;
+    this.#incompleteEvents = [];
+    this.nextRevision = revisionOf(allEvents) + 1;
+    const events =
+      this.query.skipsStreams === true ? allEvents.filter(({ key }) => !isChunkKey(key)) : allEvents;
     if (events.length === 0) return;
-    const consumer = this.#consumer;
+    const consumer = this.#waitingConsumer;
     if (consumer !== null) {
-      this.#consumer = null;
+      this.#waitingConsumer = null;
       this.#give(consumer, events);
       return;
     }

@@ -17,6 +17,10 @@ import type { OutageListener } from "./watch-outage.js";
 
 const BACKOFF_MS = { first: 10, last: 1_000 };
 
+/**
+ * A watch is in one of four states: served by a node (`connection` is set), paused (`isPaused`), backing off (`timer`
+ * is set), or else waiting for the reply to its registration.
+ */
 interface Registration {
   readonly feed: WatchFeed;
   /** The id in the watch's events. Each registration gets a new one, so that late events can be recognized. */
@@ -109,6 +113,7 @@ export class WatchSet implements WatchRegistry {
     watch.owner.ended(error);
   }
 
+  /** Called each time the request that registers a watch is sent. Returns the new watch id for that request. */
   sending(feed: WatchFeed): number {
     const watch = this.#registrations.get(feed);
     this.#lastWatchId += 1;
@@ -148,10 +153,10 @@ export class WatchSet implements WatchRegistry {
 
   watched(connection: Connection, events: WatchEvents): void {
     const batch = new EventBatch(events);
-    for (const watchId of events.watchIds) this.#watched(connection, watchId, batch);
+    for (const watchId of events.watchIds) this.#addEvents(connection, watchId, batch);
   }
 
-  #watched(connection: Connection, watchId: number, events: EventBatch): void {
+  #addEvents(connection: Connection, watchId: number, events: EventBatch): void {
     const watch = this.#byWatchId.get(watchId);
     if (watch === undefined) {
       // The watch has moved or ended, and this node may not know that yet.
@@ -191,14 +196,14 @@ export class WatchSet implements WatchRegistry {
   /** Retries the registration after a backoff, or ends the watch if the error is permanent. */
   #refused(watch: Registration, error: unknown): void {
     if (!this.#registrations.has(watch.feed)) return;
-    const ours = error instanceof RaftKvError ? error : null;
+    const raftKvError = error instanceof RaftKvError ? error : null;
     // FUTURE_REVISION is retried, because a lagging node may not have reached the revision yet.
-    if (ours === null || !(ours.retryable || ours.code === "FUTURE_REVISION")) {
+    if (raftKvError === null || !(raftKvError.retryable || raftKvError.code === "FUTURE_REVISION")) {
       this.end(watch.feed, error);
       return;
     }
-    if (watch.owner.outages.onDisconnected === null) watch.outageWarning.failed(ours);
-    const delayMs = wantedWaitMs(ours) ?? backoffMs(watch.failures, BACKOFF_MS);
+    if (watch.owner.outages.onDisconnected === null) watch.outageWarning.failed(raftKvError);
+    const delayMs = wantedWaitMs(raftKvError) ?? backoffMs(watch.failures, BACKOFF_MS);
     watch.failures += 1;
     watch.timer = setTimeout(() => {
       watch.timer = null;

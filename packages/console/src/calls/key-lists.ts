@@ -28,17 +28,17 @@ const browse = defineCall({
         for (const { key } of entries) {
           const slash = key.indexOf(SLASH, prefix.length);
           const name = byteString(slash === -1 ? key : key.subarray(0, slash + 1));
-          const last = rows.at(-1);
-          if (last?.kind === "folder" && last.key === name) last.count += 1;
+          const lastRow = rows.at(-1);
+          if (lastRow?.kind === "folder" && lastRow.key === name) lastRow.count += 1;
           else if (isFull(rows, limit, scan)) return { may, rows, next: name };
           else
             rows.push(slash === -1 ? keyRow(view, key) : { kind: "folder", key: name, count: 1, next: null });
         }
-        const [last, { cursor }] = [rows.at(-1), scan];
-        if (last?.kind !== "folder" || cursor?.startsWith(last.key) !== true) continue;
+        const [lastRow, { cursor }] = [rows.at(-1), scan];
+        if (lastRow?.kind !== "folder" || cursor?.startsWith(lastRow.key) !== true) continue;
         // The batch has ended inside a folder. Skip the rest of that folder, which the page counts with later calls.
-        last.next = cursor;
-        scan.moveTo(prefixRange(Buffer.from(last.key, "latin1")).end);
+        lastRow.next = cursor;
+        scan.moveTo(prefixRange(Buffer.from(lastRow.key, "latin1")).end);
       }
       return { may, rows, next: scan.cursor };
     }),
@@ -51,13 +51,13 @@ const search = defineCall({
   run: (user, { from, limit, prefix, text }) =>
     user.read("login", async (view) => {
       const scan = new Scan(view, { prefix, from, batch: BATCH.scanning });
-      const wanted = text.normalize().toLowerCase();
+      const searchText = text.normalize().toLowerCase();
       const decoder = new TextDecoder();
       const [may, rows] = [rightsUnder(view, prefix), [] as Row[]];
       let searched = 0;
       for await (const entries of scan.batches()) {
         for (const { key } of entries) {
-          if (decoder.decode(key).normalize().toLowerCase().includes(wanted)) {
+          if (decoder.decode(key).normalize().toLowerCase().includes(searchText)) {
             if (isFull(rows, limit, scan)) return { may, rows, searched, next: byteString(key) };
             rows.push(keyRow(view, key));
           }
@@ -107,10 +107,12 @@ const exportPage = defineCall({
 function rightsUnder({ rights: { readable, writable } }: View, prefix: Buffer) {
   const range = prefixRange(prefix);
   const remove = writable.covers(range) && readable.covers(range);
-  let part = writable.firstPartOf(range);
-  while (part !== null && readable.firstPartOf(part) === null)
-    part = part.end === null ? null : writable.firstPartOf({ start: part.end, end: range.end });
-  return { create: part !== null, remove };
+  // Look for a writable part of the range that also has a readable key.
+  let writablePart = writable.firstPartOf(range);
+  while (writablePart !== null && readable.firstPartOf(writablePart) === null)
+    writablePart =
+      writablePart.end === null ? null : writable.firstPartOf({ start: writablePart.end, end: range.end });
+  return { create: writablePart !== null, remove };
 }
 
 /** Every step returns at least one row, so that the page always gets further. */

@@ -7,7 +7,7 @@ import { stampOf } from "./past.js";
 
 const VERSIONS_PAGE = 20;
 const PREVIEW_BYTES = 120;
-const ASK_MS = 1_000;
+const LEADER_TIMEOUT_MS = 1_000;
 
 /** Reads a key at a revision, or now if that is 0. The value is left out if its modRevision equals `known`. */
 const get = defineCall({
@@ -50,14 +50,14 @@ const versions = defineCall({
       };
       const { floor, revisions } = await machine.past.history(query, viewer);
       const rows = revisions.slice(0, VERSIONS_PAGE).flatMap((summary) => {
-        const found = store.get(key, { revision: Math.max(summary.revision, store.compactionFloor) });
+        const kv = store.get(key, { revision: Math.max(summary.revision, store.compactionFloor) });
         // The version may have been compacted during the read.
-        if (summary.puts > 0 && found?.modRevision !== summary.revision) return [];
+        if (summary.puts > 0 && kv?.modRevision !== summary.revision) return [];
         return {
           modRevision: summary.revision,
-          version: summary.deletes > 0 ? 0 : (found?.version ?? 0),
-          bytes: found?.value.length ?? 0,
-          preview: byteString(found?.value.subarray(0, PREVIEW_BYTES) ?? new Uint8Array()),
+          version: summary.deletes > 0 ? 0 : (kv?.version ?? 0),
+          bytes: kv?.value.length ?? 0,
+          preview: byteString(kv?.value.subarray(0, PREVIEW_BYTES) ?? new Uint8Array()),
           ...stampOf(summary),
         };
       });
@@ -75,8 +75,12 @@ const put = defineCall({
     if ((current?.modRevision ?? 0) !== modRevision) return { isDone: false };
     const keepLease = current !== null && current.lease !== 0;
     const extra = { ttlMs: keepLease ? 0 : ttlMs, keepValue: false, keepLease, anyKey: false };
-    const plain = { kind: "put", key, value, lease: 0, wantPrevious: false } as const;
-    return commit(user, isAt(key, modRevision), keepLease || ttlMs > 0 ? { ...plain, extra } : plain);
+    const plainPut = { kind: "put", key, value, lease: 0, wantPrevious: false } as const;
+    return commit(
+      user,
+      hasModRevision(key, modRevision),
+      keepLease || ttlMs > 0 ? { ...plainPut, extra } : plainPut,
+    );
   },
 });
 
@@ -84,7 +88,11 @@ const remove = defineCall({
   kind: "write",
   takes: { key: "key", modRevision: "count" },
   run: (user, { key, modRevision }) =>
-    commit(user, isAt(key, modRevision), { kind: "delete", range: singleKey(key), wantPrevious: false }),
+    commit(user, hasModRevision(key, modRevision), {
+      kind: "delete",
+      range: singleKey(key),
+      wantPrevious: false,
+    }),
 });
 
 /** Deletes the keys under a prefix, unless one has been written after `revision`, at which the page counted them. */
@@ -98,7 +106,7 @@ const removePrefix = defineCall({
   },
 });
 
-function isAt(key: Uint8Array, modRevision: number): Compare {
+function hasModRevision(key: Uint8Array, modRevision: number): Compare {
   return { range: singleKey(key), target: "mod", relation: "=", operand: modRevision };
 }
 
@@ -108,8 +116,8 @@ async function commit(user: ConsoleUser, compare: Compare, op: TxnOp): Promise<{
 
 /** Only the leader knows the time that is left (F5). A leader of an earlier version does not tell it. */
 async function remainingOf(user: ConsoleUser, key: Uint8Array): Promise<number | null> {
-  const asked = user.askLeader<KeyTimeToLiveReply>(keyTimeToLiveRequest(0, ASK_MS, key));
-  return asked.then(({ remainingMs }) => remainingMs).catch(() => null);
+  const reply = user.askLeader<KeyTimeToLiveReply>(keyTimeToLiveRequest(0, LEADER_TIMEOUT_MS, key));
+  return reply.then(({ remainingMs }) => remainingMs).catch(() => null);
 }
 
 export const KEY_CALLS = { get, versions, put, remove, removePrefix };

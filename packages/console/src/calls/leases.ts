@@ -12,9 +12,9 @@ const KEYS_READ = 100;
 const MARKS_PER_CALL = 2_000;
 const LINE = { shown: 20, max: 1_000 };
 const VALUE_BYTES = 120;
-const ASK_MS = 1_000;
+const LEADER_TIMEOUT_MS = 1_000;
 /** The key of a holder or a waiter is the lock's name, a slash and the lease's id in hex. etcd's locks look the same. */
-const ENTRY = /^([^]+)\/0*([1-9a-f][0-9a-f]*)$/;
+const LOCK_KEY = /^([^]+)\/0*([1-9a-f][0-9a-f]*)$/;
 
 /** Lists the leases from the number `from` on, each with the first of its keys that the user may read. */
 const leases = defineCall({
@@ -22,9 +22,9 @@ const leases = defineCall({
   takes: { from: "count" },
   async run(user, { from }) {
     const page = await user.read("login", async ({ machine, rights, store }) => {
-      const rest = machine.leasesFrom(from, PAGE + 1);
+      const nextLeases = machine.leasesFrom(from, PAGE + 1);
       const rows = [];
-      for (const { lease, ttlMs } of rest.slice(0, PAGE)) {
+      for (const { lease, ttlMs } of nextLeases.slice(0, PAGE)) {
         const maxKeys = rights.isRoot ? KEYS_SHOWN + 1 : KEYS_READ;
         const { keys } = await store.keysOfLease(lease, { maxKeys, maxBytes: Infinity });
         const readable = keys.filter((key) => rights.readable.has(key));
@@ -36,19 +36,19 @@ const leases = defineCall({
           hasMore: readable.length > KEYS_SHOWN,
         });
       }
-      return { rows, count: machine.leasesCount, next: rest[PAGE]?.lease ?? null };
+      return { rows, count: machine.leasesCount, next: nextLeases[PAGE]?.lease ?? null };
     });
     // Only the leader knows the time that is left (F5), and a lease may have expired before it answers.
-    const remaining = await Promise.all(
+    const ttlReplies = await Promise.all(
       page.rows.map(({ lease }) =>
         user
-          .askLeader<LeaseTimeToLiveReply>(leaseTimeToLiveRequest(0, ASK_MS, lease, false))
+          .askLeader<LeaseTimeToLiveReply>(leaseTimeToLiveRequest(0, LEADER_TIMEOUT_MS, lease, false))
           .catch(() => null),
       ),
     );
     return {
       ...page,
-      rows: page.rows.map((row, at) => ({ ...row, remainingMs: remaining[at]?.remainingMs ?? null })),
+      rows: page.rows.map((row, at) => ({ ...row, remainingMs: ttlReplies[at]?.remainingMs ?? null })),
     };
   },
 });
@@ -67,18 +67,23 @@ const locks = defineCall({
 });
 
 /** Finds the names of locks in the store's index of keys by lease, whose entries are called marks. */
-async function lockNames(view: View, first: number): Promise<{ names: Set<string>; next: number | null }> {
+async function lockNames(
+  view: View,
+  firstLease: number,
+): Promise<{ names: Set<string>; next: number | null }> {
   const names = new Set<string>();
   // The lease numbers between these two spans stand for the expiry times of single keys.
   const spans = [
-    { from: Math.max(first, 1), to: DUE_MARKS_FROM },
-    { from: Math.max(first, HANDLES_FROM), to: Number.MAX_SAFE_INTEGER },
+    { from: Math.max(firstLease, 1), to: DUE_MARKS_FROM },
+    { from: Math.max(firstLease, HANDLES_FROM), to: Number.MAX_SAFE_INTEGER },
   ];
   for (const span of spans.filter(({ from, to }) => from < to)) {
     const { marks, more } = await view.store.leaseMarks(span, { maxKeys: MARKS_PER_CALL });
     for (const mark of marks) {
       const name = lockNameOf(view, mark);
-      if (name === null || names.has(name) || view.rights.toRead(entriesOf(name)) !== null) continue;
+      // `toRead` returns a denial, or null if the user may read the range.
+      if (name === null || names.has(name) || view.rights.toRead(rangeOfLock(name)) !== null) continue;
+      // A full page ends only after its first lease, so that the next call starts further on.
       if (names.size >= PAGE && mark.lease > span.from) return { names, next: mark.lease };
       names.add(name);
     }
@@ -94,30 +99,30 @@ async function lockNames(view: View, first: number): Promise<{ names: Set<string
  */
 async function lineOf(view: View, name: string) {
   const { entries, more } = await view.store.range({
-    range: entriesOf(name),
+    range: rangeOfLock(name),
     limit: LINE.max,
     keysOnly: true,
     isWanted: view.isWanted,
   });
-  const all = entries
+  const contenders = entries
     .filter((entry) => lockNameOf(view, entry) === name)
     .sort((one, other) => one.createRevision - other.createRevision);
-  const line = all.slice(0, LINE.shown).map(({ createRevision, key, lease }) => ({
+  const line = contenders.slice(0, LINE.shown).map(({ createRevision, key, lease }) => ({
     key: byteString(key),
     lease,
     id: String(view.machine.leaseIdOf(lease)),
     token: createRevision,
     value: byteString(view.store.get(key)?.value.subarray(0, VALUE_BYTES) ?? Buffer.alloc(0)),
   }));
-  return { name, line, length: all.length, isComplete: !more };
+  return { name, line, length: contenders.length, isComplete: !more };
 }
 
 function lockNameOf({ machine }: View, { key, lease }: Pick<KeyValue, "key" | "lease">): string | null {
-  const [, name, hex] = ENTRY.exec(byteString(key)) ?? [];
+  const [, name, hex] = LOCK_KEY.exec(byteString(key)) ?? [];
   return name !== undefined && hex === machine.leaseIdOf(lease).toString(16) ? name : null;
 }
 
-function entriesOf(name: string) {
+function rangeOfLock(name: string) {
   return prefixRange(Buffer.from(`${name}/`, "latin1"));
 }
 

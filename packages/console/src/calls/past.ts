@@ -57,7 +57,7 @@ async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
     keys,
     rest,
     restored,
-    skipped: all,
+    skipped: allSkipped,
     unchanged,
   } = await runUndo(
     {
@@ -69,19 +69,18 @@ async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
     { isPartial: true, isDryRun: writes === 0, onProgress: null },
   );
   // A revert does not list skipped keys of queues and streams, which would drown out those that need attention.
-  const skipped = all.filter(
+  const skipped = allSkipped.filter(
     ({ reason }) => query.revision !== 0 || (reason !== "queue" && reason !== "stream"),
   );
   const preview = [];
   for (const { key, last, revision, verdict } of rest.slice(0, KEYS_SHOWN)) {
     const valueAt = async (at: number) => {
-      const found = await user.read(singleKey(key), ({ store }) => store.get(key, { revision: at }));
-      return (
-        found && { start: byteString(found.value.subarray(0, PREVIEW_BYTES)), bytes: found.value.length }
-      );
+      const kv = await user.read(singleKey(key), ({ store }) => store.get(key, { revision: at }));
+      return kv && { start: byteString(kv.value.subarray(0, PREVIEW_BYTES)), bytes: kv.value.length };
     };
     preview.push({
       key: byteString(key),
+      // The key's current value, and the value that would be restored.
       values: [await valueAt(last ?? revision), verdict === "expired" ? null : await valueAt(revision - 1)],
     });
   }
@@ -142,13 +141,14 @@ const period = defineCall({
     ];
     if (untilMs !== null && untilMs < sinceMs)
       throw new Refusal("INVALID_ARGUMENT", "the period ends before it begins");
-    const at = (timeMs: number) =>
+    const momentAt = (timeMs: number) =>
       user.read("login", ({ machine, viewer }) => machine.past.momentOf(timeMs, viewer));
-    const [first, last] = [await at(sinceMs - 1), await at(untilMs ?? Infinity)];
-    if (lacksChanges(first)) throw new Refusal("COMPACTED", tooEarly(first, 1).message);
+    // The millisecond `sinceMs` belongs to the period, so the period starts after the one before it.
+    const [start, end] = [await momentAt(sinceMs - 1), await momentAt(untilMs ?? Infinity)];
+    if (lacksChanges(start)) throw new Refusal("COMPACTED", tooEarly(start, 1).message);
     const span = {
-      fromRevision: first.revision + 1,
-      toRevision: last.revision,
+      fromRevision: start.revision + 1,
+      toRevision: end.revision,
       keepsUndos: Number(agoMsOf(since) !== null),
     };
     return { sinceMs, untilMs: untilMs ?? Date.now(), span };

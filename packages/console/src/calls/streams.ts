@@ -57,8 +57,8 @@ const records = defineCall({
       if (stream === null) return { stream, state: "", records: [] };
       const state = `${stream.id} ${stream.first} ${before === 0 ? stream.next : Math.min(before, stream.next)}`;
       if (state === known) return { stream: shownStream(stream), state, records: null };
-      const found = await recordsBefore(view, stream, before === 0 ? stream.next : before, PAGE);
-      const rows = found.map(({ body, seq, timestampMs }) => ({
+      const newestRecords = await recordsBefore(view, stream, before === 0 ? stream.next : before, PAGE);
+      const rows = newestRecords.map(({ body, seq, timestampMs }) => ({
         seq,
         timestampMs,
         bytes: body.length,
@@ -72,11 +72,11 @@ const record = defineCall({
   kind: "read",
   takes: { name: "key", seq: "count" },
   async run(user, { name, seq }) {
-    const found = await user.read(chunkRange(name), (view) => recordAt(view, name, seq));
-    if (found === null)
+    const storedRecord = await user.read(chunkRange(name), (view) => recordAt(view, name, seq));
+    if (storedRecord === null)
       throw new Refusal("NOT_FOUND", `record ${seq} has been trimmed, or does not exist yet`);
-    const headers = found.headers.map(([key, value]) => [byteString(key), byteString(value)] as const);
-    return { timestampMs: found.timestampMs, body: byteString(found.body), headers };
+    const headers = storedRecord.headers.map(([key, value]) => [byteString(key), byteString(value)] as const);
+    return { timestampMs: storedRecord.timestampMs, body: byteString(storedRecord.body), headers };
   },
 });
 
@@ -139,19 +139,19 @@ async function recordsBefore(
   before: number,
   limit: number,
 ): Promise<StreamRecord[]> {
-  const found: StreamRecord[] = [];
-  if (before <= first) return found;
+  const result: StreamRecord[] = [];
+  if (before <= first) return result;
   const range = { start: chunkRange(name).start, end: chunkKey(name, before) };
   const { entries } = await store.range({ range, order: "descending", limit, maxBytes: CHUNKS_BYTES });
   for (const { key, value } of entries) {
-    const { records: all, timestampMs } = decodeChunk(value);
-    const start = parseChunkKey(key)?.seq ?? 0;
-    for (let seq = Math.min(before, start + all.length) - 1; seq >= start; seq -= 1) {
-      if (seq < first || found.length === limit) return found;
-      found.push({ ...(all[seq - start] as StreamRecordBytes), seq, timestampMs });
+    const { records: chunkRecords, timestampMs } = decodeChunk(value);
+    const chunkSeq = parseChunkKey(key)?.seq ?? 0;
+    for (let seq = Math.min(before, chunkSeq + chunkRecords.length) - 1; seq >= chunkSeq; seq -= 1) {
+      if (seq < first || result.length === limit) return result;
+      result.push({ ...(chunkRecords[seq - chunkSeq] as StreamRecordBytes), seq, timestampMs });
     }
   }
-  return found;
+  return result;
 }
 
 function positionIn(entry: KeyValue | null) {
@@ -174,6 +174,7 @@ function streamOfPosition({ store }: View, latest: KeyValue): number | null {
       positionIn(entry),
       entry.modRevision - 1,
     ];
+    // The search goes on only for a position without a stream id. A value that is no position ends it with null.
     if (position?.stream !== null) return position?.stream ?? null;
     if (rewinds === REWINDS_MAX || entry.version === 1 || revision < store.compactionFloor) break;
     entry = store.get(entry.key, { revision });

@@ -24,34 +24,35 @@ export class Curves {
   readonly #members = new Map<string, { samples: Map<number, Sample>; marks: readonly Mark[] }>();
   /** `stampMs` is the time of the update that last computed the point. */
   #points: { readonly point: Point; readonly stampMs: number }[] = [];
+  /** The earliest start of any member. No points are computed before it. */
   #firstSecond = Infinity;
 
   /** Takes the members' samples from `fromSecond` on, and computes the points up to `lastSecond` again. */
   update(
-    all: ReadonlyMap<string, Vitals>,
+    reports: ReadonlyMap<string, Vitals>,
     span: { fromSecond: number; lastSecond: number; stampMs: number },
   ): void {
     const { fromSecond, lastSecond, stampMs } = span;
-    const oldest = lastSecond - KEPT_SECONDS + 1;
-    for (const [name, { marks, samples }] of all) {
-      const known = this.#members.get(name) ?? { samples: new Map<number, Sample>(), marks: [] };
-      const started = marks.find(({ kind }) => kind === "start")?.second ?? -Infinity;
+    const oldestSecond = lastSecond - KEPT_SECONDS + 1;
+    for (const [name, { marks, samples }] of reports) {
+      const history = this.#members.get(name) ?? { samples: new Map<number, Sample>(), marks: [] };
+      const startSecond = marks.find(({ kind }) => kind === "start")?.second ?? -Infinity;
       // The estimate of a member's clock may have changed, which moves a known sample to another second.
-      for (const second of known.samples.keys())
-        if (second >= Math.max(fromSecond, started)) known.samples.delete(second);
-      for (const sample of samples) known.samples.set(sample.second, sample);
+      for (const second of history.samples.keys())
+        if (second >= Math.max(fromSecond, startSecond)) history.samples.delete(second);
+      for (const sample of samples) history.samples.set(sample.second, sample);
       // A member forgets its marks when it restarts.
-      known.marks = [...known.marks.filter(({ second }) => second < started - 1), ...marks];
-      this.#members.set(name, known);
-      this.#firstSecond = Math.min(this.#firstSecond, started);
+      history.marks = [...history.marks.filter(({ second }) => second < startSecond - 1), ...marks];
+      this.#members.set(name, history);
+      this.#firstSecond = Math.min(this.#firstSecond, startSecond);
     }
-    for (const known of this.#members.values()) {
-      for (const second of known.samples.keys()) if (second < oldest) known.samples.delete(second);
-      known.marks = known.marks.filter(({ second }) => second >= oldest);
+    for (const history of this.#members.values()) {
+      for (const second of history.samples.keys()) if (second < oldestSecond) history.samples.delete(second);
+      history.marks = history.marks.filter(({ second }) => second >= oldestSecond);
     }
-    const from = Math.max(fromSecond, oldest, this.#firstSecond);
-    const boundsMs = [...all.values()][0]?.boundsMs ?? [];
-    this.#points = this.#points.filter(({ point: [second] }) => second >= oldest && second < from);
+    const from = Math.max(fromSecond, oldestSecond, this.#firstSecond);
+    const boundsMs = [...reports.values()][0]?.boundsMs ?? [];
+    this.#points = this.#points.filter(({ point: [second] }) => second >= oldestSecond && second < from);
     for (let second = from; second <= lastSecond; second += 1)
       this.#points.push({ point: this.#pointOf(second, boundsMs), stampMs });
   }
@@ -63,10 +64,12 @@ export class Curves {
 
   /** Newest first. Every member reports the same election, which is listed once, at its earliest sighting. */
   get marks(): Mark[] {
-    const all = [...this.#members.values()].flatMap(({ marks }) => marks).sort((a, b) => a.second - b.second);
+    const allMarks = [...this.#members.values()]
+      .flatMap(({ marks }) => marks)
+      .sort((a, b) => a.second - b.second);
     const isRepeat = ({ kind, text }: Mark, at: number): boolean =>
-      kind === "election" && all.findIndex((other) => other.text === text) < at;
-    return all
+      kind === "election" && allMarks.findIndex((other) => other.text === text) < at;
+    return allMarks
       .filter((mark, at) => !isRepeat(mark, at))
       .slice(-MARKS_MAX)
       .reverse();
@@ -78,17 +81,17 @@ export class Curves {
 
   #pointOf(second: number, boundsMs: readonly number[]): Point {
     const samples = [...this.#members.values()].flatMap((member) => member.samples.get(second) ?? []);
-    const together = (times: "writeTimes" | "readTimes"): number[] =>
+    const mergedHistogram = (times: "writeTimes" | "readTimes"): number[] =>
       [...boundsMs, Infinity].map((_, at) => sum(samples.map((sample) => sample[times][at] ?? 0)));
-    const [writes, reads] = [together("writeTimes"), together("readTimes")];
+    const [writeBuckets, readBuckets] = [mergedHistogram("writeTimes"), mergedHistogram("readTimes")];
     return [
       second,
-      sum(writes),
+      sum(writeBuckets),
       sum(samples.map((sample) => sample.reads)),
-      quantile(writes, boundsMs, 0.5),
-      quantile(writes, boundsMs, 0.99),
-      quantile(reads, boundsMs, 0.5),
-      quantile(reads, boundsMs, 0.99),
+      quantile(writeBuckets, boundsMs, 0.5),
+      quantile(writeBuckets, boundsMs, 0.99),
+      quantile(readBuckets, boundsMs, 0.5),
+      quantile(readBuckets, boundsMs, 0.99),
     ];
   }
 }
@@ -97,12 +100,12 @@ const sum = (counts: readonly number[]): number => counts.reduce((total, count) 
 
 /** Interpolates within a bucket, as Prometheus and `raftkv top` do. Three digits are more than the buckets can tell. */
 function quantile(counts: readonly number[], boundsMs: readonly number[], share: number): number | null {
-  let left = share * sum(counts);
+  let remainingRank = share * sum(counts);
   for (const [at, count] of counts.entries()) {
     const lowMs = boundsMs[at - 1] ?? 0;
-    if (count > 0 && left <= count)
-      return Number((lowMs + (((boundsMs[at] ?? lowMs) - lowMs) * left) / count).toPrecision(3));
-    left -= count;
+    if (count > 0 && remainingRank <= count)
+      return Number((lowMs + (((boundsMs[at] ?? lowMs) - lowMs) * remainingRank) / count).toPrecision(3));
+    remainingRank -= count;
   }
   return null;
 }

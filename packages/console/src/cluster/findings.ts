@@ -25,13 +25,13 @@ export interface Situation {
 export function diagnose(situation: Situation) {
   const { members, node } = situation;
   const voters = members.filter(({ isVoter }) => isVoter);
-  const up = voters.filter(isUp).length;
-  const needed = (voters.length >> 1) + 1;
+  const votersUp = voters.filter(isUp).length;
+  const majority = (voters.length >> 1) + 1;
   const leader = members.find(({ role }) => role === "leader");
   const findings = allFindings(situation);
   findings.sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
   const verdict = (level: Level, text: string, detail: string) => ({ level, text, detail, findings });
-  if (leader === undefined && up >= needed)
+  if (leader === undefined && votersUp >= majority)
     return verdict(
       "warn",
       "The cluster is electing a leader.",
@@ -47,27 +47,29 @@ export function diagnose(situation: Situation) {
         "Start the members that are down, and delete nothing. Only if they are gone for good, follow " +
         '"Recover from a lost majority" in docs/troubleshoot.md.',
     });
-    const reached = `${node} reaches ${up} of ${voters.length} voters, and a leader needs ${needed}.`;
+    const reached = `${node} reaches ${votersUp} of ${voters.length} voters, and a leader needs ${majority}.`;
     return verdict("bad", "The cluster has no majority.", `${reached} Writes and linearizable reads fail.`);
   }
-  const count = `${up === voters.length ? "all" : `${up} of`} ${voters.length} voters are up`;
+  const votersText = `${votersUp === voters.length ? "all" : `${votersUp} of`} ${voters.length} voters are up`;
   // Without the leader's own report, this node cannot know how many voters the leader hears.
-  const tooFew =
+  const belowMajorityText =
     leader.vitals === null ? `${node} cannot see the others.` : "The leader is about to step down.";
-  const last = up === needed ? "The next failure would stop the cluster." : tooFew;
-  const spare = up > needed ? `The cluster can lose ${up - needed} of them.` : last;
+  const noToleranceText =
+    votersUp === majority ? "The next failure would stop the cluster." : belowMajorityText;
+  const toleranceText =
+    votersUp > majority ? `The cluster can lose ${votersUp - majority} of them.` : noToleranceText;
   const term = Math.max(...members.map(({ vitals }) => vitals?.status.term ?? 0));
-  const detail = `${leader.name} leads in term ${term}, and ${voters.length === 1 ? "is the only voter." : `${count}. ${spare}`}`;
-  const [first, ...more] = findings;
-  if (first === undefined) return verdict("good", "The cluster is healthy.", detail);
+  const detail = `${leader.name} leads in term ${term}, and ${voters.length === 1 ? "is the only voter." : `${votersText}. ${toleranceText}`}`;
+  const [worstFinding, ...more] = findings;
+  if (worstFinding === undefined) return verdict("good", "The cluster is healthy.", detail);
   if (leader.vitals?.status.diskFull === true)
     return verdict("bad", `The cluster refuses writes, because the disk of ${leader.name} is full.`, detail);
-  const full = voters.filter((voter) => isUp(voter) && voter.vitals?.status.diskFull).length;
-  if (full > 0 && up - full < needed)
+  const votersWithFullDisk = voters.filter((voter) => isUp(voter) && voter.vitals?.status.diskFull).length;
+  if (votersWithFullDisk > 0 && votersUp - votersWithFullDisk < majority)
     return verdict("bad", "The cluster refuses writes, because no majority has disk space.", detail);
   return verdict(
     "warn",
-    `The cluster is serving, but ${first.title}${more.length > 0 ? ` (and ${more.length} more)` : ""}.`,
+    `The cluster is serving, but ${worstFinding.title}${more.length > 0 ? ` (and ${more.length} more)` : ""}.`,
     detail,
   );
 }
@@ -79,18 +81,26 @@ function isUp({ isHeard, state, vitals }: Member): boolean {
 
 function allFindings(situation: Situation): Finding[] {
   const { members, nowMs, writesPerSecond } = situation;
-  const ofLinks = members.flatMap((member) => [...connectionFindings(member, situation)]);
+  const linkFindings = members.flatMap((member) => [...connectionFindings(member, situation)]);
   const excessiveLag = (name: string): number | null => {
     const lag = members.find((member) => member.name === name)?.lag ?? 0;
-    const isExplained = ofLinks.some(({ about }) => about?.name === name);
+    const isExplained = linkFindings.some(({ about }) => about?.name === name);
     return !isExplained && lag > Math.max(LAG_ENTRIES, LAG_SECONDS * writesPerSecond) ? lag : null;
   };
-  const shared = findingsOf(members.flatMap(statusOf), { nowMs, excessiveLag });
-  const others = shared.filter(({ title }) => !ofLinks.some((one) => one.title === title));
-  return [...ofLinks, ...others].map((one) => ({ ...one, reason: sentence(one.reason) }));
+  const statusFindings = findingsOf(members.flatMap(statusOf), { nowMs, excessiveLag });
+  const otherFindings = statusFindings.filter(
+    ({ title }) => !linkFindings.some((finding) => finding.title === title),
+  );
+  return [...linkFindings, ...otherFindings].map((finding) => ({
+    ...finding,
+    reason: sentence(finding.reason),
+  }));
 }
 
-/** Members before 0.5.0 report a low disk and their certificates only beside their status. */
+/**
+ * Members before 0.5.0 report a low disk and their certificates only beside their status, so those fields are filled
+ * in. A newer member's status overrides them.
+ */
 function statusOf(member: Member): NodeStatus[] {
   const { vitals } = member;
   const atMs = certificateEndMs(member);
@@ -106,17 +116,17 @@ function* connectionFindings(member: Member, situation: Situation): Generator<Fi
   const finding = (
     level: Finding["level"],
     word: string,
-    is: string,
+    predicate: string,
     reason: string,
     advice: string,
   ): Finding => ({
     level,
     about: { name, word },
-    title: `${name} ${is}`,
+    title: `${name} ${predicate}`,
     reason,
     advice,
   });
-  const replace = members.some((other) => other.state === "older")
+  const replaceAdvice = members.some((other) => other.state === "older")
     ? 'follow "Replace a member" in docs/maintain.md'
     : isAuto
       ? "start it with an empty data directory"
@@ -149,7 +159,7 @@ function* connectionFindings(member: Member, situation: Situation): Generator<Fi
         "down",
         "is down",
         reason,
-        `Start it. If it is running or exits again, read its log.${hasLeader ? ` If its data is lost, ${replace}.` : ""}`,
+        `Start it. If it is running or exits again, read its log.${hasLeader ? ` If its data is lost, ${replaceAdvice}.` : ""}`,
       );
     return;
   }

@@ -21,10 +21,10 @@ const OVERLAP_SECONDS = 2;
 export class Overview {
   readonly #service: Pick<Service, "options" | "vitals">;
   readonly #curves = new Curves();
-  readonly #answers = new Map<string, { readonly answer: MemberVitals; readonly atMs: number }>();
-  #latest: { readonly atMs: number; readonly state: Promise<ClusterState> } | null = null;
+  readonly #lastAnswers = new Map<string, { readonly answer: MemberVitals; readonly atMs: number }>();
+  #lastGathering: { readonly atMs: number; readonly state: Promise<ClusterState> } | null = null;
   /** Whether the next gathering asks for all kept seconds. A member that returns may have samples from its absence. */
-  #wantsAll = true;
+  #needsAllSeconds = true;
 
   constructor(service: Pick<Service, "options" | "vitals">) {
     this.#service = service;
@@ -33,33 +33,34 @@ export class Overview {
   /** Returns the cluster's state, with the points that have changed since the result whose `stampMs` is given. */
   async since(stampMs: number) {
     const atMs = performance.now();
-    if (this.#latest === null || atMs - this.#latest.atMs >= FRESH_MS)
-      this.#latest = { atMs, state: this.#gather(atMs, this.#latest?.atMs ?? -Infinity) };
-    const state = await this.#latest.state;
+    if (this.#lastGathering === null || atMs - this.#lastGathering.atMs >= FRESH_MS)
+      this.#lastGathering = { atMs, state: this.#gather(atMs, this.#lastGathering?.atMs ?? -Infinity) };
+    const state = await this.#lastGathering.state;
     // A stamp from the future was made by another node behind the same proxy, or before the clock was set back.
     return { ...state, points: this.#curves.pointsSince(stampMs > state.stampMs ? 0 : stampMs) };
   }
 
   async #gather(atMs: number, previousMs: number): Promise<ClusterState> {
-    const missed = this.#wantsAll ? Infinity : Math.ceil((atMs - previousMs) / 1000);
-    const seconds = Math.min(KEPT_SECONDS, missed + OVERLAP_SECONDS);
+    const missedSeconds = this.#needsAllSeconds ? Infinity : Math.ceil((atMs - previousMs) / 1000);
+    const seconds = Math.min(KEPT_SECONDS, missedSeconds + OVERLAP_SECONDS);
     const stampMs = Date.now();
     const lastSecond = Math.floor((stampMs - SKEW_MS) / 1000) - 1;
-    const gathered = await this.#service.vitals(seconds + OVERLAP_SECONDS);
+    const freshAnswers = await this.#service.vitals(seconds + OVERLAP_SECONDS);
     const reports = new Map<string, Vitals>();
-    this.#wantsAll = false;
-    const all = gathered.map((answer) => {
-      const last = this.#answers.get(answer.name);
+    this.#needsAllSeconds = false;
+    const answers = freshAnswers.map((answer) => {
+      const last = this.#lastAnswers.get(answer.name);
       if (answer.state === "late" && last !== undefined && atMs - last.atMs < STALE_REPORT_MS)
         return last.answer;
       if (answer.state !== "answered") return answer;
-      if (last?.atMs !== previousMs && seconds < KEPT_SECONDS) this.#wantsAll = true;
-      this.#answers.set(answer.name, { answer, atMs });
+      // This member did not answer the previous gathering, so its samples have a gap.
+      if (last?.atMs !== previousMs && seconds < KEPT_SECONDS) this.#needsAllSeconds = true;
+      this.#lastAnswers.set(answer.name, { answer, atMs });
       reports.set(answer.name, answer.vitals);
       return answer;
     });
     this.#curves.update(reports, { fromSecond: lastSecond - seconds, lastSecond, stampMs });
-    return stateOf(membersOf(all), this.#curves, this.#service.options, stampMs);
+    return stateOf(membersOf(answers), this.#curves, this.#service.options, stampMs);
   }
 }
 

@@ -69,21 +69,21 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
 }
 
 function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext, loaded: Loaded): Decision {
-  const found = loaded.keys.get(command);
-  invariant(found !== undefined, "a range's keys are loaded before they are deleted");
-  const refusal = routeOf(command.range, state) ?? deletionTooLarge(command, found, state);
+  const selection = loaded.keys.get(command);
+  invariant(selection !== undefined, "a range's keys are loaded before they are deleted");
+  const refusal = routeOf(command.range, state) ?? deletionTooLarge(command, selection, state);
   if (refusal !== null) return { changes: [].values(), conclude: () => refusal };
-  const { entries } = found;
+  const { entries } = selection;
   const previous = command.wantPrevious ? entries.toArray() : [];
-  let reserved: Refused | null = null;
+  let streamKeyRefusal: Refused | null = null;
   function* changes(): Generator<void, void, void> {
-    reserved = yield* refuseStreamKeys(entries.keys(), state);
-    if (reserved === null) yield* deletions(batch, entries.keys());
+    streamKeyRefusal = yield* refuseStreamKeys(entries.keys(), state);
+    if (streamKeyRefusal === null) yield* deletions(batch, entries.keys());
   }
   return {
     changes: changes(),
     conclude: () =>
-      reserved ?? { kind: "delete", revision: batch.revision, deleted: entries.length, previous },
+      streamKeyRefusal ?? { kind: "delete", revision: batch.revision, deleted: entries.length, previous },
   };
 }
 
@@ -103,14 +103,14 @@ function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, load
 function decideUndo(
   { isPartial }: Undo,
   { batch, state }: DecisionContext,
-  judged: Loaded["undo"],
+  judgements: Loaded["undo"],
 ): Decision {
-  if ("kind" in judged) return { changes: [].values(), conclude: () => judged };
-  const verdicts = judged.map(({ verdict }) => verdict);
+  if ("kind" in judgements) return { changes: [].values(), conclude: () => judgements };
+  const verdicts = judgements.map(({ verdict }) => verdict);
   const goesAhead = isPartial || verdicts.every((verdict) => verdict === "restore" || verdict === "done");
-  const restored = goesAhead ? judged.filter(({ verdict }) => verdict === "restore") : [];
+  const restorations = goesAhead ? judgements.filter(({ verdict }) => verdict === "restore") : [];
   function* changes(): Generator<void, void, void> {
-    for (const { key, wanted } of restored) {
+    for (const { key, wanted } of restorations) {
       state.streams.vacated.writing(key);
       if (wanted === null) batch.delete(key);
       else batch.put(key, wanted.value, wanted.lease);

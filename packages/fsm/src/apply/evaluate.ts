@@ -46,8 +46,8 @@ export function evaluate(command: Command, context: EntryContext): CommandResult
     case "append": {
       const stream = state.streams.find(command.name);
       invariant(stream !== null, "an append that creates its stream goes through decide()");
-      const wrong = state.ownsAllKeys ? null : routeOf(streamRange(command.name), state);
-      return wrong ?? evaluateAppend(command, stream, batch, state.streams);
+      const routeRefusal = state.ownsAllKeys ? null : routeOf(streamRange(command.name), state);
+      return routeRefusal ?? evaluateAppend(command, stream, batch, state.streams);
     }
     case "streamChange":
     case "streamUpkeep":
@@ -162,16 +162,18 @@ function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext)
   return { kind: "upkeep", deleted };
 }
 
+/** Deletes a single key, which is `range.start`. */
 function evaluateDelete({ range, wantPrevious }: TxnDelete, { batch, state }: EntryContext): CommandResult {
-  const wrong = routeOf(range, state);
-  if (wrong !== null) return wrong;
-  const reserved = refuseStreamKey(range.start, state);
-  if (reserved !== null && batch.peek(range.start) !== null) return reserved;
+  const routeRefusal = routeOf(range, state);
+  if (routeRefusal !== null) return routeRefusal;
+  const streamKeyRefusal = refuseStreamKey(range.start, state);
+  if (streamKeyRefusal !== null && batch.peek(range.start) !== null) return streamKeyRefusal;
   const before = wantPrevious ? batch.get(range.start) : null;
   const deleted = batch.delete(range.start) ? 1 : 0;
   return { kind: "delete", revision: batch.revision, deleted, previous: before === null ? [] : [before] };
 }
 
+/** Returns a refusal unless the catalog routes the whole range to this Raft group. */
 export function routeOf(range: KeyRange, state: MachineState): Refused | null {
   return state.ownsAllKeys ? null : wrongRoute(state.catalog, state.groupId, range);
 }
@@ -182,8 +184,9 @@ function grantLease(
   { index, state }: EntryContext,
 ): CommandResult {
   const { leases, leaseIds } = state;
-  const usual = (state.settings.leaseBase ?? 0) + index;
-  const lease = chosen?.lease ?? (leases.has(usual) ? SPARE_LEASES_FROM + usual : usual);
+  const leaseFromIndex = (state.settings.leaseBase ?? 0) + index;
+  const lease =
+    chosen?.lease ?? (leases.has(leaseFromIndex) ? SPARE_LEASES_FROM + leaseFromIndex : leaseFromIndex);
   // Keys store a lease as a number, and a chosen id that is negative or too large gets a substitute number. The grant
   // is refused if a live lease has the same number, or if the number still maps to a different id.
   if (chosen !== null && (leases.has(lease) || (leaseIds.idOf(lease) ?? chosen.id) !== chosen.id))
@@ -199,11 +202,11 @@ function grantLease(
 }
 
 function setAlarm({ member, type }: Alarm, raise: boolean, state: MachineState): CommandResult {
-  const others = state.alarms.filter((alarm) => alarm.member !== member || alarm.type !== type);
-  const isRaised = others.length < state.alarms.length;
+  const otherAlarms = state.alarms.filter((alarm) => alarm.member !== member || alarm.type !== type);
+  const isRaised = otherAlarms.length < state.alarms.length;
   if (isRaised === raise) return { kind: "alarm", changed: false };
-  if (raise && others.length >= ALARMS_MAX) return refused("TOO_LARGE", { alarmsMax: ALARMS_MAX });
-  state.alarms = raise ? [...others, { member, type }] : others;
+  if (raise && otherAlarms.length >= ALARMS_MAX) return refused("TOO_LARGE", { alarmsMax: ALARMS_MAX });
+  state.alarms = raise ? [...otherAlarms, { member, type }] : otherAlarms;
   return { kind: "alarm", changed: true };
 }
 

@@ -74,8 +74,9 @@ export function mustLoad(command: Command, state: MachineState, logTimeMs: numbe
     case "delete":
       return !isOneKey(command.range);
     case "txn":
-      return readsAhead(command, state);
+      return txnNeedsLoad(command, state);
     case "append":
+      // The stream is new, or its periodic check for keys beyond its tail is due (see `lookAhead`).
       return (state.streams.find(command.name)?.appendsUntilLook ?? 0) === 0;
     case "streamChange":
     case "streamUpkeep":
@@ -120,7 +121,7 @@ export async function loadReads(
   store: Store,
   state: MachineState,
 ): Promise<Loaded | null> {
-  if (!readsAhead(txn, state)) return null;
+  if (!txnNeedsLoad(txn, state)) return null;
   const loader = new Loader(store, state, {
     revision: keys.revision,
     isForEntry: false,
@@ -150,6 +151,10 @@ function keysMaxOf({ isLarge }: DeleteCommand, { settings }: MachineState): numb
 /** The keys at the revision against which the command runs. */
 type CurrentKeys = Pick<HeldRevision, "revision" | "range"> & { readonly isForEntry: boolean };
 
+/**
+ * Collects the data of one command. A transaction takes two passes: the first evaluates the compares, and the second
+ * reads what the operations of the chosen branches need.
+ */
 class Loader implements Loaded {
   readonly branches = new Map<Txn, boolean>();
   readonly ranges = new Map<TxnGet, Found>();
@@ -163,13 +168,14 @@ class Loader implements Loaded {
   readonly #store: Store;
   readonly #state: MachineState;
   readonly #current: CurrentKeys;
-  readonly #written: KeyRange[] = [];
-  readonly #appendedTo = new Set<string>();
+  /** The ranges that the operations visited so far will write. */
+  readonly #writtenRanges: KeyRange[] = [];
+  readonly #appendedStreams = new Set<string>();
   /** How many more keys the gets may scan without returning them. Scans are limited because they block writes (C7). */
   readonly #skips: { left: number };
-  #compared = 0;
+  #comparedKeyCount = 0;
   /** The number of keys found so far by range deletes and by the gets in `stale`. */
-  #keys = 0;
+  #loadedKeyCount = 0;
   /** The total size of the results of the gets that are not in `stale`. */
   #answerBytes = 0;
 
@@ -182,8 +188,8 @@ class Loader implements Loaded {
   }
 
   async txn(txn: Txn): Promise<void> {
-    await this.#branch(txn);
-    if (this.refusal === null) await this.#operations(txn);
+    await this.#chooseBranches(txn);
+    if (this.refusal === null) await this.#loadOperations(txn);
   }
 
   async delete(command: DeleteCommand): Promise<void> {
@@ -199,17 +205,17 @@ class Loader implements Loaded {
   /** Loads an append outside a transaction: checks the range of a new stream, or the keys beyond an existing one. */
   async loneAppend(append: TxnAppend): Promise<void> {
     const stream = this.#state.streams.find(append.name);
-    await (stream === null ? this.#append(append) : lookAhead(stream, this.#store));
+    await (stream === null ? this.#loadAppend(append) : lookAhead(stream, this.#store));
   }
 
-  async #append(append: TxnAppend): Promise<void> {
+  async #loadAppend(append: TxnAppend): Promise<void> {
     const { name } = append;
     // Only the transaction's first append to a stream can create the stream, so later appends need no check.
-    if (this.#appendedTo.has(nameOf(name))) return;
-    this.#appendedTo.add(nameOf(name));
+    if (this.#appendedStreams.has(nameOf(name))) return;
+    this.#appendedStreams.add(nameOf(name));
     if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store, this.#state)))
       this.occupied.add(append);
-    this.#written.push(streamRange(name));
+    this.#writtenRanges.push(streamRange(name));
   }
 
   async lease(lease: number): Promise<void> {
@@ -224,12 +230,12 @@ class Loader implements Loaded {
   /** Loads as many whole leases as fit within `leaseExpiryKeysMax` keys, but always at least one lease. */
   async dueLeases(logTimeMs: number): Promise<void> {
     const { leaseExpiryKeysMax } = this.#state.settings;
-    const due = this.#state.leases.due(logTimeMs, leaseExpiryKeysMax);
+    const dueLeases = this.#state.leases.due(logTimeMs, leaseExpiryKeysMax);
     let count = 0;
-    for (let from = 0; from < due.length; from += LEASES_AT_ONCE) {
-      const some = due.slice(from, from + LEASES_AT_ONCE);
-      const loaded = await Promise.all(some.map((lease) => this.#keysOf(lease)));
-      for (const [at, lease] of some.entries()) {
+    for (let from = 0; from < dueLeases.length; from += LEASES_AT_ONCE) {
+      const group = dueLeases.slice(from, from + LEASES_AT_ONCE);
+      const loaded = await Promise.all(group.map((lease) => this.#keysOf(lease)));
+      for (const [at, lease] of group.entries()) {
         const keys = loaded[at] ?? [];
         count += keys.length;
         if (count > leaseExpiryKeysMax && this.leases.size > 0) return;
@@ -239,20 +245,20 @@ class Loader implements Loaded {
   }
 
   /** Evaluates all compares, including those of nested transactions, before anything is written. */
-  async #branch(txn: Txn): Promise<void> {
+  async #chooseBranches(txn: Txn): Promise<void> {
     let succeeded = true;
     for (const compare of txn.compares) {
-      succeeded = await this.#holds(compare);
+      succeeded = await this.#compareHoldsInRange(compare);
       if (!succeeded) break;
     }
     this.branches.set(txn, succeeded);
     for (const op of succeeded ? txn.then : txn.else) {
-      if (op.kind === "txn" && this.refusal === null) await this.#branch(op);
+      if (op.kind === "txn" && this.refusal === null) await this.#chooseBranches(op);
     }
   }
 
   /** Returns whether the compare is true for every key of its range. */
-  async #holds(compare: Compare): Promise<boolean> {
+  async #compareHoldsInRange(compare: Compare): Promise<boolean> {
     const { rangeDeleteKeysMax } = this.#state.settings;
     const keysOnly = compare.target !== "value";
     let { range } = compare;
@@ -260,11 +266,11 @@ class Loader implements Loaded {
       const limits = { limit: COMPARE_PAGE_KEYS, maxBytes: COMPARE_PAGE_BYTES };
       const page = await this.#current.range({ range, keysOnly, ...limits });
       for (const entry of page.entries) if (!compareHolds(compare, entry)) return false;
-      this.#compared += page.entries.length;
+      this.#comparedKeyCount += page.entries.length;
       const last = page.entries.at(-1);
       if (last === undefined) return compareHolds(compare, null);
       if (!page.more) return true;
-      if (this.#compared > rangeDeleteKeysMax) {
+      if (this.#comparedKeyCount > rangeDeleteKeysMax) {
         this.refusal = refused("TOO_LARGE", { rangeDeleteKeysMax });
         return false;
       }
@@ -272,53 +278,55 @@ class Loader implements Loaded {
     }
   }
 
-  async #operations(txn: Txn): Promise<void> {
+  async #loadOperations(txn: Txn): Promise<void> {
     for (const op of this.branches.get(txn) === true ? txn.then : txn.else) {
       if (this.#isOverLimit || this.refusal !== null) return;
-      if (op.kind === "put" || op.kind === "increment") this.#written.push(rangeOfKey(op.key));
-      else if (op.kind === "txn") await this.#operations(op);
-      else if (op.kind === "append") await this.#append(op);
-      else if (op.kind === "get" && pastOf(op) !== 0) await this.#past(op, pastOf(op));
-      else if (!isOneKey(op.range)) await this.#range(op);
-      if (op.kind === "delete") this.#written.push(op.range);
+      if (op.kind === "put" || op.kind === "increment") this.#writtenRanges.push(rangeOfKey(op.key));
+      else if (op.kind === "txn") await this.#loadOperations(op);
+      else if (op.kind === "append") await this.#loadAppend(op);
+      else if (op.kind === "get" && requestedRevision(op) !== 0)
+        await this.#loadPastGet(op, requestedRevision(op));
+      else if (!isOneKey(op.range)) await this.#loadRange(op);
+      if (op.kind === "delete") this.#writtenRanges.push(op.range);
     }
   }
 
   /** Once a limit is exceeded the transaction will be refused, so later operations need not be loaded (C7). */
   get #isOverLimit(): boolean {
     const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
-    return this.#keys > rangeDeleteKeysMax || this.#answerBytes > answerBytesMax;
+    return this.#loadedKeyCount > rangeDeleteKeysMax || this.#answerBytes > answerBytesMax;
   }
 
-  async #range(op: TxnDelete | TxnGet): Promise<void> {
+  async #loadRange(op: TxnDelete | TxnGet): Promise<void> {
     const { rangeDeleteKeysMax } = this.#state.settings;
-    const isStale = this.#written.some((range) => rangesIntersect(range, op.range));
+    const isStale = this.#writtenRanges.some((range) => rangesIntersect(range, op.range));
     if (isStale) this.stale.add(op);
     if (op.kind === "delete" || isStale) {
-      const limit = rangeDeleteKeysMax - this.#keys + 1;
+      // One key beyond the limit is enough to show that it is exceeded.
+      const limit = rangeDeleteKeysMax - this.#loadedKeyCount + 1;
       const needsValues = op.kind === "delete" ? op.wantPrevious : !op.keysOnly;
       const found = await this.#store.rangeForEntry({ range: op.range, keysOnly: true, limit }, needsValues);
-      this.#keys += found.entries.length;
+      this.#loadedKeyCount += found.entries.length;
       this.keys.set(op, found);
-    } else await this.#get(op, this.#current);
+    } else await this.#loadGet(op, this.#current);
   }
 
   /** Reads at a past revision. The checks use only replicated state, so every replica refuses the same reads (F1). */
-  async #past(op: TxnGet, revision: number): Promise<void> {
+  async #loadPastGet(op: TxnGet, revision: number): Promise<void> {
     const floor = this.#store.compactionFloor;
     if (revision > this.#current.revision)
       this.refusal = refused("FUTURE_REVISION", { revision: this.#current.revision });
     else if (revision < floor) this.refusal = refused("COMPACTED", { floor });
     else {
-      const held = this.#store.hold(revision);
+      const pinnedRevision = this.#store.hold(revision);
       const { isForEntry } = this.#current;
-      await this.#get(op, { range: (query) => held.range({ ...query, isForEntry }) }).finally(() =>
-        held.release(),
+      await this.#loadGet(op, { range: (query) => pinnedRevision.range({ ...query, isForEntry }) }).finally(
+        () => pinnedRevision.release(),
       );
     }
   }
 
-  async #get(op: TxnGet, keys: Pick<HeldRevision, "range">): Promise<void> {
+  async #loadGet(op: TxnGet, keys: Pick<HeldRevision, "range">): Promise<void> {
     const { rangeDeleteKeysMax, answerBytesMax } = this.#state.settings;
     // A response with this many entries exceeds `answerBytesMax` even if all keys and values are empty.
     const entriesMax = Math.floor(answerBytesMax / ENTRY_BYTES) + 1;
@@ -330,14 +338,14 @@ class Loader implements Loaded {
 }
 
 /** Whether a transaction reads ranges or past revisions, or may create a stream. */
-function readsAhead(txn: Txn, state: MachineState): boolean {
+function txnNeedsLoad(txn: Txn, state: MachineState): boolean {
   if (txn.compares.some(({ range }) => !isOneKey(range))) return true;
-  for (const op of txn.then) if (opReadsAhead(op, state)) return true;
-  for (const op of txn.else) if (opReadsAhead(op, state)) return true;
+  for (const op of txn.then) if (opNeedsLoad(op, state)) return true;
+  for (const op of txn.else) if (opNeedsLoad(op, state)) return true;
   return false;
 }
 
-function opReadsAhead(op: TxnOp, state: MachineState): boolean {
+function opNeedsLoad(op: TxnOp, state: MachineState): boolean {
   switch (op.kind) {
     case "put":
     case "increment":
@@ -345,15 +353,15 @@ function opReadsAhead(op: TxnOp, state: MachineState): boolean {
     case "append":
       return state.streams.find(op.name) === null;
     case "txn":
-      return readsAhead(op, state);
+      return txnNeedsLoad(op, state);
     case "get":
-      return pastOf(op) !== 0 || !isOneKey(op.range);
+      return requestedRevision(op) !== 0 || !isOneKey(op.range);
     case "delete":
       return !isOneKey(op.range);
   }
 }
 
 /** Returns the revision that a get asks for, or 0 for the current one. */
-function pastOf(get: TxnGet): number {
+function requestedRevision(get: TxnGet): number {
   return get.extra?.revision ?? 0;
 }

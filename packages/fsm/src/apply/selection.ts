@@ -58,7 +58,8 @@ export async function readSelection(
       ? await keys.range({ ...queryOf(get), limit, maxBytes: bytesMax, skips })
       : await readSorted(get, extra, keys, allowance);
   if (extra?.countAll !== true || skips.left < 0) return found;
-  if (found.count !== null && !hasBounds(get)) return found;
+  // `countAll` ignores the revision filters, so a count that applied them cannot be reused.
+  if (found.count !== null && !hasRevisionFilter(get)) return found;
   return { entries: found.entries, more: found.more, count: (await countAll()).count };
 }
 
@@ -71,28 +72,29 @@ async function readSorted(
 ): Promise<Found> {
   const keysOnly = get.keysOnly && sortBy !== "value";
   const limit = get.limit === 0 ? Infinity : get.limit;
-  const kept: KeyValue[] = [];
+  const candidates: KeyValue[] = [];
   let [count, bytes] = [0, 0];
   for (let range: TxnGet["range"] | null = get.range; range !== null;) {
     const page: Found = await keys.range({ range, keysOnly, ...PAGE });
-    const matching = page.entries.filter((entry) => matches(get, entry));
-    kept.push(...matching);
-    count += matching.length;
-    bytes += bytesOf(matching);
+    const matchingEntries = page.entries.filter((entry) => matches(get, entry));
+    candidates.push(...matchingEntries);
+    count += matchingEntries.length;
+    bytes += bytesOf(matchingEntries);
     skips.left -= page.entries.length;
     const last = page.entries.at(-1);
     range =
       page.more && last !== undefined
         ? { start: rangeOfKey(last.key).end ?? last.key, end: range.end }
         : null;
-    if (range === null || kept.length > 2 * limit || bytes > 2 * bytesMax) {
-      sortEntries(kept, get, sortBy).length = Math.min(kept.length, limit);
-      bytes = bytesOf(kept);
+    // Sort and truncate after the last page, and before that only at twice a limit, which keeps sorts rare.
+    if (range === null || candidates.length > 2 * limit || bytes > 2 * bytesMax) {
+      sortEntries(candidates, get, sortBy).length = Math.min(candidates.length, limit);
+      bytes = bytesOf(candidates);
       if (bytes > bytesMax) return { entries: [], more: true, count: null };
     }
     if (skips.left < 0) break;
   }
-  const entries = get.keysOnly ? kept.map((entry) => ({ ...entry, value: NO_VALUE })) : kept;
+  const entries = get.keysOnly ? candidates.map((entry) => ({ ...entry, value: NO_VALUE })) : candidates;
   return { entries, more: count > entries.length, count };
 }
 
@@ -100,7 +102,7 @@ function bytesOf(entries: readonly KeyValue[]): number {
   return entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
 }
 
-function hasBounds(get: TxnGet): boolean {
+function hasRevisionFilter(get: TxnGet): boolean {
   return get.minModRevision + get.maxModRevision + get.minCreateRevision + get.maxCreateRevision > 0;
 }
 

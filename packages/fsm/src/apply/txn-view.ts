@@ -13,7 +13,8 @@ const NOTED_KEYS_MAX = 1_000;
 /** The keys before a transaction, read from a write batch or from a held revision. */
 export type KeysBefore = Pick<MutationBatch, "revision" | "get" | "peek">;
 
-interface Written {
+/** The net effect of the transaction's writes on one key. */
+interface KeyWrites {
   readonly key: Uint8Array;
   /** The last put to the key, or null if the key is now deleted. */
   put: TxnPut | null;
@@ -29,13 +30,13 @@ interface Written {
  */
 export class TxnView {
   readonly #before: KeysBefore;
-  readonly #written = new Map<string, Written>();
-  /** The entries of #written that had a put. Range reads scan only these, as #written can hold 100,000 deletes. */
-  readonly #puts = new Set<Written>();
+  readonly #writesByKey = new Map<string, KeyWrites>();
+  /** The part of `#writesByKey` that had a put. Range reads scan only this, as the rest can be 100,000 deletes. */
+  readonly #keysWithPuts = new Set<KeyWrites>();
   /** Deleted ranges with more than NOTED_KEYS_MAX keys. */
-  readonly #emptied: { readonly range: KeyRange; readonly keys: FoundKeys["entries"] }[] = [];
+  readonly #emptiedRanges: { readonly range: KeyRange; readonly keys: FoundKeys["entries"] }[] = [];
   /** All writes in order. A null `put` is a delete. */
-  readonly #writes: (
+  readonly #writeLog: (
     | { readonly key: Uint8Array; readonly put: TxnPut | null }
     | { readonly keys: FoundKeys["entries"] }
   )[] = [];
@@ -45,21 +46,22 @@ export class TxnView {
   }
 
   get(key: Uint8Array): KeyValue | null {
-    const written = this.#written.size === 0 ? undefined : this.#written.get(nameOf(key));
-    if (written === undefined && this.#isEmptied(key)) return null;
-    return written === undefined ? this.#before.get(key) : this.#afterWrites(written);
+    const keyWrites = this.#writesByKey.size === 0 ? undefined : this.#writesByKey.get(nameOf(key));
+    if (keyWrites === undefined && this.#isEmptied(key)) return null;
+    return keyWrites === undefined ? this.#before.get(key) : this.#afterWrites(keyWrites);
   }
 
+  /** Like `get`, for a caller that does not need the value. */
   peek(key: Uint8Array): KeyValue | null {
-    const written = this.#written.size === 0 ? undefined : this.#written.get(nameOf(key));
-    if (written === undefined && this.#isEmptied(key)) return null;
-    return written === undefined ? this.#before.peek(key) : this.#afterWrites(written, false);
+    const keyWrites = this.#writesByKey.size === 0 ? undefined : this.#writesByKey.get(nameOf(key));
+    if (keyWrites === undefined && this.#isEmptied(key)) return null;
+    return keyWrites === undefined ? this.#before.peek(key) : this.#afterWrites(keyWrites, false);
   }
 
   /** Counts the puts per lease. This is an upper bound on the keys gained, since a key may already have the lease. */
   leasePuts(): ReadonlyMap<number, number> {
     const puts = new Map<number, number>();
-    for (const { put } of this.#written.values()) {
+    for (const { put } of this.#writesByKey.values()) {
       if (put !== null && put.lease !== 0 && !isDueMark(put.lease))
         puts.set(put.lease, (puts.get(put.lease) ?? 0) + 1);
     }
@@ -69,29 +71,29 @@ export class TxnView {
   /** Returns the net change in the number of keys attached to a lease. */
   leaseGain(lease: number): number {
     let gain = 0;
-    for (const { key, put } of this.#written.values()) {
+    for (const { key, put } of this.#writesByKey.values()) {
       if (put?.lease === lease) gain += 1;
       if (!this.#isEmptied(key) && this.#before.peek(key)?.lease === lease) gain -= 1;
     }
-    for (const { keys } of this.#emptied) gain -= keys.countOf(lease);
+    for (const { keys } of this.#emptiedRanges) gain -= keys.countOf(lease);
     return gain;
   }
 
   put(put: TxnPut): void {
-    const written = this.#writtenAt(put.key);
-    written.put = put;
-    written.puts += 1;
-    this.#puts.add(written);
-    this.#writes.push({ key: put.key, put });
+    const keyWrites = this.#writesOf(put.key);
+    keyWrites.put = put;
+    keyWrites.puts += 1;
+    this.#keysWithPuts.add(keyWrites);
+    this.#writeLog.push({ key: put.key, put });
   }
 
   /** The key must exist. */
   delete(key: Uint8Array): void {
-    const written = this.#writtenAt(key);
-    written.put = null;
-    written.puts = 0;
-    written.deleted = true;
-    this.#writes.push({ key, put: null });
+    const keyWrites = this.#writesOf(key);
+    keyWrites.put = null;
+    keyWrites.puts = 0;
+    keyWrites.deleted = true;
+    this.#writeLog.push({ key, put: null });
   }
 
   /** Deletes all `keys` of a range. The transaction must not have written to the range before. */
@@ -100,18 +102,19 @@ export class TxnView {
       for (const key of keys.keys()) this.delete(key);
       return;
     }
-    this.#emptied.push({ range, keys });
-    this.#writes.push({ keys });
+    this.#emptiedRanges.push({ range, keys });
+    this.#writeLog.push({ keys });
   }
 
   /** Returns a range's current keys in order, given its keys `before` the transaction. Yields once per key. */
   *keys(range: KeyRange, before: Iterable<Uint8Array>): Generator<void, Uint8Array[], void> {
     const keys: Uint8Array[] = [];
     for (const key of before) {
-      if (!this.#written.has(nameOf(key)) && !this.#isEmptied(key)) keys.push(key);
+      if (!this.#writesByKey.has(nameOf(key)) && !this.#isEmptied(key)) keys.push(key);
       yield;
     }
-    for (const { key, put } of this.#puts) if (put !== null && rangeContains(range, key)) keys.push(key);
+    for (const { key, put } of this.#keysWithPuts)
+      if (put !== null && rangeContains(range, key)) keys.push(key);
     return keys.sort(compareBytes);
   }
 
@@ -123,7 +126,7 @@ export class TxnView {
 
   /** Like `commit`, but yields after each write. */
   *changes(batch: MutationBatch): Generator<void, void, void> {
-    for (const write of this.#writes) {
+    for (const write of this.#writeLog) {
       if ("keys" in write) {
         for (const key of write.keys.keys()) {
           batch.delete(key);
@@ -138,22 +141,24 @@ export class TxnView {
     }
   }
 
-  #writtenAt(key: Uint8Array): Written {
+  #writesOf(key: Uint8Array): KeyWrites {
     const name = nameOf(key);
-    let written = this.#written.get(name);
-    if (written === undefined) {
-      written = { key, put: null, puts: 0, deleted: this.#isEmptied(key) };
-      this.#written.set(name, written);
+    let keyWrites = this.#writesByKey.get(name);
+    if (keyWrites === undefined) {
+      keyWrites = { key, put: null, puts: 0, deleted: this.#isEmptied(key) };
+      this.#writesByKey.set(name, keyWrites);
     }
-    return written;
+    return keyWrites;
   }
 
-  /** Whether the key is in one of the #emptied ranges, even if the key has been put again since. */
+  /** Whether the key is in one of `#emptiedRanges`, even if the key has been put again since. */
   #isEmptied(key: Uint8Array): boolean {
-    return this.#emptied.length > 0 && this.#emptied.some(({ range }) => rangeContains(range, key));
+    return (
+      this.#emptiedRanges.length > 0 && this.#emptiedRanges.some(({ range }) => rangeContains(range, key))
+    );
   }
 
-  #afterWrites({ key, put, puts, deleted }: Written, withValue = true): KeyValue | null {
+  #afterWrites({ key, put, puts, deleted }: KeyWrites, withValue = true): KeyValue | null {
     if (put === null) return null;
     const before = deleted ? null : this.#before.peek(key);
     const modRevision = this.#before.revision + 1;

@@ -100,6 +100,7 @@ class TxnPlan {
   /** Once set, the whole transaction is refused. */
   refusal: Refused | null = null;
   readonly #state: MachineState;
+  /** Null if the transaction needed no loading, because it reads only single keys. */
   readonly #loaded: Loaded | null;
   readonly #context: WriteContext;
   #appends: StagedAppends | null = null;
@@ -107,10 +108,10 @@ class TxnPlan {
    * The ordinary keys that this transaction wrote, which `#keyOfNewStream` checks against the streams that the
    * transaction creates. A deleted key is listed only if the delete came after an append.
    */
-  readonly #touched: Uint8Array[] = [];
+  readonly #writtenKeys: Uint8Array[] = [];
   #answerBytes = 0;
   /** The number of keys found by range deletes, and by range gets that overlap the transaction's own writes. */
-  #keys = 0;
+  #scannedKeyCount = 0;
 
   constructor(view: TxnView, state: MachineState, logTimeMs: number, loaded: Loaded | null) {
     this.view = view;
@@ -121,8 +122,9 @@ class TxnPlan {
 
   *run(txn: Txn): Steps<TxnOutcome | Refused> {
     const state = this.#state;
-    const early = (state.ownsAllKeys ? null : wrongRouteOf(txn, state)) ?? this.#loaded?.refusal ?? null;
-    if (early !== null) return early;
+    const earlyRefusal =
+      (state.ownsAllKeys ? null : wrongRouteOf(txn, state)) ?? this.#loaded?.refusal ?? null;
+    if (earlyRefusal !== null) return earlyRefusal;
     const outcome = yield* this.#execute(txn);
     return this.refusal ?? this.#keyOfNewStream() ?? tooManyKeysOfLease(this.view, state) ?? outcome;
   }
@@ -132,10 +134,10 @@ class TxnPlan {
   }
 
   #execute(txn: Txn): Steps<TxnOutcome> {
-    if (this.#loaded !== null) return this.#outcome(txn, this.#loaded.branches);
+    if (this.#loaded !== null) return this.#runBranch(txn, this.#loaded.branches);
     const branches = new Map<Txn, boolean>();
     this.#chooseBranches(txn, branches);
-    return this.#outcome(txn, branches);
+    return this.#runBranch(txn, branches);
   }
 
   /** Evaluates single-key compares before anything is written. For transactions with ranges, `load` does this. */
@@ -150,11 +152,11 @@ class TxnPlan {
       if (op.kind === "txn") this.#chooseBranches(op, branches);
   }
 
-  *#outcome(txn: Txn, branches: ReadonlyMap<Txn, boolean>): Steps<TxnOutcome> {
+  *#runBranch(txn: Txn, branches: ReadonlyMap<Txn, boolean>): Steps<TxnOutcome> {
     const succeeded = branches.get(txn) === true;
     const results: OpResult[] = [];
     for (const op of succeeded ? txn.then : txn.else) {
-      if (op.kind === "txn") results.push({ kind: "txn", ...(yield* this.#outcome(op, branches)) });
+      if (op.kind === "txn") results.push({ kind: "txn", ...(yield* this.#runBranch(op, branches)) });
       else if (op.kind === "put") results.push(this.#put(op));
       else if (op.kind === "increment") results.push(this.#increment(op));
       else if (op.kind === "append") results.push(this.#append(op));
@@ -168,7 +170,7 @@ class TxnPlan {
     const put = resolvePut(op, this.#context);
     if (put.kind === "refused") return this.#refuse(put);
     const previous = op.wantPrevious ? this.view.get(op.key) : null;
-    if (previous !== null) this.#answer([previous]);
+    if (previous !== null) this.#countAnswerBytes([previous]);
     this.#write(put);
     return { kind: "put", previous };
   }
@@ -190,7 +192,7 @@ class TxnPlan {
 
   #write(put: TxnPut): void {
     this.view.put(put);
-    this.#touched.push(put.key);
+    this.#writtenKeys.push(put.key);
   }
 
   /** The returned result is a placeholder, since the whole transaction is refused. */
@@ -203,62 +205,73 @@ class TxnPlan {
   #keyOfNewStream(): Refused | null {
     for (const name of this.#appends?.created ?? []) {
       const range = streamRange(name);
-      if (this.#touched.some((key) => rangeContains(range, key))) return refusedFor("RESERVED_KEY", name);
+      if (this.#writtenKeys.some((key) => rangeContains(range, key))) return refusedFor("RESERVED_KEY", name);
     }
     return null;
   }
 
+  /** Deletes the keys that were loaded for a range. If none were loaded, the range is the single key `range.start`. */
   *#delete(op: TxnDelete): Steps<OpResult> {
     const { range, wantPrevious } = op;
-    const found = this.#loaded?.keys.get(op);
-    if (found !== undefined) {
-      this.#countScanned(found);
+    const loadedKeys = this.#loaded?.keys.get(op);
+    if (loadedKeys !== undefined) {
+      this.#countScanned(loadedKeys);
+      // If no earlier write overlaps the range, the loaded keys are still exact and can be deleted in bulk.
       if (!wantPrevious && this.#loaded?.stale.has(op) === false) {
-        this.refusal ??= yield* refuseStreamKeys(found.entries.keys(), this.#state);
-        this.view.empty(range, found.entries);
-        return { kind: "delete", deleted: found.entries.length, previous: [] };
+        this.refusal ??= yield* refuseStreamKeys(loadedKeys.entries.keys(), this.#state);
+        this.view.empty(range, loadedKeys.entries);
+        return { kind: "delete", deleted: loadedKeys.entries.length, previous: [] };
       }
     }
     const previous: KeyValue[] = [];
     let deleted = 0;
-    const keys = found === undefined ? [range.start] : yield* this.view.keys(range, found.entries.keys());
+    const keys =
+      loadedKeys === undefined ? [range.start] : yield* this.view.keys(range, loadedKeys.entries.keys());
     for (const key of keys) {
       if (this.refusal !== null) break;
-      if (found !== undefined) yield;
+      if (loadedKeys !== undefined) yield;
       const entry = wantPrevious ? this.view.get(key) : this.view.peek(key);
       if (entry === null) continue;
       this.refusal ??= refuseStreamKey(key, this.#state);
-      if (this.#appends !== null) this.#touched.push(key);
+      if (this.#appends !== null) this.#writtenKeys.push(key);
       deleted += 1;
       if (wantPrevious) {
         previous.push(entry);
-        this.#answer([entry]);
+        this.#countAnswerBytes([entry]);
       }
       this.view.delete(key);
     }
     return { kind: "delete", deleted, previous };
   }
 
+  /**
+   * A get takes one of three forms:
+   * - its result was loaded, because the transaction's own writes cannot affect it;
+   * - its range overlaps those writes, so only the keys were loaded, and their entries come from `view`;
+   * - nothing was loaded, because it reads the single key `range.start`.
+   */
   *#get(op: TxnGet): Steps<OpResult> {
     const { range, limit, keysOnly } = op;
     const { answerBytesMax } = this.#state.settings;
-    const whole = this.#loaded?.ranges.get(op);
-    if (whole !== undefined) {
-      const { entries, more, count } = whole;
+    const loadedResult = this.#loaded?.ranges.get(op);
+    if (loadedResult !== undefined) {
+      const { entries, more, count } = loadedResult;
+      // A result that has more, although it is short of its limit, was cut off for its size.
       if (more && (limit === 0 || entries.length < limit))
         this.refusal = refused("TOO_LARGE", { answerBytesMax });
-      this.#answer(entries);
+      this.#countAnswerBytes(entries);
       return { kind: "get", entries, more, count };
     }
-    const found = this.#loaded?.keys.get(op);
-    if (found !== undefined) this.#countScanned(found);
-    const keys = found === undefined ? [range.start] : yield* this.view.keys(range, found.entries.keys());
+    const loadedKeys = this.#loaded?.keys.get(op);
+    if (loadedKeys !== undefined) this.#countScanned(loadedKeys);
+    const keys =
+      loadedKeys === undefined ? [range.start] : yield* this.view.keys(range, loadedKeys.entries.keys());
     if (op.extra !== undefined) return yield* this.#getSorted(op, op.extra, keys);
     if (op.order === "descending") keys.reverse();
     const entries: KeyValue[] = [];
     let count = 0;
     for (const key of keys) {
-      if (found !== undefined) yield;
+      if (loadedKeys !== undefined) yield;
       // Values may have to be read from disk, so they are fetched only for keys that are returned.
       const entry = this.view.peek(key);
       if (entry === null || !matches(op, entry)) continue;
@@ -275,17 +288,17 @@ class TxnPlan {
   *#getSorted(op: TxnGet, { sortBy, countAll }: GetExtra, keys: readonly Uint8Array[]): Steps<OpResult> {
     const { answerBytesMax } = this.#state.settings;
     const matching: KeyValue[] = [];
-    let [all, valueBytes] = [0, 0];
+    let [keyCount, valueBytes] = [0, 0];
     for (const key of keys) {
       const entry = sortBy === "value" ? this.view.get(key) : this.view.peek(key);
       if (entry === null) continue;
-      all += 1;
+      keyCount += 1;
       if (matches(op, entry)) matching.push(entry);
       valueBytes += entry.value.length;
       if (valueBytes > answerBytesMax) return this.#refuse(refused("TOO_LARGE", { answerBytesMax }));
       yield;
     }
-    const count = countAll ? all : matching.length;
+    const count = countAll ? keyCount : matching.length;
     if (op.countOnly) return { kind: "get", entries: [], more: false, count };
     const entries: KeyValue[] = [];
     for (const entry of sortEntries(matching, op, sortBy)) {
@@ -300,20 +313,21 @@ class TxnPlan {
 
   /** Returns the entry as it appears in the response, and adds its size to #answerBytes. */
   #toResponse(entry: KeyValue, keysOnly: boolean): KeyValue {
-    const valued = keysOnly ? null : this.view.get(entry.key);
-    const shown = valued ?? { ...entry, key: Uint8Array.from(entry.key), value: NO_VALUE };
-    this.#answer([shown]);
-    return shown;
+    const withValue = keysOnly ? null : this.view.get(entry.key);
+    const responseEntry = withValue ?? { ...entry, key: Uint8Array.from(entry.key), value: NO_VALUE };
+    this.#countAnswerBytes([responseEntry]);
+    return responseEntry;
   }
 
   #countScanned({ entries }: FoundKeys): void {
     const { rangeDeleteKeysMax } = this.#state.settings;
-    this.#keys += entries.length;
-    if (this.#keys > rangeDeleteKeysMax) this.refusal ??= refused("TOO_LARGE", { rangeDeleteKeysMax });
+    this.#scannedKeyCount += entries.length;
+    if (this.#scannedKeyCount > rangeDeleteKeysMax)
+      this.refusal ??= refused("TOO_LARGE", { rangeDeleteKeysMax });
   }
 
   /** Counts entries of the response against `answerBytesMax`. */
-  #answer(entries: readonly KeyValue[]): void {
+  #countAnswerBytes(entries: readonly KeyValue[]): void {
     const { answerBytesMax } = this.#state.settings;
     for (const entry of entries) this.#answerBytes += entryBytes(entry);
     if (this.#answerBytes > answerBytesMax) this.refusal ??= refused("TOO_LARGE", { answerBytesMax });
@@ -322,14 +336,14 @@ class TxnPlan {
 
 /** Refuses the transaction if either branch touches a key that belongs to another group. */
 function wrongRouteOf(txn: Txn, state: MachineState): Refused | null {
-  const wrong = (range: KeyRange): Refused | null => wrongRoute(state.catalog, state.groupId, range);
+  const refusalFor = (range: KeyRange): Refused | null => wrongRoute(state.catalog, state.groupId, range);
   for (const { range } of txn.compares) {
-    const found = wrong(range);
-    if (found !== null) return found;
+    const refusal = refusalFor(range);
+    if (refusal !== null) return refusal;
   }
   for (const op of [...txn.then, ...txn.else]) {
-    const found = op.kind === "txn" ? wrongRouteOf(op, state) : wrong(rangeOf(op));
-    if (found !== null) return found;
+    const refusal = op.kind === "txn" ? wrongRouteOf(op, state) : refusalFor(rangeOf(op));
+    if (refusal !== null) return refusal;
   }
   return null;
 }

@@ -40,6 +40,7 @@ export function authorizeEntry(
   if (command !== null) return authorizeCommand(command, rights, state);
   const { at } = reader;
   const flags = reader.byte();
+  // A put without flags needs only the right to write its key, which is checked without decoding the put.
   if (flags === 0 && reader.isKeyIn(rights.writable)) {
     reader.at = at;
     return null;
@@ -59,10 +60,10 @@ export function authorizeEntry(
 function mayUseSession(reader: CommandReader, state: MachineState): boolean {
   const session = state.sessions.find(reader.session);
   if (session === null) return true;
-  const asking = ownerOf(reader, state);
-  if (session.owner !== 0) return session.owner === asking;
+  const requester = ownerOf(reader, state);
+  if (session.owner !== 0) return session.owner === requester;
   const { results } = session;
-  return asking === MEMBER_USER || results.end <= Math.max(reader.answeredBelow, results.answeredBelow);
+  return requester === MEMBER_USER || results.end <= Math.max(reader.answeredBelow, results.answeredBelow);
 }
 
 /** Returns the id under which the entry's user owns sessions, or 0 if the entry has no user. */
@@ -84,19 +85,19 @@ export function withoutForbidden(
 ): Command | Refused | null {
   const [lease] = forbidden;
   if (lease === undefined) return command;
-  if (command?.kind !== "leaseKeepAlive" || command.leases.every((one) => forbidden.has(one)))
+  if (command?.kind !== "leaseKeepAlive" || command.leases.every((id) => forbidden.has(id)))
     return refused("PERMISSION_DENIED", { lease });
-  return { ...command, leases: command.leases.map((one) => (forbidden.has(one) ? 0 : one)) };
+  return { ...command, leases: command.leases.map((id) => (forbidden.has(id) ? 0 : id)) };
 }
 
 /**
- * Answers a retry from a user who has lost the permission since the first attempt. `kept` is that attempt's result. If
- * the first attempt took effect, a denial would wrongly tell the client that nothing happened (C1). The answer is
- * `notKept` instead, which confirms that the command ran but does not show its result.
+ * Answers a retry from a user who has lost the permission since the first attempt. If the first attempt took effect, a
+ * denial would wrongly tell the client that nothing happened (C1). The answer is `notKept` instead, which confirms that
+ * the command ran but does not show its result.
  */
-export function withheld(kept: CommandResult, denial: Refused, revision: number): CommandResult {
-  if (kept.kind === "refused") return denial;
-  return { kind: "notKept", revision: "revision" in kept ? kept.revision : revision };
+export function withheld(firstResult: CommandResult, denial: Refused, revision: number): CommandResult {
+  if (firstResult.kind === "refused") return denial;
+  return { kind: "notKept", revision: "revision" in firstResult ? firstResult.revision : revision };
 }
 
 function authorizeCommand(
@@ -143,7 +144,7 @@ function attachedBy(op: TxnOp, state: MachineState, leases: number[] = []): numb
   return leases;
 }
 
-function leasesToCheck(named: readonly number[], rights: Rights, state: MachineState): LeasesToCheck | null {
-  const unknown = named.filter((lease) => !state.leaseGuard.isKnownToPass(lease, rights));
-  return unknown.length === 0 ? null : { kind: "leases", leases: new Set(unknown), rights };
+function leasesToCheck(leases: readonly number[], rights: Rights, state: MachineState): LeasesToCheck | null {
+  const uncheckedLeases = leases.filter((lease) => !state.leaseGuard.isKnownToPass(lease, rights));
+  return uncheckedLeases.length === 0 ? null : { kind: "leases", leases: new Set(uncheckedLeases), rights };
 }

@@ -50,8 +50,8 @@ export class Users {
   readonly #byNumber = new Map<number, User>();
   /** Each role's permissions are sorted by range start. */
   readonly #roles = new Map<string, readonly Permission[]>();
-  readonly #rights = new Map<number, Rights>();
-  #piece: Uint8Array | null = null;
+  readonly #rightsCache = new Map<number, Rights>();
+  #cachedPiece: Uint8Array | null = null;
 
   /** The total number of users, roles, role grants and permissions. */
   get items(): number {
@@ -90,16 +90,17 @@ export class Users {
   /** Returns null for an unknown user number. While authentication is off, everyone has root's rights. */
   rightsOf(number: number): Rights | null {
     if (!this.enabled || number === MEMBER_USER) return ROOT_RIGHTS;
-    const known = this.#rights.get(number);
-    if (known !== undefined) return known;
+    const cachedRights = this.#rightsCache.get(number);
+    if (cachedRights !== undefined) return cachedRights;
     const roles = this.#byNumber.get(number)?.roles;
     if (roles === undefined) return null;
     const permissions = roles.flatMap((role) => this.#roles.get(role) ?? []);
     const rights = roles.includes(ROOT) ? ROOT_RIGHTS : new Rights(permissions, false);
-    this.#rights.set(number, rights);
+    this.#rightsCache.set(number, rights);
     return rights;
   }
 
+  /** Applies a change. Returns null if it succeeded, even as a no-op. */
   change(change: UsersChange): Refused | null {
     const outcome = this.#execute(change);
     if (outcome !== true) return outcome === false ? null : outcome;
@@ -116,7 +117,7 @@ export class Users {
   /** Encodes the users for a checkpoint. Returns null if they have never been changed. */
   piece(): Uint8Array | null {
     if (this.revision === 1) return null;
-    return (this.#piece ??= encodePiece((writer) => this.#write(writer)));
+    return (this.#cachedPiece ??= encodePiece((writer) => this.#write(writer)));
   }
 
   read(reader: ByteReader): void {
@@ -137,8 +138,8 @@ export class Users {
 
   #changed(): void {
     this.changes += 1;
-    this.#rights.clear();
-    this.#piece = null;
+    this.#rightsCache.clear();
+    this.#cachedPiece = null;
   }
 
   #write(writer: ByteWriter): void {
@@ -166,7 +167,7 @@ export class Users {
     switch (change.kind) {
       case "enable":
       case "disable":
-        return this.#switch(change.kind === "enable");
+        return this.#setEnabled(change.kind === "enable");
       case "userAdd": {
         if (this.#byName.has(change.name)) return refused("USER_EXISTS");
         const id = ++this.lastNumber;
@@ -203,7 +204,7 @@ export class Users {
     }
   }
 
-  #switch(isOn: boolean): Refused | boolean {
+  #setEnabled(isOn: boolean): Refused | boolean {
     if (this.enabled === isOn) return false;
     const root = this.named(ROOT);
     if (root === null) return refused("USER_NOT_FOUND", { root: 1 });
@@ -231,17 +232,18 @@ export class Users {
 
   /** Sets a role's permission for a range, or removes it if `permission` is null. */
   #permit(role: string, range: KeyRange, permission: Permission | null): Refused | true {
-    const before = this.#roles.get(role);
-    if (before === undefined) return refused("ROLE_NOT_FOUND");
-    const at = before.findIndex((one) => isSameRange(one.range, range));
+    const oldPermissions = this.#roles.get(role);
+    if (oldPermissions === undefined) return refused("ROLE_NOT_FOUND");
+    const at = oldPermissions.findIndex((one) => isSameRange(one.range, range));
     if (permission === null) {
       if (at === -1) return refused("NOT_GRANTED", { permission: 1 });
-      this.#roles.set(role, before.toSpliced(at, 1));
+      this.#roles.set(role, oldPermissions.toSpliced(at, 1));
     } else {
-      const after = at === -1 ? [...before, permission] : before.with(at, permission);
+      const newPermissions =
+        at === -1 ? [...oldPermissions, permission] : oldPermissions.with(at, permission);
       this.#roles.set(
         role,
-        after.sort((a, b) => compareBytes(a.range.start, b.range.start)),
+        newPermissions.sort((a, b) => compareBytes(a.range.start, b.range.start)),
       );
     }
     return true;

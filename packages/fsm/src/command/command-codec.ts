@@ -148,15 +148,15 @@ export class CommandReader extends ByteReader implements Envelope {
     const format = this.byte();
     demandKnownFormat(format, this.#logFormat);
     if (format < LOG_FORMAT_BASE) this.fail(`format ${format}`);
-    const number = this.byte();
-    const kind = KINDS[(number % WITH_CLIENT) - 1];
-    if (kind === undefined) this.fail(`kind ${number} is not in the range 1 to ${KINDS.length}`);
+    const kindByte = this.byte();
+    const kind = KINDS[(kindByte % WITH_CLIENT) - 1];
+    if (kind === undefined) this.fail(`kind ${kindByte} is not in the range 1 to ${KINDS.length}`);
     this.kind = kind;
     this.stampMs = this.uint48();
-    this.user = number < WITH_USER ? 0 : this.varint();
-    this.isForwarded = number >= WITH_USER && this.byte() !== 0;
+    this.user = kindByte < WITH_USER ? 0 : this.varint();
+    this.isForwarded = kindByte >= WITH_USER && this.byte() !== 0;
     // A client is encoded as its number, or as 0 followed by its label.
-    this.client = (number & WITH_CLIENT) === 0 ? 0 : this.varint() || this.text();
+    this.client = (kindByte & WITH_CLIENT) === 0 ? 0 : this.varint() || this.text();
     this.session = this.varint();
     if (this.session === 0) {
       this.number = 0;

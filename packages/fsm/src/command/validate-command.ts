@@ -199,33 +199,34 @@ function checkWrites(txn: Txn): Writes {
   };
 }
 
+/** Merges the writes of one branch, and throws at a conflict. An operation is identified by its `Writes` object. */
 function writesOf(ops: readonly TxnOp[]): Writes {
-  const each = ops.map(writesOfOp);
-  const putBy = new Map<string, Writes>();
-  for (const writes of each) {
+  const writesPerOp = ops.map(writesOfOp);
+  const putterOf = new Map<string, Writes>();
+  for (const writes of writesPerOp) {
     for (const name of writes.puts) {
-      if (putBy.has(name)) throw duplicate(name, "is put twice");
-      putBy.set(name, writes);
+      if (putterOf.has(name)) throw duplicate(name, "is put twice");
+      putterOf.set(name, writes);
     }
   }
-  const deletes = each.flatMap((writes) => writes.deletes);
-  if (deletes.length > 0) checkDeletes(each, putBy);
-  return { puts: new Set(putBy.keys()), deletes };
+  const deletes = writesPerOp.flatMap((writes) => writes.deletes);
+  if (deletes.length > 0) checkDeletes(writesPerOp, putterOf);
+  return { puts: new Set(putterOf.keys()), deletes };
 }
 
 /** The keys are sorted, since comparing each put with each delete would block the node for seconds (C5). */
-function checkDeletes(each: readonly Writes[], putBy: ReadonlyMap<string, Writes>): void {
-  const names = [...putBy.keys()].sort();
-  const owners = names.map((name) => putBy.get(name));
+function checkDeletes(writesPerOp: readonly Writes[], putterOf: ReadonlyMap<string, Writes>): void {
+  const names = [...putterOf.keys()].sort();
+  const putters = names.map((name) => putterOf.get(name));
   // A nested transaction may delete in one branch what it puts in the other, so its own puts are skipped.
   // `nextOther[i]` is the index of the next name that is put by a different operation than name i.
   const nextOther = names.map((_name, at) => at + 1);
   for (let at = names.length - 2; at >= 0; at -= 1)
-    if (owners[at] === owners[at + 1]) nextOther[at] = nextOther[at + 1]!;
-  for (const writes of each) {
+    if (putters[at] === putters[at + 1]) nextOther[at] = nextOther[at + 1]!;
+  for (const writes of writesPerOp) {
     for (const { start, end } of writes.deletes) {
       const first = lowerBound(names, start);
-      const name = names[owners[first] === writes ? nextOther[first]! : first];
+      const name = names[putters[first] === writes ? nextOther[first]! : first];
       if (name !== undefined && (end === null || name < end)) throw duplicate(name, "is put and deleted");
     }
   }

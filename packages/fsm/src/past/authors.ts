@@ -60,8 +60,8 @@ export class Authors {
 
   /** Registers the client when its entry changes keys. Other entries do not, so denied requests cannot evict names. */
   wrote(client: ClientRef, revision: number): void {
-    const known = this.#byNumber.get(this.numberOf(client));
-    if (known !== undefined) known.revision = revision;
+    const knownClient = this.#byNumber.get(this.numberOf(client));
+    if (knownClient !== undefined) knownClient.revision = revision;
     else if (typeof client === "string") {
       if (this.#byNumber.size >= AUTHORS_MAX) this.#forgetOldest();
       this.#add({ number: ++this.#lastNumber, label: client, revision });

@@ -51,19 +51,23 @@ export class PastReads {
       const toRevision = query.toRevision === 0 ? past.revision : query.toRevision;
       past.demand(Math.max(toRevision, past.floor));
       const { by = null, isFolded = false } = query.filter ?? {};
-      let folded: Pick<HistoryPage, "hasFolded"> = {};
+      let foldingFlag: Pick<HistoryPage, "hasFolded"> = {};
       const { next, tallies } = await tallyRevisions(past, { ...query, toRevision }, (change) => {
-        if (by !== null && !isBy(this.#meaning(past, change, viewer).author, by)) return "skip";
+        if (by !== null && !isBy(this.#timeAndAuthor(past, change, viewer).author, by)) return "skip";
         if (!isFolded || !(isOfQueue(change) || isOfLock(past, change))) return "list";
-        folded = { hasFolded: true };
+        foldingFlag = { hasFolded: true };
         return "skipKey";
       });
       const revisions = [];
       for (const { change, ...tally } of tallies) {
-        revisions.push({ revision: change.modRevision, ...this.#meaning(past, change, viewer), ...tally });
+        revisions.push({
+          revision: change.modRevision,
+          ...this.#timeAndAuthor(past, change, viewer),
+          ...tally,
+        });
         await past.pause();
       }
-      return { revision: toRevision, floor: past.floor, revisions, next, ...folded };
+      return { revision: toRevision, floor: past.floor, revisions, next, ...foldingFlag };
     });
   }
 
@@ -88,20 +92,24 @@ export class PastReads {
     return this.#store.readPast(async (past) => {
       let [low, high] = [Math.max(1, past.floor), past.revision + 1];
       let isTooEarly = true;
-      let next = { revision: high, timeMs: null as number | null };
+      let firstLaterChange = { revision: high, timeMs: null as number | null };
       while (low < high) {
         const middle = low + Math.floor((high - low) / 2);
         const change = await past.firstChangeFrom(middle);
-        const changedMs = change === null ? null : this.#meaning(past, change, viewer).timeMs;
+        const changedMs = change === null ? null : this.#timeAndAuthor(past, change, viewer).timeMs;
         if (change !== null && (changedMs ?? 0) <= timeMs) {
           low = change.modRevision + 1;
           isTooEarly = changedMs === null;
         } else {
           high = middle;
-          if (change !== null) next = { revision: change.modRevision, timeMs: changedMs };
+          if (change !== null) firstLaterChange = { revision: change.modRevision, timeMs: changedMs };
         }
       }
-      return { revision: (isTooEarly ? next.revision : low) - 1, isTooEarly, nextMs: next.timeMs };
+      return {
+        revision: (isTooEarly ? firstLaterChange.revision : low) - 1,
+        isTooEarly,
+        nextMs: firstLaterChange.timeMs,
+      };
     });
   }
 
@@ -113,12 +121,14 @@ export class PastReads {
     const state = this.#state;
     const rights = state.users.rightsOf(viewer.user);
     return this.#store.readPast(async (past) => {
+      // A `query.revision` of 0 selects a span of revisions, whose keys are found through their latest versions
+      // (`page`). Any other value selects the changes of that one revision.
       const revision = query.toRevision === 0 ? past.revision : query.toRevision;
       // The floor must be below the oldest change to revert, because the version before that change is needed.
-      const oldest = query.revision === 0 ? query.fromRevision : query.revision;
+      const oldestRevision = query.revision === 0 ? query.fromRevision : query.revision;
       past.demand(query.revision === 0 ? revision : query.revision);
-      if (oldest !== 0) past.demand(oldest - 1);
-      const page = query.revision === 0 ? await latestIn(past, query.range, oldest) : null;
+      if (oldestRevision !== 0) past.demand(oldestRevision - 1);
+      const page = query.revision === 0 ? await latestIn(past, query.range, oldestRevision) : null;
       const changes: CheckedChange[] = [];
       let [keyBytes, valueBytes, visited] = [0, 0, 0];
       let isAbandoned = false;
@@ -129,19 +139,20 @@ export class PastReads {
         toRevision: revision,
         isSelected: (change) =>
           change.modRevision <= revision &&
-          isBy(this.#meaning(past, change, viewer).author, undoer ?? query.by) &&
+          isBy(this.#timeAndAuthor(past, change, viewer).author, undoer ?? query.by) &&
           (isOfUndo(past.stampOf(change)) ? query.runs?.keepsUndos !== true : undoer === undefined),
         async back(from, to) {
           visited += 1;
           await past.pause();
           isAbandoned ||= to < from.modRevision && !isWanted();
-          const change = to < oldest || isAbandoned ? null : past.back(from, to);
-          return change !== null && change.modRevision >= oldest ? change : null;
+          const change = to < oldestRevision || isAbandoned ? null : past.back(from, to);
+          return change !== null && change.modRevision >= oldestRevision ? change : null;
         },
       };
       for await (const change of page?.versions ?? past.changesOf(query.revision, query.range)) {
         await past.pause();
         const key = past.keyOf(change);
+        // `toReadKey` and `toUndo` return a denial, or null if the access is allowed.
         if (rights?.toReadKey(key) !== null) continue;
         const isFull = keyBytes >= CHECKED_KEY_BYTES_MAX || valueBytes >= CHECKED_VALUE_BYTES_MAX;
         if (isFull || changes.length >= CHECKED_CHANGES_MAX || visited >= VISITED_CHANGES_MAX)
@@ -150,8 +161,8 @@ export class PastReads {
         if (isAbandoned) return { revision, changes, next: key };
         if (run === null) continue;
         const { bytes, verdict } = judge({ key, ...run }, past, state, state.logTimeMs);
-        const writes = verdict === "restore" || (verdict === "expired" && run.last !== undefined);
-        const isDenied = writes && rights.toUndo(key) !== null;
+        const wouldWrite = verdict === "restore" || (verdict === "expired" && run.last !== undefined);
+        const isDenied = wouldWrite && rights.toUndo(key) !== null;
         changes.push({ key, ...run, verdict: isDenied ? "denied" : verdict, bytes });
         keyBytes += key.length;
         valueBytes += bytes;
@@ -171,7 +182,7 @@ export class PastReads {
       : runFrom(change, search);
   }
 
-  #meaning(past: Past, change: Version, viewer: Viewer): ReturnType<typeof meaningOf> {
+  #timeAndAuthor(past: Past, change: Version, viewer: Viewer): ReturnType<typeof meaningOf> {
     return meaningOf(change.modRevision, past.stampOf(change), viewer, this.#state);
   }
 }

@@ -21,14 +21,14 @@ export class EntryStamp implements Stamp {
   of({ client, kind, stampMs, user }: CommandReader, state: MachineState): Stamp {
     this.logTimeMs = Math.max(state.logTimeMs, stampMs);
     this.user = user === 0 ? 0 : (state.users.numbered(user)?.id ?? 0);
-    this.client = client === 0 ? ownNumberOf(kind) : state.authors.numberOf(client);
+    this.client = client === 0 ? clusterClientOf(kind) : state.authors.numberOf(client);
     if (kind === "undo" && state.settings.logFormat >= REVERT_FORMAT) this.client += BY_UNDO;
     return this;
   }
 }
 
 /** Returns the reserved client number for a command by which the cluster itself deletes keys, or 0. */
-function ownNumberOf(kind: Command["kind"]): number {
+function clusterClientOf(kind: Command["kind"]): number {
   if (kind === "expire") return KEY_EXPIRY;
   if (kind === "clock") return LEASE_EXPIRY;
   return kind === "streamUpkeep" ? STREAM_UPKEEP : 0;
@@ -54,7 +54,7 @@ export interface Viewer {
 
 type Meaning = Pick<RevisionSummary, "timeMs" | "isTimeApproximate" | "author">;
 
-const OWN_KINDS = new Map<number, Author["kind"]>([
+const CLUSTER_AUTHOR_KINDS = new Map<number, Author["kind"]>([
   [KEY_EXPIRY, "expiry"],
   [LEASE_EXPIRY, "leaseExpiry"],
   [STREAM_UPKEEP, "streamUpkeep"],
@@ -77,15 +77,15 @@ export function meaningOf(
 }
 
 function authorOf({ client, user }: Stamp, viewer: Viewer, { authors, users }: MachineState): Author {
-  const ownKind = OWN_KINDS.get(client);
-  if (ownKind !== undefined) return { kind: ownKind, ...NOBODY };
+  const clusterKind = CLUSTER_AUTHOR_KINDS.get(client);
+  if (clusterKind !== undefined) return { kind: clusterKind, ...NOBODY };
   const maySee = users.rightsOf(viewer.user)?.isRoot === true || users.numbered(viewer.user)?.id === user;
   if (!maySee && viewer.isOwner !== true) return { kind: "hidden", ...NOBODY };
-  const stored = user === 0 ? null : (users.withId(user)?.name ?? authors.formerUser(user));
+  const encodedUserName = user === 0 ? null : (users.withId(user)?.name ?? authors.formerUser(user));
   const label = authors.labelOf(client % BY_UNDO);
   const { address = null, name = null } = label === null ? {} : splitLabel(label);
-  const shown = stored === null ? null : textOf(stored);
-  return { kind: "client", user: shown, client: name, address };
+  const userName = encodedUserName === null ? null : textOf(encodedUserName);
+  return { kind: "client", user: userName, client: name, address };
 }
 
 /**

@@ -26,7 +26,7 @@ export class DueQueue<Item extends Due> {
   add(item: Item): void {
     const heap = this.#heap;
     heap.push({ atMs: item.dueMs, item });
-    this.#up(heap.length - 1);
+    this.#siftUp(heap.length - 1);
   }
 
   /** Removes the item lazily. The heap is rebuilt once half of its items are removed. */
@@ -35,10 +35,10 @@ export class DueQueue<Item extends Due> {
     item.removed = true;
     this.#removedCount += 1;
     if (this.#removedCount < REMOVED_MIN || 2 * this.#removedCount < this.#heap.length) return;
-    const left = this.#heap.filter((node) => !node.item.removed);
+    const liveNodes = this.#heap.filter((node) => !node.item.removed);
     this.#heap = [];
     this.#removedCount = 0;
-    for (const { item: one } of left) this.add(one);
+    for (const { item: liveItem } of liveNodes) this.add(liveItem);
   }
 
   /** The size of the heap, including removed items. */
@@ -55,7 +55,7 @@ export class DueQueue<Item extends Due> {
         this.#removedCount -= 1;
       } else if (top.atMs < top.item.dueMs) {
         top.atMs = top.item.dueMs;
-        this.#down(0);
+        this.#siftDown(0);
       } else return top.item;
     }
   }
@@ -76,10 +76,10 @@ export class DueQueue<Item extends Due> {
     const last = this.#heap.pop();
     if (last === undefined || this.#heap.length === 0) return;
     this.#heap[0] = last;
-    this.#down(0);
+    this.#siftDown(0);
   }
 
-  #up(from: number): void {
+  #siftUp(from: number): void {
     let at = from;
     while (at > 0) {
       const parent = (at - 1) >>> 1;
@@ -88,7 +88,7 @@ export class DueQueue<Item extends Due> {
     }
   }
 
-  #down(from: number): void {
+  #siftDown(from: number): void {
     const heap = this.#heap;
     let at = from;
     for (;;) {

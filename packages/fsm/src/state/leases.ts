@@ -5,6 +5,7 @@ import type { Due } from "./due-queue.js";
 import { ItemsSamples } from "./items-sample.js";
 
 interface Lease extends Due {
+  /** Numbers the leases in the order of `#byId`, for `ItemsSamples`. */
   readonly serial: number;
   readonly ttlMs: number;
   keys: number;
@@ -22,8 +23,9 @@ export class Leases {
   /** In the order in which they were granted. */
   readonly #byId = new Map<number, Lease>();
   readonly #queue = new DueQueue<Lease>();
+  /** The snapshots that are being encoded. `changing` must precede every change, so that they keep the old state. */
   readonly #samples = new ItemsSamples(writeLease);
-  #serials = 0;
+  #nextSerial = 0;
 
   get size(): number {
     return this.#byId.size;
@@ -38,7 +40,7 @@ export class Leases {
   }
 
   grant(id: number, ttlMs: number, logTimeMs: number): void {
-    this.#add({ id, serial: this.#serials++, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, removed: false });
+    this.#add({ id, serial: this.#nextSerial++, ttlMs, dueMs: logTimeMs + ttlMs, keys: 0, removed: false });
   }
 
   /** Returns the number of keys attached to a lease, or 0 if the lease does not exist. */
@@ -65,7 +67,7 @@ export class Leases {
   /** Called for the first entry of a term, because clients could not renew leases while there was no leader (F5). */
   renewAll(logTimeMs: number): void {
     this.#samples.changingAll(this.#byId.values());
-    for (const lease of this.#byId.values()) lease.dueMs = renewed(lease, logTimeMs);
+    for (const lease of this.#byId.values()) lease.dueMs = dueMsAfterRenewal(lease, logTimeMs);
   }
 
   remove(id: number): void {
@@ -80,7 +82,7 @@ export class Leases {
   isDue(id: number, logTimeMs: number, renewedMs: number | null): boolean {
     const lease = this.#byId.get(id);
     if (lease === undefined) return false;
-    return (renewedMs === null ? lease.dueMs : renewed(lease, renewedMs)) <= logTimeMs;
+    return (renewedMs === null ? lease.dueMs : dueMsAfterRenewal(lease, renewedMs)) <= logTimeMs;
   }
 
   /** Returns the ids of overdue leases, earliest deadline first. */
@@ -119,7 +121,7 @@ export class Leases {
       const id = reader.varint();
       const ttlMs = reader.varint();
       const dueMs = reader.varint();
-      this.#add({ id, serial: this.#serials++, ttlMs, dueMs, keys: reader.varint(), removed: false });
+      this.#add({ id, serial: this.#nextSerial++, ttlMs, dueMs, keys: reader.varint(), removed: false });
     }
   }
 
@@ -129,7 +131,7 @@ export class Leases {
   }
 }
 
-function renewed({ dueMs, ttlMs }: Lease, logTimeMs: number): number {
+function dueMsAfterRenewal({ dueMs, ttlMs }: Lease, logTimeMs: number): number {
   return Math.max(dueMs, logTimeMs + ttlMs);
 }
 

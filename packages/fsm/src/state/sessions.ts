@@ -41,10 +41,11 @@ export class Sessions {
   readonly #byId = new Map<number, Session>();
   readonly #queue = new DueQueue<Session>();
   /** Caches the last lookup, since one session's commands tend to arrive together. */
-  #last: Session | null = null;
-  #keptBytes = 0;
+  #lastFound: Session | null = null;
+  #totalResultBytes = 0;
   /** The sum of `results.span` over all sessions. */
-  #span = 0;
+  #totalSpan = 0;
+  /** The snapshots that are being encoded. `changing` must precede every change, so that they keep the old state. */
   readonly #samples = new ItemsSamples(writeSession);
 
   get size(): number {
@@ -56,9 +57,9 @@ export class Sessions {
   }
 
   find(id: number): Session | null {
-    if (this.#last?.id === id) return this.#last;
+    if (this.#lastFound?.id === id) return this.#lastFound;
     const session = this.#byId.get(id) ?? null;
-    if (session !== null) this.#last = session;
+    if (session !== null) this.#lastFound = session;
     return session;
   }
 
@@ -74,9 +75,9 @@ export class Sessions {
     this.#samples.changing(session);
     this.#queue.remove(session);
     this.#byId.delete(id);
-    this.#keptBytes -= session.results.bytes;
-    this.#span -= session.results.span;
-    if (this.#last === session) this.#last = null;
+    this.#totalResultBytes -= session.results.bytes;
+    this.#totalSpan -= session.results.span;
+    if (this.#lastFound === session) this.#lastFound = null;
   }
 
   /**
@@ -90,8 +91,8 @@ export class Sessions {
     const { results } = session;
     const answeredBelow = Math.max(results.answeredBelow, envelope.answeredBelow);
     if (number < answeredBelow) return refused("OUTCOME_UNKNOWN", { number, answeredBelow });
-    const first = results.get(number);
-    if (first !== null) return first;
+    const recordedResult = results.get(number);
+    if (recordedResult !== null) return recordedResult;
     if (number - answeredBelow >= settings.sessionResultsMax) {
       return refused("OVERLOADED", { sessionResultsMax: settings.sessionResultsMax });
     }
@@ -125,8 +126,8 @@ export class Sessions {
     if (answeredBelow <= results.answeredBelow) return;
     const { bytes, span } = results;
     results.forgetBelow(answeredBelow);
-    this.#keptBytes += results.bytes - bytes;
-    this.#span += results.span - span;
+    this.#totalResultBytes += results.bytes - bytes;
+    this.#totalSpan += results.span - span;
   }
 
   /** Stores a result for retries. If the result is too large, only `revision` is stored. */
@@ -144,13 +145,13 @@ export class Sessions {
     const { span } = results;
     const bytes = resultBytes(result);
     const { resultBytesMax, allResultBytesMax } = settings;
-    if (bytes > resultBytesMax || (bytes > 0 && this.#keptBytes + bytes > allResultBytesMax)) {
+    if (bytes > resultBytesMax || (bytes > 0 && this.#totalResultBytes + bytes > allResultBytesMax)) {
       results.set(number, { kind: "notKept", revision }, 0);
     } else {
       results.set(number, result, bytes);
-      this.#keptBytes += bytes;
+      this.#totalResultBytes += bytes;
     }
-    this.#span += results.span - span;
+    this.#totalSpan += results.span - span;
   }
 
   /** Called for the first entry of a term, because clients could not renew sessions while there was no leader (F5). */
@@ -174,20 +175,20 @@ export class Sessions {
       const ttlMs = reader.varint();
       const session = new Session(id, ttlMs, reader.varint());
       session.results.read(reader);
-      this.#keptBytes += session.results.bytes;
-      this.#span += session.results.span;
+      this.#totalResultBytes += session.results.bytes;
+      this.#totalSpan += session.results.span;
       this.#add(session);
     }
   }
 
   /** Encodes the owners, if any, as a separate piece, so that older versions can still read the sessions. */
   ownersPiece(): Uint8Array | null {
-    const owned: Session[] = [];
-    for (const session of this.#byId.values()) if (session.owner !== 0) owned.push(session);
-    if (owned.length === 0) return null;
+    const ownedSessions: Session[] = [];
+    for (const session of this.#byId.values()) if (session.owner !== 0) ownedSessions.push(session);
+    if (ownedSessions.length === 0) return null;
     return encodePiece((writer) => {
-      writer.varint(owned.length);
-      for (const { id, owner } of owned) {
+      writer.varint(ownedSessions.length);
+      for (const { id, owner } of ownedSessions) {
         writer.varint(id);
         writer.varint(owner);
       }
@@ -211,7 +212,7 @@ export class Sessions {
    */
   #exceedsSpanLimit(results: KeptResults, span: number, { allResultsMax, sessionsMax }: Settings): boolean {
     if (span <= results.span) return false;
-    if (this.#span - results.span + span <= allResultsMax) return false;
+    if (this.#totalSpan - results.span + span <= allResultsMax) return false;
     return span > Math.max(1, Math.floor(allResultsMax / sessionsMax));
   }
 

@@ -38,13 +38,14 @@ export function evaluateAppend(
     valueFrom: keyTo,
     valueTo: bytes,
   };
+  // `putNew` skips the lookup of the key's previous version. That is safe if no keys are stored beyond the tail.
   const revision = stream.isBlankAhead ? batch.putNew(put) : batch.putPlaced(put, 0);
   if (!stream.isBlankAhead) stream.appendsUntilLook -= 1;
   advance(stream, head.timestampMs, positionAfter(head, records), streams);
   return { kind: "append", revision, first: head.seq, next: stream.next, timestampMs: head.timestampMs };
 }
 
-interface Staged {
+interface StagedStream {
   readonly name: Uint8Array;
   /** Null if the transaction creates the stream. */
   readonly stream: Stream | null;
@@ -56,8 +57,8 @@ interface Staged {
 /** Buffers a transaction's appends. Streams change only once the whole transaction is known to succeed (F7). */
 export class StagedAppends {
   readonly #state: MachineState;
-  readonly #staged = new Map<string, Staged>();
-  #created = 0;
+  readonly #staged = new Map<string, StagedStream>();
+  #createdCount = 0;
 
   constructor(state: MachineState) {
     this.#state = state;
@@ -78,19 +79,19 @@ export class StagedAppends {
   ): { readonly put: TxnPut; readonly appended: Appended } | Refused {
     const { name, records } = append;
     const stream = this.#state.streams.find(name);
-    const before = this.#staged.get(nameOf(name));
-    const position = before?.tail ?? stream?.tail ?? startOf(0);
-    const isNew = stream === null && before === undefined;
+    const earlierAppends = this.#staged.get(nameOf(name));
+    const position = earlierAppends?.tail ?? stream?.tail ?? startOf(0);
+    const isNew = stream === null && earlierAppends === undefined;
     const refusal =
-      (isNew ? creationRefusal(name, occupied, this.#created, this.#state) : null) ??
+      (isNew ? creationRefusal(name, occupied, this.#createdCount, this.#state) : null) ??
       appendRefusal(append, stream, position.seq);
     if (refusal !== null) return refusal;
-    if (isNew) this.#created += 1;
+    if (isNew) this.#createdCount += 1;
     const head = headAt(position, append);
     const { seq, timestampMs } = head;
     const tail = positionAfter(head, records);
-    if (before === undefined) this.#staged.set(nameOf(name), { name, stream, timestampMs, tail });
-    else before.tail = tail;
+    if (earlierAppends === undefined) this.#staged.set(nameOf(name), { name, stream, timestampMs, tail });
+    else earlierAppends.tail = tail;
     const value = new Uint8Array(HEAD_BYTES + records.length);
     writeChunk(value, 0, head, records);
     return {
@@ -119,9 +120,9 @@ function appendRefusal(
   return refusedFor("APPEND_CONDITION", name, { next, matchSeq }, stream?.fence ?? NO_FENCE);
 }
 
-function isFencedOff(carried: Uint8Array, { fence, settings }: Stream): boolean {
+function isFencedOff(token: Uint8Array, { fence, settings }: Stream): boolean {
   if (fence.length === 0) return false;
-  return carried.length === 0 ? settings.requireFence : compareBytes(carried, fence) !== 0;
+  return token.length === 0 ? settings.requireFence : compareBytes(token, fence) !== 0;
 }
 
 /** Builds the new chunk's header. Its timestamp is never below the previous chunk's, even if a clock goes back. */

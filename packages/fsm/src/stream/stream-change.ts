@@ -38,18 +38,19 @@ export async function planStreamCommand(
   const stream = state.streams.find(command.name);
   if (command.kind === "streamUpkeep") return planUpkeep(command, stream, store, state.streams);
   const { name, change, nowMs } = command;
-  const wrong = state.ownsAllKeys ? null : wrongRoute(state.catalog, state.groupId, streamRange(name));
-  if (wrong !== null) return refusing(wrong);
+  const routeRefusal = state.ownsAllKeys ? null : wrongRoute(state.catalog, state.groupId, streamRange(name));
+  if (routeRefusal !== null) return refusalPlan(routeRefusal);
   if (change.kind === "create" || change.kind === "fence") {
     const refusal = await refuseCreateOrFence(name, change, stream, store, state);
-    if (refusal !== null) return refusing(refusal);
+    if (refusal !== null) return refusalPlan(refusal);
     return {
       keys: [],
-      conclude: (revision) => changeResult(revision, stream !== null, set(command, change, state.streams)),
+      conclude: (revision) =>
+        changeResult(revision, stream !== null, createOrFence(command, change, state.streams)),
     };
   }
   if (stream === null || stream.isDeleting) {
-    if (change.kind === "trim") return refusing(refusedFor("STREAM_NOT_FOUND", name));
+    if (change.kind === "trim") return refusalPlan(refusedFor("STREAM_NOT_FOUND", name));
     return { keys: [], conclude: (revision) => changeResult(revision, false, null) };
   }
   const deletes = change.kind === "delete";
@@ -69,6 +70,7 @@ async function planUpkeep(
   streams: Streams,
 ): Promise<StreamPlan> {
   if (stream === null) return { keys: [], conclude: () => ({ kind: "upkeep", deleted: 0 }) };
+  // If the settings have changed since the leader computed `seq`, trimming to 0 hides no further record.
   const target = { seq: version === stream.version ? seq : 0, nowMs, deletes: stream.isAbandoned(nowMs) };
   const { keys, execute } = await planTrim(stream, target, TRIM_CHUNKS_MAX, store);
   const conclude = (): CommandResult => {
@@ -92,7 +94,7 @@ async function refuseCreateOrFence(
   return change.kind === "create" && change.ifExists === "refuse" ? refusedFor("STREAM_EXISTS", name) : null;
 }
 
-function set({ name, nowMs }: ChangeCommand, change: CreateOrFence, streams: Streams): Stream {
+function createOrFence({ name, nowMs }: ChangeCommand, change: CreateOrFence, streams: Streams): Stream {
   let stream = streams.find(name);
   if (stream === null) {
     stream = streams.create(name, change.kind === "create" ? change.startSeq : 0);
@@ -140,6 +142,7 @@ async function planTrim(
   return { keys, execute };
 }
 
+/** Returns the keys of up to `limit` chunks before `head` that are not deleted ("swept") yet. */
 async function chunksBelow(
   stream: Stream,
   head: ChunkPosition,
@@ -152,7 +155,7 @@ async function chunksBelow(
   return [...entries.keys()];
 }
 
-function refusing(refusal: Refused): StreamPlan {
+function refusalPlan(refusal: Refused): StreamPlan {
   return { keys: [], conclude: () => refusal };
 }
 

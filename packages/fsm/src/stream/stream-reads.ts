@@ -65,7 +65,7 @@ export class StreamReads {
     const stream = this.#streams.find(name);
     if (stream === null || stream.isDeleting) return { revision, stream: null, chunk: 0 };
     const { info } = stream;
-    const { seq } = await this.#reading(stream, async (source, span) => {
+    const { seq } = await this.#withPinnedRevision(stream, async (source, span) => {
       if (by === "seq") return chunkHolding(source, span, at);
       if (at > span.tail.timestampMs) return span.tail;
       return firstChunkWhere(source, span, ({ timestampMs }) => timestampMs >= at);
@@ -93,31 +93,32 @@ export class StreamReads {
     if (stream === null || !needsUpkeep(stream, nowMs)) return null;
     const { version, settings } = stream;
     const { keepMs, keepBytes, keepRecords } = settings;
-    const seq = await this.#reading(stream, async (source, span) => {
+    const seq = await this.#withPinnedRevision(stream, async (source, span) => {
       const { tail } = span;
       const oldestMs = keepMs === 0 ? 0 : nowMs - keepMs;
       if (tail.timestampMs < oldestMs) return tail.seq;
       const offsetMin = keepBytes === 0 ? 0 : tail.offset - keepBytes;
-      const kept = await firstChunkWhere(
+      // `keepBytes` never trims the newest chunk, even if that chunk alone exceeds it.
+      const firstKeptChunk = await firstChunkWhere(
         source,
         span,
         ({ timestampMs, offset, ordinal }) =>
           timestampMs >= oldestMs && (offset >= offsetMin || ordinal === tail.ordinal - 1),
       );
-      return Math.max(kept.seq, keepRecords === 0 ? 0 : tail.seq - keepRecords);
+      return Math.max(firstKeptChunk.seq, keepRecords === 0 ? 0 : tail.seq - keepRecords);
     });
     return { kind: "streamUpkeep", name, version, seq, nowMs };
   }
 
-  async #reading<Result>(
+  async #withPinnedRevision<Result>(
     { name, head, tail }: Stream,
     read: (source: ChunkSource, span: ChunkSpan) => Promise<Result>,
   ): Promise<Result> {
-    const held = this.#store.hold(this.#store.revision);
+    const pinnedRevision = this.#store.hold(this.#store.revision);
     try {
-      return await read(held, { name, head, tail });
+      return await read(pinnedRevision, { name, head, tail });
     } finally {
-      held.release();
+      pinnedRevision.release();
     }
   }
 }

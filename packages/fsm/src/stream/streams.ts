@@ -19,10 +19,10 @@ export class Streams {
   /** Ordered by stream id. */
   readonly #byName = new Map<string, Stream>();
   /** Caches the last lookup. Each append looks its stream up twice, and appends tend to arrive in runs. */
-  #last: Stream | null = null;
+  #lastFound: Stream | null = null;
   #lastName = "";
   /** The sorted names. The first listing builds the array, and later changes keep it sorted. */
-  #sorted: string[] | null = null;
+  #sortedNames: string[] | null = null;
   readonly #samples = new ItemsSamples(writeStream);
   /** The last id or version that was assigned. */
   #counter = 0;
@@ -50,10 +50,10 @@ export class Streams {
 
   /** Also finds a stream that is being deleted. */
   find(name: Uint8Array): Stream | null {
-    if (this.#last !== null && isNameOf(this.#lastName, name)) return this.#last;
+    if (this.#lastFound !== null && isNameOf(this.#lastName, name)) return this.#lastFound;
     this.#lastName = nameOf(name);
-    this.#last = this.#byName.get(this.#lastName) ?? null;
-    return this.#last;
+    this.#lastFound = this.#byName.get(this.#lastName) ?? null;
+    return this.#lastFound;
   }
 
   /** Returns the stream whose reserved range contains the key, or null. */
@@ -68,7 +68,7 @@ export class Streams {
     stream.isBlankAhead = this.foundBlank.delete(name);
     const text = nameOf(name);
     this.#byName.set(text, stream);
-    this.#sorted?.splice(firstFrom(this.#sorted, text), 0, text);
+    this.#sortedNames?.splice(lowerBound(this.#sortedNames, text), 0, text);
     return stream;
   }
 
@@ -85,18 +85,18 @@ export class Streams {
   remove(stream: Stream): void {
     const text = nameOf(stream.name);
     this.#byName.delete(text);
-    this.#last = null;
+    this.#lastFound = null;
     this.vacated.add(stream.name, stream.swept);
-    this.#sorted?.splice(firstFrom(this.#sorted, text), 1);
+    this.#sortedNames?.splice(lowerBound(this.#sortedNames, text), 1);
   }
 
   /** Lists streams by name, omitting those that are being deleted. */
   list(query: StreamsQuery): { readonly streams: StreamInfo[]; readonly more: boolean } {
-    const sorted = (this.#sorted ??= [...this.#byName.keys()].sort());
+    const sorted = (this.#sortedNames ??= [...this.#byName.keys()].sort());
     const prefix = nameOf(query.prefix);
-    const behind = query.after === null ? "" : `${nameOf(query.after)}\0`;
+    const lowestName = query.after === null ? "" : `${nameOf(query.after)}\0`;
     const streams: StreamInfo[] = [];
-    for (let at = firstFrom(sorted, behind > prefix ? behind : prefix); ; at++) {
+    for (let at = lowerBound(sorted, lowestName > prefix ? lowestName : prefix); ; at++) {
       const name = sorted[at];
       if (name === undefined || !name.startsWith(prefix)) return { streams, more: false };
       const stream = this.#byName.get(name);
@@ -134,7 +134,7 @@ function* prepend(first: Uint8Array, rest: Iterable<Uint8Array>): Generator<Uint
 }
 
 /** Returns the index of the first name that is at or above `name`. */
-function firstFrom(sorted: readonly string[], name: string): number {
+function lowerBound(sorted: readonly string[], name: string): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >>> 1;

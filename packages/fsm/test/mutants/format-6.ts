@@ -8,7 +8,7 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     '  const outcome = runToEnd(plan.run(txn));\n  if ("kind" in outcome) plan.commitAppends();\n',
   ]),
   mutant("F7", "two appends of a transaction get the same number", "stream/append.ts", [
-    "before?.tail ?? stream?.tail",
+    "earlierAppends?.tail ?? stream?.tail",
     "stream?.tail",
   ]),
   mutant("S8", "a new stream is blank ahead whatever lies there", "stream/streams.ts", [
@@ -24,8 +24,8 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     "Math.max(0 * timestampMs, append.timestampMs ?? 0)",
   ]),
   mutant("F7", "an append passes another fence", "stream/append.ts", [
-    "compareBytes(carried, fence) !== 0",
-    "compareBytes(carried, fence) < 0",
+    "compareBytes(token, fence) !== 0",
+    "compareBytes(token, fence) < 0",
   ]),
   mutant("F7", "a name is free while chunks of it are left", "stream/stream-change.ts", [
     "stream.isDeleting && stream.chunksWaiting === 0",
@@ -40,7 +40,7 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("F8", "a delete of a range takes chunks", "apply/decision.ts", [
-    "if (reserved === null) yield*",
+    "if (streamKeyRefusal === null) yield*",
     "yield*",
   ]),
   mutant("F8", "a plain put writes among the chunks", "stream/reserved-keys.ts", [
@@ -80,7 +80,7 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     "this.#counter >= 0",
   ]),
   mutant("–", "two leases share a number", "apply/evaluate.ts", [
-    "leases.has(usual) ? SPARE_LEASES_FROM + usual : usual",
-    "leases.has(usual) ? SPARE_LEASES_FROM : usual",
+    "leases.has(leaseFromIndex) ? SPARE_LEASES_FROM + leaseFromIndex : leaseFromIndex",
+    "leases.has(leaseFromIndex) ? SPARE_LEASES_FROM : leaseFromIndex",
   ]),
 ];

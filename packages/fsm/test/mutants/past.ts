@@ -27,8 +27,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "    this.#byNumber.delete(oldest.number);\n    this.#lastNumber = oldest.number - 1;\n",
   ]),
   inAuthors("F13", "the first client is forgotten, although it still writes", [
-    "known.revision = revision;",
-    "known.revision += 0;",
+    "knownClient.revision = revision;",
+    "knownClient.revision += 0;",
   ]),
   inUndo("F14", "an undo reverses a later deletion", [
     "expected && !hasExpired",

@@ -26,10 +26,10 @@ export const MUTANTS: readonly Mutant[] = [
     "F1",
     "the order of several that stay is lost when those that are gone are cleared out",
     "state/due-queue.ts",
-    ["for (const { item: one } of left) this.add(one);", "this.#heap = left;"],
+    ["for (const { item: liveItem } of liveNodes) this.add(liveItem);", "this.#heap = liveNodes;"],
   ),
   mutant("F1", "a restart counts the answers that are kept anew, from nothing", "state/sessions.ts", [
-    "      this.#keptBytes += session.results.bytes;\n",
+    "      this.#totalResultBytes += session.results.bytes;\n",
     "",
   ]),
   mutant("F1", "a restart goes back to the settings by default", "state/machine-state.ts", [
@@ -79,7 +79,7 @@ export const MUTANTS: readonly Mutant[] = [
     "keys: 0 * reader.varint(), removed: false",
   ]),
   mutant("F1", "sessions span any number of answers that nobody confirms", "state/sessions.ts", [
-    "    if (this.#span - results.span + span <= allResultsMax) return false;",
+    "    if (this.#totalSpan - results.span + span <= allResultsMax) return false;",
     "    if (allResultsMax > 0) return false;",
   ]),
   mutant("F3", "a number that was left out is refused when all span too much", "state/sessions.ts", [
@@ -91,11 +91,11 @@ export const MUTANTS: readonly Mutant[] = [
     "span > 0",
   ]),
   mutant("F1", "a restart counts what sessions span anew, from nothing", "state/sessions.ts", [
-    "      this.#span += session.results.span;\n",
+    "      this.#totalSpan += session.results.span;\n",
     "",
   ]),
   mutant("F1", "what a session that is closed spans counts for ever", "state/sessions.ts", [
-    "    this.#span -= session.results.span;\n",
+    "    this.#totalSpan -= session.results.span;\n",
     "",
   ]),
   mutant("C7", "the room of answers that were confirmed stays taken", "state/kept-results.ts", [
@@ -125,20 +125,20 @@ export const MUTANTS: readonly Mutant[] = [
     "this.view.get(key)",
   ]),
   mutant("C5", "a transaction that has written in a large range counts it in one turn", "apply/txn.ts", [
-    "      if (found !== undefined) yield;\n      // Values may",
+    "      if (loadedKeys !== undefined) yield;\n      // Values may",
     "      // Values may",
   ]),
   mutant("F2", "a no-op does not move the applied index", "state-machine.ts", [
-    "          this.#begin(batch, entry);\n          results.push(null);",
+    "          this.#beginEntry(batch, entry);\n          results.push(null);",
     "          results.push(null);",
   ]),
   mutant("F2", "a command of a session that is gone does not move the applied index", "state-machine.ts", [
-    "    this.#begin(batch, entry);\n    state.advance(reader.stampMs, revision);\n    if (reader.session === 0) return",
-    "    if (reader.session === 0 || state.sessions.find(reader.session) !== null) this.#begin(batch, entry);\n    state.advance(reader.stampMs, revision);\n    if (reader.session === 0) return",
+    "    this.#beginEntry(batch, entry);\n    state.advance(reader.stampMs, revision);\n    if (reader.session === 0) return",
+    "    if (reader.session === 0 || state.sessions.find(reader.session) !== null) this.#beginEntry(batch, entry);\n    state.advance(reader.stampMs, revision);\n    if (reader.session === 0) return",
   ]),
   mutant("F3", "a number below one that was seen is taken for carried out", "state/sessions.ts", [
-    "    if (first !== null) return first;\n",
-    '    if (first !== null) return first;\n    if (results.has(number + 1)) return refused("OUTCOME_UNKNOWN", { number, answeredBelow });\n',
+    "    if (recordedResult !== null) return recordedResult;\n",
+    '    if (recordedResult !== null) return recordedResult;\n    if (results.has(number + 1)) return refused("OUTCOME_UNKNOWN", { number, answeredBelow });\n',
   ]),
   mutant("F3", "no answer is recorded", "state/sessions.ts", [
     "      results.set(number, result, bytes);\n",
@@ -205,22 +205,22 @@ export const MUTANTS: readonly Mutant[] = [
     "    const",
   ]),
   mutant("F3", "the answers of a session that is closed count for ever", "state/sessions.ts", [
-    "    this.#keptBytes -= session.results.bytes;\n",
+    "    this.#totalResultBytes -= session.results.bytes;\n",
     "",
   ]),
   mutant(
     "F1",
     "of several sessions one that is closed gives back the room of all their answers",
     "state/sessions.ts",
-    ["this.#keptBytes -= session.results.bytes;", "this.#keptBytes = 0;"],
+    ["this.#totalResultBytes -= session.results.bytes;", "this.#totalResultBytes = 0;"],
   ),
   mutant("F3", "sessions are not in the checkpoint", "state/machine-state.ts", [
     "this.sessions.slices(sliceBytes)",
     "new Sessions().slices(sliceBytes)",
   ]),
   mutant("F3", "the answers are not in the checkpoint", "state/kept-results.ts", [
-    "    writer.varint(this.#below);\n",
-    "    writer.varint(this.#below);\n    writer.varint(0);\n    if (this.#end > 0) return;\n",
+    "    writer.varint(this.#answeredBelow);\n",
+    "    writer.varint(this.#answeredBelow);\n    writer.varint(0);\n    if (this.#end > 0) return;\n",
   ]),
   mutant("F3", "the clock entry ends no session", "apply/evaluate.ts", [
     "  for (const session of sessions) state.sessions.close(session);\n",
@@ -255,8 +255,8 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("F5", "a restart renews leases and sessions", "state-machine.ts", [
-    "    this.#term = store.applied.term;",
-    "    this.#term = 0;",
+    "    this.#appliedTerm = store.applied.term;",
+    "    this.#appliedTerm = 0;",
   ]),
   mutant("F5", "leases expire with any entry", "state-machine.ts", [
     "    if (reader.session === 0) return this.#evaluate",
@@ -311,14 +311,14 @@ export const MUTANTS: readonly Mutant[] = [
     '  plan.view.commit(batch);\n  if ("kind" in outcome) return outcome;',
   ]),
   mutant("–", "a transaction does not see its own writes", "apply/txn-view.ts", [
-    "written === undefined ? this.#before.get(key) : this.#afterWrites(written)",
-    "written === undefined || written.puts > 0 ? this.#before.get(key) : this.#afterWrites(written)",
+    "keyWrites === undefined ? this.#before.get(key) : this.#afterWrites(keyWrites)",
+    "keyWrites === undefined || keyWrites.puts > 0 ? this.#before.get(key) : this.#afterWrites(keyWrites)",
   ]),
   mutant(
     "–",
     "of several large ranges that a transaction deletes it sees the last alone as gone",
     "apply/txn-view.ts",
-    ["this.#emptied.some(", "this.#emptied.slice(-1).some("],
+    ["this.#emptiedRanges.some(", "this.#emptiedRanges.slice(-1).some("],
   ),
   mutant("–", "a compare over a range holds when it does for one key", "apply/loading.ts", [
     "if (!compareHolds(compare, entry)) return false;",

@@ -8,10 +8,10 @@ export const USERS_MUTANTS: readonly Mutant[] = [
     "flags === 0",
   ]),
   mutant("A2", "a kept answer is given again without the permission", "state-machine.ts", [
-    "withheld(answer, denial, batch.revision)",
-    "withheld(answer, denial, batch.revision) && answer",
+    "withheld(sessionAnswer, denial, batch.revision)",
+    "withheld(sessionAnswer, denial, batch.revision) && sessionAnswer",
   ]),
-  mutant("A2", "a lost permission is remembered", "auth/users.ts", ["    this.#rights.clear();\n", ""]),
+  mutant("A2", "a lost permission is remembered", "auth/users.ts", ["    this.#rightsCache.clear();\n", ""]),
   mutant("A2", "a denial is not recorded", "state-machine.ts", [
     "    sessions.record(session, reader.number, denial, batch.revision, settings);\n",
     "",
@@ -38,12 +38,12 @@ export const USERS_MUTANTS: readonly Mutant[] = [
   ]),
   mutant("A4", "one writable key opens a lease", "auth/lease-guard.ts", ["!keys.every(", "!keys.some("]),
   mutant("A5", "another user may use a session", "auth/authorize-entry.ts", [
-    "session.owner === asking",
-    "asking >= 0",
+    "session.owner === requester",
+    "requester >= 0",
   ]),
   mutant("A5", "a session without an owner gives its answers to any user", "auth/authorize-entry.ts", [
-    "asking === MEMBER_USER ||",
-    "asking >= MEMBER_USER ||",
+    "requester === MEMBER_USER ||",
+    "requester >= MEMBER_USER ||",
   ]),
   mutant("A5", "a new password keeps the old logins", "auth/users.ts", [
     "number: ++this.lastNumber, secret",

@@ -50,9 +50,9 @@ interface Append {
 export class Appends {
   readonly #paths: Paths;
   /** The last request in the queue of each path and producer. */
-  readonly #turns = new Map<string, Promise<unknown>>();
-  readonly #producing = new Set<Promise<Reply>>();
-  #waiting = 0;
+  readonly #queueTails = new Map<string, Promise<unknown>>();
+  readonly #pendingReplies = new Set<Promise<Reply>>();
+  #pausedCount = 0;
 
   constructor(paths: Paths) {
     this.#paths = paths;
@@ -68,13 +68,13 @@ export class Appends {
     const append = { path, body, contentType, closes, producer, streamSeq };
     if (producer === null) return retryConflicts(() => this.#attempt(append));
     const reply = this.#produce(append, producer, request.signal);
-    this.#producing.add(reply);
-    return reply.finally(() => this.#producing.delete(reply));
+    this.#pendingReplies.add(reply);
+    return reply.finally(() => this.#pendingReplies.delete(reply));
   }
 
   /** Resolves when the producers' requests that have fully arrived by now have their answers. */
   async settled(): Promise<void> {
-    await Promise.allSettled(this.#producing);
+    await Promise.allSettled(this.#pendingReplies);
   }
 
   /**
@@ -95,21 +95,23 @@ export class Appends {
         if (error instanceof EarlyRequest) pauseMs = epochPausesMs.next().value;
         else if (error instanceof HttpError && error.code === "PRODUCER_GAP")
           pauseMs = gapPausesMs.next().value;
+        // Either the error is not one to wait out, or its pauses are used up.
         if (pauseMs === undefined) throw error;
-        if (this.#waiting === WAITING_MAX) throw error instanceof EarlyRequest ? gap(0, producer.seq) : error;
+        if (this.#pausedCount === WAITING_MAX)
+          throw error instanceof EarlyRequest ? gapError(0, producer.seq) : error;
       }
-      this.#waiting += 1;
+      this.#pausedCount += 1;
       await sleep(pauseMs);
-      this.#waiting -= 1;
+      this.#pausedCount -= 1;
     }
   }
 
   /** Runs one producer's requests one at a time. If they ran concurrently, the later ones would look like gaps. */
-  #inTurn(line: string, work: () => Promise<Reply>): Promise<Reply> {
-    const turn = (this.#turns.get(line) ?? Promise.resolve()).then(work, work).finally(() => {
-      if (this.#turns.get(line) === turn) this.#turns.delete(line);
+  #inTurn(queueKey: string, work: () => Promise<Reply>): Promise<Reply> {
+    const turn = (this.#queueTails.get(queueKey) ?? Promise.resolve()).then(work, work).finally(() => {
+      if (this.#queueTails.get(queueKey) === turn) this.#queueTails.delete(queueKey);
     });
-    this.#turns.set(line, turn);
+    this.#queueTails.set(queueKey, turn);
     return turn;
   }
 
@@ -118,30 +120,33 @@ export class Appends {
     const { closes, producer, streamSeq } = append;
     const entry = await this.#paths.use(append.path);
     const writes = stateWrites(entry.id, append);
-    const stored = await this.#paths.readState(entry, [...writes.keys()]);
-    if (stored === null) return null;
+    const storedState = await this.#paths.readState(entry, [...writes.keys()]);
+    if (storedState === null) return null;
 
-    const known = producer === null ? undefined : stored.get(producerKey(entry.id, producer.id));
-    const last = known === undefined ? null : (JSON.parse(known.text()) as ProducerValue);
-    if (producer !== null && last !== null) {
-      if (producer.epoch < last.epoch) {
-        const headers = { "producer-epoch": String(last.epoch) };
+    const producerState = producer === null ? undefined : storedState.get(producerKey(entry.id, producer.id));
+    const lastAccepted =
+      producerState === undefined ? null : (JSON.parse(producerState.text()) as ProducerValue);
+    if (producer !== null && lastAccepted !== null) {
+      if (producer.epoch < lastAccepted.epoch) {
+        const headers = { "producer-epoch": String(lastAccepted.epoch) };
         throw new HttpError(403, "STALE_EPOCH", "the producer has moved on to a later epoch", headers);
       }
-      if (producer.epoch === last.epoch && producer.seq <= last.seq) return this.#unchanged(entry, last);
+      if (producer.epoch === lastAccepted.epoch && producer.seq <= lastAccepted.seq)
+        return this.#replyUnchanged(entry, lastAccepted);
     }
     if (entry.closed) {
-      const reply = await this.#unchanged(entry, null);
+      const reply = await this.#replyUnchanged(entry, null);
+      // A request without a body only closes the stream, and may be repeated.
       if (reply === null || append.contentType === null) return reply;
       throw new HttpError(409, "STREAM_CLOSED", "the stream is closed", reply.headers);
     }
     const messages = this.#messagesOf(append, entry);
-    if (producer !== null) checkNextInLine(producer, last);
-    const lastSeq = stored.get(streamSeqKey(entry.id))?.text();
-    if (streamSeq !== null && lastSeq !== undefined && streamSeq <= lastSeq)
+    if (producer !== null) checkNextInLine(producer, lastAccepted);
+    const lastStreamSeq = storedState.get(streamSeqKey(entry.id))?.text();
+    if (streamSeq !== null && lastStreamSeq !== undefined && streamSeq <= lastStreamSeq)
       throw new HttpError(409, "STALE_STREAM_SEQ", "stream-seq must sort after the stream's last one");
 
-    const state = [...writes].map(([key, value]) => ({ key, value, old: stored.get(key) ?? null }));
+    const state = [...writes].map(([key, value]) => ({ key, value, old: storedState.get(key) ?? null }));
     const tail = await this.#paths.append(entry, { messages, closes }, state);
     if (tail === null) return null;
     const headers = { ...positionHeaders(entry.id, tail, closes), ...producerHeaders(producer) };
@@ -158,7 +163,7 @@ export class Appends {
   }
 
   /** Answers a request whose effect the stream already has. */
-  async #unchanged(entry: Entry, producer: ProducerValue | null): Promise<Reply | null> {
+  async #replyUnchanged(entry: Entry, producer: ProducerValue | null): Promise<Reply | null> {
     const tail = await this.#paths.tail(entry);
     if (tail === null) return null;
     const headers = { ...positionHeaders(entry.id, tail, entry.closed), ...producerHeaders(producer) };
@@ -182,14 +187,15 @@ function stateWrites(id: string, { producer, streamSeq }: Append): Map<string, s
  * and its clients then drop the messages. Behind a load balancer, though, pipelined requests overtake each other. The
  * first few requests of an epoch therefore get the 409 of a gap, after which the clients resend them.
  */
-function checkNextInLine({ epoch, seq }: Producer, last: ProducerValue | null): void {
-  const expected = last?.epoch === epoch ? last.seq + 1 : 0;
+function checkNextInLine({ epoch, seq }: Producer, lastAccepted: ProducerValue | null): void {
+  const expected = lastAccepted?.epoch === epoch ? lastAccepted.seq + 1 : 0;
   if (seq === expected) return;
-  if (last !== null && epoch > last.epoch && seq >= PIPELINE_REQUESTS) throw new EarlyRequest();
-  throw gap(expected, seq);
+  if (lastAccepted !== null && epoch > lastAccepted.epoch && seq >= PIPELINE_REQUESTS)
+    throw new EarlyRequest();
+  throw gapError(expected, seq);
 }
 
-function gap(expected: number, seq: number): HttpError {
+function gapError(expected: number, seq: number): HttpError {
   const headers = { "producer-expected-seq": String(expected), "producer-received-seq": String(seq) };
   return new HttpError(409, "PRODUCER_GAP", `the producer's request ${expected} has not arrived`, headers);
 }

@@ -12,7 +12,7 @@ const CONNECTION_MS = 60_000;
 /** Large events are written in slices, so that a slow link shows progress and is not mistaken for a stalled one. */
 const SLICE_BYTES = 64 * 1024;
 /** The most text that is delayed because it ends within a UTF-8 character. */
-const HELD_BYTES_MAX = 4 * 1024 * 1024;
+const DELAYED_BYTES_MAX = 4 * 1024 * 1024;
 const KEEP_ALIVE = Buffer.from(": keep-alive\n\n");
 /** By default a browser waits for seconds before it reconnects, during which its user would see no new text. */
 const RECONNECT_SOON = Buffer.from("retry: 250\n\n");
@@ -65,27 +65,29 @@ export function reconnectInstead(request: Incoming, failure: Reply): Reply {
 
 async function* events(sources: Sources, read: LiveRead): AsyncGenerator<Uint8Array, void, undefined> {
   /** A page that ends within a UTF-8 character. It is delayed, and sent together with the next page. */
-  let delayed: Page | null = null;
+  let delayedPage: Page | null = null;
   let releaseAtMs = 0;
   // A page that is still delayed when the connection ends is dropped, and the reader gets it after reconnecting. The
   // delay must therefore be shorter than a connection.
   const delayMs = Math.min(sources.idleMs, CONNECTION_MS / 2);
   let isFirst = true;
   try {
-    for await (const fresh of livePages(sources, read)) {
+    for await (const newPage of livePages(sources, read)) {
       const page: Page =
-        delayed === null ? fresh : { ...fresh, messages: [...delayed.messages, ...fresh.messages] };
-      if (fresh.messages.length > 0) releaseAtMs = performance.now() + delayMs;
+        delayedPage === null
+          ? newPage
+          : { ...newPage, messages: [...delayedPage.messages, ...newPage.messages] };
+      if (newPage.messages.length > 0) releaseAtMs = performance.now() + delayMs;
       // Text that is not UTF-8 may never complete its character, so a timeout or the size of the page ends the wait.
       const mayWait: boolean =
-        performance.now() < releaseAtMs && !page.isFinal && sizeOf(page) < HELD_BYTES_MAX;
-      delayed = mayWait && !isBinary(read.entry) && endsWithinCharacter(page.messages) ? page : null;
-      if (delayed !== null) {
-        if (fresh.messages.length === 0) yield KEEP_ALIVE;
+        performance.now() < releaseAtMs && !page.isFinal && sizeOf(page) < DELAYED_BYTES_MAX;
+      delayedPage = mayWait && !isBinary(read.entry) && endsWithinCharacter(page.messages) ? page : null;
+      if (delayedPage !== null) {
+        if (newPage.messages.length === 0) yield KEEP_ALIVE;
         continue;
       }
-      const isNews = isFirst || page.messages.length > 0 || page.isFinal;
-      let bytes = isNews ? encodePage(page, read) : KEEP_ALIVE;
+      const hasEvents = isFirst || page.messages.length > 0 || page.isFinal;
+      let bytes = hasEvents ? encodePage(page, read) : KEEP_ALIVE;
       if (isFirst) {
         // An EventSource that is left open keeps reconnecting at the end of a closed stream, so slow it down.
         const isOver = page.isFinal && page.messages.length === 0;
@@ -103,16 +105,16 @@ async function* events(sources: Sources, read: LiveRead): AsyncGenerator<Uint8Ar
 /** Yields the stream's pages until the connection should end. An empty page means that a wait has timed out. */
 async function* livePages(
   { idleMs, pages, paths }: Sources,
-  { entry: original, first, path, signal }: LiveRead,
+  { entry: initialEntry, first, path, signal }: LiveRead,
 ): AsyncGenerator<Page, void, undefined> {
-  let [entry, page] = [original, first];
+  let [entry, page] = [initialEntry, first];
   const endAtMs = performance.now() + CONNECTION_MS;
   let checkAtMs = performance.now() + waitMsOf(entry, idleMs);
   yield page;
   while (!page.isFinal && !signal.aborted && !pages.isClosed && performance.now() < endAtMs) {
     if (performance.now() >= checkAtMs) {
       entry = await paths.use(path);
-      if (entry.id !== original.id) return;
+      if (entry.id !== initialEntry.id) return;
       checkAtMs = performance.now() + waitMsOf(entry, idleMs);
     }
     const waitMs = Math.ceil(Math.min(checkAtMs, endAtMs) - performance.now()) + 1;

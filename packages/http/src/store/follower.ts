@@ -22,31 +22,34 @@ export class Follower {
   readonly #reading: StreamReading;
   readonly #onEnd: () => void;
   readonly #waiters = new Set<() => void>();
-  readonly #linger: NodeJS.Timeout;
+  readonly #lingerTimer: NodeJS.Timeout;
+  /** The most recent records, without gaps. The last of them is the one before `#nextSeq`. */
   #window: StreamRecord[] = [];
   #windowBytes = 0;
+  /** Whether a reader has asked for records since the linger timer last fired. */
   #wasUsed = true;
-  #failure: { readonly error: unknown } | null = null;
-  #next: number;
+  /** Null until the follower fails or is closed. */
+  #endReason: { readonly error: unknown } | null = null;
+  #nextSeq: number;
 
   /** `onEnd` is called once, when the follower fails or is closed. */
   constructor(stream: Stream, from: number, onEnd: () => void) {
-    this.#next = from;
+    this.#nextSeq = from;
     this.#onEnd = onEnd;
     this.#reading = stream.read({ from: { seq: from }, follow: true });
-    this.#linger = setInterval(() => this.#closeIfUnused(), LINGER_MS).unref();
+    this.#lingerTimer = setInterval(() => this.#closeIfUnused(), LINGER_MS).unref();
     this.#follow().catch((error: unknown) => this.#end(error));
   }
 
   /** The sequence number after the newest record that has arrived. */
   get next(): number {
-    return this.#next;
+    return this.#nextSeq;
   }
 
   /** Returns records from `seq` on, up to about `bytesMax`. Returns null if `seq` lies before the window. */
   recordsFrom(seq: number, bytesMax: number): StreamRecord[] | null {
     this.#wasUsed = true;
-    const start = seq - (this.#next - this.#window.length);
+    const start = seq - (this.#nextSeq - this.#window.length);
     if (start < 0) return null;
     let end = start;
     for (let bytes = 0; end < this.#window.length && bytes < bytesMax; end += 1)
@@ -56,7 +59,7 @@ export class Follower {
 
   /** Waits until record `seq` has arrived, `waitMs` has passed, or `signal` is aborted. */
   async waitFor(seq: number, waitMs: number, signal: AbortSignal): Promise<void> {
-    if (this.#next <= seq && this.#failure === null && !signal.aborted) {
+    if (this.#nextSeq <= seq && this.#endReason === null && !signal.aborted) {
       await new Promise<void>((resolve) => {
         const finish = (): void => {
           clearTimeout(timer);
@@ -65,14 +68,14 @@ export class Follower {
           resolve();
         };
         const check = (): void => {
-          if (this.#next > seq || this.#failure !== null) finish();
+          if (this.#nextSeq > seq || this.#endReason !== null) finish();
         };
         const timer = setTimeout(finish, waitMs);
         signal.addEventListener("abort", finish);
         this.#waiters.add(check);
       });
     }
-    if (this.#next <= seq && this.#failure !== null) throw this.#failure.error;
+    if (this.#nextSeq <= seq && this.#endReason !== null) throw this.#endReason.error;
   }
 
   close(): void {
@@ -86,7 +89,7 @@ export class Follower {
         this.#window.push(record);
         this.#windowBytes += sizeOf(record);
       }
-      this.#next += records.length;
+      this.#nextSeq += records.length;
       for (const check of this.#waiters) check();
       if (isEndMark(records.at(-1))) return;
     }
@@ -109,9 +112,9 @@ export class Follower {
   }
 
   #end(error: unknown): void {
-    if (this.#failure !== null) return;
-    this.#failure = { error };
-    clearInterval(this.#linger);
+    if (this.#endReason !== null) return;
+    this.#endReason = { error };
+    clearInterval(this.#lingerTimer);
     this.#reading.close();
     this.#onEnd();
     for (const check of this.#waiters) check();

@@ -56,8 +56,8 @@ export class Paths {
     const value = parsePathValue(kv);
     let remainingMs = value.expiresAt === null ? Infinity : Date.parse(value.expiresAt) - Date.now();
     if (value.ttlSeconds !== null) {
-      const left = value.ttlSeconds === 0 ? null : await this.#client.timeToLive(kv.key);
-      remainingMs = left === null ? 0 : (left.remainingMs ?? Infinity);
+      const keyTtl = value.ttlSeconds === 0 ? null : await this.#client.timeToLive(kv.key);
+      remainingMs = keyTtl === null ? 0 : (keyTtl.remainingMs ?? Infinity);
     }
     return { ...value, kv, remainingMs };
   }
@@ -74,8 +74,9 @@ export class Paths {
     return retryConflicts(async () => {
       const entry = await this.require(path);
       if (entry.remainingMs >= (entry.ttlSeconds ?? 0) * 1000) return entry;
-      const pending = this.#renewals.get(entry.id);
-      if (pending !== undefined) return pending.then(() => null);
+      const runningRenewal = this.#renewals.get(entry.id);
+      // Null starts the attempt again, which reads the key as the other request's renewal has left it.
+      if (runningRenewal !== undefined) return runningRenewal.then(() => null);
       const renewal = this.#renew(entry).finally(() => this.#renewals.delete(entry.id));
       this.#renewals.set(entry.id, renewal);
       return (await renewal) ? entry : null;
@@ -133,8 +134,8 @@ export class Paths {
     const { results, succeeded } = await this.#ifUnchanged(entry)
       .then(...keys.map((key) => get(key)))
       .commit();
-    const found = results.flatMap((result) => (result.kind === "get" ? result.entries : []));
-    return succeeded ? new Map(found.map((kv) => [kv.key, kv])) : null;
+    const entries = results.flatMap((result) => (result.kind === "get" ? result.entries : []));
+    return succeeded ? new Map(entries.map((kv) => [kv.key, kv])) : null;
   }
 
   /** Deletes the path's key, which makes the sweeper delete the rest. Returns false if the path has changed. */
@@ -170,6 +171,7 @@ export class Paths {
   }
 }
 
+/** Returns the TTL of a path's key, or undefined if the stream expires never, or later than a key's TTL can reach. */
 function keyTtlSeconds({ expiresAt, ttlSeconds }: Configuration): number | undefined {
   let seconds = ttlSeconds === null ? Infinity : ttlSeconds * TTL_SLACK;
   if (expiresAt !== null) seconds = (Date.parse(expiresAt) - Date.now()) / 1000;
@@ -182,6 +184,7 @@ function appends(id: string, messages: readonly Uint8Array[], closes: boolean): 
   return batches.filter((records) => records.length > 0).map((records) => append(streamName(id), records));
 }
 
+/** A closed stream ends with an end mark, a record that is no message. The tail does not count it. */
 function tailAfter({ results }: TxnResult, closes: boolean): number {
   const last = results.at(-1);
   if (last?.kind !== "append") throw new Error("the transaction did not end with an append");

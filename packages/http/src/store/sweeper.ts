@@ -57,10 +57,11 @@ export class Sweeper {
   async #lead(): Promise<void> {
     const election = this.#client.election(ELECTION);
     const leadership = await election.campaign("", { signal: this.#closing.signal });
-    const leaving = new AbortController();
-    const signal = AbortSignal.any([leadership.signal, this.#closing.signal, leaving.signal]);
+    const stopWorkers = new AbortController();
+    const signal = AbortSignal.any([leadership.signal, this.#closing.signal, stopWorkers.signal]);
     const garbage = this.#garbage(signal);
-    const work = async (): Promise<void> => {
+    // The workers share one generator, so each id goes to one of them.
+    const runWorker = async (): Promise<void> => {
       for (let next = await garbage.next(); next.done !== true; next = await garbage.next()) {
         const id = next.value;
         await this.#remove(id, signal).catch((error: unknown) => {
@@ -71,9 +72,9 @@ export class Sweeper {
       }
     };
     try {
-      await Promise.all(Array.from({ length: CONCURRENT_REMOVALS }, work));
+      await Promise.all(Array.from({ length: CONCURRENT_REMOVALS }, runWorker));
     } finally {
-      leaving.abort();
+      stopWorkers.abort();
       // If this fails, the lease expires instead.
       await election.resign().catch(() => null);
     }
@@ -84,12 +85,12 @@ export class Sweeper {
     // The watch starts at this earlier revision, because the listing misses a path that comes and goes while it runs.
     const { revision } = await this.#client.getRange({ prefix: PATHS }, { limit: 1, signal });
     // The streams are listed first. In the other order, a path created in between would lose its stream.
-    const unnamed = new Set<string>();
+    const orphanIds = new Set<string>();
     for await (const { name } of this.#client.streams({ prefix: RECORDS }, { signal }))
-      unnamed.add(name.slice(RECORDS.length));
+      orphanIds.add(name.slice(RECORDS.length));
     for await (const kv of this.#client.range({ prefix: PATHS }, { signal }))
-      unnamed.delete(parsePathValue(kv).id);
-    yield* unnamed;
+      orphanIds.delete(parsePathValue(kv).id);
+    yield* orphanIds;
 
     const changes = this.#client.watch(
       { prefix: PATHS },
@@ -104,12 +105,12 @@ export class Sweeper {
 
   /** Deletes the state keys and then the stream, so that the next sweeper finds it again if this one stops halfway. */
   async #remove(id: string, signal: AbortSignal): Promise<void> {
-    const state = { prefix: statePrefix(id) };
+    const stateKeys = { prefix: statePrefix(id) };
     try {
-      await this.#client.delete(state, { signal });
+      await this.#client.delete(stateKeys, { signal });
     } catch (error) {
       if (codeOf(error) !== "TOO_LARGE") throw error;
-      const pages = this.#client.rangePages(state, { keysOnly: true, pageSize: PAGE_KEYS, signal });
+      const pages = this.#client.rangePages(stateKeys, { keysOnly: true, pageSize: PAGE_KEYS, signal });
       for await (const { entries } of pages)
         await Promise.all(entries.map(({ key }) => this.#client.delete(key, { signal })));
     }

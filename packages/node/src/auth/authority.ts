@@ -56,11 +56,11 @@ export class Authority implements Authenticator {
   readonly #passwords: Passwords;
   readonly #tokens: TokensInUse;
   /** Caches one login per socket, because the password queue identifies a connection by its login object. */
-  readonly #ofSocket = new WeakMap<Socket, Login>();
+  readonly #loginsBySocket = new WeakMap<Socket, Login>();
   /** The start time of the latest completed catch-up, and whether a leader confirmed it. */
-  #caughtUp = { fromMs: -Infinity, isConfirmed: false };
+  #lastCatchUp = { fromMs: -Infinity, isConfirmed: false };
   /** False until a leader first confirms that this node has caught up. Until then, `users()` may be outdated. */
-  #wasCurrent = false;
+  #hasEverCaughtUp = false;
   #nextCatchUpMs = 0;
 
   constructor(parts: AuthorityOptions) {
@@ -78,17 +78,17 @@ export class Authority implements Authenticator {
 
   /** Whether a leader confirmed the latest completed catch-up. */
   get isConfirmed(): boolean {
-    return this.#caughtUp.isConfirmed;
+    return this.#lastCatchUp.isConfirmed;
   }
 
   /** Records who is behind a connection that a member relays (C13). */
   vouch(socket: Socket, origin: ClientOrigin): void {
-    this.#ofSocket.set(socket, loginOfOrigin(origin));
+    this.#loginsBySocket.set(socket, loginOfOrigin(origin));
   }
 
   ofSocket(socket: Socket): Login {
-    const login = this.#ofSocket.get(socket) ?? loginOfSocket(socket);
-    this.#ofSocket.set(socket, login);
+    const login = this.#loginsBySocket.get(socket) ?? loginOfSocket(socket);
+    this.#loginsBySocket.set(socket, login);
     return login;
   }
 
@@ -102,8 +102,8 @@ export class Authority implements Authenticator {
   }
 
   ofTicket(base: Login, ticket: string): Login | null | Promise<Login | null> {
-    const check = (): Login | null => this.#checked(base, ticket);
-    return this.isAhead(ticket) || !this.#wasCurrent ? this.catchUp().then(check) : check();
+    const check = (): Login | null => this.#verifyTicket(base, ticket);
+    return this.isAhead(ticket) || !this.#hasEverCaughtUp ? this.catchUp().then(check) : check();
   }
 
   ofToken(base: Login, token: string): Login | null | Promise<Login | null> {
@@ -119,7 +119,7 @@ export class Authority implements Authenticator {
 
   /** Like `ofTicket`, but returns null instead of waiting to catch up. The client then sends a login request. */
   ofTicketAtOnce(base: Login, ticket: string): Login | null {
-    return this.#wasCurrent ? this.#checked(base, ticket) : null;
+    return this.#hasEverCaughtUp ? this.#verifyTicket(base, ticket) : null;
   }
 
   /** Returns true if the ticket refers to a user or password change that this node has not applied yet. */
@@ -147,27 +147,29 @@ export class Authority implements Authenticator {
     legacyForm: Uint8Array | null = null,
   ): Promise<Login | RequestRefusal> {
     const { address } = base;
-    const known = this.users();
-    if (known === null) return this.noUsers();
+    const usersAtArrival = this.users();
+    if (usersAtArrival === null) return this.noUsers();
     const arrivedMs = performance.now();
     let isCurrent = false;
     const users = async (): Promise<UsersView> => {
-      if (this.#caughtUp.fromMs < arrivedMs) await this.catchUp();
+      if (this.#lastCatchUp.fromMs < arrivedMs) await this.catchUp();
       // A catch-up that ends during the hashing says nothing about the users against which the password is checked.
       isCurrent = this.isConfirmed;
-      return this.users() ?? known;
+      return this.users() ?? usersAtArrival;
     };
     const request = { address, name: storedName(name), connection: base, isWanted };
-    const fits = request.name.length <= AUTH_NAME_BYTES_MAX && password.length <= PASSWORD_BYTES_MAX;
+    const isWithinLimits =
+      request.name.length <= AUTH_NAME_BYTES_MAX && password.length <= PASSWORD_BYTES_MAX;
     // The password is copied so that a queued login does not keep its whole frame alive.
-    const user: User | null | RequestRefusal = fits
+    const user: User | null | RequestRefusal = isWithinLimits
       ? await this.#passwords.check(request, { password: Uint8Array.from(password), legacyForm }, users)
       : null;
     if (user !== null) return "code" in user ? user : new Login(address, user.number);
     if (!this.enabled) return new Login(address, 0);
     // People sometimes type their password as the name, so the audit log shows only the names of existing users.
     this.audit.refused(new Login(address, 0, request.name), WRONG_PASSWORD);
-    return isCurrent || !fits ? WRONG_PASSWORD : NOT_CURRENT;
+    // Without a confirmed catch-up, the password may be right and only this member's users outdated.
+    return isCurrent || !isWithinLimits ? WRONG_PASSWORD : NOT_CURRENT;
   }
 
   /** Builds the reply to a login. It includes a new ticket unless the login is based on a certificate. */
@@ -198,17 +200,17 @@ export class Authority implements Authenticator {
     const fromMs = performance.now();
     const group = this.#options.serving()?.group;
     return new Promise((resolve) => {
-      const over = (isConfirmed: boolean, isLate = false): void => {
-        if (fromMs > this.#caughtUp.fromMs) this.#caughtUp = { fromMs, isConfirmed };
-        this.#wasCurrent ||= isConfirmed;
+      const finish = (isConfirmed: boolean, isLate = false): void => {
+        if (fromMs > this.#lastCatchUp.fromMs) this.#lastCatchUp = { fromMs, isConfirmed };
+        this.#hasEverCaughtUp ||= isConfirmed;
         resolve(isLate ? BEHIND : null);
       };
-      if (group === undefined || !group.hasData || group.leader === null) over(false);
+      if (group === undefined || !group.hasData || group.leader === null) finish(false);
       else
         group.read({
           expiresAtMs: fromMs + CATCH_UP_MS,
-          granted: () => over(true),
-          refused: (isLate) => over(false, isLate),
+          granted: () => finish(true),
+          refused: (isLate) => finish(false, isLate),
         });
     });
   }
@@ -223,7 +225,7 @@ export class Authority implements Authenticator {
     login: Login,
     isWanted: () => boolean,
   ): Promise<Command | RequestRefusal> {
-    const behind = this.authorize(login, "root") === null ? null : await this.catchUp();
+    const catchUpRefusal = this.authorize(login, "root") === null ? null : await this.catchUp();
     const { options, serving } = this.#options;
     const users = this.users();
     if (users === null) return this.noUsers();
@@ -233,8 +235,9 @@ export class Authority implements Authenticator {
         ?.group.members.list()
         .map(({ peer }) => peer) ?? [];
     const objection = validateChange(change) ?? checkSettings(change, { options, users, peers });
+    // A change without an objection or a password is proposed even if it is denied here: the state machine decides.
     if (objection !== null || (denial !== null && "password" in change))
-      return denial === null ? (objection as RequestRefusal) : (behind ?? denial);
+      return denial === null ? (objection as RequestRefusal) : (catchUpRefusal ?? denial);
     return commandOf(change, this.#passwords, { address: login.address, isWanted });
   }
 
@@ -245,7 +248,11 @@ export class Authority implements Authenticator {
 
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
-    if (this.#wasCurrent || nowMs < this.#nextCatchUpMs || (this.users()?.lastNumber ?? 0) <= MEMBER_USER)
+    if (
+      this.#hasEverCaughtUp ||
+      nowMs < this.#nextCatchUpMs ||
+      (this.users()?.lastNumber ?? 0) <= MEMBER_USER
+    )
       return;
     // A node can check tickets only after it has caught up with a leader once. Do that now instead of when the first
     // ticket arrives, because there may be no leader then.
@@ -259,7 +266,7 @@ export class Authority implements Authenticator {
   }
 
   /** Verifies a ticket against the users as applied here, and returns its login or null. */
-  #checked(base: Login, ticket: string): Login | null {
+  #verifyTicket(base: Login, ticket: string): Login | null {
     const users = this.users();
     const user = users === null ? null : userOfTicket(ticket, users, this.#options.clusterId(), Date.now());
     return user === null ? null : new Login(base.address, user.number);

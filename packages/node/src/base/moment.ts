@@ -30,7 +30,7 @@ const ZONES: Readonly<Record<string, string>> = Object.fromEntries(
 );
 
 /** Drops what comes along when a time is copied, such as brackets and the history's "about". */
-function bare(pasted: string): string {
+function withoutDecoration(pasted: string): string {
   return pasted
     .replaceAll(/\s+/g, " ")
     .trim()
@@ -40,7 +40,7 @@ function bare(pasted: string): string {
 
 /** Parses a time ago, such as `1h 30m` or `a week ago`. Returns null for anything else. */
 export function agoMsOf(pasted: string): number | null {
-  const span = bare(pasted)
+  const span = withoutDecoration(pasted)
     .replace(/^-| ago$/i, "")
     .replace(/^an? /i, "1 ")
     .replaceAll(UNIT_WORD, (word) => word.trim().charAt(0).toLowerCase())
@@ -68,37 +68,39 @@ function inIsoOrder(text: string, nowMs: number): string {
     .replace(/(?<=:\d\d:[\d.]+ (?:[AP]M )?)[A-Z]{3,4}\b/, (name) => ZONES[name] ?? name);
   const [, dayFirst, monthLast, month = monthLast, day = dayFirst, year, rest = ""] =
     NAMED_DAY.exec(plain) ?? [];
-  const number = MONTHS.findIndex((name) => name.startsWith(month?.toLowerCase() ?? "?")) + 1;
-  if (number === 0) return plain;
+  const monthNumber = MONTHS.findIndex((name) => name.startsWith(month?.toLowerCase() ?? "?")) + 1;
+  if (monthNumber === 0) return plain;
   // `date` and git print the year after the time of day.
   const lateYear = year === undefined ? / (\d{4})\b/.exec(rest) : null;
-  const date = [year ?? lateYear?.[1] ?? new Date(nowMs).getFullYear(), number, day];
+  const date = [year ?? lateYear?.[1] ?? new Date(nowMs).getFullYear(), monthNumber, day];
   return `${date.map((part) => String(part).padStart(2, "0")).join("-")} ${rest.replace(lateYear?.[0] ?? "", "")}`.trim();
 }
 
 /** Returns Unix milliseconds, or NaN. A time without a zone is in `localZone`, or else in that of this machine. */
 export function momentOf(pasted: string, nowMs: number, localZone?: string): number {
-  const text = bare(pasted);
+  const text = withoutDecoration(pasted);
   if (text === "now") return nowMs;
   const agoMs = agoMsOf(text);
   if (agoMs !== null) return nowMs - agoMs;
   if (/^@\d+(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
   // Unix milliseconds must have 13 digits, because a shorter number could be seconds or a date without dashes.
   if (/^\d{13}$/.test(text)) return Number(text);
-  const [, day, hour, rest = "", half, zone = localZone] = MOMENT.exec(inIsoOrder(text, nowMs)) ?? [];
+  const [, day, hour, rest = "", meridiem, zone = localZone] = MOMENT.exec(inIsoOrder(text, nowMs)) ?? [];
   if (day === undefined && hour === undefined) return Number.NaN;
   const offset = offsetOf(zone);
-  const on = (date: string): number => Date.parse(`${date}T${clockOf(hour, rest, half)}${offset}`);
+  const timeOnDate = (date: string): number =>
+    Date.parse(`${date}T${clockOf(hour, rest, meridiem)}${offset}`);
   if (day !== undefined && /^\d/.test(day)) {
     // The day is checked by a round trip, because `Date` would silently turn February 30 into a day in March.
     const noon = new Date(`${day}T12:00Z`);
-    return Number.isNaN(noon.getTime()) || !noon.toISOString().startsWith(day) ? Number.NaN : on(day);
+    return Number.isNaN(noon.getTime()) || !noon.toISOString().startsWith(day) ? Number.NaN : timeOnDate(day);
   }
-  const eastMs =
+  // Which date is "today" depends on the zone. Midnight of 1970-01-01 in a zone is minus that zone's offset.
+  const utcOffsetMs =
     offset === "" ? -60_000 * new Date(nowMs).getTimezoneOffset() : -Date.parse(`1970-01-01T00:00${offset}`);
-  if (Number.isNaN(eastMs)) return Number.NaN;
+  if (Number.isNaN(utcOffsetMs)) return Number.NaN;
   const daysAgo = (days: number): number =>
-    on(new Date(nowMs + eastMs - days * DAY_MS).toISOString().slice(0, 10));
+    timeOnDate(new Date(nowMs + utcOffsetMs - days * DAY_MS).toISOString().slice(0, 10));
   // A time of day alone means the last time that the clock showed it.
   const isYesterday = day === undefined ? daysAgo(0) > nowMs + AHEAD_MS_MAX : /^y/i.test(day);
   return daysAgo(isYesterday ? 1 : 0);
@@ -106,13 +108,13 @@ export function momentOf(pasted: string, nowMs: number, localZone?: string): num
 
 /** Returns whether the text is only a time of day, and one that has not come yet today. */
 export function meansYesterday(pasted: string, nowMs: number, localZone?: string): boolean {
-  return momentOf(`today ${bare(pasted)}`, nowMs, localZone) > nowMs + AHEAD_MS_MAX;
+  return momentOf(`today ${withoutDecoration(pasted)}`, nowMs, localZone) > nowMs + AHEAD_MS_MAX;
 }
 
-/** Returns a 24-hour time. `rest` is the text after the hour, such as ":30:15", and `half` is "am", "pm" or "". */
-function clockOf(hour = "0", rest = "", half = ""): string {
-  if (half !== "" && (Number(hour) < 1 || Number(hour) > 12)) return "invalid";
-  const hours = half === "" ? Number(hour) : (Number(hour) % 12) + (/^p/i.test(half) ? 12 : 0);
+/** Returns a 24-hour time. `rest` is the text after the hour, such as ":30:15", and `meridiem` is "am", "pm" or "". */
+function clockOf(hour = "0", rest = "", meridiem = ""): string {
+  if (meridiem !== "" && (Number(hour) < 1 || Number(hour) > 12)) return "invalid";
+  const hours = meridiem === "" ? Number(hour) : (Number(hour) % 12) + (/^p/i.test(meridiem) ? 12 : 0);
   return `${String(hours).padStart(2, "0")}${rest === "" ? ":00" : rest.replace(",", ".")}`;
 }
 

@@ -67,8 +67,8 @@ export const AUTH: readonly Mutant[] = [
     "",
   ]),
   mutantsIn("auth/passwords/passwords.ts", "auth/parts")("A7", "an unknown user is refused at no cost", [
-    "own === null && !users.enabled",
-    "own === null",
+    "storedHash === null && !users.enabled",
+    "storedHash === null",
   ]),
   mutantsIn("auth/passwords/passwords.ts", "auth/parts")("A7", "a guesser keeps the turn", [
     "if (this.#hasHashed) this",

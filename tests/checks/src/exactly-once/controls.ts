@@ -7,13 +7,13 @@ export const CONTROLS = {
   /** A retried write is applied again. */
   "no-dedup": {
     url: SESSIONS,
-    original: "const first = results.get(number);",
-    replacement: "const first = null;",
+    original: "const recordedResult = results.get(number);",
+    replacement: "const recordedResult = null;",
   },
   /** A session is restored from a checkpoint or snapshot without its cached results. */
   "no-results": {
     url: SESSIONS,
-    original: "this.#span += session.results.span;\n            this.#add(session);",
+    original: "this.#totalSpan += session.results.span;\n            this.#add(session);",
     replacement: "session.results = new KeptResults(); this.#add(session);",
   },
 } as const satisfies Readonly<Record<string, Patch>>;

@@ -39,13 +39,13 @@ const CHANGE = { ...QUEUE_NAME, action: "text", state: "text", revision: "count"
  */
 const HOLD = { ttlSeconds: 5 };
 
-let order = 0;
+let lastOrder = 0;
 
 const changeJob = defineCall({
   kind: "write",
   takes: { ...CHANGE, id: "key" },
   async run(user, given) {
-    const change = await readHeld(user, given, async (queue, holds) => {
+    const change = await readWithHolds(user, given, async (queue, holds) => {
       const [id, state] = [given.id.toString(), stateOf(given.state)];
       // A job in the queue hides a done one with the same id.
       const job =
@@ -69,19 +69,20 @@ const changeJobs = defineCall({
     // A worker's claim does not change the entry's revision, so jobs that began after the user looked would match too.
     if (state === "active") throw new Refusal("INVALID_ARGUMENT", "running jobs are removed one by one");
     const size = pageOf({ limits: () => user.service.limits });
-    const { changes, next } = await readHeld(user, given, async (queue, holds) => {
+    const { changes, next } = await readWithHolds(user, given, async (queue, holds) => {
       const page = await someJobs(queue, { ...given, state }, size);
-      const found: ReturnType<typeof changeOf>[] = [];
+      const pageChanges: ReturnType<typeof changeOf>[] = [];
       for (const job of page.jobs) {
         // A retry parses the job's data, and a page of large jobs would hold up the node's heartbeats.
         if (job.data === undefined) await new Promise((resolve) => setImmediate(() => resolve(null)));
-        found.push(changeOf(queue, job, given, holds));
+        pageChanges.push(changeOf(queue, job, given, holds));
       }
-      return { changes: found, next: page.next };
+      return { changes: pageChanges, next: page.next };
     });
-    const all = changes.filter((change) => change !== null && change !== "damaged");
+    const transactions = changes.filter((change) => change !== null && change !== "damaged");
     let changed = 0;
-    for (let at = 0; at < all.length; at += size) changed += await commitEach(user, all.slice(at, at + size));
+    for (let at = 0; at < transactions.length; at += size)
+      changed += await commitEach(user, transactions.slice(at, at + size));
     return { changed, skipped: changes.length - changed, next };
   },
 });
@@ -162,24 +163,29 @@ function changeOf(
   { action, revision }: { readonly action: string; readonly revision: number },
   holds: TxnOp[],
 ): TxnOp | "damaged" | null {
+  // These are the prefixes of the queue's keys. A dead or done job is stored under its id. Any other is stored in `due`
+  // under an entry name, which is looked up in `job`, or else is the id itself.
   const { dead, delay, due, job, payload, result } = queue.layout;
   const name = state === "dead" ? "" : (queue.get(job + id)?.text() ?? id);
   const kv = queue.get(state === "done" ? result + id : state === "dead" ? dead + id : due + name);
   if (kv === null || kv.modRevision > revision) return null;
-  const unlessChanged = (operations: readonly { readonly op: TxnOp }[], ...further: Compare[]): TxnOp => ({
+  const unlessChanged = (
+    operations: readonly { readonly op: TxnOp }[],
+    ...otherCompares: Compare[]
+  ): TxnOp => ({
     kind: "txn",
     compares: [
       { range: singleKey(Buffer.from(kv.key)), target: "mod", relation: "=", operand: kv.modRevision },
-      ...further,
+      ...otherCompares,
     ],
     then: operations.map(({ op }) => op),
     else: [],
   });
   if (action === "remove")
     return unlessChanged(state === "done" ? [del(kv.key)] : removal(queue.layout, id, name));
-  const stored = decodeJob(kv.value);
+  const storedJob = decodeJob(kv.value);
   if (action === "promote" && state === "delayed") {
-    if (stored.isDamaged === true) return "damaged";
+    if (storedJob.isDamaged === true) return "damaged";
     const hold = queue.get(delay + name);
     // Workers ignore a hold that is older than the entry's version.
     if (hold === null || hold.modRevision < kv.modRevision)
@@ -191,27 +197,30 @@ function changeOf(
     }
   }
   if (action !== "retry" || state !== "dead") return null;
-  const data = stored.data.length > 0 ? stored.data : queue.get(payload + id)?.value;
-  return parsed(data) === undefined ? "damaged" : unlessChanged(revival(queue.layout, id, stored, nameAt(0)));
+  const data = storedJob.data.length > 0 ? storedJob.data : queue.get(payload + id)?.value;
+  return parsed(data) === undefined
+    ? "damaged"
+    : unlessChanged(revival(queue.layout, id, storedJob, nameAt(0)));
 }
 
 /**
  * Runs `read`. If that asks for holds, writes them and runs `read` again. A job that no worker has claimed by the
  * second read cannot begin (C21).
  */
-async function readHeld<T>(
+async function readWithHolds<T>(
   user: ConsoleUser,
   given: Parameters<typeof readQueue>[1],
   read: (queue: StoredQueue, holds: TxnOp[]) => Promise<T>,
 ): Promise<T> {
   let holds: TxnOp[] = [];
-  const first = await readQueue(user, given, (queue) => read(queue, (holds = [])));
-  if (holds.length === 0) return first;
+  const firstResult = await readQueue(user, given, (queue) => read(queue, (holds = [])));
+  if (holds.length === 0) return firstResult;
   const size = pageOf({ limits: () => user.service.limits });
   while (holds.length > 0) await commitEach(user, holds.splice(0, size));
   return readQueue(user, given, (queue) => read(queue, []));
 }
 
+/** Returns whether the JSON, outside its strings, has an unsafe integer or a number that overflows. */
 function hasInexactNumber(json: Buffer): boolean {
   const numbers =
     json
@@ -223,9 +232,10 @@ function hasInexactNumber(json: Buffer): boolean {
   );
 }
 
+/** Returns a new entry name for a job that is due at `dueMs`. Names of the same due time sort in creation order. */
 function nameAt(dueMs: number): string {
-  order = Math.max(order + 1, Date.now() * 1_000);
-  return entryName(dueMs, order, randomBytes(8).toString("hex"));
+  lastOrder = Math.max(lastOrder + 1, Date.now() * 1_000);
+  return entryName(dueMs, lastOrder, randomBytes(8).toString("hex"));
 }
 
 /** Commits operations together, and returns the number of nested transactions among them that succeeded. */

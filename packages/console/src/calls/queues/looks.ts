@@ -59,28 +59,28 @@ const job = defineCall({
   run: (user, given) =>
     readQueue(user, given, async (queue) => {
       const { nowMs, revision, withoutPayloads } = queue;
-      const found = await readJob(withoutPayloads, given.id.toString(), nowMs, {});
-      if (found === null)
+      const info = await readJob(withoutPayloads, given.id.toString(), nowMs, {});
+      if (info === null)
         throw new Refusal("JOB_NOT_FOUND", "the queue has no such job: it may be done, or was removed");
-      return { job: shownJob(queue, found, Infinity), nowMs, revision };
+      return { job: shownJob(queue, info, Infinity), nowMs, revision };
     }),
 });
 
-/** Reads whole pages until it has `wanted` jobs. The number of pages is limited, because they may all be empty. */
+/** Reads whole pages until it has `jobsMin` jobs. The number of pages is limited, because they may all be empty. */
 export async function someJobs(
   { withoutPayloads }: StoredQueue,
   { after, nowMs, state }: { state: JobState; nowMs: number; after: Buffer },
-  wanted: number,
+  jobsMin: number,
 ): Promise<{ jobs: JobInfo[]; next: string | null }> {
-  const found: JobInfo[] = [];
-  let [last, pages] = ["", 0];
+  const jobsRead: JobInfo[] = [];
+  let [cursor, pageCount] = ["", 0];
   for await (const page of readJobs(withoutPayloads, { state, nowMs, after: after.toString() }, {})) {
-    if (found.length >= wanted || (pages += 1) > wanted)
-      return { jobs: found, next: byteString(Buffer.from(last)) };
-    found.push(...page.jobs);
-    last = page.after;
+    if (jobsRead.length >= jobsMin || (pageCount += 1) > jobsMin)
+      return { jobs: jobsRead, next: byteString(Buffer.from(cursor)) };
+    jobsRead.push(...page.jobs);
+    cursor = page.after;
   }
-  return { jobs: found, next: null };
+  return { jobs: jobsRead, next: null };
 }
 
 function shownJob(queue: StoredQueue, info: JobInfo, bytesMax: number) {

@@ -42,20 +42,21 @@ export class FairQueue<Item extends Queued> {
     }
     branch.size = branch.line.push(item);
     if (this.#root.size <= this.#sizeMax) return null;
+    // Descend into the largest branch at each level. A tie goes to the branch with the new item's own key.
     branch = this.#root;
     for (const key of path) {
       let largest = branch.forks.get(key) ?? new Branch<Item>();
       for (const fork of branch.forks.values()) if (fork.size > largest.size) largest = fork;
       branch = largest;
     }
-    return this.#taken(branch.line.pop());
+    return this.#noteRemoval(branch.line.pop());
   }
 
   /** Removes and returns the next item. Its line stays at the front until `passTurn` is called. */
   take(): Item | null {
     let branch = this.#root;
     while (branch.forks.size > 0) branch = branch.forks.values().next().value as Branch<Item>;
-    return this.#taken(branch.line.shift());
+    return this.#noteRemoval(branch.line.shift());
   }
 
   /** Moves the item's address, group and name to the back of their round-robin orders. */
@@ -70,21 +71,21 @@ export class FairQueue<Item extends Queued> {
     }
   }
 
-  remove(which: (item: Item) => boolean): Item[] {
+  remove(shouldRemove: (item: Item) => boolean): Item[] {
     const removed: Item[] = [];
     const sift = (branch: Branch<Item>): void => {
-      const kept: Item[] = [];
-      for (const item of branch.line) (which(item) ? removed : kept).push(item);
-      branch.line = kept;
+      const remainingItems: Item[] = [];
+      for (const item of branch.line) (shouldRemove(item) ? removed : remainingItems).push(item);
+      branch.line = remainingItems;
       for (const fork of branch.forks.values()) sift(fork);
     };
     sift(this.#root);
-    for (const item of removed) this.#taken(item);
+    for (const item of removed) this.#noteRemoval(item);
     return removed;
   }
 
   /** Updates the sizes along the path of an item that has left its line, and removes empty branches. */
-  #taken(item: Item | undefined): Item | null {
+  #noteRemoval(item: Item | undefined): Item | null {
     if (item === undefined) return null;
     let branch = this.#root;
     branch.size -= 1;

@@ -16,9 +16,9 @@ import {
 } from "./scrypt.js";
 
 /** A wrong password pauses the queue for this multiple of its hashing time, so guessing cannot fill a core. */
-const REST_FACTOR = 3;
+const PAUSE_FACTOR = 3;
 /** The cap on that pause. The pause delays correct passwords too, so a slow hash must not make it very long. */
-const REST_MS_MAX = 300;
+const PAUSE_MS_MAX = 300;
 /** Hashing drops to low priority after this many wrong passwords in a row, each within `GUESSING_MS` of the last. */
 const GUESSES_MIN = 5;
 const GUESSING_MS = 1_000;
@@ -58,26 +58,29 @@ export class Passwords {
   readonly #cost: number;
   readonly #hasher: Pick<Hasher, "hash" | "close">;
   /** A low-priority hasher. It needs its own worker, since a thread cannot raise its priority after lowering it. */
-  readonly #yielding: Pick<Hasher, "hash" | "close">;
+  readonly #lowPriorityHasher: Pick<Hasher, "hash" | "close">;
   readonly #queue: FairQueue<Job>;
   /**
    * Caches a keyed digest of each verified password, so that hundreds of clients of one user cost a single scrypt. A
    * login must still wait in the queue before the cache is checked. Otherwise an attacker could test guesses against
    * the cache at full speed.
    */
-  readonly #proven = new WeakMap<Secret, Buffer>();
+  readonly #verifiedDigests = new WeakMap<Secret, Buffer>();
   readonly #hadWrongPassword = new WeakSet<object>();
   /** The connections that have a non-suspect login in the queue. Their further logins are queued as suspect. */
-  readonly #trusted = new WeakSet<object>();
+  readonly #hasUnsuspectedLogin = new WeakSet<object>();
   readonly #digestKey = randomBytes(32);
-  /** Caches the result of `#standIn` until the users change. */
-  readonly #costliest = new WeakMap<UsersView, { readonly changes: number; readonly hash: string }>();
+  /** Caches the result of `#costliestHash` until the users change. */
+  readonly #costliestHashCache = new WeakMap<
+    UsersView,
+    { readonly changes: number; readonly hash: string }
+  >();
   #isRunning = false;
   #closed = false;
   /** Whether the current job has computed a hash. Only then does it use up its turn in the queue. */
   #hasHashed = false;
   /** The pause that follows the current job. */
-  #restMs = 0;
+  #pauseMs = 0;
   #sweepAtMs = 0;
   #lastWrongMs = -Infinity;
   #wrongInARow = 0;
@@ -85,7 +88,7 @@ export class Passwords {
   constructor({ cost, waitingMax, hasher }: PasswordsOptions) {
     this.#cost = cost;
     this.#hasher = hasher ?? new Hasher("normal");
-    this.#yielding = hasher ?? new Hasher("yielding");
+    this.#lowPriorityHasher = hasher ?? new Hasher("yielding");
     this.#queue = new FairQueue(waitingMax);
   }
 
@@ -96,14 +99,14 @@ export class Passwords {
     users: () => Promise<UsersView>,
   ): Promise<User | null | RequestRefusal> {
     const { connection = request, name } = request;
-    const isSuspect = this.#hadWrongPassword.has(connection) || this.#trusted.has(connection);
-    if (!isSuspect) this.#trusted.add(connection);
-    const found = await this.#enqueue({ ...request, isSuspect }, async () =>
+    const isSuspect = this.#hadWrongPassword.has(connection) || this.#hasUnsuspectedLogin.has(connection);
+    if (!isSuspect) this.#hasUnsuspectedLogin.add(connection);
+    const outcome = await this.#enqueue({ ...request, isSuspect }, async () =>
       this.#check(name, attempt, await users()),
     );
-    if (!isSuspect) this.#trusted.delete(connection);
-    if (found === null) this.#hadWrongPassword.add(connection);
-    return found;
+    if (!isSuspect) this.#hasUnsuspectedLogin.delete(connection);
+    if (outcome === null) this.#hadWrongPassword.add(connection);
+    return outcome;
   }
 
   secretOf(request: PasswordRequest, password: Uint8Array): Promise<Secret | RequestRefusal> {
@@ -121,46 +124,49 @@ export class Passwords {
     this.#closed = true;
     for (const job of this.#queue.remove(() => true)) job.refuse(STOPPING);
     this.#hasher.close();
-    this.#yielding.close();
+    this.#lowPriorityHasher.close();
   }
 
   async #check(name: string, { password, legacyForm }: Attempt, users: UsersView): Promise<User | null> {
     const user = users.named(name);
-    const own = user === null || user.secret.hash.length === 0 ? null : textOf(user.secret);
+    // The hash is null for an unknown user, and for one without a password.
+    const storedHash = user === null || user.secret.hash.length === 0 ? null : textOf(user.secret);
     // While authentication is off, any client can list the users, so timing need not hide which ones exist.
-    if (own === null && !users.enabled) return null;
+    if (storedHash === null && !users.enabled) return null;
     // An empty password must never match. It is filtered out here, because version 0.2.0 may have stored its hash.
     const forms = [password, legacyForm]
       .filter((form) => form !== null)
       .filter((form) => !isEmptyPassword(form));
     // The legacy form of a password may match only a hash that 0.2.0 created.
-    const counts = (form: Uint8Array): boolean => own !== null && (form === password || isLegacyHash(own));
-    const proven = user === null ? undefined : this.#proven.get(user.secret);
-    if (forms.some((form) => proven?.equals(this.#digestOf(form)) === true && counts(form))) return user;
+    const mayMatch = (form: Uint8Array): boolean =>
+      storedHash !== null && (form === password || isLegacyHash(storedHash));
+    const verifiedDigest = user === null ? undefined : this.#verifiedDigests.get(user.secret);
+    if (forms.some((form) => verifiedDigest?.equals(this.#digestOf(form)) === true && mayMatch(form)))
+      return user;
     const beganMs = performance.now();
-    const standIn = this.#standIn(users);
+    const costliestHash = this.#costliestHash(users);
     for (const form of forms) {
-      const hash = await this.#hash(own ?? standIn, form);
-      if (user !== null && counts(form) && isSame(Buffer.from(hash), user.secret.hash)) {
-        this.#proven.set(user.secret, this.#digestOf(form));
+      const hash = await this.#hash(storedHash ?? costliestHash, form);
+      if (user !== null && mayMatch(form) && isSame(Buffer.from(hash), user.secret.hash)) {
+        this.#verifiedDigests.set(user.secret, this.#digestOf(form));
         return user;
       }
       // Pad a cheaper hash with extra work, so that every failure takes as long as the costliest hash.
-      const difference = settingForDifference(standIn, hash);
+      const difference = settingForDifference(costliestHash, hash);
       if (difference !== null) await this.#hash(difference, form);
     }
-    this.#wasWrong(beganMs);
+    this.#noteWrongPassword(beganMs);
     return null;
   }
 
-  /** Returns the digest for `#proven`. Passwords that differ only in trailing zero bytes get different digests. */
+  /** Returns the digest to cache. Passwords that differ only in trailing zero bytes get different digests. */
   #digestOf(password: Uint8Array): Buffer {
     return createHmac("sha256", this.#digestKey).update(password).digest();
   }
 
-  #wasWrong(beganMs: number): void {
+  #noteWrongPassword(beganMs: number): void {
     const nowMs = performance.now();
-    this.#restMs = Math.min(REST_MS_MAX, REST_FACTOR * (nowMs - beganMs));
+    this.#pauseMs = Math.min(PAUSE_MS_MAX, PAUSE_FACTOR * (nowMs - beganMs));
     this.#wrongInARow = beganMs - this.#lastWrongMs < GUESSING_MS ? this.#wrongInARow + 1 : 1;
     this.#lastWrongMs = nowMs;
   }
@@ -169,16 +175,16 @@ export class Passwords {
    * Returns the stored hash that takes longest to compute. `#check` makes every failed login take as long as this hash,
    * so that the response time does not reveal whether the user exists (A7).
    */
-  #standIn(users: UsersView): string {
-    const known = this.#costliest.get(users);
-    if (known !== undefined && known.changes === users.changes) return known.hash;
+  #costliestHash(users: UsersView): string {
+    const cacheEntry = this.#costliestHashCache.get(users);
+    if (cacheEntry !== undefined && cacheEntry.changes === users.changes) return cacheEntry.hash;
     let costliest = { hash: newSetting(this.#cost), work: 0 };
     for (const { secret } of users.all()) {
       const hash = textOf(secret);
       const work = hash === "" ? 0 : workOf(hash);
       if (work > costliest.work) costliest = { hash, work };
     }
-    this.#costliest.set(users, { changes: users.changes, hash: costliest.hash });
+    this.#costliestHashCache.set(users, { changes: users.changes, hash: costliest.hash });
     return costliest.hash;
   }
 
@@ -187,7 +193,7 @@ export class Passwords {
     this.#hasHashed = true;
     const isGuessing =
       this.#wrongInARow >= GUESSES_MIN && performance.now() - this.#lastWrongMs < GUESSING_MS;
-    return (isGuessing ? this.#yielding : this.#hasher).hash(setting, password);
+    return (isGuessing ? this.#lowPriorityHasher : this.#hasher).hash(setting, password);
   }
 
   #enqueue<Result>(request: PasswordRequest, work: () => Promise<Result>): Promise<Result | RequestRefusal> {
@@ -205,10 +211,10 @@ export class Passwords {
     this.#isRunning = true;
     for (let job = this.#queue.take(); job !== null; job = this.#queue.take()) {
       this.#hasHashed = false;
-      this.#restMs = 0;
+      this.#pauseMs = 0;
       if (job.isWanted()) await job.run();
       else job.refuse(TOO_MANY);
-      if (this.#restMs > 0) await delay(this.#restMs);
+      if (this.#pauseMs > 0) await delay(this.#pauseMs);
       if (this.#hasHashed) this.#queue.passTurn(job);
     }
     this.#isRunning = false;

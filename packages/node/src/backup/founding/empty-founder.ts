@@ -62,6 +62,9 @@ class RestoreCancelled extends Error {}
  * Runs on a node that has `--backup-to` but no data. It keeps the node from founding a new cluster until the backup
  * location is found to be empty or, with `--auto-restore`, the backup has been restored (B10, B11). The node may still
  * join an existing cluster at any time, which ends this work.
+ *
+ * A restore has four steps: wait until the backup has been quiet, wait until the other members report that they have no
+ * data either, replay the backup into a staging directory, and move the result in. After a failure, it starts anew.
  */
 export class EmptyFounder {
   /** Resolves once this founder makes no more requests. It never rejects. */
@@ -71,7 +74,7 @@ export class EmptyFounder {
   #lastLoggedReason: string | null = null;
   #isClosed = false;
   #failedRestores = 0;
-  /** Is not null while a replay has stores open. It never rejects. */
+  /** Resolves when the latest restore has ended and closed its stores. Null before the first. It never rejects. */
   #restoring: Promise<unknown> | null = null;
 
   constructor(host: FounderHost) {
@@ -81,9 +84,9 @@ export class EmptyFounder {
 
   /** Resolves after the first look at the location, or after a short time without an answer. */
   start(): Promise<void> {
-    const first = this.#attempt();
-    this.ended = this.#run(first).catch(this.#host.onFailed);
-    return Promise.race([first.then(() => undefined), delay(GRACE_MS, { ref: false })]);
+    const firstLook = this.#lookForBackups();
+    this.ended = this.#run(firstLook).catch(this.#host.onFailed);
+    return Promise.race([firstLook.then(() => undefined), delay(GRACE_MS, { ref: false })]);
   }
 
   async close(): Promise<void> {
@@ -96,11 +99,11 @@ export class EmptyFounder {
     return this.#isClosed || hold.reason === null || record.clusterId !== null;
   }
 
-  async #run(first: Promise<ClusterBackup[] | null>): Promise<void> {
+  async #run(firstLook: Promise<ClusterBackup[] | null>): Promise<void> {
     const { formation, options } = this.#host;
-    for (let found = await first; !this.#isOver; found = await this.#attempt()) {
-      if (found !== null)
-        await this.#restoreIfAbandoned(found).catch((error: unknown) => this.#failed(error));
+    for (let backups = await firstLook; !this.#isOver; backups = await this.#lookForBackups()) {
+      if (backups !== null)
+        await this.#restoreIfAbandoned(backups).catch((error: unknown) => this.#failed(error));
       await this.#wait(Math.min(options.backupEveryMs * 2 ** this.#failedRestores, PAUSE_MS_MAX));
       while (!this.#isOver && formation.hold.seesCluster) await this.#wait(POLL_MS);
       if (this.#isOver) return;
@@ -108,7 +111,7 @@ export class EmptyFounder {
   }
 
   /** Returns the backups that this node should restore, or null if it has been released or must wait. */
-  async #attempt(): Promise<ClusterBackup[] | null> {
+  async #lookForBackups(): Promise<ClusterBackup[] | null> {
     const { destination, formation, options } = this.#host;
     const { url } = destination.location;
     try {
@@ -132,24 +135,24 @@ export class EmptyFounder {
   async #restoreIfAbandoned(clusters: readonly ClusterBackup[]): Promise<void> {
     const { destination, formation, options } = this.#host;
     const { location } = destination;
-    const known = readClusterFile(options);
-    const unlisted = known?.members.filter(
-      ({ name }) => !options.initialCluster.some((one) => one.name === name),
+    const clusterFile = readClusterFile(options);
+    const unlistedMembers = clusterFile?.members.filter(
+      ({ name }) => !options.initialCluster.some((member) => member.name === name),
     );
-    if (unlisted !== undefined && unlisted.length > 0) {
-      const names = unlisted.map(({ name }) => name).join(", ");
+    if (unlistedMembers !== undefined && unlistedMembers.length > 0) {
+      const names = unlistedMembers.map(({ name }) => name).join(", ");
       return this.#reportWaiting(
         `its cluster also had ${names}: list all members in --initial-cluster to restore it`,
       );
     }
     // An earlier cluster may have been given up for a reason, so only the operator may go back to it.
-    const last = known?.clusterId ?? clusters.at(-1)?.clusterId;
-    if (!clusters.some(({ clusterId, periods }) => clusterId === last && periods.length > 0))
+    const lastClusterId = clusterFile?.clusterId ?? clusters.at(-1)?.clusterId;
+    if (!clusters.some(({ clusterId, periods }) => clusterId === lastClusterId && periods.length > 0))
       throw new BackupError(
         "BACKUP_GAP",
-        `${location.url} has no complete snapshot of cluster ${last}: see \`raftkv backup list\`, and restore by hand`,
+        `${location.url} has no complete snapshot of cluster ${lastClusterId}: see \`raftkv backup list\`, and restore by hand`,
       );
-    const backup = choose(location.url, clusters, { cluster: known?.clusterId ?? null, point: null });
+    const backup = choose(location.url, clusters, { cluster: clusterFile?.clusterId ?? null, point: null });
     const quietMs = Math.min(QUIET_PERIODS * options.backupEveryMs, QUIET_MS_MAX);
     this.#reportWaiting(
       `it restores ${location.url} once nothing has been written there for ${quietMs / 1000} s`,
@@ -258,8 +261,8 @@ export class EmptyFounder {
 
   /** Waits in short steps, so that time during which the process is suspended does not count. */
   async #wait(ms: number): Promise<void> {
-    for (let left = ms; left > 0 && !this.#isOver; left -= POLL_MS)
-      await delay(Math.min(left, POLL_MS), { ref: false });
+    for (let leftMs = ms; leftMs > 0 && !this.#isOver; leftMs -= POLL_MS)
+      await delay(Math.min(leftMs, POLL_MS), { ref: false });
   }
 }
 

@@ -53,10 +53,10 @@ export class DirectoryLocation implements Location {
     try {
       for await (const { name } of await opendir(path, { bufferSize: PAGE }).catch(this.#ifAbsent([]))) {
         if (name.startsWith(".") || !isWithin(name, listing)) continue;
-        const found = listing.withSizes
+        const stats = listing.withSizes
           ? await stat(join(path, name)).catch(this.#ifAbsent(null))
           : { size: null };
-        if (found !== null && page.push({ name, bytes: found.size }) === PAGE) yield page.splice(0);
+        if (stats !== null && page.push({ name, bytes: stats.size }) === PAGE) yield page.splice(0);
       }
     } catch (error) {
       throw toBackupError(this.url, error as NodeJS.ErrnoException);
@@ -79,11 +79,12 @@ export class DirectoryLocation implements Location {
   /** Creates one level at a time, because a recursive `mkdir` would also create a root that has vanished. */
   async #makeFolders(names: readonly string[]): Promise<string> {
     // Another member may have created the folders, and died before it synced them.
-    const isFirst = !this.#sweptMs.has(join(this.url, ...names));
+    const isFirstWrite = !this.#sweptMs.has(join(this.url, ...names));
     let folder = join(this.url);
     for (const name of names) {
-      const made = await mkdir(join(folder, name)).catch(ignoring(["EEXIST"]));
-      if (made !== false || isFirst) await syncDirectory(folder);
+      const mkdirResult = await mkdir(join(folder, name)).catch(ignoring(["EEXIST"]));
+      // The result is false if the folder existed already.
+      if (mkdirResult !== false || isFirstWrite) await syncDirectory(folder);
       folder = join(folder, name);
     }
     return folder;

@@ -31,41 +31,51 @@ export interface Audit {
  * Finds out which key encrypted each snapshot, for snapshots that may predate the record (B12). `lockedIndex` is the
  * index of the last snapshot that none of this member's keys decrypts, or 0.
  */
-async function inherited(
+async function keysOfSnapshots(
   folder: Folder,
   snapshots: readonly Stored[],
   endIndex: number,
 ): Promise<Pick<Audit, "keys"> & { readonly lockedIndex: number }> {
-  const ends = new Map<string, number>();
+  const lastIndexByKey = new Map<string, number>();
   let lockedIndex = 0;
   for (const [at, { index, name }] of snapshots.entries()) {
     const id = await folder.keyOf(name);
     if (id === null) lockedIndex = index;
-    else ends.set(id, (snapshots[at + 1]?.index ?? endIndex + 1) - 1);
+    else lastIndexByKey.set(id, (snapshots[at + 1]?.index ?? endIndex + 1) - 1);
   }
-  return { keys: [...ends].map(([id, untilIndex]) => ({ id, untilIndex, isKept: true })), lockedIndex };
+  return {
+    keys: [...lastIndexByKey].map(([id, untilIndex]) => ({ id, untilIndex, isKept: true })),
+    lockedIndex,
+  };
 }
 
 /** Lists the whole promised period with its sizes (B13). The backup must have reached `reachedIndex` before the call. */
 export async function audit(folder: Folder, record: BackupRecord, reachedIndex: number): Promise<Audit> {
   const snapshots = await folder.list("snapshots", record.fromIndex);
-  const lacking = await lackingParts(folder, snapshots);
+  const incompleteSnapshots = await lackingParts(folder, snapshots);
   const unreadable = new Set(record.unreadable);
   const coverage = new Coverage();
-  let [cut, objects] = [[] as string[], 0];
+  let [truncatedLogs, objects] = [[] as string[], 0];
   await visitStored(folder, "log", { after: sortable(record.fromIndex), withSizes: true }, (log, isCut) => {
     objects += 1;
-    if (isCut) cut.push(log.name);
+    if (isCut) truncatedLogs.push(log.name);
     else if (!unreadable.has(log.name)) coverage.add(log.first, log.index);
-    if (cut.length > 8 * DAMAGED_MAX) cut = newest(cut);
+    // Shortening the list now and then bounds its memory.
+    if (truncatedLogs.length > 8 * DAMAGED_MAX) truncatedLogs = newest(truncatedLogs);
   });
   const endIndex = Math.max(record.index, reachedIndex, snapshots.at(-1)?.index ?? 0);
-  const { keys, lockedIndex } = await inherited(folder, record.fromMs === 0 ? snapshots : [], endIndex);
+  // `fromMs` is 0 while the promised period has no start yet, so the snapshots may be older than the record.
+  const { keys, lockedIndex } = await keysOfSnapshots(folder, record.fromMs === 0 ? snapshots : [], endIndex);
   const start = Math.max(coverage.startFor(endIndex), lockedIndex + 1, record.unnamedIndex + 1);
   const from = snapshots.find(
-    ({ index, name }) => index >= start && !lacking.includes(name) && !unreadable.has(name),
+    ({ index, name }) => index >= start && !incompleteSnapshots.includes(name) && !unreadable.has(name),
   );
-  return { from: from ?? null, incomplete: newest([...lacking, ...cut]), objects, keys };
+  return {
+    from: from ?? null,
+    incomplete: newest([...incompleteSnapshots, ...truncatedLogs]),
+    objects,
+    keys,
+  };
 }
 
 /**
@@ -80,32 +90,35 @@ export async function readBack(
 ): Promise<Pick<BackupRecord, "unreadable" | "unnamedIndex" | "verifiedIndex">> {
   const { clusterId, location } = folder;
   const snapshots = await folder.list("snapshots", record.fromIndex);
-  const last = snapshots.at(-1);
+  const newestSnapshot = snapshots.at(-1);
   // The cause may be a missing mount on this member alone, so fail instead of overwriting other members' results.
-  if (last === undefined)
+  if (newestSnapshot === undefined)
     throw new BackupError("BACKUP_MISSING", `${location.url} shows no snapshot of this cluster`);
   // If more objects were unreadable than the record could name, everything is read again.
   const doneIndex = record.unnamedIndex >= record.fromIndex ? 0 : record.verifiedIndex;
-  const suspects = [last.name, ...record.unreadable];
+  const suspects = [newestSnapshot.name, ...record.unreadable];
   let [unreadable, unnamedIndex] = [[] as string[], 0];
   const read = async (name: string): Promise<void> => {
-    const isWhole = suspects.includes(name) || indexOf(name) > doneIndex;
-    const snapshot = isWhole ? snapshots.find((one) => one.name === name) : undefined;
+    const readsAllParts = suspects.includes(name) || indexOf(name) > doneIndex;
+    const snapshot = readsAllParts ? snapshots.find((stored) => stored.name === name) : undefined;
     try {
       for await (const { length } of snapshot ? folder.snapshotFile(snapshot) : [await folder.read(name)])
         await pace(length);
     } catch (error) {
       if (!isDamage(error)) throw error;
-      const all = [...unreadable, name];
-      unreadable = newest(all);
-      unnamedIndex = Math.max(unnamedIndex, ...all.filter((one) => !unreadable.includes(one)).map(indexOf));
+      const allUnreadable = [...unreadable, name];
+      unreadable = newest(allUnreadable);
+      unnamedIndex = Math.max(
+        unnamedIndex,
+        ...allUnreadable.filter((damagedName) => !unreadable.includes(damagedName)).map(indexOf),
+      );
     }
   };
-  for (const name of new Set([...snapshots.map((one) => one.name), ...suspects])) await read(name);
-  const after = sortable(Math.max(record.fromIndex, Math.min(doneIndex, last.index)));
+  for (const name of new Set([...snapshots.map((stored) => stored.name), ...suspects])) await read(name);
+  const after = sortable(Math.max(record.fromIndex, Math.min(doneIndex, newestSnapshot.index)));
   for await (const page of location.pages(`${clusterId}/log`, { after }))
     for (const { name } of page) if (parseName("log", name) !== null) await read(`log/${name}`);
-  return { unreadable, unnamedIndex, verifiedIndex: last.index };
+  return { unreadable, unnamedIndex, verifiedIndex: newestSnapshot.index };
 }
 
 /**
@@ -117,23 +130,25 @@ export async function findRivals(
   record: BackupRecord,
   turn: number,
 ): Promise<Pick<BackupRecord, "neighbours" | "rivals">> {
-  const others = (await clustersIn(location)).filter((id) => id !== ownId);
+  const otherClusters = (await clustersIn(location)).filter((id) => id !== ownId);
   const neighbours: Record<string, number> = {};
-  const rivals = others.filter((id) => record.rivals.includes(id));
-  const round = Math.max(others.length, turn < QUIET_TURNS ? 0 : QUIET_TURNS);
-  for (const [at, clusterId] of others.entries()) {
-    const known = (neighbours[clusterId] = record.neighbours?.[clusterId] ?? 0);
-    if (rivals.includes(clusterId) || (known > 0 && at !== turn % round)) continue;
+  const rivals = otherClusters.filter((id) => record.rivals.includes(id));
+  // Each known cluster has one turn per round. After the first `QUIET_TURNS` calls, rounds are at least that long.
+  const turnsPerRound = Math.max(otherClusters.length, turn < QUIET_TURNS ? 0 : QUIET_TURNS);
+  for (const [at, clusterId] of otherClusters.entries()) {
+    const recordedIndex = (neighbours[clusterId] = record.neighbours?.[clusterId] ?? 0);
+    if (rivals.includes(clusterId) || (recordedIndex > 0 && at !== turn % turnsPerRound)) continue;
     const place = { location, clusterId };
-    let last = known || ((await listStored(place, "snapshots")).at(-1)?.index ?? 0);
+    let highestIndex = recordedIndex || ((await listStored(place, "snapshots")).at(-1)?.index ?? 0);
     await visitStored(
       place,
       "log",
-      { after: sortable(last + 1) },
-      ({ index }) => (last = Math.max(last, index)),
+      { after: sortable(highestIndex + 1) },
+      ({ index }) => (highestIndex = Math.max(highestIndex, index)),
     );
-    if (record.neighbours === null) neighbours[clusterId] = last;
-    else if (last > known) rivals.push(clusterId);
+    // The first listing only notes how far each cluster has written. One that goes further afterwards is a rival.
+    if (record.neighbours === null) neighbours[clusterId] = highestIndex;
+    else if (highestIndex > recordedIndex) rivals.push(clusterId);
   }
   return { neighbours, rivals: rivals.sort() };
 }

@@ -30,21 +30,24 @@ export const stateOf = (record: BackupRecord | null): string =>
  * - An *audit* lists the objects and checks their sizes. The leader runs it.
  * - The search for *rivals* finds other clusters that write to the same location. The leader runs it too.
  * - A *verification* reads the objects back, and then runs the other two checks. A follower normally runs it.
+ *
+ * The host's `slowMs` is a minute by default, and `rareMs` an hour. A record whose `fromMs` is 0 has no start yet: an
+ * audit must first choose the snapshot at which the restorable period begins.
  */
 export class Inspector {
   readonly task: SerialTask;
   isStopping = false;
   readonly #host: BackupHost;
-  /** The monotonic times before which each task is not repeated. */
+  /** The monotonic times before which each task is not repeated. `reaudit` applies to an audit that is due early. */
   readonly #next = { audit: 0, reaudit: 0, rivals: 0, verify: 0 };
   /** The record had this state when the last audit began. */
-  #audited = "";
+  #auditedState = "";
   /** The number of searches for rivals so far. */
-  #turn = 0;
+  #rivalSearches = 0;
   /** The record's `sinceMs` at the last tick. It changes when the record is made anew. */
-  #sinceMs = 0;
+  #recordSinceMs = 0;
   /** The outcome of this member's last verification, and the record that it began with. */
-  #tried: { readonly failure: BackupFailure | null; readonly seen: BackupRecord } | null = null;
+  #lastVerification: { readonly failure: BackupFailure | null; readonly seen: BackupRecord } | null = null;
 
   constructor(host: BackupHost) {
     this.#host = host;
@@ -53,9 +56,9 @@ export class Inspector {
 
   /** A failed verification counts until any member has made a successful one. */
   failure({ sinceMs, verifiedMs }: BackupRecord): BackupFailure | null {
-    const { failure = null, seen } = this.#tried ?? {};
-    const isOpen = seen?.sinceMs === sinceMs && seen.verifiedMs === verifiedMs;
-    return (isOpen ? failure : null) ?? (this.#host.serving.group.leads ? this.task.failure : null);
+    const { failure = null, seen } = this.#lastVerification ?? {};
+    const isStillRelevant = seen?.sinceMs === sinceMs && seen.verifiedMs === verifiedMs;
+    return (isStillRelevant ? failure : null) ?? (this.#host.serving.group.leads ? this.task.failure : null);
   }
 
   /** Makes an audit due at once. */
@@ -69,14 +72,14 @@ export class Inspector {
     const { options, rareMs, slowMs } = this.#host;
     const next = this.#next;
     // A renewed record does not wait for the pause after the last verification.
-    if (record.sinceMs !== this.#sinceMs) [this.#sinceMs, next.verify] = [record.sinceMs, 0];
+    if (record.sinceMs !== this.#recordSinceMs) [this.#recordSinceMs, next.verify] = [record.sinceMs, 0];
     // An audit is due early if the recorded damage has changed. While the record has no start yet or reports a loss, a
     // new snapshot or start makes it due as well.
-    const isOpen = record.fromMs === 0 || record.loss !== null;
-    const state = `${stateOf(record)}${isOpen ? [record.sinceMs, record.fromIndex, view?.snapshot?.name].join() : ""}`;
-    const isStale = state !== this.#audited && (record.fromMs === 0 || nowMs >= next.reaudit);
+    const awaitsSnapshot = record.fromMs === 0 || record.loss !== null;
+    const state = `${stateOf(record)}${awaitsSnapshot ? [record.sinceMs, record.fromIndex, view?.snapshot?.name].join() : ""}`;
+    const isStale = state !== this.#auditedState && (record.fromMs === 0 || nowMs >= next.reaudit);
     if (view !== null && (isStale || nowMs >= next.audit)) {
-      [this.#audited, next.audit, next.reaudit] = [state, 0, nowMs + slowMs];
+      [this.#auditedState, next.audit, next.reaudit] = [state, 0, nowMs + slowMs];
       void this.task.run(async () => void (await this.#audit(view.end?.index ?? 0, null)));
     } else if (view !== null && nowMs >= next.rivals) {
       void this.task.run(() => this.#findRivals(record));
@@ -86,7 +89,7 @@ export class Inspector {
       if (isDue)
         void this.task
           .run(() => this.#verify(record))
-          .then(() => (this.#tried = { failure: this.task.failure, seen: record }));
+          .then(() => (this.#lastVerification = { failure: this.task.failure, seen: record }));
     }
   }
 
@@ -106,18 +109,21 @@ export class Inspector {
     const members = this.#host.serving.group.members
       .list()
       .filter(({ role, witness }) => !witness && role !== "unstarted");
-    const able = members.length === 1 ? members : members.filter(({ leader }) => !leader);
-    const rank = able.findIndex((member) => member.name === name);
-    const periods = (record.verifiedMs === 0 ? 0 : 1) + rank / (2 * able.length);
+    const verifiers = members.length === 1 ? members : members.filter(({ leader }) => !leader);
+    const rank = verifiers.findIndex((member) => member.name === name);
+    // The first verification is due at once, and later ones after a period. The ranks spread over half a period more.
+    const periods = (record.verifiedMs === 0 ? 0 : 1) + rank / (2 * verifiers.length);
     return rank >= 0 && this.#ageMs(record) >= periods * backupVerifyMs;
   }
 
-  async #findRivals(seen: BackupRecord, folder = this.#host.folder): Promise<void> {
-    const finding = findRivals(folder, seen, (this.#turn += 1));
-    const found = await finding.finally(() => (this.#next.rivals = performance.now() + this.#host.slowMs));
+  async #findRivals(recordAtStart: BackupRecord, folder = this.#host.folder): Promise<void> {
+    const search = findRivals(folder, recordAtStart, (this.#rivalSearches += 1));
+    const searchResult = await search.finally(
+      () => (this.#next.rivals = performance.now() + this.#host.slowMs),
+    );
     // Another member may have found a rival meanwhile.
-    await this.#host.record.update(seen, (record) =>
-      record.rivals.join() === seen.rivals.join() ? { ...record, ...found } : record,
+    await this.#host.record.update(recordAtStart, (record) =>
+      record.rivals.join() === recordAtStart.rivals.join() ? { ...record, ...searchResult } : record,
     );
   }
 
@@ -127,29 +133,38 @@ export class Inspector {
    */
   async #audit(reachedIndex: number, verifiedMs: number | null): Promise<"sound" | "lost" | "dropped"> {
     const { record: replicated, retrying, slowMs } = this.#host;
-    const seen = replicated.value;
-    if (seen?.location !== retrying.location.url) return "dropped";
+    const recordAtStart = replicated.value;
+    if (recordAtStart?.location !== retrying.location.url) return "dropped";
     // If `suspect` is called during the audit, it lowers this value, and the `finally` below keeps the lower one.
     this.#next.audit = Infinity;
     let periods = 1;
     try {
-      const { from, incomplete, keys, objects } = await audit(retrying, seen, reachedIndex);
-      const lost = from === null ? "the last moment" : `some or all moments before ${markText(from)}`;
-      const isKept = seen.fromMs === 0 || from?.index === seen.fromIndex;
-      const loss = isKept
+      const { from, incomplete, keys, objects } = await audit(retrying, recordAtStart, reachedIndex);
+      const lostMoments = from === null ? "the last moment" : `some or all moments before ${markText(from)}`;
+      const isPromiseKept = recordAtStart.fromMs === 0 || from?.index === recordAtStart.fromIndex;
+      const loss = isPromiseKept
         ? null
-        : `${lost} cannot be restored, because objects in ${seen.location} are missing or damaged`;
+        : `${lostMoments} cannot be restored, because objects in ${recordAtStart.location} are missing or damaged`;
       let isCurrent = false as boolean;
-      const isStored = await replicated.update(seen, (record) => {
-        isCurrent = record.fromIndex === seen.fromIndex && stateOf(record) === stateOf(seen);
+      const isStored = await replicated.update(recordAtStart, (record) => {
+        isCurrent =
+          record.fromIndex === recordAtStart.fromIndex && stateOf(record) === stateOf(recordAtStart);
         if (!isCurrent) return record;
         // Objects that come back after a loss may have been altered, so all are read again.
         const verifiedIndex = loss === record.loss ? record.verifiedIndex : 0;
         if (from === null) return { ...record, incomplete, loss, verifiedIndex };
-        const older = keys.filter(({ id }) => !record.keys.some((key) => key.id === id));
-        const begun =
-          record.fromMs === 0 ? beginningAt({ ...record, keys: [...older, ...record.keys] }, from) : record;
-        return { ...begun, incomplete, loss, verifiedIndex, verifiedMs: verifiedMs ?? record.verifiedMs };
+        const olderKeys = keys.filter(({ id }) => !record.keys.some((key) => key.id === id));
+        const recordWithStart =
+          record.fromMs === 0
+            ? beginningAt({ ...record, keys: [...olderKeys, ...record.keys] }, from)
+            : record;
+        return {
+          ...recordWithStart,
+          incomplete,
+          loss,
+          verifiedIndex,
+          verifiedMs: verifiedMs ?? record.verifiedMs,
+        };
       });
       if (!isStored || !isCurrent) return "dropped";
       periods = Math.max(AUDIT_PERIODS, objects / AUDIT_OBJECTS);
@@ -159,31 +174,34 @@ export class Inspector {
     }
   }
 
-  async #verify(seen: BackupRecord): Promise<void> {
+  async #verify(recordAtStart: BackupRecord): Promise<void> {
     const { logger, options, record: replicated, retrying, serving, slowMs } = this.#host;
     const { group } = serving;
-    const [beganMs, hasLed] = [Math.round(group.time.nowMs()), group.leads];
+    const [beganMs, ledAtStart] = [Math.round(group.time.nowMs()), group.leads];
     const bandwidth = new Bandwidth(options.snapshotBytesPerSecond);
     const pace = async (bytes: number): Promise<void> => {
       const wishes = { isQuiet: group.activity.isQuiet() };
       await delay(bandwidth.take(bytes + REQUEST_BYTES, performance.now(), wishes), { ref: false });
-      if (this.isStopping || (group.leads && !hasLed)) throw new Interrupted();
+      if (this.isStopping || (group.leads && !ledAtStart)) throw new Interrupted();
     };
-    const read = await readBack(retrying, seen, pace).catch((error: unknown) => {
+    const readResult = await readBack(retrying, recordAtStart, pace).catch((error: unknown) => {
       if (!(error instanceof Interrupted)) throw error;
     });
-    if (read === undefined) return;
+    if (readResult === undefined) return;
     // The leader may have pruned meanwhile.
-    const unreadable = read.unreadable.filter((name) => indexOf(name) >= (replicated.value?.fromIndex ?? 0));
-    const isSound = unreadable.every((name) => indexOf(name) < read.verifiedIndex);
-    if (!(await replicated.update(seen, (record) => ({ ...record, ...read, unreadable })))) return;
+    const unreadable = readResult.unreadable.filter(
+      (name) => indexOf(name) >= (replicated.value?.fromIndex ?? 0),
+    );
+    const isSound = unreadable.every((name) => indexOf(name) < readResult.verifiedIndex);
+    if (!(await replicated.update(recordAtStart, (record) => ({ ...record, ...readResult, unreadable }))))
+      return;
     // The leader's next search for rivals may be a minute away. The backup must not be reported as verified while a new
     // copy of the cluster writes to the same location (B15).
-    await this.#findRivals(replicated.value ?? seen, retrying);
+    await this.#findRivals(replicated.value ?? recordAtStart, retrying);
     const outcome = await this.#audit(0, isSound ? beganMs : null);
     if (outcome === "sound" && isSound) return logger.info("the backup has been read back, and is sound");
     // After a first failure, verify again soon, because the leader repairs damage. Repeated failures wait longer.
-    if (this.failure(seen) === null)
+    if (this.failure(recordAtStart) === null)
       this.#next.verify = Math.min(this.#next.verify, performance.now() + AUDIT_PERIODS * slowMs);
     if (outcome !== "dropped")
       throw new BackupError(

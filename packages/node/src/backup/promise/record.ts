@@ -19,7 +19,10 @@ export interface BackupRecord {
   readonly keepMs: number;
   /** When the promise was made. */
   readonly sinceMs: number;
-  /** The first promised snapshot. While its time is 0, the next audit chooses one from that index on. */
+  /**
+   * The index and time of the snapshot at which the promised period begins. `fromMs` is 0 while none has been chosen.
+   * The next audit (inspect.ts) then chooses one at or after `fromIndex`.
+   */
   readonly fromIndex: number;
   readonly fromMs: number;
   /** The last log index and revision that are known to be in the backup. */
@@ -30,8 +33,8 @@ export interface BackupRecord {
   /** Every object up to this snapshot has been read back once. */
   readonly verifiedIndex: number;
   /**
-   * The keys that objects of the period may have. `untilIndex` is null for the one in use. `isKept` is false for a key
-   * that a leader has used although the promise does not include it.
+   * The encryption keys that objects of the period may have. A key was used up to `untilIndex`, which is null for the
+   * current key. `isKept` is false for a key that a leader has used although the promise does not include it.
    */
   readonly keys: readonly {
     readonly id: string;
@@ -45,7 +48,7 @@ export interface BackupRecord {
   readonly unreadable: readonly string[];
   /** The index of the last unreadable object for which that list had no room, or 0. */
   readonly unnamedIndex: number;
-  /** Says which promised moments cannot be restored. */
+  /** A message that says which promised moments cannot be restored, or null if no loss is known. */
   readonly loss: string | null;
   /** The last index of each other cluster in the location at the first listing, or null before that listing. */
   readonly neighbours: Readonly<Record<string, number>> | null;
@@ -96,42 +99,58 @@ export function lineageIn({ state }: Checkpoint): string[] {
 /** Creates a cluster's first record. `source` is the record inherited through a restore, if any. */
 export function newRecord(
   clusterId: string,
-  own: OwnSettings,
+  settings: OwnSettings,
   sinceMs: number,
   source: BackupRecord | null,
 ): BackupRecord {
-  const { keyIds, location } = own;
+  const { keyIds, location } = settings;
   // The operator still relies on the retention and the key of the cluster that this one replaces.
-  const keepMs = Math.max(own.keepMs, source?.location === location ? source.keepMs : 0);
+  const keepMs = Math.max(settings.keepMs, source?.location === location ? source.keepMs : 0);
   const keyId = source?.location === location && !keyIds.includes(source.keyId) ? source.keyId : keyIds[0];
   const period = { sinceMs, fromIndex: 0, fromMs: 0, index: 0, revision: 0, verifiedMs: 0, verifiedIndex: 0 };
-  const found = { incomplete: [], unreadable: [], unnamedIndex: 0, loss: null, neighbours: null, rivals: [] };
+  const findings = {
+    incomplete: [],
+    unreadable: [],
+    unnamedIndex: 0,
+    loss: null,
+    neighbours: null,
+    rivals: [],
+  };
   const members = { shorter: [], standbys: [], peers: [], sourcePeers: source?.peers ?? [] };
-  const descent = source && { ancestors: lineageOf(source) };
-  return { clusterId, location, keyId, keepMs, keys: [], ...period, ...found, ...members, ...descent };
+  const ancestry = source && { ancestors: lineageOf(source) };
+  return { clusterId, location, keyId, keepMs, keys: [], ...period, ...findings, ...members, ...ancestry };
 }
 
 /**
  * Renews the promise from a member's settings, when the operator accepts the backup as it is. The new period begins
  * after the last object whose key that member lacks.
  */
-export function accepted(record: BackupRecord, own: OwnSettings, nowMs: number, index: number): BackupRecord {
+export function accepted(
+  record: BackupRecord,
+  settings: OwnSettings,
+  nowMs: number,
+  index: number,
+): BackupRecord {
   const { clusterId, keys, peers, sourcePeers, standbys, unnamedIndex, unreadable } = record;
-  const isHeld = ({ id }: { readonly id: string }): boolean => own.keyIds.includes(id);
-  const lost = keys.filter((key) => !isHeld(key)).map(({ untilIndex }) => (untilIndex ?? index) + 1);
-  const fromIndex = Math.max(record.fromIndex, unnamedIndex + 1, ...lost);
-  const kept = { peers, sourcePeers, standbys, unreadable, fromIndex };
-  const held = keys.filter(isHeld).map((key) => ({ ...key, isKept: true }));
-  return { ...record, ...newRecord(clusterId, own, nowMs, null), ...kept, keys: held };
+  const memberHasKey = ({ id }: { readonly id: string }): boolean => settings.keyIds.includes(id);
+  const indexesAfterLostKeys = keys
+    .filter((key) => !memberHasKey(key))
+    .map(({ untilIndex }) => (untilIndex ?? index) + 1);
+  const fromIndex = Math.max(record.fromIndex, unnamedIndex + 1, ...indexesAfterLostKeys);
+  const carriedOver = { peers, sourcePeers, standbys, unreadable, fromIndex };
+  const availableKeys = keys.filter(memberHasKey).map((key) => ({ ...key, isKept: true }));
+  // The fresh record resets the old one, except for `ancestors` and unknown fields. `carriedOver` and the keys then
+  // override the fresh record's empty values.
+  return { ...record, ...newRecord(clusterId, settings, nowMs, null), ...carriedOver, keys: availableKeys };
 }
 
 /** Notes that a leader encrypts with this key from `index` on. */
 export function withKey(record: BackupRecord, id: string, index: number): BackupRecord {
   const isKept = id === record.keyId || record.keys.some((key) => key.id === id && key.isKept);
-  const others = record.keys
+  const earlierKeys = record.keys
     .filter((key) => key.id !== id)
     .map((key) => ({ ...key, untilIndex: key.untilIndex ?? index }));
-  return { ...record, keys: [...others, { id, untilIndex: null, isKept }] };
+  return { ...record, keys: [...earlierKeys, { id, untilIndex: null, isKept }] };
 }
 
 /**
@@ -144,12 +163,14 @@ export function withRetention(
   members: readonly string[],
 ): BackupRecord {
   const isShorter = keepMs < record.keepMs && (isKeepGiven || keepMs !== KNOBS.backupKeepMs.default);
-  const others = record.shorter.filter((one) => one.name !== name && members.includes(one.name));
-  const shorter = [...others, ...(isShorter ? [{ name, keepMs }] : [])].sort((a, b) =>
+  const otherRequests = record.shorter.filter(
+    (request) => request.name !== name && members.includes(request.name),
+  );
+  const shorter = [...otherRequests, ...(isShorter ? [{ name, keepMs }] : [])].sort((a, b) =>
     a.name < b.name ? -1 : 1,
   );
   if (shorter.length < members.length) return { ...record, keepMs: Math.max(record.keepMs, keepMs), shorter };
-  return { ...record, keepMs: Math.max(...shorter.map((one) => one.keepMs)), shorter: [] };
+  return { ...record, keepMs: Math.max(...shorter.map((request) => request.keepMs)), shorter: [] };
 }
 
 /** Lets the period begin at a later snapshot, and forgets what concerns only the time before it. */
@@ -170,5 +191,5 @@ export function damageIn(record: BackupRecord | null): string[] {
 /** Whether the record is that of a copy which was made, on other machines, from the cluster of this peer address (B15). */
 export function isCopyFor(record: BackupRecord | null, peer: string): boolean {
   if (record === null || !record.sourcePeers.includes(peer)) return false;
-  return !record.peers.some((one) => record.sourcePeers.includes(one));
+  return !record.peers.some((address) => record.sourcePeers.includes(address));
 }

@@ -11,11 +11,12 @@ import type { BackupRecord, OwnSettings } from "./record.js";
 export class Recorder {
   readonly own: OwnSettings;
   readonly #host: BackupHost;
-  #nextMs = 0;
+  /** When the next update is due. It is infinite while an update is in progress. */
+  #nextUpdateMs = 0;
   /** When this member last entered the backup's progress. */
-  #progressMs = -Infinity;
-  /** When this member first saw a record. */
-  #seenMs = Infinity;
+  #lastProgressMs = -Infinity;
+  /** When this member first saw a record, or infinity until then. */
+  #firstSeenMs = Infinity;
 
   constructor(host: BackupHost) {
     const { folder, options } = host;
@@ -41,18 +42,18 @@ export class Recorder {
 
   /** The other members need a moment to enter their retentions into a new record (B14). */
   mayPrune(nowMs: number): boolean {
-    return !this.#host.record.isWritable || nowMs - this.#seenMs >= this.#host.slowMs;
+    return !this.#host.record.isWritable || nowMs - this.#firstSeenMs >= this.#host.slowMs;
   }
 
   /** Updates the record periodically. `view` is null unless this member is the leader that uploads the log. */
   tick(nowMs: number, view: View | null): void {
     const { options, record } = this.#host;
-    if (nowMs < this.#nextMs || !record.isWritable || (record.value ?? view) === null) return;
-    if (record.value !== null) this.#seenMs = Math.min(this.#seenMs, nowMs);
-    this.#nextMs = Infinity;
+    if (nowMs < this.#nextUpdateMs || !record.isWritable || (record.value ?? view) === null) return;
+    if (record.value !== null) this.#firstSeenMs = Math.min(this.#firstSeenMs, nowMs);
+    this.#nextUpdateMs = Infinity;
     void record
-      .replace((current) => this.#entered(current, nowMs, view))
-      .then(() => (this.#nextMs = nowMs + options.backupEveryMs), this.#host.onFailed);
+      .replace((current) => this.#withUpdates(current, nowMs, view))
+      .then(() => (this.#nextUpdateMs = nowMs + options.backupEveryMs), this.#host.onFailed);
   }
 
   /**
@@ -61,45 +62,48 @@ export class Recorder {
    */
   async enterKey(): Promise<boolean> {
     const { record, serving } = this.#host;
-    const seen = record.value;
+    const recordAtStart = record.value;
     return (
-      seen === null ||
-      record.update(seen, (current) => withKey(current, this.own.keyIds[0], serving.group.appliedIndex))
+      recordAtStart === null ||
+      record.update(recordAtStart, (current) =>
+        withKey(current, this.own.keyIds[0], serving.group.appliedIndex),
+      )
     );
   }
 
-  /** Moves the start of the recorded period to the snapshot `kept`. Returns whether older objects may be deleted. */
-  async release(kept: Stored, keepMs: number): Promise<boolean> {
-    const seen = this.record;
+  /** Moves the start of the recorded period to `oldestSnapshot`. Returns whether older objects may be deleted. */
+  async release(oldestSnapshot: Stored, keepMs: number): Promise<boolean> {
+    const recordAtStart = this.record;
     if (this.keepMs > keepMs) return false;
-    if (seen === null) return true;
-    await this.#host.record.update(seen, (record) =>
-      record.fromMs === 0 ? record : beginningAt(record, kept),
+    if (recordAtStart === null) return true;
+    await this.#host.record.update(recordAtStart, (record) =>
+      record.fromMs === 0 ? record : beginningAt(record, oldestSnapshot),
     );
-    return (this.record?.fromIndex ?? 0) >= kept.index;
+    return (this.record?.fromIndex ?? 0) >= oldestSnapshot.index;
   }
 
   /** Returns the record with this member's updates applied. */
-  #entered(current: BackupRecord | null, nowMs: number, view: View | null): BackupRecord | null {
+  #withUpdates(current: BackupRecord | null, nowMs: number, view: View | null): BackupRecord | null {
     const { rareMs, record: replicated, serving, slowMs } = this.#host;
     const { group } = serving;
     const members = group.members.list();
-    const names = members.filter(({ witness }) => !witness).map(({ name }) => name);
-    if (!names.includes(this.own.name)) return current;
-    if (view === null || !group.leads) return current && withRetention(current, this.own, names);
-    const begun =
+    const dataMembers = members.filter(({ witness }) => !witness).map(({ name }) => name);
+    if (!dataMembers.includes(this.own.name)) return current;
+    if (view === null || !group.leads) return current && withRetention(current, this.own, dataMembers);
+    const baseRecord =
       current ?? newRecord(replicated.clusterId, this.own, Math.round(group.time.nowMs()), replicated.stored);
     const record = {
-      ...withRetention(withKey(begun, this.own.keyIds[0], group.appliedIndex), this.own, names),
+      ...withRetention(withKey(baseRecord, this.own.keyIds[0], group.appliedIndex), this.own, dataMembers),
       standbys: members.filter(({ role, willVote }) => role !== "voter" && !willVote).map(({ name }) => name),
       peers: members.map(({ peer }) => peer),
     };
+    // The end of what this leader has uploaded counts as progress only if it is in the recorded location.
     const { index = 0, revision = 0 } = (record.location === this.own.location && view.end) || {};
     // This update is itself a log entry that gets uploaded, so even an idle cluster writes to its backup every
     // `rareMs`.
     const periodMs = revision > record.revision ? slowMs : rareMs;
-    if (index <= record.index || nowMs - this.#progressMs < periodMs) return record;
-    this.#progressMs = nowMs;
+    if (index <= record.index || nowMs - this.#lastProgressMs < periodMs) return record;
+    this.#lastProgressMs = nowMs;
     return { ...record, index, revision };
   }
 }

@@ -81,35 +81,42 @@ export function periodsText(clusters: readonly ClusterBackup[]): string {
  */
 export function choose(
   url: string,
-  all: readonly ClusterBackup[],
+  clusters: readonly ClusterBackup[],
   { cluster, point }: { readonly cluster: string | null; readonly point: Point },
 ): ClusterBackup {
-  const named = all.filter(({ clusterId }) => clusterId.startsWith(cluster ?? ""));
-  if (named.length === 0) {
-    const which = all.length === 0 ? "" : ` of cluster ${cluster}, only of ${idsOf(all)}`;
+  const matchingClusters = clusters.filter(({ clusterId }) => clusterId.startsWith(cluster ?? ""));
+  if (matchingClusters.length === 0) {
+    const which = clusters.length === 0 ? "" : ` of cluster ${cluster}, only of ${idsOf(clusters)}`;
     throw new BackupError("BACKUP_MISSING", `${url} holds no backup${which}`);
   }
-  const hasBegun = ({ revision, timeMs }: Stored): boolean =>
+  const isAtOrBeforePoint = ({ revision, timeMs }: Stored): boolean =>
     point === null || (typeof point === "number" ? revision <= point : timeMs <= point.getTime());
-  // `begun` have a snapshot at or before the point. `holding` can also restore it, if the point is a revision.
-  const begun = named.filter(({ snapshots }) => snapshots.some(hasBegun));
-  const holding = begun.filter(({ periods }) =>
-    periods.some(({ from, to }) => hasBegun(from) && typeof point === "number" && point <= to.revision),
+  // A started cluster has a snapshot at or before the point. A covering one can also restore the point, which is
+  // determined only for a revision.
+  const startedClusters = matchingClusters.filter(({ snapshots }) => snapshots.some(isAtOrBeforePoint));
+  const coveringClusters = startedClusters.filter(({ periods }) =>
+    periods.some(
+      ({ from, to }) => isAtOrBeforePoint(from) && typeof point === "number" && point <= to.revision,
+    ),
   );
-  const chosen = holding.at(-1) ?? begun.at(-1);
-  if (chosen === undefined)
+  const choice = coveringClusters.at(-1) ?? startedClusters.at(-1);
+  if (choice === undefined)
     throw new BackupError(
       "BACKUP_GAP",
-      `the backup in ${url} does not reach back so far: ${periodsText(named)}`,
+      `the backup in ${url} does not reach back so far: ${periodsText(matchingClusters)}`,
     );
   // A later cluster may have run at that time, and have pruned it since.
-  if (point instanceof Date && point.getTime() > chosen.toMs && chosen !== named.at(-1))
+  if (point instanceof Date && point.getTime() > choice.toMs && choice !== matchingClusters.at(-1))
     throw new BackupError(
       "BACKUP_GAP",
-      `the backup in ${url} lacks that time: ${periodsText(named)}. --cluster ${chosen.clusterId} takes the last moment before it`,
+      `the backup in ${url} lacks that time: ${periodsText(matchingClusters)}. --cluster ${choice.clusterId} takes the last moment before it`,
     );
-  const rivals = holding.length > 0 ? holding : begun.filter(({ toMs }) => toMs >= chosen.fromMs);
-  if (rivals.every((rival) => rival === chosen)) return chosen;
+  // The choice is ambiguous if several clusters cover the revision, or else if another ran at the same time.
+  const rivals =
+    coveringClusters.length > 0
+      ? coveringClusters
+      : startedClusters.filter(({ toMs }) => toMs >= choice.fromMs);
+  if (rivals.every((rival) => rival === choice)) return choice;
   throw new BackupError(
     "BACKUP_AMBIGUOUS",
     `several clusters in ${url} could be meant: ${idsOf(rivals)}. Choose one with --cluster`,

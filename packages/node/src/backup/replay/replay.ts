@@ -28,7 +28,7 @@ export class Replay {
   readonly store: Store;
   readonly machine: StateMachine;
   readonly #directory: string;
-  #bytes = 0;
+  #bytesSinceCheckpoint = 0;
 
   private constructor(store: Store, directory: string) {
     this.store = store;
@@ -117,9 +117,9 @@ export class Replay {
         "BACKUP_DIVERGED",
         `replaying ${object.name} gives revision ${store.revision}, but the cluster had ${object.revision}: use the raftkv version that wrote it`,
       );
-    this.#bytes += object.bytes;
-    if (this.#bytes < CHECKPOINT_BYTES) return;
-    this.#bytes = 0;
+    this.#bytesSinceCheckpoint += object.bytes;
+    if (this.#bytesSinceCheckpoint < CHECKPOINT_BYTES) return;
+    this.#bytesSinceCheckpoint = 0;
     await store.checkpoint(() => Promise.resolve());
   }
 

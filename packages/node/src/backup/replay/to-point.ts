@@ -41,10 +41,10 @@ export async function replayTo(
   for (const snapshot of backup.snapshots.filter(isBefore).toReversed()) {
     const logs = backup.logs.filter(({ index }) => index >= snapshot.index);
     // This estimate of the objects to read serves only the progress report.
-    const needed = logs.slice(0, logs.findLastIndex((log) => log.revision !== 0 && isBefore(log)) + 2);
-    const total = needed.reduce((sum, { bytes }) => sum + bytes, snapshot.bytes);
-    let done = 0;
-    const onBytes = (bytes: number): void => work.onProgress(Math.min((done += bytes), total), total);
+    const neededLogs = logs.slice(0, logs.findLastIndex((log) => log.revision !== 0 && isBefore(log)) + 2);
+    const total = neededLogs.reduce((sum, { bytes }) => sum + bytes, snapshot.bytes);
+    let doneBytes = 0;
+    const onBytes = (bytes: number): void => work.onProgress(Math.min((doneBytes += bytes), total), total);
     const replay = await Replay.from(folder, snapshot, { ...work, onBytes }).catch((error: unknown) => {
       if (!isDamage(error)) throw error;
       damage.push(error);
@@ -77,41 +77,47 @@ async function advance(
   { backup, damage, folder, onBytes, replay, snapshot }: ReplayContext,
   point: Point,
 ): Promise<number> {
-  const revision = typeof point === "number" ? point : Infinity;
+  const targetRevision = typeof point === "number" ? point : Infinity;
   const untilMs = point instanceof Date ? point.getTime() : Infinity;
   let { timeMs } = snapshot;
   const batches = entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) =>
     damage.push(error),
   );
+  // In a restore to a time, the cut is found once, at the first object that is later than that time.
   let cut = null as Cut | null;
   for await (const { frames, object } of batches) {
     // The wanted time may fall inside this object, so read ahead to find the last entry to apply.
     if (object.timeMs > untilMs) {
-      const ahead = (): AsyncIterable<Batch> =>
+      const readAhead = (): AsyncIterable<Batch> =>
         entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) => damage.push(error));
-      cut ??= await lastIndexAt(untilMs, ahead(), replay);
+      cut ??= await lastIndexAt(untilMs, readAhead(), replay);
     }
-    const count = Math.min(frames.length, (cut?.index ?? Infinity) - replay.index);
+    const framesToApply = Math.min(frames.length, (cut?.index ?? Infinity) - replay.index);
     // Entries that change no key belong to the revision before them. An object that ends at the wanted revision is
     // therefore applied in full.
-    const endsAtRevision = object.revision === revision;
-    if (replay.store.revision === revision && !endsAtRevision) return timeMs;
-    await replay.apply(object, frames.slice(0, count), endsAtRevision ? Infinity : revision);
+    const endsAtRevision = object.revision === targetRevision;
+    if (replay.store.revision === targetRevision && !endsAtRevision) return timeMs;
+    await replay.apply(object, frames.slice(0, framesToApply), endsAtRevision ? Infinity : targetRevision);
     onBytes(object.bytes);
-    if (count < frames.length && cut?.isCertain === false) break;
-    if (count < frames.length) return untilMs;
-    if (count > 0) timeMs = Math.min(replay.timeAfter(object), untilMs);
-    if (replay.store.revision === revision && !endsAtRevision) return timeMs;
-    if (replay.store.revision > revision) break;
+    if (framesToApply < frames.length && cut?.isCertain === false) break;
+    if (framesToApply < frames.length) return untilMs;
+    if (framesToApply > 0) timeMs = Math.min(replay.timeAfter(object), untilMs);
+    if (replay.store.revision === targetRevision && !endsAtRevision) return timeMs;
+    if (replay.store.revision > targetRevision) break;
   }
-  const isEnd = replay.index >= backup.highestIndex && revision === Infinity;
-  if (isEnd || timeMs >= untilMs || replay.store.revision === revision) return timeMs;
+  const isAtBackupEnd = replay.index >= backup.highestIndex && targetRevision === Infinity;
+  if (isAtBackupEnd || timeMs >= untilMs || replay.store.revision === targetRevision) return timeMs;
   // The point was not reached. Report the damage that stopped the replay, or else a gap.
-  const last = markText({ revision: replay.store.revision, timeMs });
+  const lastPoint = markText({ revision: replay.store.revision, timeMs });
+  // If the listed log goes further, a damaged log object stopped the replay. Otherwise there is a gap, which a damaged
+  // later snapshot, the first error, may have been meant to bridge.
   const cause = reach(snapshot, backup.logs).index > replay.index ? damage.at(-1) : damage[0];
   if (cause === undefined)
     throw new BackupError("BACKUP_GAP", `the backup lacks that point: ${periodsText([backup])}`);
-  throw new BackupError("BACKUP_DAMAGED", `${cause.message}; the last point before the damage is ${last}`);
+  throw new BackupError(
+    "BACKUP_DAMAGED",
+    `${cause.message}; the last point before the damage is ${lastPoint}`,
+  );
 }
 
 /** The last entry to apply in a restore to a time. */
@@ -135,23 +141,23 @@ async function lastIndexAt(
   let { index, term } = store.applied;
   let originMs = machine.calendar.isCurrent ? machine.calendar.originMs : 0;
   /** The log times of the entries after `index`. */
-  const undated: number[] = [];
+  const undatedLogTimes: number[] = [];
   for await (const { frames, object } of batches) {
     for (const frame of frames) {
       if (frame.term !== term) [term, originMs] = [frame.term, 0];
       const decoded = frame.kind === "command" ? decode(frame.body) : null;
       logTimeMs = Math.max(logTimeMs, decoded?.stampMs ?? 0);
       if (decoded?.command.kind === "calendar") ({ originMs } = decoded.command);
-      undated.push(logTimeMs);
+      undatedLogTimes.push(logTimeMs);
       if (originMs === 0) continue;
-      for (const ms of undated.splice(0)) {
+      for (const ms of undatedLogTimes.splice(0)) {
         if (ms + originMs > untilMs) return { index, isCertain: true };
         index += 1;
       }
     }
     // An object with a revision is the last of its upload. If entries are still undated there, no origin had been set
     // by the time of that upload.
-    if (undated.length > 0 && object.revision !== 0 && object.timeMs > untilMs)
+    if (undatedLogTimes.length > 0 && object.revision !== 0 && object.timeMs > untilMs)
       return { index, isCertain: true };
   }
   return { index, isCertain: false };

@@ -19,7 +19,7 @@ import type { View } from "./view.js";
 /** A stopping leader waits this long for its last object. */
 const STOP_MS = 3_000;
 /** A location may damage every snapshot, so the pauses between them double up to this many times `rareMs`. */
-const MEND_PERIODS_MAX = 24;
+const REPAIR_PERIODS_MAX = 24;
 /** Reported for up to `rareMs` after the snapshots vanish, because the leader's next snapshot would hide the loss. */
 const LOSS = {
   code: "BACKUP_MISSING",
@@ -45,6 +45,9 @@ export interface BackupStatus {
  * The *record* is the cluster's replicated description of the backup, including known damage (promise/record.ts).
  * `tick` starts whatever is due, in two sequences that each run one task at a time: one lists and ships, and the other
  * takes snapshots and prunes. `slowMs` is a minute by default, and `rareMs` an hour.
+ *
+ * A follower only looks (`#follow`). A new leader looks until `#confirm` sets `#shipper`, and ships from then on. A
+ * deposed or stopping leader ships once more, and drops the shipper (`#resign`).
  */
 export class Backup {
   readonly recorder: Recorder;
@@ -53,6 +56,7 @@ export class Backup {
   readonly #backlog = new Backlog();
   readonly #logTask: SerialTask;
   readonly #snapshotTask: SerialTask;
+  /** The last listing, plus what was shipped since. Null before the first, and after the backup has diverged. */
   #view: View | null = null;
   /** Null unless this member leads, and has found that the backup continues its history (B3). */
   #shipper: Shipper | null = null;
@@ -63,7 +67,7 @@ export class Backup {
   /** The last term in which this member has adopted a complete listing. */
   #listedTerm = 0;
   /** When this member found that the snapshots had vanished. */
-  #lostMs = -Infinity;
+  #snapshotsLostMs = -Infinity;
   /** Whether the record covered those snapshots, and so tells when their loss has been mended or accepted. */
   #wasPromised = false;
   /** The damage that the record had at the last complete listing. */
@@ -74,7 +78,7 @@ export class Backup {
    * The backoff for snapshots that repair damage: when the last one was taken, the pause before the next, and the time
    * of the record's last verification or renewal before it.
    */
-  #mended = { atMs: -Infinity, pauseMs: 0, soundMs: 0 };
+  #lastRepair = { atMs: -Infinity, pauseMs: 0, soundMs: 0 };
   /** Whether log compaction is waiting for the backup. A follower then lists the location more often. */
   #isHoldingLog = false;
   #isStopping = false;
@@ -99,25 +103,28 @@ export class Backup {
     const { failure, running, startedMs } = this.#logTask;
     const nowMs = performance.now();
     const isStuck = running !== null && nowMs - startedMs > this.#host.slowMs;
-    const knownMs = serving.group.leads || failure !== null || isStuck ? nowMs : this.#last.look;
+    const asOfMs = serving.group.leads || failure !== null || isStuck ? nowMs : this.#last.look;
     const { record } = this.recorder;
-    const ofChecks = record && this.inspector.failure(record);
+    const checkFailure = record && this.inspector.failure(record);
     const loss =
-      nowMs - this.#lostMs < this.#host.rareMs && !(this.#wasPromised && record?.loss === null) ? LOSS : null;
+      nowMs - this.#snapshotsLostMs < this.#host.rareMs && !(this.#wasPromised && record?.loss === null)
+        ? LOSS
+        : null;
     return {
       location: options.backupTo ?? "",
-      lagMs: Math.max(0, Math.round(knownMs - (this.#backlog.sinceMs ?? Infinity))),
+      lagMs: Math.max(0, Math.round(asOfMs - (this.#backlog.sinceMs ?? Infinity))),
       revision: this.#view?.end?.revision ?? null,
       timeMs: this.#view?.end?.timeMs ?? null,
-      failure: failure ?? (serving.group.leads ? this.#snapshotTask.failure : null) ?? loss ?? ofChecks,
+      failure: failure ?? (serving.group.leads ? this.#snapshotTask.failure : null) ?? loss ?? checkFailure,
     };
   }
 
-  /** Returns how far the log may be compacted, given that it could otherwise go up to `wanted` (B2, B4). */
-  compactable(wanted: number): number {
+  /** Returns how far the log may be compacted, given that it could otherwise go up to `wantedIndex` (B2, B4). */
+  compactable(wantedIndex: number): number {
+    // The last shipped entry stays in the log, because the next object repeats it.
     const limit = (this.#view?.end?.index ?? 0) - 1;
-    this.#isHoldingLog = wanted > limit;
-    return Math.min(wanted, limit);
+    this.#isHoldingLog = wantedIndex > limit;
+    return Math.min(wantedIndex, limit);
   }
 
   tick(nowMs: number): void {
@@ -163,29 +170,29 @@ export class Backup {
     this.#isStopping = true;
     this.inspector.isStopping = true;
     if (!isClean || this.#shipper === null) return;
-    const last = async (): Promise<void> => {
+    const finishShipping = async (): Promise<void> => {
       while (this.#logTask.running !== null) await this.#logTask.running;
       if (this.#shipper !== null) await this.#logTask.run(() => this.#resign());
       await this.#snapshotTask.running;
     };
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, STOP_MS);
-      void last().then(() => resolve(clearTimeout(timer)));
+      void finishShipping().then(() => resolve(clearTimeout(timer)));
     });
   }
 
   #followerMustLook(nowMs: number): boolean {
     const sinceMs = nowMs - this.#last.look;
     if (this.#isHoldingLog) return sinceMs >= this.#host.options.backupEveryMs;
-    const isOpen = this.#backlog.sinceMs !== null || this.#logTask.failure !== null;
-    return sinceMs >= (isOpen ? this.#host.slowMs : this.#host.rareMs);
+    const isLaggingOrFailing = this.#backlog.sinceMs !== null || this.#logTask.failure !== null;
+    return sinceMs >= (isLaggingOrFailing ? this.#host.slowMs : this.#host.rareMs);
   }
 
   async #follow(): Promise<void> {
     const startMs = (this.#last.look = performance.now());
     this.#isHoldingLog = false;
     const damage = stateOf(this.recorder.record);
-    this.#take(await this.#look(), startMs, damage);
+    this.#setView(await this.#look(), startMs, damage);
   }
 
   #lead(nowMs: number): void {
@@ -218,7 +225,7 @@ export class Backup {
     const view = await this.#look();
     let isAdopted: boolean;
     try {
-      isAdopted = await shipper.adopt(view).catch(this.#orStop);
+      isAdopted = await shipper.adopt(view).catch(this.#rethrowOrStopNode);
     } catch (error) {
       // A failure ends the shipping and the snapshots, until a later listing is adopted.
       this.#shipper = null;
@@ -234,7 +241,7 @@ export class Backup {
     if (shipper.term !== this.#listedTerm) this.inspector.suspect();
     this.#listedTerm = shipper.term;
     this.#shipper = shipper;
-    this.#take(view, startMs, damage);
+    this.#setView(view, startMs, damage);
     return true;
   }
 
@@ -249,13 +256,13 @@ export class Backup {
   }
 
   /** Makes a new listing the current view, and reacts if objects have disappeared since the previous one. */
-  #take(view: View, startMs: number, damage: string): void {
+  #setView(view: View, startMs: number, damage: string): void {
     if ((view.end?.index ?? 0) < (this.#view?.end?.index ?? 0)) {
       this.#backlog.setBack();
       this.inspector.suspect();
     }
     if ((this.#view?.snapshot ?? null) !== null && !view.hasSnapshots) {
-      this.#lostMs = startMs;
+      this.#snapshotsLostMs = startMs;
       this.#wasPromised = (this.recorder.record?.fromMs ?? 0) > 0;
       this.#host.logger.error({ code: LOSS.code }, LOSS.message);
     }
@@ -270,7 +277,7 @@ export class Backup {
     this.#last.ship = performance.now();
     await this.#shipper
       ?.ship(store, (object) => (this.#view &&= withLogs(this.#view, [object])))
-      .catch(this.#orStop);
+      .catch(this.#rethrowOrStopNode);
   }
 
   /** The successor may be stopped or lost before it has listed the backup, so the last writes are shipped here. */
@@ -283,7 +290,7 @@ export class Backup {
   }
 
   /** A node that cannot read its own log must stop (R17). Any other failure only concerns the backup. */
-  readonly #orStop = (error: unknown): never => {
+  readonly #rethrowOrStopNode = (error: unknown): never => {
     if (error instanceof LogCorruptError) this.#host.onFailed(error);
     throw error;
   };
@@ -292,29 +299,38 @@ export class Backup {
   #tendSnapshots(shipper: Shipper, view: View, nowMs: number): void {
     const { rareMs, serving, slowMs } = this.#host;
     const { keepMs, record } = this.recorder;
+    // A snapshot at or after `soundIndex` is within the promised period, and later than all known damage.
     const soundIndex = Math.max(record?.fromIndex ?? 0, ...damageIn(record).map((name) => indexOf(name) + 1));
     const isDamaged = damageIn(record).some((name) => indexOf(name) >= (view.snapshot?.index ?? 0));
-    const [last, soundMs] = [this.#mended, record?.verifiedMs || (record?.sinceMs ?? 0)];
+    const [lastRepair, soundMs] = [this.#lastRepair, record?.verifiedMs || (record?.sinceMs ?? 0)];
     // If damage recurs soon after a repair, with no verification in between, the next repair backs off.
-    const isAgain = isDamaged && soundMs === last.soundMs && nowMs - last.atMs < last.pauseMs + 2 * rareMs;
-    const isPaused = isAgain && nowMs - last.atMs < last.pauseMs;
-    const why =
+    const isRecurringDamage =
+      isDamaged &&
+      soundMs === lastRepair.soundMs &&
+      nowMs - lastRepair.atMs < lastRepair.pauseMs + 2 * rareMs;
+    const isPaused = isRecurringDamage && nowMs - lastRepair.atMs < lastRepair.pauseMs;
+    const snapshotReason =
       this.#logTask.failure === null && !isPaused ? shipper.whySnapshot(view, keepMs, soundIndex) : null;
     // Pruning gets its turn after a failed snapshot, because it may make room for the next one.
     const { failingSinceMs } = this.#snapshotTask;
-    const mayPrune = (why === null || failingSinceMs !== null) && this.recorder.mayPrune(nowMs);
+    const mayPrune = (snapshotReason === null || failingSinceMs !== null) && this.recorder.mayPrune(nowMs);
     // Only a success ends a failure. An attempt may read a whole snapshot, so the pauses between attempts double.
-    const againMs = why === null && failingSinceMs !== null ? this.#last.prune - failingSinceMs : Infinity;
-    const pruneMs = Math.min(this.#host.rareMs, keepMs / 2, againMs);
-    const agreedMs = mayPrune && nowMs - this.#last.prune >= pruneMs ? serving.group.time.agreedMs() : null;
+    const retryPruneMs =
+      snapshotReason === null && failingSinceMs !== null ? this.#last.prune - failingSinceMs : Infinity;
+    const pruneEveryMs = Math.min(this.#host.rareMs, keepMs / 2, retryPruneMs);
+    // The cluster's agreed time is null unless a pruning is due, and also while the voters' clocks do not agree.
+    const agreedMs =
+      mayPrune && nowMs - this.#last.prune >= pruneEveryMs ? serving.group.time.agreedMs() : null;
     if (agreedMs !== null) {
       this.#last.prune = nowMs;
       void this.#snapshotTask.run(() => this.#prune(agreedMs, keepMs));
-    } else if (why !== null)
+    } else if (snapshotReason !== null)
       void this.#snapshotTask.run(async () => {
-        await this.#snapshot(shipper, why);
-        const pauseMs = isAgain ? Math.min(2 * last.pauseMs, MEND_PERIODS_MAX * rareMs) : slowMs;
-        if (isDamaged) this.#mended = { atMs: performance.now(), pauseMs, soundMs };
+        await this.#snapshot(shipper, snapshotReason);
+        const pauseMs = isRecurringDamage
+          ? Math.min(2 * lastRepair.pauseMs, REPAIR_PERIODS_MAX * rareMs)
+          : slowMs;
+        if (isDamaged) this.#lastRepair = { atMs: performance.now(), pauseMs, soundMs };
       });
   }
 
@@ -322,21 +338,22 @@ export class Backup {
     const { folder, logger, retrying } = this.#host;
     const { record } = this.recorder;
     const snapshots = (await folder.list("snapshots")).filter(({ name }) => !damageIn(record).includes(name));
-    const kept = oldestNeeded(snapshots, agreedMs, keepMs);
-    if (kept === null || (kept === snapshots[0] && kept.index === this.#prunedIndex)) return;
-    const release = (): Promise<boolean> => this.recorder.release(kept, keepMs);
-    const objects = await prune(retrying, kept, release).catch((error: unknown) => {
+    const oldestToKeep = oldestNeeded(snapshots, agreedMs, keepMs);
+    if (oldestToKeep === null || (oldestToKeep === snapshots[0] && oldestToKeep.index === this.#prunedIndex))
+      return;
+    const release = (): Promise<boolean> => this.recorder.release(oldestToKeep, keepMs);
+    const objects = await prune(retrying, oldestToKeep, release).catch((error: unknown) => {
       // Damage before the promised period has been accepted, and only makes the pruning wait for the next snapshot.
-      if (isDamage(error) && kept.index < (record?.fromIndex ?? 0)) return null;
+      if (isDamage(error) && oldestToKeep.index < (record?.fromIndex ?? 0)) return null;
       throw error;
     });
     // Advance the recorded period even if nothing was deleted, so that a recorded loss expires with the retention.
     if (objects === null || !(await release())) return;
-    this.#prunedIndex = kept.index;
+    this.#prunedIndex = oldestToKeep.index;
     if (objects > 0) logger.info({ objects }, `pruned ${objects} objects from the backup`);
   }
 
-  async #snapshot(shipper: Shipper, why: string): Promise<void> {
+  async #snapshot(shipper: Shipper, snapshotReason: string): Promise<void> {
     const { folder, logger, options, serving } = this.#host;
     try {
       const reader = await serving.data?.replica.openSnapshot();
@@ -344,7 +361,7 @@ export class Backup {
       const { index } = reader.position;
       // The log is shipped meanwhile, so that the entries after the snapshot are there when it completes.
       shipper.beginAt(index);
-      logger.info({ index }, `the backup gets a snapshot of index ${index}, because ${why}`);
+      logger.info({ index }, `the backup gets a snapshot of index ${index}, because ${snapshotReason}`);
       const whenLogged = (): Promise<void> => this.#shipUpTo(shipper, index);
       await upload({ folder, reader, timeMs: shipper.nowMs(), whenLogged }, options);
     } finally {

@@ -24,9 +24,9 @@ export class Shipper {
   shipped: number | null = null;
   readonly #folder: Folder;
   readonly #serving: Serving;
-  /** The last object that is known to agree with this log. */
-  #agreed: string | null = null;
-  /** The index of a damaged log object, which only a later snapshot can bridge. */
+  /** The name of the last object that this shipper has written or compared, which need not be compared again. */
+  #lastCheckedObject: string | null = null;
+  /** The index of a damaged log object, which makes a later snapshot due, or 0. */
   #damagedIndex = 0;
   /** The cluster's time minus the monotonic clock, as last seen while this member led. */
   #offsetMs: number;
@@ -76,15 +76,17 @@ export class Shipper {
       throw diverged(`it reaches index ${highestIndex}, but the cluster only ${commitIndex}`);
     // Only applied entries are compared.
     if (highestIndex > group.appliedIndex) return false;
-    if (lastLog !== null && lastLog.name !== this.#agreed) await this.#compare(lastLog);
+    if (lastLog !== null && lastLog.name !== this.#lastCheckedObject) await this.#compare(lastLog);
     // Continue from the last restorable index, or else from the highest stored one, if this log reaches back that far.
     // The latter is useful after a damaged snapshot, because a replay can start from an older one. It is also useful
     // after a gap, because an earlier leader may still be uploading the snapshot that closes the gap.
-    const from = [end?.index ?? 0, highestIndex].find((index) => index > 0 && index >= this.#baseIndex);
-    this.shipped = from ?? this.shipped;
+    const resumeIndex = [end?.index ?? 0, highestIndex].find(
+      (index) => index > 0 && index >= this.#baseIndex,
+    );
+    this.shipped = resumeIndex ?? this.shipped;
     // An overlapping object bridges a damaged one (B2), which a later leader would not read again.
-    const isBridged = lastLog?.index === this.#damagedIndex && lastLog.first >= this.#baseIndex;
-    if (isBridged) this.shipped = Math.min(lastLog.first, this.shipped ?? Infinity);
+    const canBridge = lastLog?.index === this.#damagedIndex && lastLog.first >= this.#baseIndex;
+    if (canBridge) this.shipped = Math.min(lastLog.first, this.shipped ?? Infinity);
     return true;
   }
 
@@ -94,11 +96,11 @@ export class Shipper {
    */
   async #requireOwnLocation(): Promise<void> {
     if ((readableData(this.#serving)?.machine.settings.leaseBase ?? 0) !== 0) return;
-    const [other] = await this.#folder.neighbours();
-    if (other === undefined) return;
+    const [otherCluster] = await this.#folder.neighbours();
+    if (otherCluster === undefined) return;
     throw new BackupError(
       "BACKUP_EXISTS",
-      `the location holds the backup of cluster ${other}: give this cluster a --backup-to of its own`,
+      `the location holds the backup of cluster ${otherCluster}: give this cluster a --backup-to of its own`,
     );
   }
 
@@ -113,7 +115,7 @@ export class Shipper {
       if (!isDamage(error)) throw error;
       this.#damagedIndex = index;
     }
-    this.#agreed = name;
+    this.#lastCheckedObject = name;
   }
 
   /** Returns why the backup needs a snapshot, or null. A snapshot before `soundIndex` is unusable because of damage. */
@@ -133,25 +135,36 @@ export class Shipper {
    */
   async ship(store: Store, onStored: (object: Stored) => void): Promise<void> {
     const { log } = this.#serving;
-    const [{ index: applied }, { revision }] = [store.applied, store];
+    const [{ index: appliedIndex }, { revision }] = [store.applied, store];
     const timeMs = this.nowMs();
-    while (this.shipped !== null && this.shipped < applied) {
+    while (this.shipped !== null && this.shipped < appliedIndex) {
+      // An entry that has been compacted cannot be repeated.
       const first = this.shipped === this.#baseIndex ? this.shipped + 1 : this.shipped;
-      const entries = await readEntries(log, first, applied);
+      const entries = await readEntries(log, first, appliedIndex);
       if (entries === null) {
+        // The entries were compacted. If that took unshipped ones too, shipping must begin anew at a snapshot.
         if (this.shipped < this.#baseIndex || first > this.shipped) this.shipped = null;
         return;
       }
       const { bytes, last: index, pieces } = entries;
-      const facts = { index, first, revision: index === applied ? revision : 0, timeMs, bytes, id: newId() };
+      // The revision is known only for the last applied entry, so earlier objects get 0.
+      const facts = {
+        index,
+        first,
+        revision: index === appliedIndex ? revision : 0,
+        timeMs,
+        bytes,
+        id: newId(),
+      };
       const object = named("log", facts);
       await this.#folder.write(object.name, pieces);
       this.shipped = index;
-      this.#agreed = object.name;
+      this.#lastCheckedObject = object.name;
       onStored(object);
     }
   }
 
+  /** The index of the last entry that was compacted out of this member's log. */
   get #baseIndex(): number {
     return this.#serving.group.status.base.index;
   }

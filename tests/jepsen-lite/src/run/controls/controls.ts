@@ -119,7 +119,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       patches: [
         {
           url: at("@raftkv/fsm", "state/sessions.js"),
-          original: "if (first !== null)",
+          original: "if (recordedResult !== null)",
           replacement: "if (false)",
         },
       ],
@@ -241,9 +241,9 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       patches: [
         {
           url: at("@raftkv/client", "reading/read-forwards.js"),
-          original: "if (this.#nextChunk <= this.#wanted)",
+          original: "if (this.#nextChunkSeq <= this.#nextRecordSeq)",
           replacement:
-            "if (this.#nextChunk <= this.#wanted || (this.#source.plan.follow && head.seq < this.#wanted))",
+            "if (this.#nextChunkSeq <= this.#nextRecordSeq || (this.#source.plan.follow && firstRecord.seq < this.#nextRecordSeq))",
         },
       ],
       workload: "stream",

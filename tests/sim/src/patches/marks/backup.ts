@@ -33,7 +33,7 @@ export const BACKUP_MARKS: readonly Mark[] = [
   {
     name: "a leader has lost the log that the backup lacks",
     file: SHIPPER,
-    before: "const from = [end",
+    before: "const resumeIndex = [end",
     when: "end !== null && end.index < this.#baseIndex",
   },
   {

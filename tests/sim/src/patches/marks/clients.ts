@@ -31,13 +31,13 @@ export const CLIENT_MARKS: readonly Mark[] = [
     name: "a client asks whether its session still exists",
     file: "client/src/requests/session.ts",
     before: "this.#opening = this.#transport.start(",
-    when: "unconfirmed !== null",
+    when: "sessionToConfirm !== null",
   },
   {
     name: "a retry gets the stored result",
     file: SESSIONS,
-    before: "if (first !== null) return first;",
-    when: "first !== null",
+    before: "if (recordedResult !== null) return recordedResult;",
+    when: "recordedResult !== null",
   },
   { name: "a watch pauses for a slow reader", file: WATCH_SET, before: "watch.isPaused = true;" },
   { name: "a watch's registration is retried", file: WATCH_SET, before: "watch.failures += 1;" },
@@ -76,7 +76,7 @@ export const CLIENT_MARKS: readonly Mark[] = [
   {
     name: "a node cannot catch up before it denies",
     file: AUTHORITY,
-    before: "this.#wasCurrent ||= isConfirmed;",
+    before: "this.#hasEverCaughtUp ||= isConfirmed;",
     when: "isLate",
   },
   {
@@ -88,7 +88,7 @@ export const CLIENT_MARKS: readonly Mark[] = [
     name: "a session is refused to another user",
     file: "fsm/src/auth/authorize-entry.ts",
     before: "if (session.owner !== 0) return",
-    when: "session.owner !== 0 && session.owner !== asking",
+    when: "session.owner !== 0 && session.owner !== requester",
   },
   {
     name: "a new key takes a lease from a user",

@@ -9,7 +9,7 @@ export const RELAY_MARKS: readonly Mark[] = [
   {
     name: "a relay breaks under a write",
     file: FINDER,
-    before: "this.#doubtLeader(connection);",
+    before: "this.#forgetLeaderIfUnreachable(connection);",
     when: "connection.isRelayed && connection.inFlight.values().some(({ call }) => call.isWrite)",
   },
   {
@@ -26,7 +26,7 @@ export const RELAY_MARKS: readonly Mark[] = [
   {
     name: "a client that knows of no leader asks a balancer for a relay",
     file: POOL,
-    before: "this.relays.dialed(next, now);",
+    before: "this.relays.dialed(nextDial, now);",
     when: "hint === null",
   },
   {

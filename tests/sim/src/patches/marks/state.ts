@@ -61,7 +61,10 @@ export const STATE_MARKS: readonly Mark[] = [
     ["a range is compared in several pages", "range = { start: rangeOfKey(last.key)"],
     ["a transaction reads a range that it has written", "if (isStale) this.stale.add(op);", "isStale"],
   ),
-  ...marksIn("fsm/src/apply/txn-view.ts", ["a transaction empties a long range", "this.#emptied.push("]),
+  ...marksIn("fsm/src/apply/txn-view.ts", [
+    "a transaction empties a long range",
+    "this.#emptiedRanges.push(",
+  ]),
   ...marksIn(
     "fsm/src/time/calendar.ts",
     [

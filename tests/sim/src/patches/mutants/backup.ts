@@ -30,8 +30,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     '!== "BACKUP_UNAVAILABLE") return;',
   ]),
   inBackup("B4", "only the leader keeps the entries that the backup lacks", [
-    "return Math.min(wanted, limit);",
-    "return this.#host.serving.group.leads ? Math.min(wanted, limit) : wanted;",
+    "return Math.min(wantedIndex, limit);",
+    "return this.#host.serving.group.leads ? Math.min(wantedIndex, limit) : wantedIndex;",
   ]),
   inUpload("B4", "a snapshot counts before the log up to it is stored", ["await whenLogged();", ""]),
   mutantsIn("node/src/backup/ship/serial-task.ts")(
@@ -60,15 +60,21 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     ]),
     inRecord("B12", "any leader's key counts as kept", ["id === record.keyId ||", "true ||"]),
     inInspector("B12", "a backup that has begun anew counts as whole", [
-      "from?.index === seen.fromIndex",
+      "from?.index === recordAtStart.fromIndex",
       "true",
     ]),
-    inInspect("B13", "a log object's size is ignored", ["if (isCut) cut", "if (false) cut"]),
+    inInspect("B13", "a log object's size is ignored", [
+      "if (isCut) truncatedLogs",
+      "if (false) truncatedLogs",
+    ]),
     inInspect("B13", "the parts are not listed", ["await lackingParts(folder, snapshots)", "[] as string[]"]),
-    inInspect("B13", "only the manifest is read back", ["isWhole ? snapshots", "false ? snapshots"]),
+    inInspect("B13", "only the manifest is read back", ["readsAllParts ? snapshots", "false ? snapshots"]),
     inInspect("B12", "an inherited period needs no keys", ["record.fromMs === 0 ? snapshots : []", "[]"]),
     inInspect("B13", "damage without a name is forgotten", ["record.unnamedIndex + 1", "0"]),
-    inInspect("B13", "only the newest log is read back", ["Math.min(doneIndex, last.index)", "last.index"]),
+    inInspect("B13", "only the newest log is read back", [
+      "Math.min(doneIndex, newestSnapshot.index)",
+      "newestSnapshot.index",
+    ]),
     inBackup("B13", "damage causes snapshots without a pause", ["&& !isPaused", ""]),
     inShipper("B13", "damage causes no snapshot", [
       "Math.max(this.#damagedIndex, soundIndex)",
@@ -85,12 +91,12 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "true",
     ]),
     inInspect("B15", "a copy does not notice that its source lives", [
-      "if (last > known)",
-      "if (known === 0 && last > 0)",
+      "if (highestIndex > recordedIndex)",
+      "if (recordedIndex === 0 && highestIndex > 0)",
     ]),
     inFounder("B15", "a copy is restored as the node's own", ["if (isCopy)", "if (false)"]),
     inRecord("B15", "a standby gets a vote", ["record.standbys.length > 0", "false"]),
-    inBackup("B16", "every pruning lists the old objects", ["this.#prunedIndex = kept.index;", ""]),
+    inBackup("B16", "every pruning lists the old objects", ["this.#prunedIndex = oldestToKeep.index;", ""]),
     mutantsIn("node/src/backup/location/retrying.ts")("B17", "a failed read ends a restore", [
       ".catch(backOff)",
       "",
@@ -211,8 +217,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "",
     ]),
     inToPoint("B11", "a restore ends at a gap", [
-      "replay.index >= backup.highestIndex && revision",
-      "revision",
+      "replay.index >= backup.highestIndex && targetRevision",
+      "targetRevision",
     ]),
   ),
 ];

@@ -32,7 +32,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     "fromRevision: revision + 2",
   ]),
   mutant("S8", "a range ends at a stream in its middle", "client/src/kv/range-query.ts", [
-    "page.more && edge !== null",
-    "page.more && edge !== null && !isInStream",
+    "page.more && resumeAfter !== null",
+    "page.more && resumeAfter !== null && !endsInStream",
   ]),
 ];

@@ -40,8 +40,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("F3", "a session forgets the result of its oldest unanswered write", "fsm/src/state/sessions.ts", [
-    "const first = results.get(number);",
-    "const first = number > answeredBelow ? results.get(number) : null;",
+    "const recordedResult = results.get(number);",
+    "const recordedResult = number > answeredBelow ? results.get(number) : null;",
   ]),
   mutant("F3", "a batch is applied although its predecessor has not arrived", "fsm/src/state/sessions.ts", [
     "if (predecessor >= answeredBelow && !results.has(predecessor)) {",
@@ -77,8 +77,8 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     "if (this.#timer === null)",
   ]),
   mutant("C13", "any node at the leader's advertised address counts as the leader", FINDER, [
-    "one.isDirectTo(leader.address) && this.#isLeader(one, leader)",
-    "one.isDirectTo(leader.address)",
+    "connection.isDirectTo(leader.address) && this.#isLeader(connection, leader)",
+    "connection.isDirectTo(leader.address)",
   ]),
   mutant("C13", "the watches of a relay are not moved when the relay breaks", "client/src/channel.ts", [
     "dispatcher.lost(connection, error);\n",

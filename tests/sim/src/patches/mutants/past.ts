@@ -16,7 +16,7 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("F14", "an undelete ignores its end", "client/src/past/past.ts", [
-    "toRevision: last?.revision ?? 0",
+    "toRevision: untilMoment?.revision ?? 0",
     "toRevision: 0",
   ]),
   mutant("F15", "the client reverts the keys of a queue", "client/src/past/undo.ts", [

@@ -37,7 +37,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   ...mutantsOf("fsm/src/apply/txn-view.ts", [
     "F1",
     "a transaction still sees the keys of a long range that it has deleted",
-    "this.#emptied.push({ range, keys });",
+    "this.#emptiedRanges.push({ range, keys });",
     "",
   ]),
   ...mutantsOf("fsm/src/apply/evaluate.ts", [
@@ -118,7 +118,7 @@ export const STATE_MUTANTS: readonly Mutant[] = [
   ...mutantsOf("client/src/reading/chunk-source.ts", [
     "C11",
     "a reader goes on in a new stream of the same name",
-    "reply.stream?.id !== this.#id",
+    "reply.stream?.id !== this.#streamId",
     "reply.stream === null",
   ]),
 ];

@@ -7,7 +7,7 @@ export const USER_MUTANTS: readonly Mutant[] = [
     "this.#byNumber.delete(user.number);",
   ]),
   mutant("A2", "a checkpoint stores the users of the checkpoint before", "fsm/src/auth/users.ts", [
-    "    this.#piece = null;\n",
+    "    this.#cachedPiece = null;\n",
     "",
   ]),
   mutant("A3", "only the first branch of a transaction is authorized", "fsm/src/auth/rights.ts", [
@@ -25,8 +25,8 @@ export const USER_MUTANTS: readonly Mutant[] = [
     "rights.toReadKey(request.range.start)",
   ]),
   mutant("A5", "a password is checked without catching up with the leader", "node/src/auth/authority.ts", [
-    "if (this.#caughtUp.fromMs < arrivedMs)",
-    "if (!this.#wasCurrent)",
+    "if (this.#lastCatchUp.fromMs < arrivedMs)",
+    "if (!this.#hasEverCaughtUp)",
   ]),
   mutant(
     "A2",

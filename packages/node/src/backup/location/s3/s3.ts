@@ -44,7 +44,7 @@ export class S3Location implements Location {
   readonly #connections: Connections;
   #credentials: Credentials | null = null;
   #renewalFailedMs = -Infinity;
-  #hasBatches = true;
+  #supportsBatchDelete = true;
 
   constructor(url: string, environment: Environment, idleMs = IDLE_MS) {
     this.url = url;
@@ -91,20 +91,20 @@ export class S3Location implements Location {
     const { after = "", before } = listing;
     // rclone omits the wrong objects if it is told to start after one that exists. The appended "!" avoids that,
     // because no backup object has one in its name.
-    let from = after === "" ? "" : `&start-after=${escaped(`${prefix}${after}!`)}`;
+    let cursorParameter = after === "" ? "" : `&start-after=${escaped(`${prefix}${after}!`)}`;
     for (;;) {
       const page = await this.#call("list", async (client) => {
-        const query = `delimiter=%2F&list-type=2&max-keys=1000&prefix=${escaped(prefix)}${from}`;
+        const query = `delimiter=%2F&list-type=2&max-keys=1000&prefix=${escaped(prefix)}${cursorParameter}`;
         const response = await client.makeRequestAsync({
           method: "GET",
           bucketName: this.#address.bucket,
           query,
         });
         const { items, next } = pageOf((await successOf(response)).toString(), prefix);
-        const continued = `&continuation-token=${escaped(next ?? "")}`;
-        if (next === "" || continued === from)
+        const nextCursorParameter = `&continuation-token=${escaped(next ?? "")}`;
+        if (next === "" || nextCursorParameter === cursorParameter)
           throw new Error("the server cut a listing short and cannot continue it");
-        from = continued;
+        cursorParameter = nextCursorParameter;
         const isLast = next === null || (before !== undefined && items.some(({ name }) => name >= before));
         return { isLast, items };
       });
@@ -118,8 +118,8 @@ export class S3Location implements Location {
     // The library would send all batches at once (B5).
     for (let at = 0; at < names.length; at += BATCH) {
       const keys = names.slice(at, at + BATCH).map((name) => this.#key(name));
-      this.#hasBatches &&= await this.#removeBatch(keys);
-      for (const objectName of this.#hasBatches ? [] : keys)
+      this.#supportsBatchDelete &&= await this.#removeBatch(keys);
+      for (const objectName of this.#supportsBatchDelete ? [] : keys)
         await this.#call("delete from", (client) =>
           client
             .makeRequestAsync({ method: "DELETE", bucketName, objectName }, "", [200, 204])
@@ -134,6 +134,7 @@ export class S3Location implements Location {
       const failures = await client.removeObjects(this.#address.bucket, keys).catch((error: S3Failure) => {
         if (![405, 501].includes(requests.status) && !NO_BATCHES.test(String(error.code))) throw error;
       });
+      // `failures` is undefined if the server has refused the batch as unsupported.
       // The library's type nests each failure in `Error`, but its parser does not.
       const failure = (failures as S3Failure[] | undefined)?.find(({ Code }) => Code !== "NoSuchKey");
       if (failure !== undefined)
@@ -154,8 +155,8 @@ export class S3Location implements Location {
   #call<T>(verb: string, body: (client: Client, requests: Requests) => Promise<T>): Promise<T> {
     return this.#connections.call(async (requests) => {
       // A role service that falls silent must not end the requests to the bucket.
-      const { accessKey, secretKey, sessionToken } = await this.#connections.call((own) =>
-        this.#credentialsFor(own),
+      const { accessKey, secretKey, sessionToken } = await this.#connections.call((roleRequests) =>
+        this.#credentialsFor(roleRequests),
       );
       try {
         const { hostname, port, protocol } = this.#endpoint;
@@ -176,25 +177,25 @@ export class S3Location implements Location {
       } catch (error) {
         const failure = requests.ended ?? (error as S3Failure);
         const secrets = [sessionToken, secretKey, accessKey];
-        const explained = s3Error(`cannot ${verb} ${this.url}`, requests.status, failure, secrets);
+        const backupError = s3Error(`cannot ${verb} ${this.url}`, requests.status, failure, secrets);
         // A role's key may have been revoked before its time.
-        if (explained.code === "BACKUP_DENIED") this.#credentials = null;
-        throw explained;
+        if (backupError.code === "BACKUP_DENIED") this.#credentials = null;
+        throw backupError;
       }
     });
   }
 
   async #credentialsFor(requests: Requests): Promise<Credentials> {
     if (!this.#address.usesRole) return keyCredentials(this.#environment, this.url);
-    const known = this.#credentials;
-    const isValid = (forMs: number): boolean => (known?.expiresMs ?? 0) - Date.now() > forMs;
-    const isResting = performance.now() - this.#renewalFailedMs < RENEW_AGAIN_MS;
-    if (known !== null && isValid(isResting ? 0 : RENEW_BEFORE_MS)) return known;
+    const cachedCredentials = this.#credentials;
+    const isValid = (forMs: number): boolean => (cachedCredentials?.expiresMs ?? 0) - Date.now() > forMs;
+    const hasJustFailed = performance.now() - this.#renewalFailedMs < RENEW_AGAIN_MS;
+    if (cachedCredentials !== null && isValid(hasJustFailed ? 0 : RENEW_BEFORE_MS)) return cachedCredentials;
     try {
       return (this.#credentials = await roleCredentials(this.#environment, this.#region, requests));
     } catch (error) {
       this.#renewalFailedMs = performance.now();
-      if (known !== null && isValid(0)) return known;
+      if (cachedCredentials !== null && isValid(0)) return cachedCredentials;
       throw new BackupError(
         requests.status >= 400 && requests.status < 408 ? "BACKUP_DENIED" : "BACKUP_UNAVAILABLE",
         `cannot get a role's credentials for ${this.url}: give this machine or pod a role, or remove credentials=role ` +
@@ -213,7 +214,7 @@ function ifAbsent(error: unknown): null {
 function escaped(text: string): string {
   return encodeURIComponent(text).replaceAll(
     /[!'()*]/g,
-    (one) => `%${one.charCodeAt(0).toString(16).toUpperCase()}`,
+    (character) => `%${character.charCodeAt(0).toString(16).toUpperCase()}`,
   );
 }
 
