@@ -49,7 +49,7 @@ export const HARMLESS = {
   "client/src/transport/web-socket.ts": ["require"],
   "store/src/disk/file-system-space.ts": ["execFile"],
   // The simulated process has no metrics of its own, so this registry is the same for every node and seed.
-  "node/src/metrics/metrics.ts": ["ofProcess"],
+  "node/src/metrics/metrics.ts": ["processRegistry"],
 };
 
 const MODULES = { ...STAND_INS, "node:worker_threads": workerThreads(() => "") };

@@ -47,7 +47,7 @@ import {
   unreadBytesMax,
 } from "./settings/limits.js";
 
-type FromNode =
+type ServiceOptionsFromNode =
   | "authority"
   | "formation"
   | "logger"
@@ -57,7 +57,7 @@ type FromNode =
   | "timings"
   | "whyNot";
 
-export interface FrontendOptions extends Pick<NodeServiceOptions, FromNode | "onFailed"> {
+export interface FrontendOptions extends Pick<NodeServiceOptions, ServiceOptionsFromNode | "onFailed"> {
   readonly traffic: ClientTraffic;
   readonly space: DiskSpace;
   readonly clusterSpace: WriteSpace;
@@ -82,12 +82,12 @@ export class Frontend {
   readonly native: NativeListener;
   readonly vitals: VitalsExchange;
   readonly #activity: Activity;
-  readonly #frontend: FrontendOptions;
+  readonly #options: FrontendOptions;
   readonly #dispatcher: NativeDispatcher;
   readonly #protocols: readonly Protocol[];
   readonly #findings: FindingsLog;
   readonly #rootReset: RootReset;
-  #metrics: MetricsListener | null = null;
+  #metricsListener: MetricsListener | null = null;
 
   constructor(frontend: FrontendOptions) {
     const { authority, formation, group, logger, onFailed, options, serving, timings, whyNot } = frontend;
@@ -102,8 +102,8 @@ export class Frontend {
       kept,
       logRepeatMs: options.logRepeatMs,
       logger,
-      onPage: this.#page,
-      onLook: (nowMs) => this.#metrics?.look(nowMs),
+      onPage: this.#servePage,
+      onLook: (nowMs) => this.#metricsListener?.look(nowMs),
     });
     const { inflightBytes: bytes, inflightRequests: requests } = address.limits;
     const scheduler = new RequestScheduler({ requests, bytes });
@@ -120,14 +120,15 @@ export class Frontend {
       onFailed,
     });
     const ledger = new LoadLedger(options.name, authority.users);
-    const service = { ...frontend, admission, ledger, limits, readPath, requestTimeoutMs, watches };
+    // The native protocol's dispatcher and the service behind the other protocols both take these.
+    const sharedOptions = { ...frontend, admission, ledger, limits, readPath, requestTimeoutMs, watches };
     const leader = (): LeaderHint | null => {
       const hint = group()?.leader ?? null;
       // A halted group remembers that it led. A client behind a load balancer would believe that, and never move on.
       return hint?.name === options.name && serving() === null ? null : hint;
     };
     const dispatcher = new NativeDispatcher({
-      ...service,
+      ...sharedOptions,
       commandLimits: commandLimits(options),
       identity: () => ({
         clusterId: formation.record.clusterId ?? "",
@@ -154,7 +155,7 @@ export class Frontend {
     this.readPath = readPath;
     this.admission = admission;
     this.watches = watches;
-    this.#frontend = frontend;
+    this.#options = frontend;
     this.#dispatcher = dispatcher;
     const relays = new Relays({ address, name: options.name, leader, laneTo });
     const pages = new RelayedPages(address, authority);
@@ -175,8 +176,8 @@ export class Frontend {
       ledger,
       clientCertificateEndMs: () => address.certificateExpiresAtMs,
     });
-    const node = new NodeService({
-      ...service,
+    const service = new NodeService({
+      ...sharedOptions,
       vitals: this.vitals,
       bodies: new RequestBodies(address),
       forwarder,
@@ -186,34 +187,34 @@ export class Frontend {
       commandLimits: serviceLimits(options),
       isBehind: (unsentBytes) => address.isBehind(unsentBytes),
     });
-    this.service = node;
+    this.service = service;
     const { lendTo, protocols = [] } = frontend.parts;
-    const borrowers = lendTo === undefined ? [] : [protocolOf(lendTo(node))];
-    this.#protocols = [...borrowers, ...protocols.map((create) => create(node))];
+    const borrowers = lendTo === undefined ? [] : [protocolOf(lendTo(service))];
+    this.#protocols = [...borrowers, ...protocols.map((create) => create(service))];
   }
 
   async listen(): Promise<HostPort> {
     const { address } = this;
-    const { listenMetrics = null, statusAccess = "anybody" } = this.#frontend.options;
+    const { listenMetrics = null, statusAccess = "anybody" } = this.#options.options;
     const bound = await address.listen(
       this.native,
       this.#protocols.flatMap(({ handler }) => handler ?? []),
-      new KvRoutes(this.service, this.#frontend.authority, address),
+      new KvRoutes(this.service, this.#options.authority, address),
     );
     if (listenMetrics !== null) {
-      this.#metrics = new MetricsListener(address.limits, {
+      this.#metricsListener = new MetricsListener(address.limits, {
         areMetricsOpen: statusAccess === "anybody",
         lines: address.lines,
         onTurnedAway: () => (address.refused += 1),
-        onRequest: this.#page,
+        onRequest: this.#servePage,
       });
-      await this.#metrics.listen(listenMetrics);
+      await this.#metricsListener.listen(listenMetrics);
     }
     return bound;
   }
 
   membersChanged(): void {
-    this.native.reportMembers(memberAddresses(this.#frontend.formation));
+    this.native.reportMembers(memberAddresses(this.#options.formation));
   }
 
   leaderChanged(leader: LeaderHint | null, leads: boolean): void {
@@ -237,8 +238,8 @@ export class Frontend {
     this.watches.tick(nowMs);
     this.#dispatcher.tick(nowMs, hasSpare);
     this.forwarding.forwarder.tick(nowMs);
-    this.#frontend.authority.tick(nowMs);
-    this.#findings.tick(nowMs, this.#frontend.onFailed);
+    this.#options.authority.tick(nowMs);
+    this.#findings.tick(nowMs, this.#options.onFailed);
     this.#rootReset.tick(nowMs);
     this.#activity.tick(nowMs);
     this.service.ledger.tick(nowMs);
@@ -248,18 +249,18 @@ export class Frontend {
   /** True while a write or a watch needs another tick to make progress. */
   get needsTicks(): boolean {
     // Version 0.2.0 promised that a protocol given through `lendTo` is called on every tick.
-    if (this.#frontend.parts.lendTo !== undefined) return true;
+    if (this.#options.parts.lendTo !== undefined) return true;
     return this.admission.isWaiting || this.watches.behind > 0 || this.forwarding.forwarder.isResting;
   }
 
   async close(): Promise<void> {
     await this.address.close();
-    this.#metrics?.close();
+    this.#metricsListener?.close();
   }
 
   terminate(): void {
     this.address.terminate();
-    this.#metrics?.close();
+    this.#metricsListener?.close();
   }
 
   #flushProtocols(): void {
@@ -267,8 +268,8 @@ export class Frontend {
   }
 
   /** Serves the node's own HTTP endpoints, such as `/health`. */
-  readonly #page = (request: IncomingMessage, response: ServerResponse): void =>
-    this.#frontend.onPage(request, response, this.address.handler);
+  readonly #servePage = (request: IncomingMessage, response: ServerResponse): void =>
+    this.#options.onPage(request, response, this.address.handler);
 }
 
 /** Adapts the deprecated `lendTo` interface of 0.2.0 to `Protocol`. */

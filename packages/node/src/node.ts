@@ -26,6 +26,12 @@ import { startTicks } from "./ticks.js";
 /**
  * Manages a node's life cycle. `startNode` opens the write-ahead log and creates this object. The node then listens,
  * waits until its cluster has formed, opens its Raft group (`#serving`), and serves until it is closed or fails.
+ *
+ * Four fields show how far it has come. Each is null at first, and is never cleared:
+ * - `#opening`: the cluster has formed, and the group has begun to open.
+ * - `#serving`: the group has opened. Whether it may serve now is up to `#servingNow`.
+ * - `#failure`: the node has failed, diverged, or been removed or killed. This can happen in any phase.
+ * - `#closing`: the shutdown has begun.
  */
 export class Node implements RunningNode {
   readonly name: string;
@@ -38,13 +44,14 @@ export class Node implements RunningNode {
   readonly #transport: Assembly["transport"];
   readonly #frontend: Assembly["frontend"];
   readonly #timings: Timings;
-  readonly #parts: Assembly;
+  readonly #assembly: Assembly;
   readonly #isEmbedded: boolean;
   #serving: Serving | null = null;
   #opening: Promise<void> | null = null;
   #ticker: Ticker | null = null;
   #failure: Error | null = null;
   #closing: Promise<void> | null = null;
+  /** Settles `ended`. */
   readonly #end = withResolvers();
 
   constructor(options: NodeOptions, parts: NodeParts, logger: Logger, log: LogWriter, timings: Timings) {
@@ -66,16 +73,16 @@ export class Node implements RunningNode {
         ticker: () => this.#ticker,
         failure: () => this.#failure,
         isStopping: () => this.#closing !== null,
-        onFormed: () => this.#formed(),
+        onFormed: () => this.#openGroupOnce(),
         onMembers: () => this.#membersChanged(),
-        onRemoved: () => this.#removed(),
+        onRemoved: () => this.#stopAfterRemoval(),
         onFailed: (error) => this.fail(error),
       },
     );
     this.#formation = assembly.formation;
     this.#transport = assembly.transport;
     this.#frontend = assembly.frontend;
-    this.#parts = assembly;
+    this.#assembly = assembly;
   }
 
   get term(): number {
@@ -84,7 +91,7 @@ export class Node implements RunningNode {
 
   /** @param listensFirst whether to wait for an existing cluster to contact this node before it forms one (R33). */
   async listen(listensFirst: boolean): Promise<void> {
-    await this.#parts.space.watch();
+    await this.#assembly.space.watch();
     const quarantine = readQuarantine(this.#options.dataDir);
     if (quarantine !== null) {
       // A node whose replica has diverged answers status requests, but does not connect to its peers.
@@ -92,17 +99,17 @@ export class Node implements RunningNode {
       await this.#frontend.listen();
       return;
     }
-    await this.#parts.backup.start();
+    await this.#assembly.backup.start();
     const peer = await this.#transport.listen();
     const client = await this.#frontend.listen();
     warnOfRaisedLimit(this.#options, this.#logger);
     reportListening(this.#options, { client, peer }, this.#formation.record, this.#logger);
-    if (this.#formation.formed) this.#formed();
+    if (this.#formation.formed) this.#openGroupOnce();
     else {
       this.#formation.start(listensFirst);
       if (!this.#formation.formed) {
         const known = this.#formation.members.filter(({ serverId }) => serverId !== null).length;
-        this.#logger.info({ known }, this.#parts.whyNot());
+        this.#logger.info({ known }, this.#assembly.whyNot());
       }
     }
     this.#transport.connect();
@@ -115,7 +122,7 @@ export class Node implements RunningNode {
   }
 
   status({ hash = true }: { readonly hash?: boolean } = {}): Promise<NodeStatus> {
-    return nodeStatus(this.#parts.source, hash);
+    return nodeStatus(this.#assembly.source, hash);
   }
 
   /** Counts applied writes and linearizable reads. */
@@ -148,7 +155,7 @@ export class Node implements RunningNode {
   }
 
   /** Opens the Raft group once all members know each other. Only then may this node vote and store entries (R25). */
-  #formed(): void {
+  #openGroupOnce(): void {
     // This method runs twice if the cluster forms during `listen`, so ignore the second call. Ignore a call during
     // shutdown too, because the node will open the group at its next start.
     if (this.#opening !== null || this.#closing !== null) return;
@@ -160,15 +167,15 @@ export class Node implements RunningNode {
   #membersChanged(): void {
     this.#transport.connect();
     this.#frontend.membersChanged();
-    this.#noteCluster(false);
+    this.#updateClusterFile(false);
   }
 
-  #noteCluster(hasLeader: boolean): void {
+  #updateClusterFile(hasLeader: boolean): void {
     this.#clusterFile.keep(this.#formation.record, hasLeader, this.#serving?.store?.revision ?? 0);
   }
 
   /** Stops this node after its removal from the cluster. It must never serve or campaign again (R25). */
-  #removed(): void {
+  #stopAfterRemoval(): void {
     if (this.#failure !== null || this.#closing !== null) return;
     this.#formation.removed();
     this.#failure = removedError(this.name);
@@ -178,7 +185,7 @@ export class Node implements RunningNode {
   }
 
   async #open(): Promise<void> {
-    const opened = await openGroup({
+    const openedGroup = await openGroup({
       id: FIRST_GROUP,
       options: this.#options,
       record: this.#formation.record,
@@ -186,9 +193,9 @@ export class Node implements RunningNode {
       log: this.#log,
       logger: this.#logger,
       timings: this.#timings,
-      space: this.#parts.space,
-      room: () => this.#parts.clusterSpace.room,
-      isStranded: (member) => this.#parts.recovery.isStranded(member),
+      space: this.#assembly.space,
+      room: () => this.#assembly.clusterSpace.room,
+      isStranded: (member) => this.#assembly.recovery.isStranded(member),
       send: (peer, lane, bytes) => this.#transport.send(peer, lane, bytes),
       logFormat: this.#formation.identity().logFormat,
       logFormatOf: (server) => this.#transport.logFormatOf(server),
@@ -200,12 +207,12 @@ export class Node implements RunningNode {
         this.#formation.configured(configuration, index, isCommitted),
       onLeaderChanged: (leader) => {
         this.#ticker?.wake();
-        this.#noteCluster(leader !== null);
-        this.#parts.clusterSpace.count(this.#serving?.group);
-        this.#parts.metrics.leaderSeen(leader?.name ?? null);
+        this.#updateClusterFile(leader !== null);
+        this.#assembly.clusterSpace.count(this.#serving?.group);
+        this.#assembly.metrics.leaderSeen(leader?.name ?? null);
         this.#frontend.leaderChanged(leader, this.#serving?.group.leads === true);
       },
-      compactable: (wanted) => this.#parts.backup.member?.compactable(wanted) ?? wanted,
+      compactable: (wanted) => this.#assembly.backup.member?.compactable(wanted) ?? wanted,
       onApplied: () => this.#applied(),
       onFailed: (error) => this.fail(error),
       // Disconnected clients resume their requests and watches on another node.
@@ -214,20 +221,20 @@ export class Node implements RunningNode {
     });
     this.#formation.begun();
     this.#serving = {
-      ...opened,
+      ...openedGroup,
       log: this.#log,
       get store() {
-        return opened.data?.replica.store ?? null;
+        return openedGroup.data?.replica.store ?? null;
       },
     };
     if (this.#failure !== null) {
       // The log failed while the group was opening.
-      opened.group.halt();
+      openedGroup.group.halt();
       return;
     }
     this.#applied();
-    this.#parts.backup.opened(this.#serving);
-    this.#ticker = startTicks(opened.group, { ...this.#parts, backup: this.#parts.backup.member });
+    this.#assembly.backup.opened(this.#serving);
+    this.#ticker = startTicks(openedGroup.group, { ...this.#assembly, backup: this.#assembly.backup.member });
   }
 
   #applied(): void {
@@ -259,8 +266,8 @@ export class Node implements RunningNode {
     try {
       saveQuarantine(this.#options.dataDir, error);
       this.#frontend.address.disconnect();
-    } catch (failed) {
-      this.#end.reject(failed);
+    } catch (quarantineError) {
+      this.#end.reject(quarantineError);
     }
   }
 
@@ -270,6 +277,7 @@ export class Node implements RunningNode {
     await this.#transport.close();
   }
 
+  /** Records the failure and halts the node. Returns false, and does nothing, if the node had already failed. */
   #stopServing(error: unknown): boolean {
     if (this.#failure !== null) return false;
     this.#failure = error as Error;
@@ -290,17 +298,22 @@ export class Node implements RunningNode {
     const serving = this.#serving;
     const { electionTimeoutMs } = this.#options;
     const hasFailed = (): boolean => this.#failure !== null;
-    const stopping = { frontend: this.#frontend, transport: this.#transport, electionTimeoutMs, hasFailed };
-    if (serving !== null && !hasFailed()) await handOver(serving.group, stopping);
+    const handOverOptions = {
+      frontend: this.#frontend,
+      transport: this.#transport,
+      electionTimeoutMs,
+      hasFailed,
+    };
+    if (serving !== null && !hasFailed()) await handOver(serving.group, handOverOptions);
     this.#ticker?.stop();
-    this.#parts.space.close();
+    this.#assembly.space.close();
     this.#frontend.admission.close();
     await serving?.group.stop();
     this.#frontend.forwarding.stop();
-    this.#parts.authority.close();
+    this.#assembly.authority.close();
     await this.#frontend.close();
     await this.#transport.close();
-    await this.#parts.backup.stop({ isClean: !hasFailed() });
+    await this.#assembly.backup.stop({ isClean: !hasFailed() });
     await serving?.closeStore({ isClean: !hasFailed() });
     await this.#log.close();
     this.#logger.info("stopped");

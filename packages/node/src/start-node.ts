@@ -27,25 +27,26 @@ import { requireWritable } from "./data-dir/writable-directory.js";
  * @throws an error with a `code`, which `exitCodeOf` maps to an exit status. Nothing is left open in that case.
  */
 export async function startNode(
-  given: StartOptions,
+  givenOptions: StartOptions,
   parts: NodeParts = {},
   mayHaveCluster = false,
 ): Promise<Node> {
-  const options = withDefaults(given);
+  const options = withDefaults(givenOptions);
   const listensFirst = options.auto === true || mayHaveCluster;
   // Check the mount first. An unmounted directory is often unwritable too, and that error would hide the cause.
   demandMounted(options.dataDir);
   requireWritable(options.dataDir);
   await finishRetiring(options, parts);
   try {
-    return await open(options, parts, listensFirst);
+    return await openNode(options, parts, listensFirst);
   } catch (error) {
+    // This rethrows, unless the error is damage that the node can recover from by moving its files aside.
     await retireDamagedServer(options, parts, error);
-    return open(options, parts, listensFirst);
+    return openNode(options, parts, listensFirst);
   }
 }
 
-async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolean): Promise<Node> {
+async function openNode(options: NodeOptions, parts: NodeParts, listensFirst: boolean): Promise<Node> {
   requireNoUnfinishedRestore(options.dataDir);
   checkDataDirectory(options);
   requireRestorable(options);
@@ -56,7 +57,7 @@ async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolea
   const context = (): LogContext => ({ group: FIRST_GROUP, term: node?.term ?? 0 });
   const logger = createLogger(options.logLevel, options.name, context, options);
   for (const warning of prepareDirectory(options)) logger.warn(warning);
-  const lines = new OpeningLines(logger);
+  const openingLines = new OpeningLines(logger);
   const log = await LogWriter.open({
     ...(parts.fileSystem === undefined ? {} : { fileSystem: parts.fileSystem }),
     dir: join(options.dataDir, "wal"),
@@ -65,7 +66,7 @@ async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolea
     sealAfterMs: options.walSealAfterMs,
     memtableBytes: options.walMemtableBytes,
     onSynced: (tookMs) => timings.logSync.observe(tookMs),
-    onProgress: (segments, segmentsTotal) => lines.log(segments, segmentsTotal),
+    onProgress: (segments, segmentsTotal) => openingLines.log(segments, segmentsTotal),
     onEvent: (event) => {
       // A failed log write must stop the node, even if no caller is waiting for that write's result (W1).
       if (event.kind === "poisoned") node?.fail(event.error);
@@ -95,14 +96,14 @@ async function open(options: NodeOptions, parts: NodeParts, listensFirst: boolea
 /** Marks the mount points above the data, so that a later start can detect a missing disk. Returns warnings. */
 function prepareDirectory(options: NodeOptions): readonly string[] {
   const { auto, dataDir, start } = options;
-  const unmarked = markMounts(dataDir);
-  // The `unmarked` warning says that the node would start empty if its disk were missing. That can happen only with
-  // --init or --join, so the warning is left out for "resume". With --auto, starting empty is intended.
+  const markerWarnings = markMounts(dataDir);
+  // `markerWarnings` say that the node would start empty if its disk were missing. That can happen only with --init or
+  // --join, so they are left out for "resume". With --auto, starting empty is intended.
   const mayStartEmpty = start !== "resume" && auto !== true;
   return [
     ...warningsAboutRestored(options),
     ...warningsAboutName(dataDir),
     ...warningsAboutMounts(dataDir),
-    ...(mayStartEmpty ? unmarked : []),
+    ...(mayStartEmpty ? markerWarnings : []),
   ];
 }

@@ -40,7 +40,7 @@ export class ByNumber<T extends object> {
     const item = this.#items[slot];
     if (item === undefined) return undefined;
     this.#size -= 1;
-    this.#close(slot);
+    this.#closeGap(slot);
     if (this.#size === 0 && this.#items.length > SLOTS_MIN * 64) this.#resize(SLOTS_MIN);
     return item;
   }
@@ -48,12 +48,12 @@ export class ByNumber<T extends object> {
   /** Returns a snapshot of the matching items, sorted by number. */
   values(isWanted: (item: T) => boolean = () => true): T[] {
     if (this.#size === 0) return [];
-    const found: { readonly number: number; readonly item: T }[] = [];
+    const matches: { readonly number: number; readonly item: T }[] = [];
     for (let slot = 0; slot < this.#items.length; slot += 1) {
       const item = this.#items[slot];
-      if (item !== undefined && isWanted(item)) found.push({ number: this.#numbers[slot] ?? 0, item });
+      if (item !== undefined && isWanted(item)) matches.push({ number: this.#numbers[slot] ?? 0, item });
     }
-    return found.sort((one, other) => one.number - other.number).map(({ item }) => item);
+    return matches.sort((a, b) => a.number - b.number).map(({ item }) => item);
   }
 
   clear(): void {
@@ -70,13 +70,14 @@ export class ByNumber<T extends object> {
   }
 
   /** Closes the gap after a deletion by shifting back the entries that probing would otherwise miss. */
-  #close(free: number): void {
+  #closeGap(freedSlot: number): void {
     const items = this.#items;
     const numbers = this.#numbers;
     const mask = items.length - 1;
-    let gap = free;
+    let gap = freedSlot;
     for (let slot = (gap + 1) & mask; items[slot] !== undefined; slot = (slot + 1) & mask) {
       const home = homeOf(numbers[slot] ?? 0, mask);
+      // An entry stays if its home slot lies after the gap. `& mask` makes both distances wrap around the table.
       if (((slot - home) & mask) < ((slot - gap) & mask)) continue;
       items[gap] = items[slot];
       numbers[gap] = numbers[slot] ?? 0;
@@ -91,6 +92,7 @@ export class ByNumber<T extends object> {
     this.#items = emptySlots(slots);
     this.#numbers = new Float64Array(slots);
     for (const [slot, item] of items.entries()) {
+      // `clear` sets the size to 0 first, so that nothing is copied.
       if (item === undefined || this.#size === 0) continue;
       const target = this.#slotOf(numbers[slot] ?? 0);
       this.#numbers[target] = numbers[slot] ?? 0;

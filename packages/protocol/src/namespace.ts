@@ -44,12 +44,12 @@ export class Namespace {
     return { start: this.key(start), end: end === null ? this.#end : this.key(end) };
   }
 
-  /** Prefixes the keys of a request in place, and returns it. */
+  /** Prefixes the keys of a request in place, and returns it. The operation's own fields begin at index 3. */
   request(request: WireRequest): WireRequest {
     const [, op] = request;
     if (BEGIN_WITH_KEY.has(op)) request[3] = this.key(request[3] as Uint8Array);
-    else if (op === Op.delete || op === Op.range) this.#range(request, 3);
-    else if (op === Op.txn) this.#txn(request, 4);
+    else if (op === Op.delete || op === Op.range) this.#prefixRangeFields(request, 3);
+    else if (op === Op.txn) this.#prefixTxnFields(request, 4);
     if (op === Op.usage && request[3] !== null) request[3] = this.key(request[3] as Uint8Array);
     if (op === Op.streamList && request[4] !== null) request[4] = this.key(request[4] as Uint8Array);
     return request;
@@ -58,37 +58,37 @@ export class Namespace {
   reply(reply: Answer): Answer {
     switch (reply.op) {
       case Op.put:
-        return reply.previous === null ? reply : { ...reply, previous: this.#without(reply.previous) };
+        return reply.previous === null ? reply : { ...reply, previous: this.#stripKeyValue(reply.previous) };
       case Op.delete:
-        return { ...reply, previous: reply.previous.map((kv) => this.#without(kv)) };
+        return { ...reply, previous: reply.previous.map((kv) => this.#stripKeyValue(kv)) };
       case Op.range:
-        this.#shorten(reply.entries);
+        this.#stripColumns(reply.entries);
         return reply;
       case Op.txn:
-        return { ...reply, results: reply.results.map((result) => this.#result(result)) };
+        return { ...reply, results: reply.results.map((result) => this.#stripResult(result)) };
       case Op.leaseTimeToLive: {
         // Drops the lease's keys that are outside the namespace.
         const { length } = this.prefix;
-        const own = reply.keys.filter((key) => this.prefix.equals(key.subarray(0, length)));
-        return { ...reply, keys: own.map((key) => key.subarray(length)) };
+        const keysInside = reply.keys.filter((key) => this.prefix.equals(key.subarray(0, length)));
+        return { ...reply, keys: keysInside.map((key) => key.subarray(length)) };
       }
       case Op.expiryList: {
         const { length } = this.prefix;
-        const own = reply.keys.filter(({ key }) => this.prefix.equals(key.subarray(0, length)));
-        return { ...reply, keys: own.map((one) => ({ ...one, key: one.key.subarray(length) })) };
+        const keysInside = reply.keys.filter(({ key }) => this.prefix.equals(key.subarray(0, length)));
+        return { ...reply, keys: keysInside.map((entry) => ({ ...entry, key: entry.key.subarray(length) })) };
       }
       case Op.streamChange:
       case Op.streamInfo:
-        return reply.stream === null ? reply : { ...reply, stream: this.#stream(reply.stream) };
+        return reply.stream === null ? reply : { ...reply, stream: this.#stripStream(reply.stream) };
       case Op.streamList:
-        return { ...reply, streams: reply.streams.map((stream) => this.#stream(stream)) };
+        return { ...reply, streams: reply.streams.map((stream) => this.#stripStream(stream)) };
       default:
         return reply;
     }
   }
 
-  /** Prefixes the two fields that `rangeToWire` produces. */
-  #range(fields: unknown[], at: number): void {
+  /** Prefixes the two fields that `rangeToWire` produces. The end is null for one key, and true for no bound. */
+  #prefixRangeFields(fields: unknown[], at: number): void {
     const end = fields[at + 1];
     fields[at] = this.key(fields[at] as Uint8Array);
     if (end === true) fields[at + 1] = this.#end ?? true;
@@ -96,42 +96,44 @@ export class Namespace {
   }
 
   /** Prefixes the keys in the three fields that `txnToWire` produces. */
-  #txn(fields: unknown[], at: number): void {
+  #prefixTxnFields(fields: unknown[], at: number): void {
     const [compares, then, otherwise] = fields.slice(at) as [unknown[][], unknown[][], unknown[][]];
-    for (const compare of compares) this.#range(compare, 2);
+    for (const compare of compares) this.#prefixRangeFields(compare, 2);
     for (const op of [...then, ...otherwise]) {
-      if (op[0] === Op.txn) this.#txn(op, 1);
+      if (op[0] === Op.txn) this.#prefixTxnFields(op, 1);
       else if (BEGIN_WITH_KEY.has(op[0])) op[1] = this.key(op[1] as Uint8Array);
-      else this.#range(op, 1);
+      else this.#prefixRangeFields(op, 1);
     }
   }
 
-  #result(result: TxnOpResult): TxnOpResult {
+  #stripResult(result: TxnOpResult): TxnOpResult {
     switch (result.kind) {
       case "put":
-        return result.previous === null ? result : { ...result, previous: this.#without(result.previous) };
+        return result.previous === null
+          ? result
+          : { ...result, previous: this.#stripKeyValue(result.previous) };
       case "delete":
-        return { ...result, previous: result.previous.map((kv) => this.#without(kv)) };
+        return { ...result, previous: result.previous.map((kv) => this.#stripKeyValue(kv)) };
       case "increment":
       case "append":
         return result;
       case "get":
-        return { ...result, entries: result.entries.map((kv) => this.#without(kv)) };
+        return { ...result, entries: result.entries.map((kv) => this.#stripKeyValue(kv)) };
       case "txn":
-        return { ...result, results: result.results.map((one) => this.#result(one)) };
+        return { ...result, results: result.results.map((nestedResult) => this.#stripResult(nestedResult)) };
     }
   }
 
-  #stream(stream: StreamInfo): StreamInfo {
+  #stripStream(stream: StreamInfo): StreamInfo {
     return { ...stream, name: stream.name.subarray(this.prefix.length) };
   }
 
-  #without(kv: KeyValue): KeyValue {
+  #stripKeyValue(kv: KeyValue): KeyValue {
     return { ...kv, key: kv.key.subarray(this.prefix.length) };
   }
 
   /** Strips the prefix by advancing each key's start offset. A key that is shorter than the prefix becomes empty. */
-  #shorten({ numbers }: FrameKeyValues): void {
+  #stripColumns({ numbers }: FrameKeyValues): void {
     for (let at = 0; at < numbers.length; at += COLUMNS)
       numbers[at] = Math.min((numbers[at] as number) + this.prefix.length, numbers[at + 1] as number);
   }

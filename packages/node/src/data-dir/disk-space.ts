@@ -62,10 +62,10 @@ export function watermarks(
   { reserveBytes, segmentBytes }: Pick<DiskSpaceOptions, "reserveBytes" | "segmentBytes">,
 ): SpaceThresholds {
   const reserve = Math.min(reserveBytes, totalBytes / 2);
-  const admit = reserve + segmentBytes;
+  const writesBytes = reserve + segmentBytes;
   return {
-    spare: admit + Math.min(reserveBytes, totalBytes / 8),
-    writes: admit,
+    spare: writesBytes + Math.min(reserveBytes, totalBytes / 8),
+    writes: writesBytes,
     deletes: reserve * (3 / 4) + segmentBytes,
     upkeep: reserve * (3 / 8) + segmentBytes,
     snapshot: reserve / 4 + segmentBytes,
@@ -84,18 +84,21 @@ export class DiskSpace {
   /** The estimated space used since the last check. */
   #spentBytes = 0;
   #thresholds: SpaceThresholds = { spare: 0, writes: 0, deletes: 0, upkeep: 0, snapshot: 0 };
+  /** For each use, whether the last check found enough bytes and inodes. */
   readonly #allows = { spare: true, writes: true, deletes: true, upkeep: true, snapshot: true };
   /** The disk is checked at once if the estimate of its free space falls below this. */
-  #nextBytes = -Infinity;
+  #recheckBelowBytes = -Infinity;
   /** The free bytes above the `upkeep` threshold at the last check. */
   #bytesForEntries = Infinity;
-  /** It is null if the file system has no limit. */
+  /** The inodes at the last check, or null if the file system does not limit them. */
   #inodes: { readonly free: number; readonly needed: number; readonly areLow: boolean } | null = null;
   #isChecking = false;
   #warnedOfFailure = false;
   #warnedOfGuess = false;
   #timer: Periodic | null = null;
+  /** Whether the timer runs at `idleIntervalMs`. */
   #isIdle = false;
+  /** Whether `spend` was called since the timer last fired. */
   #hasWritten = false;
 
   constructor(options: DiskSpaceOptions) {
@@ -106,7 +109,7 @@ export class DiskSpace {
   /** Resolves after the first check, and keeps checking until `close`. */
   async watch(): Promise<void> {
     await this.#check();
-    this.#checkEvery(false);
+    this.#restartTimer(false);
   }
 
   get freeBytes(): number {
@@ -154,11 +157,12 @@ export class DiskSpace {
 
   /** The free space required to accept client writes. */
   get neededBytes(): number {
-    return needed(this.#thresholds.writes, this.admits);
+    return withHysteresis(this.#thresholds.writes, this.admits);
   }
 
   /** Estimates the free bytes beyond those that writes need. No number of bytes helps if inodes are lacking. */
   get headroomBytes(): number {
+    // The thresholds are 0 until a check has succeeded.
     if (this.#thresholds.writes === 0) return Infinity;
     return this.#lacksInodes ? -Infinity : this.#freeBytes - this.#spentBytes - this.neededBytes;
   }
@@ -178,8 +182,8 @@ export class DiskSpace {
   spend(bytes: number): void {
     this.#spentBytes += bytes * COPIES;
     this.#hasWritten = true;
-    if (this.#isIdle) this.#checkEvery(false);
-    if (this.#freeBytes - this.#spentBytes < this.#nextBytes) void this.#check();
+    if (this.#isIdle) this.#restartTimer(false);
+    if (this.#freeBytes - this.#spentBytes < this.#recheckBelowBytes) void this.#check();
   }
 
   close(): void {
@@ -187,30 +191,31 @@ export class DiskSpace {
     this.#timer?.stop();
   }
 
-  #checkEvery(isIdle: boolean): void {
+  #restartTimer(isIdle: boolean): void {
     const { checkIntervalMs, idleIntervalMs = checkIntervalMs } = this.#options;
     this.#isIdle = isIdle;
     this.#timer?.stop();
-    this.#timer = new Periodic(this.#due, isIdle ? idleIntervalMs : checkIntervalMs);
+    this.#timer = new Periodic(this.#onTimer, isIdle ? idleIntervalMs : checkIntervalMs);
   }
 
-  readonly #due = (): void => {
+  readonly #onTimer = (): void => {
     const isIdle = !this.#hasWritten && this.hasSpare;
     this.#hasWritten = false;
-    if (isIdle !== this.#isIdle) this.#checkEvery(isIdle);
+    if (isIdle !== this.#isIdle) this.#restartTimer(isIdle);
     void this.#check();
   };
 
   async #check(): Promise<void> {
     if (this.#isChecking) return;
     this.#isChecking = true;
-    const spentBytes = this.#spentBytes;
+    const spentBeforeCheck = this.#spentBytes;
     try {
       this.#update(await this.#statfs(this.#options.directory));
     } catch (error) {
       this.#warnOfFailure(error as Error);
     } finally {
-      this.#spentBytes -= spentBytes;
+      // The check may have missed what was written while it ran, so those bytes still count as spent.
+      this.#spentBytes -= spentBeforeCheck;
       this.#isChecking = false;
     }
   }
@@ -221,29 +226,35 @@ export class DiskSpace {
     this.#freeBytes = bsize * bavail;
     this.#warningBytes = Math.min(WARNING.part * bsize * blocks, WARNING.bytesMax);
     const { inflightBytes, unappliedBytes } = this.#options;
-    const left = this.#freeBytes - Math.max(COPIES * inflightBytes(), unappliedBytes());
+    // Accepted writes and unapplied entries will take space that the file system still reports as free.
+    const availableBytes = this.#freeBytes - Math.max(COPIES * inflightBytes(), unappliedBytes());
     const { directory, hasNextSegment, logger, onFull, segmentBytes } = this.#options;
-    const ofInodes = watermarks(files, INODES);
-    const admitted = this.admits;
-    this.#nextBytes = -Infinity;
+    const inodeThresholds = watermarks(files, INODES);
+    const wasAdmitting = this.admits;
+    this.#recheckBelowBytes = -Infinity;
     for (const use of USES) {
       // The lower thresholds omit the next log segment once it is allocated. Otherwise that allocation could take the
       // disk past several thresholds at once.
       const isAllocated = use !== "spare" && use !== "writes" && hasNextSegment();
       const bytes = this.#thresholds[use] - (isAllocated ? segmentBytes : 0);
-      if (use === "upkeep") this.#bytesForEntries = left - bytes;
-      const before = this.#allows[use];
-      const hasInodes = files === 0 || ffree >= needed(ofInodes[use], before);
-      this.#allows[use] = hasInodes && left >= needed(bytes, before);
-      if (this.#allows[use] && use !== "spare") this.#nextBytes = Math.max(this.#nextBytes, bytes);
+      if (use === "upkeep") this.#bytesForEntries = availableBytes - bytes;
+      const wasAllowed = this.#allows[use];
+      const hasInodes = files === 0 || ffree >= withHysteresis(inodeThresholds[use], wasAllowed);
+      this.#allows[use] = hasInodes && availableBytes >= withHysteresis(bytes, wasAllowed);
+      if (this.#allows[use] && use !== "spare")
+        this.#recheckBelowBytes = Math.max(this.#recheckBelowBytes, bytes);
     }
     // Others may use the same disk, so the last check is not trusted for more than a reserve's worth of writes.
     if (this.admits)
-      this.#nextBytes = Math.max(this.#nextBytes, this.#freeBytes - this.#options.reserveBytes);
+      this.#recheckBelowBytes = Math.max(
+        this.#recheckBelowBytes,
+        this.#freeBytes - this.#options.reserveBytes,
+      );
     const { admits, hasSpare } = this;
-    const areLow = ffree < needed(ofInodes.spare, hasSpare);
-    this.#inodes = files === 0 ? null : { free: ffree, needed: needed(ofInodes.writes, admits), areLow };
-    if (admits === admitted) return;
+    const areLow = ffree < withHysteresis(inodeThresholds.spare, hasSpare);
+    this.#inodes =
+      files === 0 ? null : { free: ffree, needed: withHysteresis(inodeThresholds.writes, admits), areLow };
+    if (admits === wasAdmitting) return;
     const facts = { directory, freeBytes: this.#freeBytes, neededBytes: this.neededBytes };
     if (admits) {
       logger.info(facts, `writes are accepted again: ${this.#freeBytes} bytes are free in ${directory}`);
@@ -276,6 +287,7 @@ export class DiskSpace {
   }
 }
 
-function needed(threshold: number, isMet: boolean): number {
+/** Returns the free amount that a threshold requires now. One that is not met must be exceeded by a margin. */
+function withHysteresis(threshold: number, isMet: boolean): number {
   return Math.ceil(isMet ? threshold : threshold * (1 + HYSTERESIS));
 }

@@ -75,7 +75,7 @@ export function recordPath(dataDir: string): string {
 export function checkDataDirectory(options: NodeOptions): void {
   const { dataDir, name, start } = options;
   if (existsSync(recordPath(dataDir))) {
-    const record = asStarted(readRecord(dataDir), options);
+    const record = withOptions(readRecord(dataDir), options);
     if (record.name !== name)
       throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
     if (record.removed) throw removedError(name);
@@ -125,7 +125,7 @@ function missingRecord(dataDir: string): DataDirectoryError {
  * @returns the outermost directory created, or null if all existed.
  */
 export function createDirectory(path: string): string | null {
-  const made = mkdirSync(path, { recursive: true, mode: 0o700 }) ?? null;
+  const outermostCreated = mkdirSync(path, { recursive: true, mode: 0o700 }) ?? null;
   for (let at = path; dirname(at) !== at; at = dirname(at)) {
     try {
       syncDirectory(dirname(at));
@@ -136,7 +136,7 @@ export function createDirectory(path: string): string | null {
       throw error;
     }
   }
-  return made;
+  return outermostCreated;
 }
 
 /**
@@ -146,16 +146,16 @@ export function createDirectory(path: string): string | null {
  */
 export function openRecord(options: NodeOptions, logHoldsData: boolean): NodeRecord {
   const { dataDir, name } = options;
-  const isThere = existsSync(recordPath(dataDir));
+  const recordExists = existsSync(recordPath(dataDir));
   // The previous process may have been killed between renaming the file and syncing the directory (W11).
-  if (isThere) syncDirectory(dataDir);
+  if (recordExists) syncDirectory(dataDir);
   else if (logHoldsData) throw missingRecord(dataDir);
   const start = options.start === "join" ? "join" : "init";
-  const found = isThere ? readRecord(dataDir) : newRecord(name, membersAtStart(options), { start });
-  const record = asStarted(found, options);
+  const baseRecord = recordExists ? readRecord(dataDir) : newRecord(name, membersAtStart(options), { start });
+  const record = withOptions(baseRecord, options);
   // The founding members are stored before they are sent to any peer.
   if (record.clusterId === null) saveRecord(dataDir, record);
-  else if (!readFields(recordPath(dataDir)).isChecked) addChecksum(dataDir, found);
+  else if (!readFields(recordPath(dataDir)).isChecked) addChecksum(dataDir, baseRecord);
   return record;
 }
 
@@ -222,14 +222,14 @@ export function membersAtStart({
  * Updates a stored record from the current options. The client address always comes from the options. Until the cluster
  * has formed, the members and their addresses do too, so that an operator can correct a wrong list.
  */
-function asStarted(stored: NodeRecord, options: NodeOptions): NodeRecord {
+function withOptions(stored: NodeRecord, options: NodeOptions): NodeRecord {
   // With --auto, the settings decide at every start whether an empty node may form a cluster.
   const isUndecided = options.auto === true && stored.clusterId === null && stored.restored === null;
   const record = isUndecided && options.start !== "resume" ? { ...stored, start: options.start } : stored;
   const client = formatHostPort(options.advertiseClient);
-  const given = record.clusterId === null ? membersAtStart(options) : [];
-  const peers = new Map(given.map((member) => [member.name, formatHostPort(member)]));
-  const { former, members } = takesList(record, options) ? listed(record, given) : record;
+  const listedMembers = record.clusterId === null ? membersAtStart(options) : [];
+  const peers = new Map(listedMembers.map((member) => [member.name, formatHostPort(member)]));
+  const { former, members } = isListAdopted(record, options) ? adoptList(record, listedMembers) : record;
   return {
     ...record,
     former,
@@ -245,24 +245,24 @@ function asStarted(stored: NodeRecord, options: NodeOptions): NodeRecord {
  * Whether `--initial-cluster` replaces the stored members, which it can only do before the cluster has formed. The list
  * is ignored if the directory was restored from a snapshot, or if the node has switched between --init and --join.
  */
-function takesList({ clusterId, restored, start }: NodeRecord, options: NodeOptions): boolean {
-  const isOfThisKind = options.start === "resume" || options.start === start;
-  return clusterId === null && restored === null && isOfThisKind && options.initialCluster.length > 0;
+function isListAdopted({ clusterId, restored, start }: NodeRecord, options: NodeOptions): boolean {
+  const isSameStartMode = options.start === "resume" || options.start === start;
+  return clusterId === null && restored === null && isSameStartMode && options.initialCluster.length > 0;
 }
 
-/** Switches to the `given` member list, keeping the server id of every name already seen (R25). */
-function listed(
+/** Switches to `listedMembers`, keeping the server id of every name already seen (R25). */
+function adoptList(
   { former, members }: NodeRecord,
-  given: readonly InitialMember[],
+  listedMembers: readonly InitialMember[],
 ): Pick<NodeRecord, "former" | "members"> {
-  const known = [...members, ...former];
+  const recordedMembers = [...members, ...former];
   return {
-    members: given.map(({ name, witness, ...address }) => {
-      const { client = null, serverId = null } = known.find((member) => member.name === name) ?? {};
+    members: listedMembers.map(({ name, witness, ...address }) => {
+      const { client = null, serverId = null } = recordedMembers.find((member) => member.name === name) ?? {};
       return { name, serverId, peer: formatHostPort(address), client, witness };
     }),
-    former: known.filter(
-      ({ name, serverId }) => serverId !== null && !given.some((member) => member.name === name),
+    former: recordedMembers.filter(
+      ({ name, serverId }) => serverId !== null && !listedMembers.some((member) => member.name === name),
     ),
   };
 }
@@ -289,13 +289,14 @@ export function readRecord(dataDir: string, path = recordPath(dataDir)): NodeRec
     );
   }
   const { name, serverId, clusterId, members } = record;
-  const sound =
+  const isWellFormed =
     typeof name === "string" &&
     typeof serverId === "string" &&
     (clusterId === null || typeof clusterId === "string") &&
     Array.isArray(members) &&
     members.every(isMember);
-  if (!sound) throw new DataDirectoryError("DAMAGED", `${path} lacks name, serverId, clusterId or members`);
+  if (!isWellFormed)
+    throw new DataDirectoryError("DAMAGED", `${path} lacks name, serverId, clusterId or members`);
   // Files written by older versions lack the other fields.
   return {
     ...(record as NodeRecord),
@@ -320,7 +321,7 @@ function isMember(value: unknown): boolean {
   );
 }
 
-/** Returns the founders of a restored cluster that begin as learners. Some member with data must vote. */
+/** Returns the founders of a restored cluster that begin as learners, or none if no voter with data would be left. */
 export function standbysOf({ members, restored }: NodeRecord): MemberRecord[] {
   const standbys = members.filter(({ name }) => restored?.standbys?.includes(name));
   return members.some((member) => !member.witness && !standbys.includes(member)) ? standbys : [];
@@ -333,7 +334,7 @@ export function isWitness({ name, members }: NodeRecord): boolean {
 /** Whether the node in this directory is, or will be, a witness. An existing record overrides the option. */
 export function opensAsWitness(options: NodeOptions): boolean {
   const { dataDir, witness } = options;
-  return existsSync(recordPath(dataDir)) ? isWitness(asStarted(readRecord(dataDir), options)) : witness;
+  return existsSync(recordPath(dataDir)) ? isWitness(withOptions(readRecord(dataDir), options)) : witness;
 }
 
 /** Derives the cluster id from the founding members and the restored snapshot, so every member gets the same id. */

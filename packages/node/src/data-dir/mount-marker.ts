@@ -32,21 +32,21 @@ function pathsUpFrom(directory: string): readonly string[] {
  * symbolic links resolved. `dataDir` and its own ancestors are left out.
  */
 function logOnlyPaths(dataDir: string): readonly string[] {
-  const shared = pathsUpFrom(dataDir);
-  return pathsUpFrom(join(dataDir, "wal")).filter((path) => !shared.includes(path));
+  const dataPaths = pathsUpFrom(dataDir);
+  return pathsUpFrom(join(dataDir, "wal")).filter((path) => !dataPaths.includes(path));
 }
 
 /** Describes the first of `paths` that should be a mount point but is not, or returns null. */
-function missingMount(paths: readonly string[], tables: MountTables): string | null {
+function describeMissingMount(paths: readonly string[], tables: MountTables): string | null {
   // Without a mount table, as outside Linux, nothing can be checked.
   if (tables.mountinfo === "") return null;
   const mounted = mountedPoints(tables);
-  const listed = listedPoints(tables);
+  const fstabPoints = listedPoints(tables);
   for (const path of paths.filter((candidate) => !mounted.has(candidate))) {
     const marker = markerOf(path);
     if (existsSync(marker))
       return `${path} was a mount point but is not mounted now: mount its disk, or remove ${marker} if it no longer has one`;
-    if (listed.has(path))
+    if (fstabPoints.has(path))
       return `${path} is a mount point in /etc/fstab but is not mounted now: mount its disk, or remove that line`;
   }
   return null;
@@ -61,9 +61,9 @@ export function demandMounted(dataDir: string, tables: MountTables = readMountTa
     [dataDir, pathsUpFrom(dataDir)],
     [join(dataDir, "wal"), logOnlyPaths(dataDir)],
   ] as const) {
-    const missing = holdsData(directory) ? null : missingMount(paths, tables);
-    if (missing !== null)
-      throw new DataDirectoryError("NOT_MOUNTED", visible(`${directory} holds no data, and ${missing}`));
+    const problem = holdsData(directory) ? null : describeMissingMount(paths, tables);
+    if (problem !== null)
+      throw new DataDirectoryError("NOT_MOUNTED", visible(`${directory} holds no data, and ${problem}`));
   }
 }
 
@@ -72,8 +72,8 @@ export function warningsAboutMounts(
   dataDir: string,
   tables: MountTables = readMountTables(),
 ): readonly string[] {
-  const missing = missingMount([...logOnlyPaths(dataDir), ...pathsUpFrom(dataDir)], tables);
-  return missing === null ? [] : [visible(`the data in ${dataDir} may be an old copy, since ${missing}`)];
+  const problem = describeMissingMount([...logOnlyPaths(dataDir), ...pathsUpFrom(dataDir)], tables);
+  return problem === null ? [] : [visible(`the data in ${dataDir} may be an old copy, since ${problem}`)];
 }
 
 /**
@@ -89,12 +89,12 @@ function pathsAboveLocalCluster(dataDir: string): readonly string[] {
 /** Returns the mount points to mark. Shared temporary file systems such as /tmp and /dev/shm are left out. */
 function pointsToMark(dataDir: string, tables: MountTables): readonly string[] {
   const mounted = mountedPoints(tables);
-  const real = resolveLinks(dataDir);
-  const temporary = real.startsWith(resolveLinks(tmpdir()) + sep) ? pathsUpFrom(tmpdir()) : [];
-  const others = [...temporary, ...pathsAboveLocalCluster(dataDir)];
+  const realDataDir = resolveLinks(dataDir);
+  const tmpPaths = realDataDir.startsWith(resolveLinks(tmpdir()) + sep) ? pathsUpFrom(tmpdir()) : [];
+  const exemptPaths = [...tmpPaths, ...pathsAboveLocalCluster(dataDir)];
   return [...logOnlyPaths(dataDir), ...pathsUpFrom(dataDir)].filter((path) => {
-    const isShared = others.includes(path) || (path !== real && mounted.get(path) === "tmpfs");
-    return mounted.has(path) && !isShared;
+    const isExempt = exemptPaths.includes(path) || (path !== realDataDir && mounted.get(path) === "tmpfs");
+    return mounted.has(path) && !isExempt;
   });
 }
 
@@ -104,12 +104,13 @@ function pointsToMark(dataDir: string, tables: MountTables): readonly string[] {
  */
 export function markMounts(dataDir: string, tables: MountTables = readMountTables()): readonly string[] {
   const points = pointsToMark(dataDir, tables);
-  const [failure = null] = points.map((point) => writeMarker(markerOf(point)));
+  // All markers are written, but only a failure at the nearest mount point is reported.
+  const [nearestFailure = null] = points.map((point) => writeMarker(markerOf(point)));
   const [nearest = ""] = points;
-  if (failure === null || listedPoints(tables).has(nearest)) return [];
+  if (nearestFailure === null || listedPoints(tables).has(nearest)) return [];
   return [
     visible(
-      `${nearest} is a mount point, but the marker ${markerOf(nearest)} cannot be created (${failure}): without that disk this ` +
+      `${nearest} is a mount point, but the marker ${markerOf(nearest)} cannot be created (${nearestFailure}): without that disk this ` +
         "node would start empty. Remove --init and --join after the first start, or create that file, which may be empty",
     ),
   ];

@@ -21,7 +21,7 @@ const TURN_BYTES = 128 * 1024;
  * The most bytes to queue. Further appends are dropped, and the leader resends them (C7). The limit is larger
  * than any leader's in-flight window.
  */
-const HELD_BYTES_MAX = 16 * 1024 * 1024;
+const QUEUED_BYTES_MAX = 16 * 1024 * 1024;
 
 type Append = Extract<PeerMessage, { kind: "appendRequest" }>;
 
@@ -42,40 +42,41 @@ export interface CatchUpOptions {
  */
 export class CatchUp {
   readonly #options: CatchUpOptions;
-  readonly #take: (append: Append) => void;
+  readonly #deliver: (append: Append) => void;
   #queue: Append[] = [];
   #queuedBytes = 0;
   #timer: Timer | null = null;
   /** When the sender of the queued appends was last heard from. */
   #heardMs = 0;
+  /** Set when the leader is first found silent. If a second check finds the same, the queue is dropped. */
   #seemsSilent = false;
-  #checkedMs = 0;
+  #progressCheckedMs = 0;
   /** The number of missing entries at the last progress check, or 0 when not catching up. */
   #lastLag = 0;
   #largestLag = 0;
 
-  /** @param take passes a queued append to the Raft core. */
-  constructor(options: CatchUpOptions, take: (append: Append) => void) {
+  /** @param deliver passes a queued append to the Raft core. */
+  constructor(options: CatchUpOptions, deliver: (append: Append) => void) {
     this.#options = options;
-    this.#take = take;
+    this.#deliver = deliver;
   }
 
   /** Returns true if the message was queued or dropped, and false if the caller must process it now. */
   holds(message: PeerMessage): boolean {
-    const last = this.#queue.at(-1);
-    if (last !== undefined && last.from === message.from) this.#heardMs = performance.now();
+    const lastQueued = this.#queue.at(-1);
+    if (lastQueued !== undefined && lastQueued.from === message.from) this.#heardMs = performance.now();
     if (message.kind !== "appendRequest") return false;
     // There is a new leader. The old leader's appends are obsolete and would be mistaken for heartbeats (R4).
-    if (last !== undefined && message.term > last.term) this.drop();
+    if (lastQueued !== undefined && message.term > lastQueued.term) this.drop();
     if (this.#queue.length === 0 && lagOf(message) <= FAR_ENTRIES) {
-      this.#ended();
+      this.#endCatchUp();
       return false;
     }
-    if (last !== undefined && (isResend(message, last) || this.#isFullWith(message))) return true;
+    if (lastQueued !== undefined && (isResend(message, lastQueued) || this.#isFullWith(message))) return true;
     if (this.#queue.length === 0) this.#heardMs = performance.now();
     this.#queue.push(message);
     this.#queuedBytes += message.entries.length;
-    this.#timer ??= setTimeout(this.#next, this.#options.cpuThrottle.pauseMs());
+    this.#timer ??= setTimeout(this.#drain, this.#options.cpuThrottle.pauseMs());
     return true;
   }
 
@@ -92,7 +93,8 @@ export class CatchUp {
     this.#timer = null;
   }
 
-  readonly #next = (): void => {
+  /** Delivers one batch of queued appends, unless they must wait or be dropped, and sets the timer for the next. */
+  readonly #drain = (): void => {
     this.#timer = null;
     const [first] = this.#queue;
     if (first === undefined) return;
@@ -104,37 +106,37 @@ export class CatchUp {
       }
       // The leader may only seem silent because this process was paused. Read pending input, then check again.
       this.#seemsSilent = true;
-      const timer = setTimeout(() => setImmediate(() => this.#timer === timer && this.#next()), 1);
+      const timer = setTimeout(() => setImmediate(() => this.#timer === timer && this.#drain()), 1);
       this.#timer = timer;
       return;
     }
     this.#seemsSilent = false;
     const isFar = lagOf(first) > FAR_ENTRIES;
     if (isFar && this.#options.unapplied() > UNAPPLIED_MAX) {
-      this.#timer = setTimeout(this.#next, APPLY_WAIT_MS);
+      this.#timer = setTimeout(this.#drain, APPLY_WAIT_MS);
       return;
     }
     this.#checkProgress(lagOf(first));
-    this.#takeBatch();
+    this.#deliverBatch();
     if (this.#queue.length === 0) return;
-    this.#timer ??= setTimeout(this.#next, isFar ? this.#options.cpuThrottle.pauseMs() : 0);
+    this.#timer ??= setTimeout(this.#drain, isFar ? this.#options.cpuThrottle.pauseMs() : 0);
   };
 
   #isFullWith({ entries }: Append): boolean {
-    return this.#queue.length > 0 && this.#queuedBytes + entries.length > HELD_BYTES_MAX;
+    return this.#queue.length > 0 && this.#queuedBytes + entries.length > QUEUED_BYTES_MAX;
   }
 
-  #takeBatch(): void {
+  #deliverBatch(): void {
     let count = 0;
     let bytes = 0;
     while (count < this.#queue.length && bytes < TURN_BYTES) {
       bytes += this.#queue[count]?.entries.length ?? 0;
       count += 1;
     }
-    const taken = this.#queue.splice(0, count);
+    const batch = this.#queue.splice(0, count);
     this.#queuedBytes -= bytes;
     try {
-      for (const append of taken) this.#take(append);
+      for (const append of batch) this.#deliver(append);
     } catch (error) {
       // An append is malformed. Drop all queued appends, which the leader will resend. This timer callback cannot close
       // the connection, but the transport does so if the malformed append arrives again and is processed directly (C6).
@@ -146,19 +148,19 @@ export class CatchUp {
   /** Adjusts the throttle to the progress made, since clients may write faster than a throttled member catches up. */
   #checkProgress(lag: number): void {
     const nowMs = performance.now();
-    if (nowMs - this.#checkedMs < PROGRESS_MS) return;
+    if (nowMs - this.#progressCheckedMs < PROGRESS_MS) return;
     this.#largestLag = Math.max(this.#largestLag, lag);
-    const closed = this.#lastLag - lag;
-    const wanted = PROGRESS_PART * this.#largestLag;
+    const progress = this.#lastLag - lag;
+    const requiredProgress = PROGRESS_PART * this.#largestLag;
     if (this.#lastLag > 0) {
-      if (closed < wanted) this.#options.cpuThrottle.hurry();
-      else if (closed > EASY_FACTOR * wanted) this.#options.cpuThrottle.ease();
+      if (progress < requiredProgress) this.#options.cpuThrottle.hurry();
+      else if (progress > EASY_FACTOR * requiredProgress) this.#options.cpuThrottle.ease();
     }
-    this.#checkedMs = nowMs;
+    this.#progressCheckedMs = nowMs;
     this.#lastLag = lag;
   }
 
-  #ended(): void {
+  #endCatchUp(): void {
     this.#lastLag = 0;
     this.#largestLag = 0;
     this.#options.cpuThrottle.done();
@@ -166,8 +168,12 @@ export class CatchUp {
 }
 
 /** Whether an append repeats the last one. A leader keeps resending until it gets an acknowledgement. */
-function isResend({ entries, prevLogIndex, term }: Append, last: Append): boolean {
-  return last.term === term && last.prevLogIndex === prevLogIndex && last.entries.length >= entries.length;
+function isResend({ entries, prevLogIndex, term }: Append, lastQueued: Append): boolean {
+  return (
+    lastQueued.term === term &&
+    lastQueued.prevLogIndex === prevLogIndex &&
+    lastQueued.entries.length >= entries.length
+  );
 }
 
 function lagOf({ commitIndex, prevLogIndex }: Append): number {

@@ -157,7 +157,8 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   const catchUp = new CatchUp({ pace, cpuThrottle, unapplied, logger }, loop.receive);
 
   const leadership = new Leadership(host);
-  const ofAll = (): number | null => formatOfAll(raft, host.logFormatOf);
+  const commonLogFormat = (): number | null => formatOfAll(raft, host.logFormatOf);
+  // There is no state machine on a witness, or while the store is damaged.
   const machine = (): StateMachine | null => (replica?.damage === null ? replica.machine : null);
   const time = new LeaderCalendar({
     group,
@@ -183,7 +184,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
   const duties = new LeaderDuties({
     machine,
     settings: replicatedSettings(options),
-    formatOfAll: ofAll,
+    formatOfAll: commonLogFormat,
     hashCheckDue: (nowMs) => data?.hashChecks.due(nowMs) ?? null,
     time,
     historyKeepMs: () => history.keepMs,
@@ -204,7 +205,7 @@ export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: 
         `${member} is being replaced: its server is silent, and an empty one answers in its place`,
       ),
     logFormat: () => duties.logFormat,
-    formatOfAll: ofAll,
+    formatOfAll: commonLogFormat,
     onConfiguration: host.onConfiguration,
   });
 

@@ -44,14 +44,14 @@ export class Group {
   /** Null on a witness (R24). */
   readonly data: GroupData | null;
   readonly healing: Healing | null;
-  /** The commit index of the last append that was dropped for lack of disk space (W12). */
+  /** The commit index of the latest append if it was dropped for lack of disk space, and otherwise 0 (W12). */
   missedIndex = 0;
   readonly #host: GroupHost;
   readonly #parts: GroupParts;
   #turnScheduled = false;
   #stopped = false;
-  #committed = 0;
-  #lasting = 0;
+  #commandsCommitted = 0;
+  #lastingCommands = 0;
 
   constructor(host: GroupHost, recovered: RecoveredGroup) {
     this.#host = host;
@@ -107,12 +107,12 @@ export class Group {
 
   /** The number of client commands applied since the node started. */
   get commandsCommitted(): number {
-    return this.#committed;
+    return this.#commandsCommitted;
   }
 
   /** Like `commandsCommitted`, but without session commands and lease renewals, which a restore does not keep. */
   get lastingCommands(): number {
-    return this.#lasting;
+    return this.#lastingCommands;
   }
 
   /** The size of the entries that the store has yet to apply. It is 0 if a snapshot will replace a damaged store. */
@@ -212,14 +212,15 @@ export class Group {
     // With leader leases, a follower refuses to vote for a fixed time after each message from the leader. An old clock
     // reading would make that period end too early, so read the clock now that the messages have arrived (R19).
     const nowMicros = monotonicMicros();
-    for (const received of frame.messages)
-      if (!this.#parts.catchUp.holds(received)) this.#receive(received, nowMicros);
+    for (const peerMessage of frame.messages)
+      if (!this.#parts.catchUp.holds(peerMessage)) this.#receive(peerMessage, nowMicros);
   }
 
-  #receive(received: PeerMessage, nowMicros: number): void {
+  #receive(peerMessage: PeerMessage, nowMicros: number): void {
     const { bodies, outgoing, raft } = this.#parts;
-    const message = incoming(received, { bodies, space: this.#host.space, hasData: this.hasData });
-    if (received.kind === "appendRequest") this.missedIndex = message === null ? received.commitIndex : 0;
+    const message = incoming(peerMessage, { bodies, space: this.#host.space, hasData: this.hasData });
+    if (peerMessage.kind === "appendRequest")
+      this.missedIndex = message === null ? peerMessage.commitIndex : 0;
     if (message === null) return;
     if (message.kind === "readIndexRequest") this.#parts.activity.noteRead();
     outgoing.received(message);
@@ -233,9 +234,9 @@ export class Group {
     else if ("sentMs" in message) this.time.received(from, message);
     else if ("round" in message) this.#parts.reads.surveyed(from, message);
     else {
-      const ofTransfer = fromWire(message);
-      this.data?.snapshots.message(from, ofTransfer);
-      this.healing?.message(from, ofTransfer);
+      const transferMessage = fromWire(message);
+      this.data?.snapshots.message(from, transferMessage);
+      this.healing?.message(from, transferMessage);
     }
   }
 
@@ -248,8 +249,8 @@ export class Group {
     }
     // These events usually leave the core with nothing to do, so schedule a turn only if the core has work. Otherwise a
     // follower would spend three turns on each batch of entries.
-    const isDone = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
-    this.#step(() => raft.step(event, monotonicMicros()), isDone);
+    const skipsIdleTurn = event.kind === "applied" || event.kind === "persisted" || event.kind === "tick";
+    this.#step(() => raft.step(event, monotonicMicros()), skipsIdleTurn);
   }
 
   /** Takes a checkpoint now and returns its index, or null if the group has stopped or the checkpoint failed. */
@@ -275,7 +276,7 @@ export class Group {
     this.history.tick(nowMs);
     this.#parts.writes.tick(nowMs);
     this.#parts.reads.tick(nowMs);
-    this.#proposeOwn();
+    this.#proposeLeaderDuty();
   }
 
   /** Stops at once after a fatal error. Pending requests fail, and nothing more is sent or applied (W1, C4). */
@@ -284,7 +285,7 @@ export class Group {
     this.#parts.catchUp.drop();
     this.data?.hashChecks.stop();
     void this.#parts.applier.stop();
-    this.#abandon();
+    this.#abandonRequests();
   }
 
   /** Stops accepting work. Each pending request fails with an error that says whether it may have taken effect (C4). */
@@ -293,7 +294,7 @@ export class Group {
     this.#parts.catchUp.drop();
     await this.data?.stop();
     await this.#parts.applier.stop();
-    this.#abandon();
+    this.#abandonRequests();
     await this.#parts.checkpointer.idle();
   }
 
@@ -304,7 +305,7 @@ export class Group {
     this.#host.onHealing();
   }
 
-  #abandon(): void {
+  #abandonRequests(): void {
     this.#parts.arriving.abandon();
     this.#parts.writes.abandon();
     this.#parts.reads.abandon();
@@ -343,11 +344,12 @@ export class Group {
     }
   };
 
-  #proposeOwn(): void {
+  #proposeLeaderDuty(): void {
     const proposal = this.#parts.duties.next();
     if (proposal !== null) this.propose(proposal);
   }
 
+  /** Passes the writes and reads that have arrived to the core, each kind as one batch. */
   #stepArrivals(): void {
     const { arriving, raft, reads, writes } = this.#parts;
     const nowMicros = monotonicMicros();
@@ -369,7 +371,7 @@ export class Group {
     this.#parts.checkpointer.applied(bytes, entries);
     this.#parts.reads.applied(index);
     this.#host.onApplied();
-    this.#proposeOwn();
+    this.#proposeLeaderDuty();
     this.happened({ kind: "applied", index });
   }
 
@@ -382,14 +384,14 @@ export class Group {
   #answer(index: LogIndex, term: Term, result: CommandResult | null): void {
     this.#parts.duties.applied(index, term);
     if (result !== null && !isOwn(result)) {
-      this.#committed += 1;
-      if (!isFleeting(result)) this.#lasting += 1;
+      this.#commandsCommitted += 1;
+      if (!isFleeting(result)) this.#lastingCommands += 1;
     }
-    this.#parts.writes.applied(index, term, result, this.#lost);
+    this.#parts.writes.applied(index, term, result, this.#refuseOverwritten);
   }
 
   /** Another leader's entry was committed at the proposal's index, so the write had no effect and can be retried. */
-  readonly #lost = (proposal: LogProposal): void => proposal.refused(notLeader(this.leader));
+  readonly #refuseOverwritten = (proposal: LogProposal): void => proposal.refused(notLeader(this.leader));
 
   #fail(error: unknown): void {
     if (this.#stopped) return;

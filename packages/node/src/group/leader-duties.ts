@@ -49,7 +49,7 @@ class OwnProposal implements LogProposal {
 }
 
 export interface LeaderDutiesOptions {
-  /** Returns the current state machine, or null on a witness. */
+  /** Returns the current state machine, or null on a witness and while the store is damaged. */
   readonly machine: () => StateMachine | null;
   /** This node's configured settings, which it writes to the log when it leads (F1). */
   readonly settings: Omit<Settings, "logFormat">;
@@ -62,6 +62,7 @@ export interface LeaderDutiesOptions {
   readonly historyKeepMs: () => number;
   /** Returns what the disks have room for. Expiry and trimming wait rather than use up the last reserve (W12). */
   readonly room: () => Room;
+  /** Returns the compaction floor: the oldest revision that can be read. */
   readonly floor: () => number;
   /** A monotonic clock. */
   readonly nowMs: () => number;
@@ -73,27 +74,30 @@ export interface LeaderDutiesOptions {
  * - advance the log time when a lease or session is due to expire,
  * - replicate its settings, and raise the log format once every member supports a newer one,
  * - compact old history, start hash checks, expire keys and trim streams.
+ *
+ * A term has two phases. From `began` until the term's no-op is applied, `#pendingNoOp` is set and nothing is proposed.
+ * From then until `ended`, `#hasCaughtUp` is true, and `next` gives one proposal at a time.
  */
 export class LeaderDuties {
   readonly #options: LeaderDutiesOptions;
   readonly #clock = new LogClock();
-  /** The no-op that started this term, or null once it is applied. Until then the leader proposes nothing itself. */
-  #opening: { readonly index: LogIndex; readonly term: Term } | null = null;
-  #elected = false;
+  /** The no-op that started this term, or null once it is applied. */
+  #pendingNoOp: { readonly index: LogIndex; readonly term: Term } | null = null;
+  #hasCaughtUp = false;
   /**
    * The value at which log time is paused, or null. It pauses while the disks are too full for lease renewals, as it
    * does without a leader (F5).
    */
-  #pausedMs: number | null = null;
+  #pausedAtMs: number | null = null;
   /**
    * The replicated settings object that was last found to match this node's settings. The comparison is skipped until
    * that object changes, because comparing on every call would take 1/6 of an idle leader's CPU.
    */
-  #settled: Settings | null = null;
+  #matchingSettings: Settings | null = null;
   /** The leader's own proposal in flight. It is cleared when leadership is lost, because no result may ever arrive. */
-  #proposed: LogProposal | null = null;
-  /** Whether `#proposed` raises the log format. */
-  #raises = false;
+  #proposalInFlight: LogProposal | null = null;
+  /** Whether `#proposalInFlight` raises the log format. */
+  #isRaisingFormat = false;
   #upkeep: Upkeep | null = null;
   /** The log time at which this leader last proposed a compaction. */
   #compactedAtMs = -Infinity;
@@ -103,7 +107,7 @@ export class LeaderDuties {
   }
 
   stampMs(): number {
-    return this.#pausedMs ?? this.#clock.stampMs(this.#options.nowMs());
+    return this.#pausedAtMs ?? this.#clock.stampMs(this.#options.nowMs());
   }
 
   /** Returns the current log time on a leader, otherwise the log time of the last applied entry. */
@@ -113,12 +117,12 @@ export class LeaderDuties {
 
   /** Whether this server is the leader and has applied all entries from earlier terms. */
   get hasCaughtUp(): boolean {
-    return this.#elected;
+    return this.#hasCaughtUp;
   }
 
   /** The log time, or null until this leader has applied all entries from earlier terms. */
   get leaderTimeMs(): number | null {
-    return this.#elected ? this.stampMs() : null;
+    return this.#hasCaughtUp ? this.stampMs() : null;
   }
 
   /**
@@ -126,7 +130,7 @@ export class LeaderDuties {
    * no format change in flight.
    */
   get logFormat(): number | null {
-    if (!this.#elected || this.#raises) return null;
+    if (!this.#hasCaughtUp || this.#isRaisingFormat) return null;
     return this.#options.machine()?.settings.logFormat ?? null;
   }
 
@@ -138,7 +142,7 @@ export class LeaderDuties {
   /** Called when this server appends the no-op that starts its term as leader. */
   began(index: LogIndex, inTerm: Term): void {
     this.ended();
-    this.#opening = { index, term: inTerm };
+    this.#pendingNoOp = { index, term: inTerm };
     this.#options.time.began();
   }
 
@@ -146,29 +150,29 @@ export class LeaderDuties {
   ended(): void {
     this.#clock.deposed();
     this.#options.time.ended();
-    this.#opening = null;
-    this.#elected = false;
-    this.#pausedMs = null;
+    this.#pendingNoOp = null;
+    this.#hasCaughtUp = false;
+    this.#pausedAtMs = null;
     this.#upkeep = null;
     this.#compactedAtMs = -Infinity;
-    this.#proposed = null;
-    this.#raises = false;
+    this.#proposalInFlight = null;
+    this.#isRaisingFormat = false;
   }
 
   applied(index: LogIndex, inTerm: Term): void {
-    const opening = this.#opening;
-    if (opening === null || index !== opening.index) return;
-    this.#opening = null;
+    const noOp = this.#pendingNoOp;
+    if (noOp === null || index !== noOp.index) return;
+    this.#pendingNoOp = null;
     // Another leader's entry replaced the no-op, so this server is no longer the leader.
-    if (inTerm !== opening.term) return;
-    this.#elected = true;
+    if (inTerm !== noOp.term) return;
+    this.#hasCaughtUp = true;
     this.#clock.elected(this.#options.nowMs(), this.#options.machine()?.logTimeMs ?? 0);
   }
 
   /** Returns the next command to propose, or null if none is due. */
   next(): LogProposal | null {
-    if (this.#elected) this.#pauseWithoutRoom();
-    if (!this.#elected || this.#proposed !== null) return null;
+    if (this.#hasCaughtUp) this.#pauseOrResumeLogTime();
+    if (!this.#hasCaughtUp || this.#proposalInFlight !== null) return null;
     const machine = this.#options.machine();
     const command = machine === null ? null : (this.#dueCommand(machine) ?? this.#dueUpkeep(machine));
     if (command === null) return null;
@@ -176,12 +180,12 @@ export class LeaderDuties {
     const isAsMember = command.kind === "compact" && machine?.users.enabled === true;
     const envelope = isAsMember ? { ...NO_SESSION, user: MEMBER_USER } : NO_SESSION;
     const proposal: LogProposal = new OwnProposal(command, envelope, () => {
-      if (this.#proposed !== proposal) return;
-      this.#proposed = null;
-      this.#raises = false;
+      if (this.#proposalInFlight !== proposal) return;
+      this.#proposalInFlight = null;
+      this.#isRaisingFormat = false;
     });
-    this.#proposed = proposal;
-    this.#raises = command.kind === "settingsChange" && command.settings.logFormat !== undefined;
+    this.#proposalInFlight = proposal;
+    this.#isRaisingFormat = command.kind === "settingsChange" && command.settings.logFormat !== undefined;
     return proposal;
   }
 
@@ -195,12 +199,13 @@ export class LeaderDuties {
     return this.#upkeep?.isScanning === true;
   }
 
-  #pauseWithoutRoom(): void {
-    if (this.#options.room() === ROOM.none) this.#pausedMs = this.stampMs();
-    else if (this.#pausedMs !== null) {
+  #pauseOrResumeLogTime(): void {
+    if (this.#options.room() === ROOM.none) this.#pausedAtMs = this.stampMs();
+    else if (this.#pausedAtMs !== null) {
+      // Restart the clock from the paused value, so that the pause does not count.
       this.#clock.deposed();
-      this.#clock.elected(this.#options.nowMs(), this.#pausedMs);
-      this.#pausedMs = null;
+      this.#clock.elected(this.#options.nowMs(), this.#pausedAtMs);
+      this.#pausedAtMs = null;
       this.#compactedAtMs = -Infinity;
     }
   }
@@ -218,26 +223,27 @@ export class LeaderDuties {
    */
   #dueCommand(machine: StateMachine): Command | null {
     const { formatOfAll, hashCheckDue, nowMs, time } = this.#options;
-    if (machine.settings !== this.#settled) {
-      const settings = settingsOf(this.#options.settings, machine.settings);
+    if (machine.settings !== this.#matchingSettings) {
+      const settings = settingsToReplicate(this.#options.settings, machine.settings);
       if (!isSame(machine.settings, settings)) return { kind: "settingsChange", settings };
-      this.#settled = machine.settings;
+      this.#matchingSettings = machine.settings;
     }
     const { logFormat } = machine.settings;
     const formatMax = logFormat < LOG_FORMAT ? formatOfAll() : null;
     if (formatMax !== null && formatMax > logFormat)
       return { kind: "settingsChange", settings: { logFormat: Math.min(formatMax, LOG_FORMAT) } };
-    const ofCalendar = this.#pausedMs === null ? time.due() : null;
-    if (ofCalendar !== null) return ofCalendar;
-    const nextDueMs = this.#pausedMs === null ? machine.nextDueMs : null;
+    const calendarCommand = this.#pausedAtMs === null ? time.due() : null;
+    if (calendarCommand !== null) return calendarCommand;
+    const nextDueMs = this.#pausedAtMs === null ? machine.nextDueMs : null;
     if (nextDueMs !== null && this.#clock.untilMs(nextDueMs, nowMs()) === 0) return { kind: "clock" };
     const revision = this.#compactionDue(machine);
     if (revision !== null) return { kind: "compact", revision };
-    const whole: Command = { kind: "hashCheck" };
-    const start = formatOf(whole) <= logFormat ? hashCheckDue(nowMs()) : null;
+    // A hash check covers one key range if the log format allows that, and otherwise all keys.
+    const wholeCheck: Command = { kind: "hashCheck" };
+    const start = formatOf(wholeCheck) <= logFormat ? hashCheckDue(nowMs()) : null;
     if (start === null) return null;
-    const part: Command = { kind: "hashPart", start };
-    return formatOf(part) <= logFormat ? part : whole;
+    const partCheck: Command = { kind: "hashPart", start };
+    return formatOf(partCheck) <= logFormat ? partCheck : wholeCheck;
   }
 
   /** Returns the revision to compact to, as in etcd's periodic compaction, or null if no compaction is due. */
@@ -259,9 +265,14 @@ export class LeaderDuties {
  * Returns the settings to replicate. `streamsMax` is included only if it has changed and the current log format
  * supports streams (F10).
  */
-function settingsOf({ streamsMax, ...older }: Partial<Settings>, inForce: Settings): Partial<Settings> {
-  if (streamsMax === undefined || inForce.logFormat < STREAMS_FORMAT) return older;
-  return streamsMax === (inForce.streamsMax ?? DEFAULT_STREAMS_MAX) ? older : { ...older, streamsMax };
+function settingsToReplicate(
+  { streamsMax, ...otherSettings }: Partial<Settings>,
+  inForce: Settings,
+): Partial<Settings> {
+  if (streamsMax === undefined || inForce.logFormat < STREAMS_FORMAT) return otherSettings;
+  return streamsMax === (inForce.streamsMax ?? DEFAULT_STREAMS_MAX)
+    ? otherSettings
+    : { ...otherSettings, streamsMax };
 }
 
 function isSame(a: Settings, b: Partial<Settings>): boolean {

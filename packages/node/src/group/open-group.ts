@@ -54,12 +54,13 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
   try {
     if (!isWitness(record)) replica = await replicaOf(host, directory, runMark);
     const restart = await (replica === null ? recoverWitness(host) : recoverReplica(host, replica));
-    const core = raftOptions(options, record, log.epoch);
-    const raft = new Raft<LogProposal>(core, restart);
-    for (let left = skippedTicks(options, core, restart); left > 0; left -= 1) raft.step({ kind: "tick" });
+    const coreOptions = raftOptions(options, record, log.epoch);
+    const raft = new Raft<LogProposal>(coreOptions, restart);
+    for (let ticksLeft = skippedTicks(options, coreOptions, restart); ticksLeft > 0; ticksLeft -= 1)
+      raft.step({ kind: "tick" });
     const group = new Group(host, {
       raft,
-      pace: paceOf(options, core),
+      pace: paceOf(options, coreOptions),
       replica,
       appliedIndex: restart.appliedIndex,
     });
@@ -73,7 +74,7 @@ export async function openGroup(host: GroupHost): Promise<OpenedGroup> {
 function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promise<Replica> {
   const { id, log, logFormat, logger, onFailed, options, record } = host;
   createDirectory(directory);
-  const lines = new OpeningLines(logger);
+  const openingLines = new OpeningLines(logger);
   const storeOptions = {
     mode: options.fsmSyncMode,
     cacheBytes: options.storeCacheBytes,
@@ -87,11 +88,11 @@ function replicaOf(host: GroupHost, directory: string, runMark: RunMark): Promis
         { error: message },
         `the data of an earlier store was not removed, the next start tries again: ${message}`,
       ),
-    onOpening: (records: number) => lines.store(records),
+    onOpening: (records: number) => openingLines.store(records),
   };
   const logBase = log.recovered(id)?.base ?? null;
-  const hasOthers = record.members.some(({ name, witness }) => name !== record.name && !witness);
-  const mayHeal = hasOthers && options.maxHealings > 0;
+  const hasOtherDataMembers = record.members.some(({ name, witness }) => name !== record.name && !witness);
+  const mayHeal = hasOtherDataMembers && options.maxHealings > 0;
   return openReplica({ directory, storeOptions, logBase, logFormat, mayHeal, runMark, logger });
 }
 

@@ -22,15 +22,16 @@ export class SpaceRecovery {
   /** The size of this node's store. It is measured only while some member may lack space, and is NaN otherwise. */
   storeBytes = NaN;
   readonly #disk: DiskSpace;
-  readonly #rooms: ReadonlyMap<string, RoomReport>;
+  readonly #roomReports: ReadonlyMap<string, RoomReport>;
   readonly #askStores: AskStores;
   readonly #onFailed: (error: unknown) => void;
-  #nextMs = 0;
+  /** Infinity while a round is running, so that rounds do not overlap. */
+  #nextRoundMs = 0;
   /**
    * Describes the last attempt to fetch a snapshot. `index` is this member's applied index at that attempt, and `bytes`
    * is the largest size that the leader's store has had since.
    */
-  #tried = { bytes: Infinity, index: -1 };
+  #lastAttempt = { bytes: Infinity, index: -1 };
 
   constructor(
     disk: DiskSpace,
@@ -39,25 +40,26 @@ export class SpaceRecovery {
     onFailed: (error: unknown) => void,
   ) {
     this.#disk = disk;
-    this.#rooms = rooms;
+    this.#roomReports = rooms;
     this.#askStores = askStores;
     this.#onFailed = onFailed;
   }
 
   /** Returns whether a member has no room for the log, but would have room with this node's store in place of its own. */
   isStranded(member: ServerId): boolean {
-    const report = this.#rooms.get(member);
+    // `headroomBytes` is negative on a full disk. If either size is NaN, the comparison is false.
+    const report = this.#roomReports.get(member);
     return report?.room === ROOM.none && this.storeBytes < report.storeBytes + report.headroomBytes;
   }
 
   tick(nowMs: number, group: Group): void {
-    if (nowMs < this.#nextMs) return;
-    this.#nextMs = Infinity;
+    if (nowMs < this.#nextRoundMs) return;
+    this.#nextRoundMs = Infinity;
     this.#round(group)
       .catch((error: unknown) => {
         if (!isStoreGone(error)) this.#onFailed(error);
       })
-      .finally(() => (this.#nextMs = nowMs + ROUND_MS));
+      .finally(() => (this.#nextRoundMs = nowMs + ROUND_MS));
   }
 
   async #round(group: Group): Promise<void> {
@@ -66,21 +68,21 @@ export class SpaceRecovery {
     const mayLackRoom =
       !this.#disk.admits ||
       group.data?.snapshots.lacksRoom === true ||
-      progress.some(({ id }) => (this.#rooms.get(id)?.storeBytes ?? NaN) >= 0);
+      progress.some(({ id }) => (this.#roomReports.get(id)?.storeBytes ?? NaN) >= 0);
     const store = group.data?.replica.store;
     const sizes = mayLackRoom ? await store?.sizes() : undefined;
     // A follower without a usable store reports 0, so that the leader reports its own size.
-    const unknown = mayLackRoom && !group.leads ? 0 : NaN;
-    this.storeBytes = sizes === undefined ? unknown : sizes.historyBytes + sizes.latestBytes;
+    const fallbackBytes = mayLackRoom && !group.leads ? 0 : NaN;
+    this.storeBytes = sizes === undefined ? fallbackBytes : sizes.historyBytes + sizes.latestBytes;
     if (!mayLackRoom) return;
     if (group.data?.snapshots.lacksRoom === true) await this.#fitSnapshot(group);
-    const stranded = progress.filter(({ id, state }) => state !== "snapshot" && this.isStranded(id));
+    const strandedMembers = progress.filter(({ id, state }) => state !== "snapshot" && this.isStranded(id));
     // A snapshot includes compacted history until the store has removed it, and the removal begins at a checkpoint
     // (S4).
-    const isCompacted = (store?.compactionFloor ?? 0) > (store?.checkpointed?.floor ?? 0);
-    if (!this.#disk.admits || isCompacted || stranded.length > 0) await group.checkpoint();
+    const hasNewCompaction = (store?.compactionFloor ?? 0) > (store?.checkpointed?.floor ?? 0);
+    if (!this.#disk.admits || hasNewCompaction || strandedMembers.length > 0) await group.checkpoint();
     // A stranded member answers no append, so the core would never notice by itself that the member needs a snapshot.
-    for (const { id: peer } of stranded) group.happened({ kind: "unreachable", peer });
+    for (const { id: peer } of strandedMembers) group.happened({ kind: "unreachable", peer });
   }
 
   /**
@@ -89,13 +91,14 @@ export class SpaceRecovery {
    */
   async #fitSnapshot(group: Group): Promise<void> {
     const index = group.appliedIndex;
-    const bytes = this.#rooms.get(group.status.leader ?? "")?.storeBytes ?? NaN;
+    const bytes = this.#roomReports.get(group.status.leader ?? "")?.storeBytes ?? NaN;
     if (Number.isNaN(bytes)) return;
-    const mayFit = index !== this.#tried.index || bytes < SHRUNK_PART * this.#tried.bytes;
-    if (mayFit || bytes > this.#tried.bytes) this.#tried = { bytes, index };
+    // Retry if this member has applied entries since the last attempt, or if the leader's store has shrunk enough.
+    const mayFit = index !== this.#lastAttempt.index || bytes < SHRUNK_PART * this.#lastAttempt.bytes;
+    if (mayFit || bytes > this.#lastAttempt.bytes) this.#lastAttempt = { bytes, index };
     if (mayFit) group.data?.snapshots.retry();
     else if (bytes < this.storeBytes + this.#disk.headroomBytes)
-      giveUpIfSpare(group, await this.#askStores());
+      giveUpStoreIfRedundant(group, await this.#askStores());
   }
 }
 
@@ -104,10 +107,11 @@ export class SpaceRecovery {
  * majority, and at least two. A majority once had this store's data, but may have lost it since. Only stores that are
  * ahead of this member's log count, so that two members never rely on each other's copy.
  */
-function giveUpIfSpare({ data, healing, status }: Group, appliedIndexes: readonly number[]): void {
+function giveUpStoreIfRedundant({ data, healing, status }: Group, appliedIndexes: readonly number[]): void {
   const { configuration, incomingSnapshot, lastIndex } = status;
-  const copies = appliedIndexes.filter((index) => index > lastIndex).length;
-  const isSpare = 2 * copies > Math.max(2, configuration.voters.length, configuration.outgoing.length);
+  const newerCopies = appliedIndexes.filter((index) => index > lastIndex).length;
+  const hasEnoughCopies =
+    2 * newerCopies > Math.max(2, configuration.voters.length, configuration.outgoing.length);
   const isOutdated = (incomingSnapshot?.index ?? 0) > lastIndex;
-  if (isOutdated && isSpare && data?.snapshots.lacksRoom === true) healing?.giveUpStore();
+  if (isOutdated && hasEnoughCopies && data?.snapshots.lacksRoom === true) healing?.giveUpStore();
 }

@@ -24,8 +24,9 @@ import { sendSaved } from "./snapshot-response.js";
 import { announceSize } from "./snapshot-size.js";
 import { setHistoryLimit } from "./history-route.js";
 
-const READY_MS = 1_000;
+const READY_TIMEOUT_MS = 1_000;
 
+/** The methods that each path allows. All other paths allow GET and HEAD. */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
   "/v1/admin/checkpoint": ["POST"],
   "/v1/admin/accept-backup": ["POST"],
@@ -46,6 +47,10 @@ interface RouteState {
   readonly saves: ResumableSaves;
 }
 
+/**
+ * Returns the handler of the node's own HTTP endpoints ("pages"): probes, status, metrics, snapshots and
+ * administration.
+ */
 export function httpRoutes(
   options: HttpRoutesOptions,
 ): (request: IncomingMessage, response: ServerResponse, protocols: CombinedHandler) => void {
@@ -54,7 +59,7 @@ export function httpRoutes(
   const saves = new ResumableSaves(options.options.snapshotIdleMs);
   return (request, response, protocols) => {
     answer(options, { enqueue, reached, saves }, request, response, protocols).catch((error: unknown) => {
-      json(response, 500, { error: options.authority.forAnybody((error as Error).message) });
+      sendJson(response, 500, { error: options.authority.forAnybody((error as Error).message) });
     });
   };
 }
@@ -70,51 +75,52 @@ async function answer(
   request.resume();
   const url = targetOf(request);
   if (url === null) {
-    json(response, 400, { error: `${request.url} is not a valid request target` });
+    sendJson(response, 400, { error: `${request.url} is not a valid request target` });
     return;
   }
   const denial = guardAgainstPages(request, response, url, options.options, reportsDamage(options));
   if (denial !== null) {
-    json(response, 403, denial);
+    sendJson(response, 403, denial);
     return;
   }
   const allowed = METHODS[url.pathname] ?? ["GET", "HEAD"];
   if (!allowed.includes(request.method ?? "")) {
     response.setHeader("allow", allowed.join(", "));
-    json(response, 405, { error: `${request.method} is not answered here: ${allowed[0]} is` });
+    sendJson(response, 405, { error: `${request.method} is not answered here: ${allowed[0]} is` });
     return;
   }
-  if (isRefused(response, await httpRefusal(request, url, options.authority, options.options))) return;
+  if (sendIfRefused(response, await httpRefusal(request, url, options.authority, options.options))) return;
   const healing = healingOf(options);
   switch (url.pathname) {
     case "/health": {
       const failure = failureOf(options);
       const warning = foreignWarning(options.formation.foreign.all);
-      const added = { ...protocols.health(url.searchParams), ...(warning === null ? {} : { warning }) };
+      const extraFields = { ...protocols.health(url.searchParams), ...(warning === null ? {} : { warning }) };
       const { refusal } = options.formation;
-      if (failure !== null) json(response, 503, { status: "failed", ...added, ...failure });
+      if (failure !== null) sendJson(response, 503, { status: "failed", ...extraFields, ...failure });
       // A node that waits for its replacement must keep answering the leader, so a liveness probe must not restart it.
       else if (refusal?.isWaiting === true)
-        json(response, 200, { status: "waiting", ...added, reason: refusal.message });
+        sendJson(response, 200, { status: "waiting", ...extraFields, reason: refusal.message });
       else if (refusal !== null)
-        json(response, 503, {
+        sendJson(response, 503, {
           status: "refused",
-          ...added,
+          ...extraFields,
           code: refusal.code,
           reason: whyRefused(options.formation, refusal),
         });
       // A node that is replacing its damaged store with a snapshot ("healing") reports 200. Otherwise a liveness probe
       // would restart the node, and the snapshot transfer would start over.
-      else if (healing !== null) json(response, 200, { status: "healing", ...added, reason: healing });
-      else json(response, 200, { status: "ok", ...added });
+      else if (healing !== null)
+        sendJson(response, 200, { status: "healing", ...extraFields, reason: healing });
+      else sendJson(response, 200, { status: "ok", ...extraFields });
       return;
     }
     case "/ready": {
       const failure = failureOf(options);
       const reason = failure === null ? await unreadyReason(options) : null;
-      if (failure !== null) json(response, 503, { status: "not ready", ...failure });
-      else if (reason !== null) json(response, 503, { status: "not ready", reason });
-      else json(response, 200, { status: "ready" });
+      if (failure !== null) sendJson(response, 503, { status: "not ready", ...failure });
+      else if (reason !== null) sendJson(response, 503, { status: "not ready", reason });
+      else sendJson(response, 200, { status: "ready" });
       return;
     }
     case "/voting":
@@ -123,8 +129,8 @@ async function answer(
       const unready = failureOf(options)?.reason ?? (await unreadyReason(options));
       const notVoting = unready ?? (options.formation.isVoter ? null : "this member is not a voter");
       const reason = notVoting ?? (probe === "reached" ? await reached.whyNot() : null);
-      if (reason === null) json(response, 200, { status: probe });
-      else json(response, 503, { status: `not ${probe}`, reason });
+      if (reason === null) sendJson(response, 200, { status: probe });
+      else sendJson(response, 503, { status: `not ${probe}`, reason });
       return;
     }
     case "/v1/status":
@@ -132,8 +138,8 @@ async function answer(
       return;
     case "/v1/clients":
       // A node without a store has let the request pass unchecked, because it knows no users.
-      if (options.authority.users() === null) json(response, 503, { error: "this node holds no data" });
-      else json(response, 200, { clients: options.service().ledger.list() });
+      if (options.authority.users() === null) sendJson(response, 503, { error: "this node holds no data" });
+      else sendJson(response, 200, { clients: options.service().ledger.list() });
       return;
     case "/v1/admin/checkpoint":
       await checkpoint(options, response);
@@ -156,17 +162,18 @@ async function answer(
       return;
     default:
       if (protocols.page(request, response)) return;
-      json(response, 404, {
+      sendJson(response, 404, {
         error: `there is no ${url.pathname}: /kv/KEY, /health, /ready, /voting, /reached, /metrics, /v1/status, /v1/snapshot and /v1/admin/checkpoint are`,
       });
   }
 }
 
-function isRefused(response: ServerResponse, refusal: RequestRefusal | null): boolean {
+/** Sends the refusal as the response, if there is one. Returns whether it did. */
+function sendIfRefused(response: ServerResponse, refusal: RequestRefusal | null): boolean {
   if (refusal === null) return false;
   const code = httpStatusOf(refusal);
   if (code === 401) response.setHeader("www-authenticate", 'Basic realm="raftkv", charset="UTF-8"');
-  json(response, code, { code: refusal.code, error: refusal.message });
+  sendJson(response, code, { code: refusal.code, error: refusal.message });
   return true;
 }
 
@@ -194,16 +201,16 @@ async function status(
   query: URLSearchParams,
 ): Promise<void> {
   const hash = query.get("hash") === "true";
-  const text = query.get("revision");
-  const revision = Number(text);
-  if (text !== null && (!/^\d+$/.test(text) || !Number.isSafeInteger(revision))) {
-    json(response, 400, { error: `revision is "${text}", but must be a whole number` });
+  const revisionText = query.get("revision");
+  const revision = Number(revisionText);
+  if (revisionText !== null && (!/^\d+$/.test(revisionText) || !Number.isSafeInteger(revision))) {
+    sendJson(response, 400, { error: `revision is "${revisionText}", but must be a whole number` });
     return;
   }
-  const found = await (hash
-    ? enqueue(request, () => nodeStatus(options, text === null ? true : revision))
+  const report = await (hash
+    ? enqueue(request, () => nodeStatus(options, revisionText === null ? true : revision))
     : nodeStatus(options, false));
-  json(response, 200, found && forAnybody(found, options.authority));
+  sendJson(response, 200, report && forAnybody(report, options.authority));
 }
 
 /** Concurrent requests are served in sequence. Each checkpoint covers all entries applied when it starts. */
@@ -211,8 +218,8 @@ async function checkpoint(options: HttpRoutesOptions, response: ServerResponse):
   const startMs = performance.now();
   const index = (await options.serving()?.group.checkpoint()) ?? null;
   if (index === null)
-    json(response, 503, { error: failureOf(options)?.reason ?? "this node does not serve" });
-  else json(response, 200, { index, tookMs: Math.round(performance.now() - startMs) });
+    sendJson(response, 503, { error: failureOf(options)?.reason ?? "this node does not serve" });
+  else sendJson(response, 200, { index, tookMs: Math.round(performance.now() - startMs) });
 }
 
 /** Reports the history's limit and size as of a linearizable read. A POST first sets the cluster's limit. */
@@ -227,32 +234,33 @@ async function history(
   if (reason === null && monitor?.status && request.method === "POST") {
     const login = await httpLogin(request, options.authority, options.options);
     const refusal = "code" in login ? login : await setHistoryLimit(options.service(), login, keep);
-    if (isRefused(response, refusal)) return;
+    if (sendIfRefused(response, refusal)) return;
     // The leader can answer before this node has applied the new limit.
     reason = await unreadyReason(options);
   }
   if (reason === null) await monitor?.measureBriefly();
-  if (reason === null && monitor?.status) json(response, 200, monitor.status);
-  else json(response, 503, { error: reason ?? "this node holds no data" });
+  if (reason === null && monitor?.status) sendJson(response, 200, monitor.status);
+  else sendJson(response, 503, { error: reason ?? "this node holds no data" });
 }
 
 async function acceptBackup({ backup, serving }: HttpRoutesOptions, response: ServerResponse): Promise<void> {
   const group = serving()?.group;
   if (group?.isCaughtUpLeader !== true || !group.leads)
-    json(response, 503, { error: "this node is not the leader" });
-  else if (await backup.accept(group)) json(response, 200, { backupPromise: backup.promise });
-  else json(response, 503, { error: "no backup is recorded yet, or the change was not committed in time" });
+    sendJson(response, 503, { error: "this node is not the leader" });
+  else if (await backup.accept(group)) sendJson(response, 200, { backupPromise: backup.promise });
+  else
+    sendJson(response, 503, { error: "no backup is recorded yet, or the change was not committed in time" });
 }
 
 /** Resumes the expiry of keys, which is suspended after a restore. Repeat the request until `expiryHeld` is false. */
 function resumeExpiry(options: HttpRoutesOptions, response: ServerResponse): void {
   const group = options.serving()?.group;
   if (group?.leads !== true || !group.hasData || !group.time.isSettled) {
-    json(response, 503, { error: "this node does not lead" });
+    sendJson(response, 503, { error: "this node does not lead" });
     return;
   }
   group.time.resume();
-  json(response, 200, { expiryHeld: group.time.isHeld });
+  sendJson(response, 200, { expiryHeld: group.time.isHeld });
 }
 
 /** Streams a snapshot. It includes every write acknowledged before the request, unless `consistency=serializable`. */
@@ -263,23 +271,25 @@ async function snapshot(
   response: ServerResponse,
   url: URL,
 ): Promise<void> {
-  const resumed = url.searchParams.get("resume");
-  if (resumed !== null) {
-    if (!saves.resume(resumed, Number(url.searchParams.get("from")), response))
-      json(response, 410, { error: "this node cannot resume that save at that byte" });
+  const saveId = url.searchParams.get("resume");
+  if (saveId !== null) {
+    if (!saves.resume(saveId, Number(url.searchParams.get("from")), response))
+      sendJson(response, 410, { error: "this node cannot resume that save at that byte" });
     return;
   }
   const linearizable = url.searchParams.get("consistency") !== "serializable";
-  const failed = failureOf(options)?.reason ?? null;
-  const reason = failed ?? (linearizable ? await unreadyReason(options) : null);
+  const failureReason = failureOf(options)?.reason ?? null;
+  const reason = failureReason ?? (linearizable ? await unreadyReason(options) : null);
   if (reason !== null || (options.serving()?.data ?? null) === null) {
-    json(response, 503, {
+    sendJson(response, 503, {
       error: reason ?? `this node holds no data: ${WORDING.witness}, or does not serve yet`,
     });
     return;
   }
+  // The save calls back to check the user's permission. A denial is remembered, because it gets its own HTTP status,
+  // while any other refusal of the save is a 503.
   let denial: RequestRefusal | null = null;
-  const whyNot = async () => {
+  const authorizeAndAnnounce = async () => {
     denial = await httpSnapshotRefusal(request, options.authority, options.options);
     if (denial === null) await announceSize(response, options.serving()?.store ?? null);
     return denial;
@@ -288,24 +298,27 @@ async function snapshot(
   // Earlier releases cannot read a snapshot with stamps, so the caller must ask for them (S17).
   const withStamps = url.searchParams.get("stamps") === "true";
   // A program may have changed the limit in the options after they were parsed.
-  const isDefault = hasDefaultBandwidth && snapshotBytesPerSecond === KNOBS.snapshotBytesPerSecond.default;
-  const asksAuto = isDefault && url.searchParams.get("bandwidth") === "auto";
-  const save = (take: TakePiece) => options.service().save(take, whyNot, { withStamps, asksAuto });
+  const isDefaultBandwidth =
+    hasDefaultBandwidth && snapshotBytesPerSecond === KNOBS.snapshotBytesPerSecond.default;
+  const asksAuto = isDefaultBandwidth && url.searchParams.get("bandwidth") === "auto";
+  const save = (take: TakePiece) =>
+    options.service().save(take, authorizeAndAnnounce, { withStamps, asksAuto });
   const isResumable = url.searchParams.get("resumable") === "true";
   const send = () => (isResumable ? saves.send(response, save) : sendSaved(response, snapshotIdleMs, save));
   let refusal = await send();
   // The node cannot tell a save that was cancelled from one that will resume, and must not refuse others for it.
   if (refusal?.code === "OVERLOADED" && (await saves.makeRoom())) refusal = await send();
-  if (refusal !== null && !isRefused(response, denial)) json(response, 503, { error: refusal.message });
+  if (refusal !== null && !sendIfRefused(response, denial))
+    sendJson(response, 503, { error: refusal.message });
 }
 
 /** Serializes hash requests, because each reads the whole store. Requests of closed sockets are skipped. */
 function serialQueue(): <T>(request: IncomingMessage, act: () => Promise<T>) => Promise<T | null> {
-  let last: Promise<unknown> = Promise.resolve();
+  let queueTail: Promise<unknown> = Promise.resolve();
   return (request, act) => {
-    const mine = last.then(() => (request.socket.destroyed ? null : act()));
-    last = mine.catch(() => undefined);
-    return mine;
+    const result = queueTail.then(() => (request.socket.destroyed ? null : act()));
+    queueTail = result.catch(() => undefined);
+    return result;
   };
 }
 
@@ -321,26 +334,26 @@ async function unreadyReason(options: HttpRoutesOptions): Promise<string | null>
   if (receiving !== null) return receiving;
   if (await confirmsRead(serving.group)) return null;
   const { formation } = options;
-  const empty = formation.members
+  const emptyNodes = formation.members
     .map(({ name }) => name)
     .filter((name) => formation.successorOf(name) !== null);
-  if (empty.length === 0 || serving.group.leader !== null) return "no leader confirmed a read";
-  return `no leader confirmed a read. The empty nodes (${empty.join(", ")}) cannot join, because ${WITHOUT_MAJORITY}`;
+  if (emptyNodes.length === 0 || serving.group.leader !== null) return "no leader confirmed a read";
+  return `no leader confirmed a read. The empty nodes (${emptyNodes.join(", ")}) cannot join, because ${WITHOUT_MAJORITY}`;
 }
 
 async function confirmsRead(group: Group): Promise<boolean> {
   return new Promise((resolve) => {
-    const timer = setTimeout(() => resolve(false), READY_MS);
+    const timer = setTimeout(() => resolve(false), READY_TIMEOUT_MS);
     const done = (confirmed: boolean): void => {
       clearTimeout(timer);
       resolve(confirmed);
     };
-    const expiresAtMs = performance.now() + READY_MS;
+    const expiresAtMs = performance.now() + READY_TIMEOUT_MS;
     group.readByMajority({ expiresAtMs, granted: () => done(true), refused: () => done(false) });
   });
 }
 
-function json(response: ServerResponse, status: number, body: unknown): void {
+function sendJson(response: ServerResponse, status: number, body: unknown): void {
   if (response.headersSent) {
     response.end();
     return;

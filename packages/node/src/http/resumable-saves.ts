@@ -14,7 +14,7 @@ export class ResumableSaves {
   readonly #idleMs: number;
   readonly #saves = new Map<string, Download>();
   /** Only the save that ended last can still be resumed, since ended saves count against no limit (C7). */
-  #ended: Download | null = null;
+  #lastEndedSave: Download | null = null;
 
   constructor(idleMs: number) {
     this.#idleMs = idleMs;
@@ -30,6 +30,7 @@ export class ResumableSaves {
     void download.closed.then(() => this.#saves.delete(id));
     try {
       const refusal = await save((bytes) => {
+        // The headers go out with the first piece. Until then, the caller can still answer with a refusal.
         if (!response.headersSent) {
           this.#saves.set(id, download);
           download.attach(response.writeHead(200, { ...HEADERS, "raftkv-save-id": id }), 0);
@@ -37,8 +38,8 @@ export class ResumableSaves {
         return download.take(bytes);
       });
       if (!response.headersSent) return refusal;
-      this.#ended?.giveUp();
-      this.#ended = download;
+      this.#lastEndedSave?.giveUp();
+      this.#lastEndedSave = download;
       void download.end().catch(() => download.close());
     } catch (error) {
       if (!response.headersSent) throw error;
@@ -49,10 +50,12 @@ export class ResumableSaves {
 
   /** Ends a save whose client has not returned yet, so that a new one can take its place. Returns false if none waits. */
   async makeRoom(): Promise<boolean> {
-    const waiting = [...this.#saves.values()].find((one) => one.isWaiting && one !== this.#ended);
-    waiting?.giveUp();
-    await waiting?.closed;
-    return waiting !== undefined;
+    const interruptedSave = [...this.#saves.values()].find(
+      (download) => download.isWaiting && download !== this.#lastEndedSave,
+    );
+    interruptedSave?.giveUp();
+    await interruptedSave?.closed;
+    return interruptedSave !== undefined;
   }
 
   /** Sends the rest of a save from the byte `from` on. Returns false if the save or that byte is gone. */
@@ -76,39 +79,40 @@ class Download {
   #onClosed: () => void = () => undefined;
   readonly closed = new Promise<void>((resolve) => (this.#onClosed = resolve));
   readonly #idleMs: number;
-  readonly #kept: { readonly at: number; readonly bytes: Uint8Array }[] = [];
-  #bytes = 0;
+  /** Oldest first. `at` is a piece's offset in the save. */
+  readonly #recentPieces: { readonly at: number; readonly bytes: Uint8Array }[] = [];
+  #totalBytes = 0;
   #connection: Connection | null = null;
   /** Ends the wait for the client's return, and is null at other times. */
-  #wake: ((isResumed: boolean) => void) | null = null;
+  #endWait: ((isResumed: boolean) => void) | null = null;
 
   constructor(idleMs: number) {
     this.#idleMs = idleMs;
   }
 
   get isWaiting(): boolean {
-    return this.#wake !== null;
+    return this.#endWait !== null;
   }
 
   keeps(from: number): boolean {
-    return Number.isSafeInteger(from) && from >= (this.#kept[0]?.at ?? 0) && from <= this.#bytes;
+    return Number.isSafeInteger(from) && from >= (this.#recentPieces[0]?.at ?? 0) && from <= this.#totalBytes;
   }
 
   attach(response: ServerResponse, at: number): void {
     // The previous connection may still look open here, if the client noticed its failure first.
-    const before = this.#connection;
+    const previousConnection = this.#connection;
     this.#connection = { response, receiver: new Receiver(response, this.#idleMs), at };
-    if (before !== null) cut(before);
-    this.#wake?.(true);
+    if (previousConnection !== null) abortResponse(previousConnection);
+    this.#endWait?.(true);
   }
 
   /** Sends the next piece. @throws if the client is gone and does not return in time. */
   async take(bytes: Uint8Array): Promise<void> {
-    this.#kept.push({ at: this.#bytes, bytes });
-    this.#bytes += bytes.length;
-    await this.#write();
+    this.#recentPieces.push({ at: this.#totalBytes, bytes });
+    this.#totalBytes += bytes.length;
+    await this.#writePending();
     const keptFrom = (this.#connection?.at ?? 0) - KEPT_BYTES;
-    while ((this.#kept[1]?.at ?? Infinity) <= keptFrom) this.#kept.shift();
+    while ((this.#recentPieces[1]?.at ?? Infinity) <= keptFrom) this.#recentPieces.shift();
   }
 
   /**
@@ -117,32 +121,32 @@ class Download {
    */
   async end(): Promise<never> {
     for (;;) {
-      const connection = await this.#write();
+      const connection = await this.#writePending();
       connection.response.end();
       connection.receiver.close();
-      if (this.#connection === connection) await this.#resumption();
+      if (this.#connection === connection) await this.#waitForResume();
     }
   }
 
   giveUp(): void {
-    this.#wake?.(false);
+    this.#endWait?.(false);
   }
 
   close(): void {
-    if (this.#connection !== null) cut(this.#connection);
+    if (this.#connection !== null) abortResponse(this.#connection);
     this.#connection = null;
-    this.#kept.length = 0;
+    this.#recentPieces.length = 0;
     this.#onClosed();
   }
 
   /** Writes all pending bytes, waiting for the client to resume if necessary. Returns the connection that took them. */
-  async #write(): Promise<Connection> {
+  async #writePending(): Promise<Connection> {
     for (;;) {
       const connection = this.#connection;
-      if (connection === null || connection.receiver.isGone) await this.#resumption();
-      else if (connection.at === this.#bytes) return connection;
+      if (connection === null || connection.receiver.isGone) await this.#waitForResume();
+      else if (connection.at === this.#totalBytes) return connection;
       else {
-        const piece = this.#kept.findLast(({ at }) => at <= connection.at);
+        const piece = this.#recentPieces.findLast(({ at }) => at <= connection.at);
         if (piece === undefined) throw new Error("the bytes of the snapshot are no longer kept");
         const bytes = piece.bytes.subarray(connection.at - piece.at);
         connection.at += bytes.length;
@@ -151,10 +155,10 @@ class Download {
     }
   }
 
-  async #resumption(): Promise<void> {
+  async #waitForResume(): Promise<void> {
     const timer = setTimeout(() => this.giveUp(), this.#idleMs).unref();
-    const isResumed = await new Promise<boolean>((resolve) => (this.#wake = resolve));
-    this.#wake = null;
+    const isResumed = await new Promise<boolean>((resolve) => (this.#endWait = resolve));
+    this.#endWait = null;
     clearTimeout(timer);
     if (!isResumed) throw new Error("the snapshot's receiver is gone");
   }
@@ -164,7 +168,7 @@ class Download {
  * Aborts an unfinished response. One that has ended is left alone, because it may still be on its way, or its
  * connection may serve another request.
  */
-function cut({ receiver, response }: Connection): void {
+function abortResponse({ receiver, response }: Connection): void {
   receiver.close();
   if (!response.writableEnded) response.destroy();
 }

@@ -59,20 +59,20 @@ export interface NodeMetrics {
   readonly leaderSeen: (name: string | null) => void;
 }
 
-let ofProcess: Registry | null = null;
+let processRegistry: Registry | null = null;
 
 /** Returns the metrics of the process (memory, CPU, event loop), which all nodes in the process share. */
 function processMetrics(): Registry {
-  if (ofProcess === null) {
-    ofProcess = new Registry();
-    collectDefaultMetrics({ register: ofProcess });
+  if (processRegistry === null) {
+    processRegistry = new Registry();
+    collectDefaultMetrics({ register: processRegistry });
     const { system, user } = process.cpuUsage();
     // prom-client counts CPU time only from this moment on, so the time used earlier is added to its counters.
     const earlierMicros = { cpu: system + user, cpu_system: system, cpu_user: user };
     for (const [name, micros] of Object.entries(earlierMicros))
-      (ofProcess.getSingleMetric(`process_${name}_seconds_total`) as Counter).inc(micros / 1e6);
+      (processRegistry.getSingleMetric(`process_${name}_seconds_total`) as Counter).inc(micros / 1e6);
   }
-  return ofProcess;
+  return processRegistry;
 }
 
 /**
@@ -106,8 +106,8 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   const { serving } = source;
   const raftGauge = (name: string, help: string, read: (group: Group) => number): void => {
     gauge(registry, name, help, () => {
-      const now = serving();
-      return now === null ? 0 : read(now.group);
+      const servingGroup = serving();
+      return servingGroup === null ? 0 : read(servingGroup.group);
     });
   };
   raftGauge("raftkv_raft_term", "Current term", (group) => group.status.currentTerm);
@@ -198,24 +198,24 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
     "Bytes of appends to the log that are not durable yet",
     () => serving()?.log.stats().queuedBytes ?? 0,
   );
-  const snapshots = (name: string, help: string, read: (counts: SnapshotCounts) => number): void => {
+  const snapshotCounter = (name: string, help: string, read: (counts: SnapshotCounts) => number): void => {
     counter(registry, name, help, () => {
       const data = serving()?.data ?? null;
       return data === null ? 0 : read(data.snapshots.counts);
     });
   };
-  snapshots(
+  snapshotCounter(
     "raftkv_snapshots_sent_total",
     "Snapshots that followers have installed",
     (counts) => counts.sent,
   );
-  snapshots("raftkv_snapshots_received_total", "Snapshots installed", (counts) => counts.received);
-  snapshots(
+  snapshotCounter("raftkv_snapshots_received_total", "Snapshots installed", (counts) => counts.received);
+  snapshotCounter(
     "raftkv_snapshot_sent_bytes_total",
     "Bytes of snapshots sent to followers",
     (counts) => counts.sentBytes,
   );
-  snapshots(
+  snapshotCounter(
     "raftkv_snapshot_received_bytes_total",
     "Bytes of snapshots received",
     (counts) => counts.receivedBytes,
@@ -230,21 +230,23 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   registerTimeMetrics(registry, () => serving()?.group.time ?? null);
   registerBackupMetrics(registry, source.backup);
   registerHistoryMetrics(registry, () => serving()?.group.history ?? null, source.historyKeepMs);
-  const checked = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;
+  const hashChecksState = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;
   counter(
     registry,
     "raftkv_hash_checks_total",
     "Hash checks in which this replica matched a majority",
-    () => checked()?.compared ?? 0,
+    () => hashChecksState()?.compared ?? 0,
   );
   gauge(
     registry,
     "raftkv_hash_compared_index",
     "Index of the last hash check that matched a majority",
-    () => checked()?.comparedIndex ?? 0,
+    () => hashChecksState()?.comparedIndex ?? 0,
   );
   gauge(registry, "raftkv_hash_differs", "1 while any replica is known to have diverged", () => {
-    return (checked()?.alarm ?? null) !== null || source.failure() instanceof ReplicaDiffersError ? 1 : 0;
+    return (hashChecksState()?.alarm ?? null) !== null || source.failure() instanceof ReplicaDiffersError
+      ? 1
+      : 0;
   });
   gauge(registry, "raftkv_failed", "1 after this node has failed and stopped serving", () => {
     return source.failure() === null ? 0 : 1;

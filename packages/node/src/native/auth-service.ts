@@ -27,7 +27,7 @@ export class AuthService {
   readonly #options: AuthServiceOptions;
   readonly #loggingIn = new WeakSet<Requester>();
   /** Remembers a connection's certificate login from its first password or ticket attempt until one succeeds. */
-  readonly #certified = new WeakMap<Requester, Login>();
+  readonly #certificateLogins = new WeakMap<Requester, Login>();
 
   constructor(options: AuthServiceOptions) {
     this.#options = options;
@@ -46,11 +46,15 @@ export class AuthService {
       return;
     }
     this.#loggingIn.add(requester);
-    this.#prove(request.proof, this.#begin(request.proof, requester), this.#isWanted(request, requester))
+    this.#verifyProof(
+      request.proof,
+      this.#beginAttempt(request.proof, requester),
+      this.#isWanted(request, requester),
+    )
       .then((login) => {
         this.#loggingIn.delete(requester);
         if (!(login instanceof Login)) return requester.refused(requestId, login);
-        if (request.proof.kind !== "connection") this.#certified.delete(requester);
+        if (request.proof.kind !== "connection") this.#certificateLogins.delete(requester);
         requester.login = login;
         return requester.answer(loginReply(requestId, authority.resultOf(login)), 0);
       })
@@ -59,7 +63,7 @@ export class AuthService {
 
   /** Called if the ticket in the client's hello was not accepted, which counts as a failed login (A5). */
   passedOver(ticket: string, requester: Requester): void {
-    this.#begin({ kind: "ticket", ticket }, requester);
+    this.#beginAttempt({ kind: "ticket", ticket }, requester);
   }
 
   /** Changes users or roles. `propose` must append the command to the log and report the result to `origin`. */
@@ -95,30 +99,39 @@ export class AuthService {
       .catch(onFailed);
   }
 
-  /** Calls `serve` if the client may make this membership or leadership request. Only the leader authorizes these. */
+  /**
+   * Calls `serve` if the client may make this membership or leadership request. Only the leader authorizes these.
+   *
+   * The leader can authorize at once if any login suffices, or if it has applied an entry of its own term.
+   */
   guard(request: ClientRequest, requester: Requester, serve: () => void): void {
     const { authority, serving } = this.#options;
     const { deadlineMs, op, requestId } = request;
-    const need = accessLevelFor(op);
-    const now = serving();
+    const accessLevel = accessLevelFor(op);
+    const servingGroup = serving();
     const authorize = (): void => {
-      const refusal = authority.authorize(requester.login ?? ANONYMOUS, need);
+      const refusal = authority.authorize(requester.login ?? ANONYMOUS, accessLevel);
       if (refusal === null) serve();
       else requester.refused(requestId, refusal);
     };
-    if (now === null || need === "anybody") serve();
-    else if (!now.group.leads) {
+    if (servingGroup === null || accessLevel === "anybody") serve();
+    else if (!servingGroup.group.leads) {
       // A follower may have outdated permissions, so it redirects the client to the leader. It calls `serve` only if
       // authentication is off, because `serve` may queue the request and run it unchecked after this node is elected.
       if (authority.users()?.enabled === false) serve();
-      else requester.refused(requestId, notLeader(now.group.leader));
-    } else if (need === "login" || now.store?.applied.term === now.group.term) authorize();
+      else requester.refused(requestId, notLeader(servingGroup.group.leader));
+    } else if (accessLevel === "login" || servingGroup.store?.applied.term === servingGroup.group.term)
+      authorize();
     // A witness stores no users, so it cannot authorize the request even as the leader.
-    else if (!now.group.hasData) requester.refused(requestId, rejected("witness", null));
+    else if (!servingGroup.group.hasData) requester.refused(requestId, rejected("witness", null));
     else {
       // A new leader may not have applied the latest permission changes yet, so it waits for a read index first.
-      const refused = (): void => requester.refused(requestId, notLeader(now.group.leader));
-      now.group.read({ expiresAtMs: expiryOf(deadlineMs, this.#options), granted: authorize, refused });
+      const refused = (): void => requester.refused(requestId, notLeader(servingGroup.group.leader));
+      servingGroup.group.read({
+        expiresAtMs: expiryOf(deadlineMs, this.#options),
+        granted: authorize,
+        refused,
+      });
     }
   }
 
@@ -126,34 +139,39 @@ export class AuthService {
    * Makes the connection anonymous if the proof names another user than its certificate. Returns the login that the
    * attempt starts from.
    */
-  #begin(proof: LoginProof, requester: Requester): Login {
+  #beginAttempt(proof: LoginProof, requester: Requester): Login {
     const current = requester.login ?? ANONYMOUS;
     if (proof.kind === "connection") return current;
-    const base = this.#certified.get(requester) ?? current;
+    const baseLogin = this.#certificateLogins.get(requester) ?? current;
     // `Login.proof` is a string, the common name, only if the login comes from a certificate.
-    if (typeof base.proof !== "string") return base;
-    this.#certified.set(requester, base);
-    const isOwn =
+    if (typeof baseLogin.proof !== "string") return baseLogin;
+    this.#certificateLogins.set(requester, baseLogin);
+    const namesCertificateUser =
       proof.kind === "password"
-        ? storedName(proof.name) === base.proof
-        : claimedNumber(proof.ticket) === base.numberIn(this.#options.authority.users());
-    requester.login = isOwn ? base : base.anonymous();
-    return base;
+        ? storedName(proof.name) === baseLogin.proof
+        : claimedNumber(proof.ticket) === baseLogin.numberIn(this.#options.authority.users());
+    requester.login = namesCertificateUser ? baseLogin : baseLogin.anonymous();
+    return baseLogin;
   }
 
-  async #prove(proof: LoginProof, base: Login, isWanted: () => boolean): Promise<Login | RequestRefusal> {
+  async #verifyProof(
+    proof: LoginProof,
+    baseLogin: Login,
+    isWanted: () => boolean,
+  ): Promise<Login | RequestRefusal> {
     const { authority } = this.#options;
     if (authority.users() === null) return authority.noUsers();
-    if (proof.kind === "password") return authority.ofPassword(base, proof.name, proof.password, isWanted);
+    if (proof.kind === "password")
+      return authority.ofPassword(baseLogin, proof.name, proof.password, isWanted);
     if (proof.kind === "connection") {
       // A follower may not have applied the change that added or deleted the certificate's user.
-      if (typeof base.proof === "string") await authority.catchUp();
-      return authority.enabled && authority.isVoid(base) ? NO_LOGIN : base;
+      if (typeof baseLogin.proof === "string") await authority.catchUp();
+      return authority.enabled && authority.isVoid(baseLogin) ? NO_LOGIN : baseLogin;
     }
-    const login = await authority.ofTicket(base, proof.ticket);
-    if (login !== null || !authority.enabled) return login ?? new Login(base.address, 0);
+    const login = await authority.ofTicket(baseLogin, proof.ticket);
+    if (login !== null || !authority.enabled) return login ?? new Login(baseLogin.address, 0);
     if (authority.isAhead(proof.ticket) && !authority.isConfirmed) return NOT_CURRENT;
-    authority.audit.refused(base, WRONG_TICKET);
+    authority.audit.refused(baseLogin, WRONG_TICKET);
     return WRONG_TICKET;
   }
 

@@ -42,9 +42,9 @@ import { resultReply } from "./replies.js";
 import { refusalReply } from "../service/refusals.js";
 
 /** How long a client has to complete the close handshake. */
-const CUT_MS = 1_000;
+const CLOSE_HANDSHAKE_MS = 1_000;
 /** The maximum size of the reason in a close frame (RFC 6455, 5.5). `ws` throws on a longer one. */
-const WHY_BYTES_MAX = 123;
+const CLOSE_REASON_BYTES_MAX = 123;
 const TOO_MANY_PINGS = "it sent too many pings";
 /** Once this many reply bytes are buffered, they are sent without waiting for the end of the event-loop turn. */
 const FLUSH_BYTES = 1024 * 1024;
@@ -63,12 +63,18 @@ export interface ConnectionHost {
   readonly onReplies: (connection: ClientConnection) => void;
 }
 
-/** One client's connection. It decodes requests, and sends the replies of each event-loop turn as one frame. */
+/**
+ * One client's connection. It decodes requests, and sends the replies of each event-loop turn as one frame.
+ *
+ * The first frame must be the hello, and later frames go to `#inbox`. The node closes a misbehaving client's connection
+ * in one of two ways: `#cut` sends a close frame with the reason, and `drop` destroys the socket.
+ */
 export class ClientConnection implements Requester, Throttled, ThrottledSocket, NativeSink {
   readonly socket: Socket;
   readonly kept: KeptAccount;
   login: Login;
   label = "";
+  /** `turn` and `turnBytes` are the socket throttle's bookkeeping (see `ThrottledSocket`). */
   turn = 0;
   turnBytes = 0;
   largeAnswerAtMs: number | null = null;
@@ -79,7 +85,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #keepAlive: KeepAlive;
   readonly #inbox: Inbox;
   readonly #keptRequests: KeptRequests;
-  #greeted = false;
+  #isHelloAccepted = false;
   /** Counts this client's requests and bytes. Null until the hello has named the client. */
   #meter: Meter | null = null;
   /** Whether the client's protocol version is too old to receive warnings. */
@@ -88,10 +94,10 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   readonly #outbox: Outbox;
   #isTurnEndWanted = false;
   /** The number of replies in this event-loop turn. */
-  #answers = 0;
+  #repliesInTurn = 0;
   #closed = false;
   /** True while the inbox has requests that cannot start yet. The socket is paused meanwhile. */
-  #isFull = false;
+  #isInboxFull = false;
   /** True while the socket throttle has paused this connection so that others are read first. */
   #isPausedByThrottle = false;
 
@@ -116,7 +122,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       },
       refuse: (requestId, refusal) => this.refused(requestId, refusal),
       onFull: (isFull) => {
-        this.#isFull = isFull;
+        this.#isInboxFull = isFull;
         this.#pauseOrResume();
       },
       owner: this,
@@ -130,16 +136,16 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       host.address.received(bytes.length);
     });
     webSocket.on("message", (data, isBinary) => {
-      if (this.#isCut()) return;
+      if (this.#pauseIfClosed()) return;
       this.#keepAlive.heardMessage();
       if (isBinary) this.#received(data as Buffer);
       else this.#cut("it broke the protocol", "text frames are not supported");
     });
     webSocket.on("pong", (data: Buffer) => {
-      if (!this.#isCut() && !this.#keepAlive.heardPong(data)) this.#cut(TOO_MANY_PINGS, null);
+      if (!this.#pauseIfClosed() && !this.#keepAlive.heardPong(data)) this.#cut(TOO_MANY_PINGS, null);
     });
     webSocket.on("ping", (data: Buffer) => {
-      if (this.#isCut()) return;
+      if (this.#pauseIfClosed()) return;
       if (this.#keepAlive.heardPing(data)) this.#wantTurnEnd();
       else this.#cut(TOO_MANY_PINGS, null);
     });
@@ -148,7 +154,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       this.#cut(isTooLarge ? "its frame is too large" : "it broke the protocol", error.message);
     });
     webSocket.on("close", () => {
-      this.#end();
+      this.#markClosed();
       clearTimeout(this.#helloTimer);
       host.dispatcher.disconnected(this);
     });
@@ -159,13 +165,13 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#isTurnEndWanted = false;
     this.flush();
     if (!this.#closed) this.#keepAlive.answerPing();
-    const answers = this.#answers;
-    this.#answers = 0;
-    if (answers > 0 && !this.#closed) this.#guarded(() => this.#inbox.sent(answers));
+    const answers = this.#repliesInTurn;
+    this.#repliesInTurn = 0;
+    if (answers > 0 && !this.#closed) this.#cutOnProtocolError(() => this.#inbox.sent(answers));
   }
 
   resume(): void {
-    if (!this.#closed) this.#guarded(() => this.#inbox.resume());
+    if (!this.#closed) this.#cutOnProtocolError(() => this.#inbox.resume());
   }
 
   flush(): void {
@@ -176,16 +182,16 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   reportLeader(leader: LeaderHint | null): void {
-    if (this.#greeted && !this.#closed) this.#send(encodeLeaderNotice(leader));
+    if (this.#isHelloAccepted && !this.#closed) this.#sendNow(encodeLeaderNotice(leader));
   }
 
   reportMembers(notice: PackedFrame): void {
-    if (this.#greeted && !this.#closed) this.#send(notice);
+    if (this.#isHelloAccepted && !this.#closed) this.#sendNow(notice);
   }
 
   warn(code: string, message: string): void {
     this.#host.address.lines.warn(code, { remote: this.#remote, code }, message);
-    if (!this.isOld && !this.#closed) this.#send(encodeWarning(code, message));
+    if (!this.isOld && !this.#closed) this.#sendNow(encodeWarning(code, message));
   }
 
   get closed(): boolean {
@@ -201,7 +207,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   get partialBytes(): number {
-    return this.#isFull ? 0 : this.#keepAlive.partialBytes;
+    return this.#isInboxFull ? 0 : this.#keepAlive.partialBytes;
   }
 
   /** Called by the socket throttle to pause or resume reading. */
@@ -215,7 +221,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#host.traffic.replied(reply);
     this.#keptRequests.answered(reply[0]);
     this.#wantTurnEnd();
-    this.#answers += 1;
+    this.#repliesInTurn += 1;
     this.#outbox.reply(reply, bytes);
     this.#flushIfLarge();
   }
@@ -249,8 +255,8 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   /** Runs the periodic liveness check, and drops the connection if the client has been silent for too long. */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     this.#keepAlive.allowPings();
-    if (this.#closed || !this.#greeted) return;
-    if (this.#isFull || this.#isPausedByThrottle) {
+    if (this.#closed || !this.#isHelloAccepted) return;
+    if (this.#isInboxFull || this.#isPausedByThrottle) {
       this.#keepAlive.notListening(nowMs);
       return;
     }
@@ -262,12 +268,12 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   drop(why: string, kind = why): void {
     if (this.#closed) return;
     this.#logCut(kind, why);
-    this.#end();
+    this.#markClosed();
     this.#webSocket.terminate();
   }
 
   #pauseOrResume(): void {
-    if (this.#isFull || this.#isPausedByThrottle) this.#webSocket.pause();
+    if (this.#isInboxFull || this.#isPausedByThrottle) this.#webSocket.pause();
     else this.#webSocket.resume();
   }
 
@@ -278,20 +284,20 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   /** Returns true if the connection is closed. It also pauses the socket, in case the client keeps sending (C5). */
-  #isCut(): boolean {
+  #pauseIfClosed(): boolean {
     if (this.#closed) this.#webSocket.pause();
     return this.#closed;
   }
 
   #received(bytes: Buffer): void {
     this.#meter?.of(this.login).received(bytes.length);
-    this.#guarded(() => {
-      if (this.#greeted) this.#inbox.add(bytes);
-      else this.#greet(bytes);
+    this.#cutOnProtocolError(() => {
+      if (this.#isHelloAccepted) this.#inbox.add(bytes);
+      else this.#handleHello(bytes);
     });
   }
 
-  #guarded(act: () => void): void {
+  #cutOnProtocolError(act: () => void): void {
     try {
       act();
     } catch (error) {
@@ -301,7 +307,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   }
 
   /** Handles the client's first frame, the hello, and accepts or refuses the client. */
-  #greet(bytes: Buffer): void {
+  #handleHello(bytes: Buffer): void {
     const hello = decodeHello(bytes);
     clearTimeout(this.#helloTimer);
     const { address, dispatcher, onGreeted } = this.#host;
@@ -315,8 +321,8 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
         { remote: this.#remote, code },
         `refused a client: ${message}`,
       );
-      this.#send(reply);
-      this.#leave(CLOSE_REFUSED, "");
+      this.#sendNow(reply);
+      this.#startCloseHandshake(CLOSE_REFUSED, "");
       return;
     }
     if (!onGreeted(this)) {
@@ -326,14 +332,14 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.label = clientLabel(hello.clientName, this.login.address);
     if (login !== null) this.login = login;
     else if (hello.ticket !== undefined) dispatcher.auth.passedOver(hello.ticket, this);
-    this.#send(reply);
+    this.#sendNow(reply);
     if (answer.version >= VERSION_OF_SHARED_EVENTS) this.#outbox.shareEvents();
     this.isOld = answer.version < VERSION_OF_WARNINGS;
-    this.#greeted = true;
+    this.#isHelloAccepted = true;
     this.#meter = new Meter(this.#host.ledger, this.label);
   }
 
-  #send(frame: PackedFrame): void {
+  #sendNow(frame: PackedFrame): void {
     this.#outbox.frame(frame);
     this.#write();
   }
@@ -358,22 +364,22 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     const why = detail ?? kind;
     this.#logCut(kind, why);
     // The reason may quote the client's multi-byte text, so it is truncated at a character boundary.
-    const { read } = new TextEncoder().encodeInto(why, new Uint8Array(WHY_BYTES_MAX));
-    this.#leave(code, why.slice(0, read));
+    const { read } = new TextEncoder().encodeInto(why, new Uint8Array(CLOSE_REASON_BYTES_MAX));
+    this.#startCloseHandshake(code, why.slice(0, read));
   }
 
-  /** Starts the close handshake and ignores further input. The socket is destroyed after `CUT_MS` at the latest. */
-  #leave(code: number, why: string): void {
-    this.#end();
+  /** Starts the close handshake and ignores further input. The socket is destroyed within `CLOSE_HANDSHAKE_MS`. */
+  #startCloseHandshake(code: number, why: string): void {
+    this.#markClosed();
     // A paused socket would never read the client's close frame.
-    this.#isFull = false;
+    this.#isInboxFull = false;
     this.#isPausedByThrottle = false;
     this.#pauseOrResume();
     this.#webSocket.close(code, why);
-    setTimeout(() => this.#webSocket.terminate(), CUT_MS).unref();
+    setTimeout(() => this.#webSocket.terminate(), CLOSE_HANDSHAKE_MS).unref();
   }
 
-  #end(): void {
+  #markClosed(): void {
     this.#closed = true;
     this.#outbox.clear();
     this.#inbox.close();

@@ -152,14 +152,14 @@ export class NativeDispatcher {
   ): void {
     const { admission, requestTimeoutMs, serving, timings, whyNot } = this.#options;
     const { requestId } = request;
-    const now = serving();
-    const users = now?.data?.replica.users ?? null;
+    const servingGroup = serving();
+    const users = servingGroup?.data?.replica.users ?? null;
     const user = login?.numberIn(users) ?? 0;
-    if (now === null || (isUnauthenticated(user, users) && now.group.leads)) {
-      origin.refused(requestId, now === null ? unavailable(whyNot()) : NO_LOGIN);
+    if (servingGroup === null || (isUnauthenticated(user, users) && servingGroup.group.leads)) {
+      origin.refused(requestId, servingGroup === null ? unavailable(whyNot()) : NO_LOGIN);
       return;
     }
-    const envelope = envelopeOf(request, session, user, clientOf(command, label, now));
+    const envelope = envelopeOf(request, session, user, clientOf(command, label, servingGroup));
     const waitMs = request.deadlineMs === 0 ? requestTimeoutMs : request.deadlineMs;
     const beganMs = performance.now();
     admission.admit(
@@ -181,8 +181,8 @@ export class NativeDispatcher {
   #refusalOf(request: WriteRequest, command: Command, session: SessionPlace | null): RequestRefusal | null {
     // The decoder has already validated puts and deletes completely.
     if (request.op === Op.put || request.op === Op.delete) return null;
-    const need = session === null ? missingSessionMessage(request) : null;
-    if (need !== null) return { code: "INVALID_ARGUMENT", message: need };
+    const sessionProblem = session === null ? missingSessionMessage(request) : null;
+    if (sessionProblem !== null) return { code: "INVALID_ARGUMENT", message: sessionProblem };
     if (request.op === Op.txn || request.op === Op.append || request.op === Op.increment) return null;
     const refusal = whyInvalid(command, this.#options.commandLimits);
     return refusal ?? (request.op === Op.catalogChange ? unknownGroup(request.routes) : null);
@@ -194,8 +194,8 @@ export class NativeDispatcher {
  * machine, because an old log may already contain such a route, and replaying it must give the same result (F1).
  */
 function unknownGroup(routes: readonly { readonly groupId: number }[]): RequestRefusal | null {
-  const stray = routes.find(({ groupId }) => groupId !== FIRST_GROUP);
-  if (stray === undefined) return null;
-  const message = `a route names group ${stray.groupId}, and the cluster has only group ${FIRST_GROUP}`;
+  const strayRoute = routes.find(({ groupId }) => groupId !== FIRST_GROUP);
+  if (strayRoute === undefined) return null;
+  const message = `a route names group ${strayRoute.groupId}, and the cluster has only group ${FIRST_GROUP}`;
   return { code: "UNKNOWN_GROUP", message };
 }

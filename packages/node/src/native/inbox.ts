@@ -36,7 +36,7 @@ export interface InboxOptions {
   readonly owner: Throttled;
 }
 
-interface OpenFrame {
+interface DecodedFrame {
   readonly session: SessionPlace | null;
   readonly requests: readonly ClientRequest[];
   /** The frame's invalid requests, which are refused after the valid ones have started. */
@@ -44,15 +44,18 @@ interface OpenFrame {
   readonly arrivedMs: number;
   readonly bytesEach: number;
   readonly pinsFrame: boolean;
+  /** The position of the next request to start, counting through `requests` and then through `refused`. */
   next: number;
 }
 
 /** Queues one client's requests, and starts them in order as the client's share of the node allows. */
 export class Inbox {
   readonly #options: InboxOptions;
+  /** This client's share of the requests and bytes that the node may have in progress. */
   readonly #window: RequestWindow;
-  #frames: { readonly bytes: Buffer; readonly arrivedMs: number }[] = [];
-  #openFrame: OpenFrame | null = null;
+  #undecodedFrames: { readonly bytes: Buffer; readonly arrivedMs: number }[] = [];
+  #currentFrame: DecodedFrame | null = null;
+  /** Whether any request is waiting to start, as last reported to `onFull`. */
   #isFull = false;
 
   constructor(options: InboxOptions) {
@@ -62,7 +65,7 @@ export class Inbox {
 
   /** @throws {ProtocolError} if a frame is malformed. The caller must then close the connection. */
   add(bytes: Buffer): void {
-    this.#frames.push({ bytes, arrivedMs: performance.now() });
+    this.#undecodedFrames.push({ bytes, arrivedMs: performance.now() });
     this.resume();
   }
 
@@ -74,28 +77,28 @@ export class Inbox {
   }
 
   close(): void {
-    this.#frames = [];
-    this.#openFrame = null;
+    this.#undecodedFrames = [];
+    this.#currentFrame = null;
     this.#window.close(this.#options.owner);
   }
 
   /** Starts as many requests as the window allows. @throws {ProtocolError} if a queued frame is malformed. */
   resume(): void {
     while (this.#window.hasRoom) {
-      if (this.#openFrame !== null) {
-        this.#beginNext(this.#openFrame);
+      if (this.#currentFrame !== null) {
+        this.#beginNext(this.#currentFrame);
         continue;
       }
-      const [frame] = this.#frames;
+      const [frame] = this.#undecodedFrames;
       if (frame === undefined) break;
       if (frame.bytes.length >= LARGE_FRAME_BYTES) {
         this.#window.beginThrottling();
         if (!this.#window.hasRoom) break;
       }
-      this.#frames.shift();
+      this.#undecodedFrames.shift();
       this.#decode(frame.bytes, frame.arrivedMs);
     }
-    const isFull = this.#openFrame !== null || this.#frames.length > 0;
+    const isFull = this.#currentFrame !== null || this.#undecodedFrames.length > 0;
     if (isFull) this.#window.waitForThrottle(this.#options.owner);
     this.#setFull(isFull);
   }
@@ -109,18 +112,18 @@ export class Inbox {
     // If a frame holds only writes, they are all answered together, so no single write keeps the frame in memory.
     const pinsFrame =
       bytes.length >= LARGE_FRAME_BYTES && (refused.length > 0 || !requests.every(isBulkWrite));
-    this.#openFrame = { requests, refused, session, arrivedMs, bytesEach, pinsFrame, next: 0 };
+    this.#currentFrame = { requests, refused, session, arrivedMs, bytesEach, pinsFrame, next: 0 };
   }
 
-  #beginNext(frame: OpenFrame): void {
+  #beginNext(frame: DecodedFrame): void {
     const { bytesEach, arrivedMs, refused, requests } = frame;
-    const number = frame.next;
+    const position = frame.next;
     frame.next += 1;
-    if (frame.next === requests.length + refused.length) this.#openFrame = null;
-    const request = requests[number];
+    if (frame.next === requests.length + refused.length) this.#currentFrame = null;
+    const request = requests[position];
     if (request === undefined) {
       this.#window.began(bytesEach, arrivedMs, REFUSED_WEIGHT);
-      const refusal = refused[number - requests.length] as RefusedRequest;
+      const refusal = refused[position - requests.length] as RefusedRequest;
       this.#options.refuse(refusal.requestId, refusal);
     } else {
       this.#window.began(bytesEach, arrivedMs, 1);
@@ -128,7 +131,7 @@ export class Inbox {
     }
   }
 
-  #serve(request: ClientRequest, { arrivedMs, pinsFrame, session }: OpenFrame): void {
+  #serve(request: ClientRequest, { arrivedMs, pinsFrame, session }: DecodedFrame): void {
     const { deadlineMs, requestId } = request;
     const waitedMs = performance.now() - arrivedMs;
     if (deadlineMs > 0 && waitedMs > deadlineMs) this.#options.refuse(requestId, TOO_LATE);

@@ -44,10 +44,10 @@ export class NativeListener implements UpgradeHandler {
   readonly #address: ClientAddress;
   readonly #pages: RelayedPages;
   readonly #relays: Relays;
-  readonly #sockets: WebSocketServer;
+  readonly #webSocketServer: WebSocketServer;
   readonly #host: ConnectionHost;
   /** The connections whose hello was accepted. */
-  readonly #greeted = new Set<ClientConnection>();
+  readonly #acceptedConnections = new Set<ClientConnection>();
   #toFlush: ClientConnection[] = [];
   #flushScheduled = false;
 
@@ -65,7 +65,7 @@ export class NativeListener implements UpgradeHandler {
         setImmediate(() => this.flush());
       },
     };
-    this.#sockets = new WebSocketServer({
+    this.#webSocketServer = new WebSocketServer({
       noServer: true,
       perMessageDeflate: false,
       autoPong: false,
@@ -74,9 +74,13 @@ export class NativeListener implements UpgradeHandler {
   }
 
   get connections(): number {
-    return this.#greeted.size;
+    return this.#acceptedConnections.size;
   }
 
+  /**
+   * Routes an upgrade. One that names a member asks for that member's page, and one with `RELAY_HEADER` asks for the
+   * leader. Either is relayed, unless this node is the one asked for. Any other is accepted here.
+   */
   upgrade(request: IncomingMessage, socket: Socket, head: Buffer): void {
     if (request.url !== CLIENT_PATH) {
       const why =
@@ -108,12 +112,12 @@ export class NativeListener implements UpgradeHandler {
 
   reportLeader(leader: LeaderHint | null): void {
     this.#relays.leaderChanged();
-    for (const connection of this.#greeted) connection.reportLeader(leader);
+    for (const connection of this.#acceptedConnections) connection.reportLeader(leader);
   }
 
   reportMembers(members: readonly MemberAddress[]): void {
     const notice = encodeMembersNotice(members);
-    for (const connection of this.#greeted) connection.reportMembers(notice);
+    for (const connection of this.#acceptedConnections) connection.reportMembers(notice);
   }
 
   flush(): void {
@@ -126,17 +130,17 @@ export class NativeListener implements UpgradeHandler {
   goAway(reason: string): Promise<unknown> {
     this.flush();
     this.#relays.close();
-    const closed = [...this.#sockets.clients].map((socket) => {
+    const closings = [...this.#webSocketServer.clients].map((socket) => {
       // A paused socket would never read the client's close frame.
       socket.resume();
       socket.close(CLOSE_GOING_AWAY, reason);
       return new Promise((resolve) => socket.once("close", resolve));
     });
-    return Promise.all(closed);
+    return Promise.all(closings);
   }
 
   terminate(): void {
-    for (const socket of this.#sockets.clients) socket.terminate();
+    for (const socket of this.#webSocketServer.clients) socket.terminate();
   }
 
   /** Refuses the upgrade and returns false if the node has too many clients. */
@@ -148,12 +152,12 @@ export class NativeListener implements UpgradeHandler {
   }
 
   #accept(request: IncomingMessage, socket: Socket, head: Buffer, origin: ClientOrigin): void {
-    this.#sockets.handleUpgrade(request, socket, head, (webSocket) => {
+    this.#webSocketServer.handleUpgrade(request, socket, head, (webSocket) => {
       const connection = new ClientConnection(webSocket, socket, origin, this.#host);
       this.#address.monitored.add(connection);
       webSocket.on("close", () => {
         this.#address.monitored.delete(connection);
-        this.#greeted.delete(connection);
+        this.#acceptedConnections.delete(connection);
       });
     });
   }
@@ -161,7 +165,7 @@ export class NativeListener implements UpgradeHandler {
   /** The limit is checked again, since other clients may have completed their handshake since the upgrade. */
   #admit(connection: ClientConnection): boolean {
     if (!this.#address.hasRoom) return false;
-    this.#greeted.add(connection);
+    this.#acceptedConnections.add(connection);
     this.#address.gate.admitted(connection.socket);
     return true;
   }

@@ -30,12 +30,12 @@ export interface RelaysOptions {
  */
 export class Relays {
   readonly #options: RelaysOptions;
-  readonly #all = new Set<Relay>();
+  readonly #relays = new Set<Relay>();
   /**
    * The relays that have not been answered yet, oldest first. The first `DIALING_MAX` of each queue are dialing. Each
    * member's pages have their own queue, so that a member that hangs delays no other relay.
    */
-  readonly #unanswered = new Map<string | typeof TO_LEADER, Set<Relay>>();
+  readonly #dialQueues = new Map<string | typeof TO_LEADER, Set<Relay>>();
 
   constructor(options: RelaysOptions) {
     this.#options = options;
@@ -64,12 +64,12 @@ export class Relays {
 
   /** Refuses the clients that still wait for the former leader, which may never answer, so that they ask again. */
   leaderChanged(): void {
-    for (const relay of this.#unanswered.get(TO_LEADER) ?? []) relay.refuse();
+    for (const relay of this.#dialQueues.get(TO_LEADER) ?? []) relay.refuse();
   }
 
   /** Destroys all relays. A close frame cannot be sent, because the copied bytes may end in the middle of a frame. */
   close(): void {
-    for (const relay of this.#all) relay.drop();
+    for (const relay of this.#relays) relay.drop();
   }
 
   /** Creates and queues a relay. `key` is the client's WebSocket key, or "" for a page. */
@@ -78,8 +78,8 @@ export class Relays {
     if (!address.admit(socket)) return void socket.destroy();
     address.gate.admitted(socket);
     const isPage = key === "";
-    const queue = this.#unanswered.get(isPage ? to : TO_LEADER) ?? new Set();
-    this.#unanswered.set(isPage ? to : TO_LEADER, queue);
+    const queue = this.#dialQueues.get(isPage ? to : TO_LEADER) ?? new Set();
+    this.#dialQueues.set(isPage ? to : TO_LEADER, queue);
     const upgrade = { client: originOfSocket(socket), key };
     const relay: Relay = new Relay(socket, head, {
       address,
@@ -88,19 +88,20 @@ export class Relays {
       dial: () => laneTo(to)?.relay(upgrade) ?? null,
       onAnswered: () => dialNext(queue, relay),
       onEnded: () => {
-        this.#all.delete(relay);
+        this.#relays.delete(relay);
         address.monitored.delete(relay);
         dialNext(queue, relay);
       },
     });
-    this.#all.add(relay);
+    this.#relays.add(relay);
     address.monitored.add(relay);
     if (queue.add(relay).size <= DIALING_MAX) relay.dial();
   }
 }
 
-function dialNext(queue: Set<Relay>, answered: Relay): void {
-  if (!queue.delete(answered)) return;
+/** Takes a relay out of its queue, and lets the first `DIALING_MAX` dial. Those already dialing ignore the call. */
+function dialNext(queue: Set<Relay>, finishedRelay: Relay): void {
+  if (!queue.delete(finishedRelay)) return;
   let dialing = 0;
   for (const next of queue) {
     next.dial();
@@ -122,25 +123,25 @@ interface RelayOptions {
 }
 
 /**
- * One client's connection, and the connection to the leader that continues it. For a page, `#leader` is the connection
- * to the requested member. The relay is `queued` until it may connect, `dialing` until the upgrade is answered, and
- * then `copying`. It is `over` once refused or dropped.
+ * One client's connection, and the `#upstream` connection that continues it: to the leader or, for a page, to the
+ * requested member. The relay is `queued` until it may connect, `dialing` until the upgrade is answered, and then
+ * `copying`. It is `over` once refused or dropped.
  */
 class Relay implements MonitoredConnection {
   readonly #client: Socket;
   readonly #head: Buffer;
   readonly #options: RelayOptions;
-  #leader: Socket | null = null;
+  #upstream: Socket | null = null;
   #state: "queued" | "dialing" | "copying" | "over" = "queued";
   #openSockets = 0;
   #bytesRead = 0;
-  #movedAtMs = performance.now();
+  #lastTrafficMs = performance.now();
 
   constructor(client: Socket, head: Buffer, options: RelayOptions) {
     this.#client = client;
     this.#head = head;
     this.#options = options;
-    this.#own(client);
+    this.#trackSocket(client);
   }
 
   get unsentBytes(): number {
@@ -148,7 +149,7 @@ class Relay implements MonitoredConnection {
   }
 
   get partialBytes(): number {
-    return this.#leader?.writableLength ?? 0;
+    return this.#upstream?.writableLength ?? 0;
   }
 
   dial(): void {
@@ -160,15 +161,15 @@ class Relay implements MonitoredConnection {
       address.turnAway("too many clients", this.#client);
       return this.refuse("503 Too Many Connections");
     }
-    const leader = dial();
-    if (leader === null) return this.refuse();
-    this.#leader = leader;
-    address.admit(leader);
-    this.#own(leader);
-    leader.once("data", (answer: Buffer) => {
+    const upstream = dial();
+    if (upstream === null) return this.refuse();
+    this.#upstream = upstream;
+    address.admit(upstream);
+    this.#trackSocket(upstream);
+    upstream.once("data", (answer: Buffer) => {
       if (this.#state !== "dialing") return;
       // A client must not be able to send anything to the peer address except within its WebSocket.
-      if (answer.toString("latin1", 0, UPGRADED.length) === UPGRADED) this.#copy(leader, answer);
+      if (answer.toString("latin1", 0, UPGRADED.length) === UPGRADED) this.#startCopying(upstream, answer);
       else {
         this.#giveUp();
         refuseUpgrade(this.#client, answer);
@@ -188,11 +189,11 @@ class Relay implements MonitoredConnection {
    * leader, the client or both.
    */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
-    const bytesRead = this.#client.bytesRead + (this.#leader?.bytesRead ?? 0);
-    const silentMs = nowMs - this.#movedAtMs;
+    const bytesRead = this.#client.bytesRead + (this.#upstream?.bytesRead ?? 0);
+    const silentMs = nowMs - this.#lastTrafficMs;
     // A page such as a hash can take minutes. Its member closes the connection if the request is late.
     const isComputing = this.#options.isPage && this.#state === "copying" && this.unsentBytes === 0;
-    if (wasAsleep || isComputing || bytesRead !== this.#bytesRead) this.#movedAtMs = nowMs;
+    if (wasAsleep || isComputing || bytesRead !== this.#bytesRead) this.#lastTrafficMs = nowMs;
     else if (silentMs >= silenceMs) this.drop();
     else if (silentMs >= this.#options.address.limits.handshakeMs) this.refuse();
     this.#bytesRead = bytesRead;
@@ -205,35 +206,35 @@ class Relay implements MonitoredConnection {
 
   #giveUp(): void {
     this.#state = "over";
-    this.#leader?.destroy();
+    this.#upstream?.destroy();
   }
 
-  #own(socket: Socket): void {
+  #trackSocket(socket: Socket): void {
     this.#openSockets += 1;
     socket.on("error", () => socket.destroy());
-    socket.once("end", () => this.#lost(socket));
+    socket.once("end", () => this.#socketEnded(socket));
     socket.once("close", () => {
-      this.#lost(socket);
+      this.#socketEnded(socket);
       this.#openSockets -= 1;
       if (this.#openSockets === 0) this.#options.onEnded();
     });
   }
 
   /** Closes the other socket, after it has sent the bytes that `socket` has delivered. */
-  #lost(socket: Socket): void {
+  #socketEnded(socket: Socket): void {
     if (this.#state !== "copying") return socket === this.#client ? this.drop() : this.refuse();
-    const other = socket === this.#client ? (this.#leader as Socket) : this.#client;
+    const other = socket === this.#client ? (this.#upstream as Socket) : this.#client;
     if (other.writable) other.once("finish", () => other.destroy()).end();
     // A client's socket allows half-open connections, so it would wait for the leader's last bytes.
     if (socket === this.#client) socket.destroy();
   }
 
-  #copy(leader: Socket, answer: Buffer): void {
+  #startCopying(upstream: Socket, answer: Buffer): void {
     this.#state = "copying";
     this.#client.write(answer);
-    if (this.#head.length > 0) leader.write(this.#head);
-    copy(leader, this.#client);
-    copy(this.#client, leader);
+    if (this.#head.length > 0) upstream.write(this.#head);
+    copy(upstream, this.#client);
+    copy(this.#client, upstream);
   }
 }
 

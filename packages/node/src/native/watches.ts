@@ -36,7 +36,7 @@ export interface NativeWatchesOptions {
 export class NativeWatches {
   readonly #options: NativeWatchesOptions;
   /** Each promise settles once the connection's waiting watch requests have been answered. */
-  readonly #waiting = new WeakMap<NativeSink, Promise<void>>();
+  readonly #queueTails = new WeakMap<NativeSink, Promise<void>>();
 
   constructor(options: NativeWatchesOptions) {
     this.#options = options;
@@ -53,26 +53,32 @@ export class NativeWatches {
    */
   serve(request: WatchRequest | WatchCancelRequest, sink: NativeSink): void {
     const { onFailed, watches } = this.#options;
-    const before = this.#waiting.get(sink);
+    const earlierRequests = this.#queueTails.get(sink);
     const isDenied = (): boolean =>
       request.op === Op.watch && watches.denialOf(request.range, sink.login) !== null;
     const isFromNow = request.op === Op.watch && request.fromRevision === 0;
     const replay = isFromNow ? this.#options.replay(expiryOf(request.deadlineMs, this.#options)) : null;
-    if (before === undefined && replay === null && !isDenied()) {
+    if (earlierRequests === undefined && replay === null && !isDenied()) {
       this.#serveNow(request, sink);
       return;
     }
-    // `behind` is the retryable refusal that replaces a denial, or null if a leader has confirmed the catch-up. `late`
-    // is the refusal for a replay that timed out.
-    const served: Promise<void> = Promise.all([before, isDenied() ? this.#catchUp() : BEHIND, replay])
-      .then(([, behind, late]) => {
-        if (this.#waiting.get(sink) === served) this.#waiting.delete(sink);
-        if (late !== null) return sink.refused(request.requestId, late);
-        if (behind !== null && isDenied()) return sink.refused(request.requestId, behind);
+    // `unconfirmedRefusal` is the retryable refusal that replaces a denial, or null if a leader has confirmed the
+    // catch-up. It is also set if no catch-up was begun, in case the watch becomes denied while it waits.
+    // `replayRefusal` is null unless the replay timed out.
+    const queueTail: Promise<void> = Promise.all([
+      earlierRequests,
+      isDenied() ? this.#catchUp() : BEHIND,
+      replay,
+    ])
+      .then(([, unconfirmedRefusal, replayRefusal]) => {
+        if (this.#queueTails.get(sink) === queueTail) this.#queueTails.delete(sink);
+        if (replayRefusal !== null) return sink.refused(request.requestId, replayRefusal);
+        if (unconfirmedRefusal !== null && isDenied())
+          return sink.refused(request.requestId, unconfirmedRefusal);
         return this.#serveNow(request, sink);
       })
       .catch(onFailed);
-    this.#waiting.set(sink, served);
+    this.#queueTails.set(sink, queueTail);
   }
 
   async #catchUp(): Promise<RequestRefusal | null> {
@@ -105,12 +111,12 @@ export class NativeWatches {
   }
 
   #idRefusal(watchId: number, sink: NativeSink): RequestRefusal | null {
-    const open = this.#options.watches.openAt(sink);
+    const openWatches = this.#options.watches.openAt(sink);
     const { watchesPerConnection: limit } = this.#options.limits;
-    if (open === undefined) return null;
-    if (open.size >= limit)
+    if (openWatches === undefined) return null;
+    if (openWatches.size >= limit)
       return { code: "TOO_LARGE", message: `${limit} watches are open on this connection`, limit };
-    if (!open.has(watchId)) return null;
+    if (!openWatches.has(watchId)) return null;
     return { code: "INVALID_ARGUMENT", message: `watch ${watchId} is open on this connection already` };
   }
 }

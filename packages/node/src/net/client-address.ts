@@ -75,9 +75,9 @@ export class ClientAddress implements Entrance {
   readonly #options: ClientAddressOptions;
   readonly #monitor: ConnectionMonitor;
   /** The client sockets of all protocols except the native one. */
-  readonly #sockets = new Set<Socket>();
+  readonly #nonNativeSockets = new Set<Socket>();
   /** The sockets whose clients offered HTTP/1.1 through ALPN. */
-  readonly #offeredBoth = new WeakSet<Socket>();
+  readonly #offeredHttp1 = new WeakSet<Socket>();
   #native: UpgradeHandler | null = null;
   #kvHandler: ProtocolHandler = {};
   #http: Server | null = null;
@@ -115,7 +115,7 @@ export class ClientAddress implements Entrance {
   }
 
   get connections(): number {
-    return this.#sockets.size + (this.#native?.connections ?? 0);
+    return this.#nonNativeSockets.size + (this.#native?.connections ?? 0);
   }
 
   get hasRoom(): boolean {
@@ -126,7 +126,10 @@ export class ClientAddress implements Entrance {
     return this.#monitor.isCrowded;
   }
 
-  /** Tells whether a client has left so many replies unread that its reads must be refused. */
+  /**
+   * Tells whether a client has left so many replies unread that its reads must be refused. That begins at half of
+   * `unreadBytes`, the limit at which the client is disconnected.
+   */
   isBehind(unsentBytes: number): boolean {
     return unsentBytes * 2 > this.limits.unreadBytes || (unsentBytes > UNREAD_BYTES_MIN && this.isCrowded);
   }
@@ -135,16 +138,16 @@ export class ClientAddress implements Entrance {
     return this.#options.certificates?.expiresAtMs ?? null;
   }
 
-  /** @param keys serves `/kv`. Unlike the other handlers, it gets its calls over HTTP/2 too. */
+  /** @param kvHandler serves `/kv`. Unlike the other handlers, it gets its calls over HTTP/2 too. */
   async listen(
     native: UpgradeHandler,
     handlers: readonly ProtocolHandler[],
-    keys: ProtocolHandler = {},
+    kvHandler: ProtocolHandler = {},
   ): Promise<HostPort> {
     const { certificates, onLook } = this.#options;
     this.#native = native;
-    this.#kvHandler = keys;
-    this.handler = combineHandlers([...handlers, keys]);
+    this.#kvHandler = kvHandler;
+    this.handler = combineHandlers([...handlers, kvHandler]);
     const chooseProtocol = this.handler.speaksHttp2 ? this.#chooseProtocol : null;
     this.#http = createHttpServer(this.limits.handshakeMs, certificates, chooseProtocol);
     this.gate.guard(this.#http, this);
@@ -160,14 +163,14 @@ export class ClientAddress implements Entrance {
   }
 
   admit(socket: Socket): boolean {
-    if (this.#sockets.has(socket)) return true;
+    if (this.#nonNativeSockets.has(socket)) return true;
     if (socket.destroyed) return false;
     if (!this.hasRoom) {
       this.turnAway("too many clients", socket);
       return false;
     }
-    this.#sockets.add(socket);
-    socket.once("close", () => this.#sockets.delete(socket));
+    this.#nonNativeSockets.add(socket);
+    socket.once("close", () => this.#nonNativeSockets.delete(socket));
     return true;
   }
 
@@ -185,7 +188,7 @@ export class ClientAddress implements Entrance {
   }
 
   mayWantPages(socket: Socket): boolean {
-    return this.#offeredBoth.has(socket);
+    return this.#offeredHttp1.has(socket);
   }
 
   page(request: IncomingMessage, response: ServerResponse): void {
@@ -245,12 +248,12 @@ export class ClientAddress implements Entrance {
     this.stopListening();
     const nativeGone = this.#native?.goAway("the node stops");
     this.handler.goAway();
-    const closed = [...this.#sockets].map(
+    const closings = [...this.#nonNativeSockets].map(
       (socket) => new Promise((resolve) => socket.once("close", resolve)),
     );
     let timer: Timer | undefined;
-    const late = new Promise<void>((resolve) => (timer = setTimeout(resolve, GOODBYE_MS)));
-    await Promise.race([Promise.all([nativeGone, ...closed]), late]);
+    const timeout = new Promise<void>((resolve) => (timer = setTimeout(resolve, GOODBYE_MS)));
+    await Promise.race([Promise.all([nativeGone, ...closings]), timeout]);
     clearTimeout(timer);
     this.terminate();
     this.lines.close();
@@ -260,7 +263,7 @@ export class ClientAddress implements Entrance {
     this.#checkTimer?.stop();
     this.stopListening();
     this.#native?.terminate();
-    for (const socket of this.#sockets) socket.destroy();
+    for (const socket of this.#nonNativeSockets) socket.destroy();
     this.#http?.closeAllConnections();
     this.gate.close();
   }
@@ -273,7 +276,7 @@ export class ClientAddress implements Entrance {
   readonly #chooseProtocol = (socket: Socket, offered: readonly string[]): string | undefined => {
     const hasHttp2 = offered.includes("h2");
     if (!offered.includes("http/1.1")) return hasHttp2 ? "h2" : undefined;
-    this.#offeredBoth.add(socket);
+    this.#offeredHttp1.add(socket);
     return hasHttp2 && this.hasRoom ? "h2" : "http/1.1";
   };
 }

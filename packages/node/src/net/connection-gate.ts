@@ -77,14 +77,14 @@ export class ConnectionGate {
   readonly #waiting = new Set<Duplex>();
   /** Sockets that cannot take an HTTP/1.1 response, because they are still in the TLS handshake or were upgraded. */
   readonly #withoutHttp = new WeakSet<Duplex>();
-  readonly #active = new Map<Socket, HttpActivity>();
+  readonly #pageActivity = new Map<Socket, HttpActivity>();
   /** The number of unanswered requests on each connection, including requests that are being rejected. */
-  readonly #pipelined = new WeakMap<Socket, number>();
+  readonly #unansweredCounts = new WeakMap<Socket, number>();
   readonly #httpThrottle = new HttpThrottle();
   /** Each connection's latest HTTP/1.1 request that was passed to a protocol, such as a JSON gateway call. */
-  readonly #calls = new WeakMap<Duplex, IncomingMessage>();
+  readonly #latestCalls = new WeakMap<Duplex, IncomingMessage>();
   #entrance: Entrance | null = null;
-  #requests = 0;
+  #pageRequests = 0;
 
   constructor(options: ConnectionGateOptions) {
     this.#options = options;
@@ -106,7 +106,7 @@ export class ConnectionGate {
     const isSecure = server instanceof TlsServer;
     server.on("connection", (socket: Socket) => {
       if (isSecure) this.#withoutHttp.add(socket);
-      this.#entered(socket);
+      this.#addAndEvictOldest(socket);
     });
     server.on("secureConnection", (socket: Socket) => this.#secured(socket));
     server.on("clientError", (error: NodeJS.ErrnoException, socket: Duplex) =>
@@ -127,7 +127,7 @@ export class ConnectionGate {
   /** Counts an upgraded connection from another address as waiting for its hello. */
   adopt(socket: Socket): void {
     this.#withoutHttp.add(socket);
-    this.#entered(socket);
+    this.#addAndEvictOldest(socket);
   }
 
   /** Marks a connection's handshake as finished, so that it can no longer be evicted. */
@@ -144,6 +144,7 @@ export class ConnectionGate {
       response.end(`${refusal}\n`);
       return;
     }
+    // `rawHeaders` has two elements for each header: its name and its value.
     if (request.rawHeaders.length >= 2 * HEADERS_MAX) response.writeHead(431).end();
     else if (this.#entrance?.handler.isCall(request) === true) this.#call(this.#entrance, request, response);
     else this.page(request, response);
@@ -156,21 +157,29 @@ export class ConnectionGate {
     // Liveness probes are exempt from the limit, because failed probes would get a busy node restarted. Answering a
     // probe costs no more than rejecting it.
     const isHealth = request.url === "/health" || request.url === "/livez";
-    if (this.#requests >= requestsMax && !isHealth) {
+    if (this.#pageRequests >= requestsMax && !isHealth) {
       const why = "too many HTTP requests";
       onTurnedAway();
-      lines.warn(why, { remote: remoteOf(socket), requests: this.#requests }, `refused a request: ${why}`);
+      lines.warn(
+        why,
+        { remote: remoteOf(socket), requests: this.#pageRequests },
+        `refused a request: ${why}`,
+      );
       response.writeHead(503, { "content-type": "text/plain", connection: "close", "retry-after": "1" });
       response.end(`${why} are in progress\n`);
       return;
     }
-    this.#requests += 1;
+    this.#pageRequests += 1;
     this.#waiting.delete(socket);
-    const activity = this.#active.get(socket);
+    const activity = this.#pageActivity.get(socket);
     if (activity === undefined) {
-      this.#active.set(socket, { requests: 1, progress: new LinkProgress(), sinceMs: performance.now() });
+      this.#pageActivity.set(socket, {
+        requests: 1,
+        progress: new LinkProgress(),
+        sinceMs: performance.now(),
+      });
     } else activity.requests += 1;
-    response.once("close", () => this.#answered(socket));
+    response.once("close", () => this.#pageAnswered(socket));
     if (isHealth) onRequest(request, response);
     else this.#httpThrottle.add(response, () => onRequest(request, response));
   }
@@ -183,7 +192,7 @@ export class ConnectionGate {
       return;
     }
     this.admitted(socket);
-    this.#calls.set(socket, request);
+    this.#latestCalls.set(socket, request);
     entrance.handler.call(request, response, entrance);
   }
 
@@ -191,6 +200,7 @@ export class ConnectionGate {
     this.#withoutHttp.add(socket);
     const refusal = this.#certificateRefusal(socket);
     if (refusal !== null) {
+      // The protocol still gets the connection, to report the refusal, but only for a limited time.
       const timer = setTimeout(() => socket.destroy(), this.#options.handshakeMs);
       socket.once("close", () => clearTimeout(timer));
     } else if (entrance.admitHttp2(socket)) this.admitted(socket);
@@ -211,8 +221,8 @@ export class ConnectionGate {
    * thousand requests, and Node.js emits them all before it runs anything else (C5).
    */
   #admitPipelined(socket: Socket, response: ServerResponse): boolean {
-    const open = this.#pipelined.get(socket) ?? 0;
-    if (open === PIPELINED_MAX) {
+    const unanswered = this.#unansweredCounts.get(socket) ?? 0;
+    if (unanswered === PIPELINED_MAX) {
       const { lines, onTurnedAway } = this.#options;
       const why = "it pipelined too many HTTP requests";
       onTurnedAway();
@@ -220,8 +230,10 @@ export class ConnectionGate {
       socket.destroy();
       return false;
     }
-    this.#pipelined.set(socket, open + 1);
-    response.once("close", () => this.#pipelined.set(socket, (this.#pipelined.get(socket) ?? 1) - 1));
+    this.#unansweredCounts.set(socket, unanswered + 1);
+    response.once("close", () =>
+      this.#unansweredCounts.set(socket, (this.#unansweredCounts.get(socket) ?? 1) - 1),
+    );
     return true;
   }
 
@@ -271,7 +283,7 @@ export class ConnectionGate {
   /** Called periodically. Closes the connections whose responses have gone unread for `unreadMs`. */
   look(nowMs: number): void {
     const { lines, unreadMs } = this.#options;
-    for (const [socket, activity] of this.#active) {
+    for (const [socket, activity] of this.#pageActivity) {
       if (activity.progress.hasMoved(socket) || socket.writableLength === 0) activity.sinceMs = nowMs;
       else if (nowMs - activity.sinceMs >= unreadMs) {
         const why = "a response is not read";
@@ -281,42 +293,42 @@ export class ConnectionGate {
     }
   }
 
-  #answered(socket: Socket): void {
-    const activity = this.#active.get(socket);
+  #pageAnswered(socket: Socket): void {
+    const activity = this.#pageActivity.get(socket);
     if (activity === undefined) return;
-    this.#requests -= 1;
+    this.#pageRequests -= 1;
     activity.requests -= 1;
     if (activity.requests > 0) return;
-    this.#active.delete(socket);
+    this.#pageActivity.delete(socket);
     // An idle HTTP/1.1 connection counts as waiting again. An HTTP/2 connection keeps counting as a client.
     if (!socket.destroyed && !this.#withoutHttp.has(socket)) this.#waiting.add(socket);
   }
 
-  #left(socket: Socket): void {
+  #socketClosed(socket: Socket): void {
     this.#waiting.delete(socket);
-    // Subtract all of the socket's requests here. `#answered` runs on a response's "close" event, but when a socket
+    // Subtract all of the socket's requests here. `#pageAnswered` runs on a response's "close" event, but when a socket
     // closes, Node.js emits that event only for the first of the pipelined responses.
-    this.#requests -= this.#active.get(socket)?.requests ?? 0;
-    this.#active.delete(socket);
+    this.#pageRequests -= this.#pageActivity.get(socket)?.requests ?? 0;
+    this.#pageActivity.delete(socket);
   }
 
   /** After a TLS handshake, replaces the waiting TCP socket with the TLS socket that wraps it. */
   #secured(socket: Socket): void {
-    for (const below of this.#waiting) {
-      if (!wraps(below as Socket, socket)) continue;
-      this.#waiting.delete(below);
+    for (const tcpSocket of this.#waiting) {
+      if (!wraps(tcpSocket as Socket, socket)) continue;
+      this.#waiting.delete(tcpSocket);
       break;
     }
-    this.#wait(socket);
+    this.#addWaiting(socket);
   }
 
-  #wait(socket: Socket): void {
+  #addWaiting(socket: Socket): void {
     this.#waiting.add(socket);
-    socket.once("close", () => this.#left(socket));
+    socket.once("close", () => this.#socketClosed(socket));
   }
 
-  #entered(socket: Socket): void {
-    this.#wait(socket);
+  #addAndEvictOldest(socket: Socket): void {
+    this.#addWaiting(socket);
     if (this.#waiting.size <= this.#options.waitingMax) return;
     const [oldest] = this.#waiting;
     if (oldest === undefined) return;
@@ -342,7 +354,7 @@ export class ConnectionGate {
 
   #clientError(error: NodeJS.ErrnoException, socket: Duplex): void {
     const { lines, onTurnedAway } = this.#options;
-    const isInCall = this.#calls.get(socket)?.complete === false;
+    const isInCall = this.#latestCalls.get(socket)?.complete === false;
     // The request timeout does not apply to a protocol call, whose body may be an endless stream. The protocol has its
     // own timeout for incomplete messages.
     if (isInCall && error.code === TIMED_OUT) return;
@@ -362,7 +374,7 @@ export class ConnectionGate {
     }
     const status = HEAD_ERRORS[code] ?? "400 Bad Request";
     onTurnedAway();
-    const kind = this.#kindOf(error);
+    const kind = this.#describeError(error);
     lines.warn(kind, { remote, code }, `cut a connection: ${kind}`);
     if (this.#owesAnswer(socket)) socket.destroy();
     else refuseUpgrade(socket, `HTTP/1.1 ${status}\r\nconnection: close\r\n\r\n`);
@@ -373,11 +385,14 @@ export class ConnectionGate {
    * take it for the answer to that call, which may be a write that still takes effect (C1).
    */
   #owesAnswer(socket: Duplex): boolean {
-    const call = this.#calls.get(socket);
-    return call !== undefined && (this.#pipelined.get(socket as Socket) ?? 0) > (call.complete ? 0 : 1);
+    const call = this.#latestCalls.get(socket);
+    // A call whose body is still arriving is itself one of the unanswered requests, and does not count.
+    return (
+      call !== undefined && (this.#unansweredCounts.get(socket as Socket) ?? 0) > (call.complete ? 0 : 1)
+    );
   }
 
-  #kindOf(error: NodeJS.ErrnoException): string {
+  #describeError(error: NodeJS.ErrnoException): string {
     if (error.code === TIMED_OUT) return "it sent no request in time";
     if (!isTlsHandshake(error)) return "it sent invalid HTTP";
     return `it tried TLS, which this address does not use without ${CERTIFICATE_FLAGS[this.#options.who]}`;

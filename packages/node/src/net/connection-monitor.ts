@@ -20,7 +20,7 @@ export interface ConnectionMonitorOptions {
 }
 
 /** The minimum interval between recalculations of the totals, which take under a millisecond each. */
-const SIZES_EVERY_MS = 20;
+const RECOUNT_INTERVAL_MS = 20;
 
 const UNREAD = "too many replies are unread, and this client has the most";
 const PARTIAL = "incomplete frames use too much memory, and this client has the most";
@@ -33,10 +33,10 @@ export class ConnectionMonitor {
   readonly #options: ConnectionMonitorOptions;
   readonly #connections: ReadonlySet<MonitoredConnection>;
   #checkedAtMs = performance.now();
-  #sizedAtMs = performance.now();
-  /** An upper bound: the total at the last check plus the bytes sent since. */
+  #recountedAtMs = performance.now();
+  /** An upper bound: the total at the last recount plus the bytes sent since. */
   #unreadBytes = 0;
-  /** An upper bound: the total at the last check plus the bytes received since. */
+  /** An upper bound: the total at the last recount plus the bytes received since. */
   #partialBytes = 0;
 
   constructor(options: ConnectionMonitorOptions, connections: ReadonlySet<MonitoredConnection>) {
@@ -46,12 +46,12 @@ export class ConnectionMonitor {
 
   sent(bytes: number): void {
     this.#unreadBytes += bytes;
-    if (this.isCrowded) this.#sizeSoon();
+    if (this.isCrowded) this.#recountIfDue();
   }
 
   received(bytes: number): void {
     this.#partialBytes += bytes;
-    if (this.#partialBytes > this.#options.partialBytesMax) this.#sizeSoon();
+    if (this.#partialBytes > this.#options.partialBytesMax) this.#recountIfDue();
   }
 
   /** True once unread replies reach half their limit. Slow clients then get no more replies until they catch up. */
@@ -61,21 +61,22 @@ export class ConnectionMonitor {
 
   look(nowMs: number, everyMs: number): void {
     const { silenceMs } = this.#options;
-    // If this process was stalled, it has not read its sockets, so the silence does not count against the clients.
+    // If this process was stalled, it has not read its sockets, so the silence does not count against the clients. It
+    // counts as stalled if this check is late by more than one interval plus a quarter of the allowed silence.
     const wasAsleep = nowMs - this.#checkedAtMs > 2 * everyMs + silenceMs / 4;
     this.#checkedAtMs = nowMs;
     for (const connection of this.#connections) connection.look(nowMs, wasAsleep, silenceMs);
-    this.#size(nowMs);
+    this.#recountAndEnforce(nowMs);
   }
 
-  #sizeSoon(): void {
+  #recountIfDue(): void {
     const nowMs = performance.now();
-    if (nowMs - this.#sizedAtMs >= SIZES_EVERY_MS) this.#size(nowMs);
+    if (nowMs - this.#recountedAtMs >= RECOUNT_INTERVAL_MS) this.#recountAndEnforce(nowMs);
   }
 
-  #size(nowMs: number): void {
+  #recountAndEnforce(nowMs: number): void {
     const { allUnreadBytesMax, partialBytesMax } = this.#options;
-    this.#sizedAtMs = nowMs;
+    this.#recountedAtMs = nowMs;
     let unread = 0;
     let partial = 0;
     for (const { partialBytes, unsentBytes } of this.#connections) {
@@ -85,20 +86,20 @@ export class ConnectionMonitor {
     this.#unreadBytes = unread;
     this.#partialBytes = partial;
     if (unread > allUnreadBytesMax) {
-      this.#cutLargest(unread - allUnreadBytesMax, ({ unsentBytes }) => unsentBytes, UNREAD);
+      this.#dropLargest(unread - allUnreadBytesMax, ({ unsentBytes }) => unsentBytes, UNREAD);
     }
     if (partial > partialBytesMax) {
-      this.#cutLargest(partial - partialBytesMax, ({ partialBytes }) => partialBytes, PARTIAL);
+      this.#dropLargest(partial - partialBytesMax, ({ partialBytes }) => partialBytes, PARTIAL);
     }
   }
 
-  #cutLargest(excess: number, sizeOf: (connection: MonitoredConnection) => number, why: string): void {
-    const sized = [...this.#connections].map((connection) => ({ connection, bytes: sizeOf(connection) }));
-    sized.sort((a, b) => b.bytes - a.bytes);
-    let left = excess;
-    for (const { bytes, connection } of sized) {
-      if (left <= 0 || bytes === 0) return;
-      left -= bytes;
+  #dropLargest(excess: number, sizeOf: (connection: MonitoredConnection) => number, why: string): void {
+    const bySize = [...this.#connections].map((connection) => ({ connection, bytes: sizeOf(connection) }));
+    bySize.sort((a, b) => b.bytes - a.bytes);
+    let bytesToFree = excess;
+    for (const { bytes, connection } of bySize) {
+      if (bytesToFree <= 0 || bytes === 0) return;
+      bytesToFree -= bytes;
       connection.drop(why);
     }
   }

@@ -36,10 +36,11 @@ export class JsonReader {
   #parts = 0;
   #fields = 0;
   #isInString = false;
-  #isWhole = false;
-  #numberAt = 0;
+  #isObjectComplete = false;
+  /** Where the current run of `NUMBER_BYTES` began: just after the last byte of another kind. */
+  #numberStart = 0;
   /** The start and end offsets of long integers, which `JSON.parse` would round. */
-  #longIntegers: number[] = [];
+  #longIntegerBounds: number[] = [];
 
   constructor(limits: JsonLimits) {
     this.#limits = limits;
@@ -71,24 +72,24 @@ export class JsonReader {
     if (this.#at === 0) this.#skipToObject();
     const bytes = this.#bytes.view();
     let at = this.#at;
-    for (; at < bytes.length && !this.#isWhole; at++) {
+    for (; at < bytes.length && !this.#isObjectComplete; at++) {
       const byte = bytes[at] as number;
-      if (!this.#isInString) this.#outsideString(bytes, at, byte);
+      if (!this.#isInString) this.#scanOutsideString(bytes, at, byte);
       else if (byte === BACKSLASH) at += 1;
       else if (byte === QUOTE) {
         this.#isInString = false;
-        this.#numberAt = at + 1;
+        this.#numberStart = at + 1;
       }
     }
     this.#at = at;
-    return this.#isWhole;
+    return this.#isObjectComplete;
   }
 
   /** Removes and parses the object that `hasObject` found. Long integers become strings. @throws {JsonError} */
   take(): unknown {
     const bytes = this.#bytes.view();
     // Cutting the text at both ends of each long integer, and joining with quotes, turns the integer into a string.
-    const bounds = [0, ...this.#longIntegers, this.#at];
+    const bounds = [0, ...this.#longIntegerBounds, this.#at];
     const decoded = bounds
       .slice(1)
       .map((to, index) => bytes.toString("utf8", bounds[index], to))
@@ -100,9 +101,9 @@ export class JsonReader {
     this.#at = 0;
     this.#parts = 0;
     this.#fields = 0;
-    this.#numberAt = 0;
-    this.#isWhole = false;
-    this.#longIntegers = [];
+    this.#numberStart = 0;
+    this.#isObjectComplete = false;
+    this.#longIntegerBounds = [];
     try {
       return JSON.parse(text);
     } catch (error) {
@@ -117,25 +118,28 @@ export class JsonReader {
     this.#bytes.drop(at < 0 ? bytes.length : at);
   }
 
-  #outsideString(bytes: Buffer, at: number, byte: number): void {
+  #scanOutsideString(bytes: Buffer, at: number, byte: number): void {
     if (NUMBER_BYTES.has(byte)) return;
-    if (at - this.#numberAt >= LONG_DIGITS && /^-?\d+$/.test(bytes.toString("latin1", this.#numberAt, at)))
-      this.#longIntegers.push(this.#numberAt, at);
-    this.#numberAt = at + 1;
+    if (
+      at - this.#numberStart >= LONG_DIGITS &&
+      /^-?\d+$/.test(bytes.toString("latin1", this.#numberStart, at))
+    )
+      this.#longIntegerBounds.push(this.#numberStart, at);
+    this.#numberStart = at + 1;
     if (byte === QUOTE) this.#isInString = true;
-    else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST) this.#isWhole = --this.#depth === 0;
-    else if (byte === COMMA) this.#count(PARTS_OF_COMMA);
+    else if (byte === CLOSE_OBJECT || byte === CLOSE_LIST) this.#isObjectComplete = --this.#depth === 0;
+    else if (byte === COMMA) this.#countParts(PARTS_OF_COMMA);
     // Fields are counted by themselves, because one with a new name costs `JSON.parse` as much as a whole object.
     else if (byte === COLON && ++this.#fields > this.#limits.parts)
       throw new JsonError(`the message has more than ${this.#limits.parts} fields`);
     else if (byte === OPEN_OBJECT || byte === OPEN_LIST) {
-      this.#count(1);
+      this.#countParts(1);
       if (++this.#depth > this.#limits.depth)
         throw new JsonError(`the message is nested more than ${this.#limits.depth} deep`);
     }
   }
 
-  #count(parts: number): void {
+  #countParts(parts: number): void {
     this.#parts += parts;
     if (this.#parts > this.#limits.parts)
       throw new JsonError(`the message has more than ${this.#limits.parts} parts`);

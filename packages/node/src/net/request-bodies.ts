@@ -54,30 +54,35 @@ export class RequestBodies {
   }
 
   async #receive(request: IncomingMessage, sender: string, body: Body): Promise<void> {
-    const { limits: address, monitored, throttle } = this.#host;
-    const bodies = this.#bySender.get(sender) ?? new Set();
-    this.#bySender.set(sender, bodies.add(body));
+    const { limits: addressLimits, monitored, throttle } = this.#host;
+    const senderBodies = this.#bySender.get(sender) ?? new Set();
+    this.#bySender.set(sender, senderBodies.add(body));
     monitored.add(body);
     request.on("data", (chunk: Buffer) => {
       body.append(chunk);
-      let heldBytes = 0;
-      for (const other of bodies) if (other !== body) heldBytes += other.partialBytes;
+      let otherBodiesBytes = 0;
+      for (const other of senderBodies) if (other !== body) otherBodiesBytes += other.partialBytes;
       // A sender's only body always fits (C2).
-      if (heldBytes > 0 && heldBytes + body.partialBytes > SHARE_OF_SENDER * address.partialBytes)
+      if (
+        otherBodiesBytes > 0 &&
+        otherBodiesBytes + body.partialBytes > SHARE_OF_SENDER * addressLimits.partialBytes
+      )
         body.drop("your unfinished requests use too much memory");
       this.#host.received(chunk.length);
       throttle.received(body, chunk.length);
     });
-    if (!request.destroyed) await new Promise((over) => request.once("end", over).once("close", over));
+    if (!request.destroyed)
+      await new Promise((resolve) => request.once("end", resolve).once("close", resolve));
     monitored.delete(body);
-    bodies.delete(body);
-    if (bodies.size === 0) this.#bySender.delete(sender);
+    senderBodies.delete(body);
+    if (senderBodies.size === 0) this.#bySender.delete(sender);
   }
 }
 
 /** One body that is being received. It acts as a connection, so that the node's memory limit and throttle cover it. */
 class Body implements MonitoredConnection, ThrottledSocket {
   readonly unsentBytes = 0;
+  /** `turn` and `turnBytes` are the socket throttle's bookkeeping (see `ThrottledSocket`). */
   turn = 0;
   turnBytes = 0;
   refusal: BodyRefusal | null = null;
@@ -86,7 +91,7 @@ class Body implements MonitoredConnection, ThrottledSocket {
   readonly #request: IncomingMessage;
   readonly #reader: JsonReader | null;
   readonly #bytesMax: number;
-  #bytes = 0;
+  #receivedBytes = 0;
 
   constructor(request: IncomingMessage, bytesMax: number, reader: JsonReader | null) {
     this.#request = request;
@@ -99,8 +104,8 @@ class Body implements MonitoredConnection, ThrottledSocket {
   }
 
   append(chunk: Buffer): void {
-    this.#bytes += chunk.length;
-    const bytes = Math.max(this.#bytes, Number(this.#request.headers["content-length"] ?? 0));
+    this.#receivedBytes += chunk.length;
+    const bytes = Math.max(this.#receivedBytes, Number(this.#request.headers["content-length"] ?? 0));
     if (bytes > this.#bytesMax)
       this.#refuse({
         code: "TOO_LARGE",
@@ -109,13 +114,15 @@ class Body implements MonitoredConnection, ThrottledSocket {
     if (this.refusal !== null) return;
     if (this.#reader === null) this.raw.append(chunk, 0, chunk.length, this.#bytesMax);
     else this.#reader.append(chunk, this.#bytesMax);
-    this.#checked(() => this.#reader?.hasObject());
+    // Scan each chunk as it arrives, so that a body that breaks the JSON limits is refused early.
+    this.#refuseOnJsonError(() => this.#reader?.hasObject());
   }
 
   json(): BodyOutcome {
     const reader = this.#reader as JsonReader;
-    const json = this.#checked(() => {
+    const json = this.#refuseOnJsonError(() => {
       const object = this.#request.readableEnded && reader.hasObject() ? reader.take() : null;
+      // The second `hasObject` skips trailing white space, after which nothing may be left.
       if (object !== null && !reader.hasObject() && reader.length === 0) return object;
       throw new JsonError("the body is not one JSON object");
     });
@@ -134,7 +141,7 @@ class Body implements MonitoredConnection, ThrottledSocket {
     else this.#request.resume();
   }
 
-  #checked(read: () => unknown): unknown {
+  #refuseOnJsonError(read: () => unknown): unknown {
     try {
       return this.refusal === null ? read() : null;
     } catch (error) {

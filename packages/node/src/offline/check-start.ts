@@ -67,7 +67,7 @@ export async function checkStart(
   const settings = new Settings(raw, environment, openConfigFile(raw.config, environment["RAFTKV_CONFIG"]));
   const options = readNodeOptions(settings);
   demandMounted(options.dataDir);
-  const existing = requireWritable(options.dataDir, settings.nameOf("dataDir"));
+  const nearestExistingDir = requireWritable(options.dataDir, settings.nameOf("dataDir"));
   requireNoUnfinishedRestore(options.dataDir);
   checkDataDirectory(options);
   requireRestorable(options);
@@ -84,7 +84,7 @@ export async function checkStart(
         ]),
     ...warningsAboutName(options.dataDir),
     ...warningsAboutMounts(options.dataDir),
-    ...(await spaceWarnings(options, existing, statfsOf)),
+    ...(await spaceWarnings(options, nearestExistingDir, statfsOf)),
     ...(await addressWarnings(options.listenClient)),
     ...(await addressWarnings(options.listenPeer)),
     ...(await backupWarnings(options, resumes, environment)),
@@ -92,8 +92,8 @@ export async function checkStart(
     ...certificateWarnings(options.peerCertificates, options.advertisePeer),
   ];
   const given = OPTIONS.flatMap((option) => {
-    const found = settings.given(option);
-    return found === null ? [] : [{ option, ...found }];
+    const givenSetting = settings.given(option);
+    return givenSetting === null ? [] : [{ option, ...givenSetting }];
   });
   return { options, resumes, given, remarks };
 }
@@ -105,6 +105,7 @@ async function spaceWarnings(
 ): Promise<string[]> {
   const { bavail, blocks, bsize } = await statfsOf(path);
   const freeBytes = bavail * bsize;
+  // This is the threshold for client writes that a running node uses (see `watermarks` in disk-space.ts).
   const neededBytes = Math.min(spaceReserveBytes, (blocks * bsize) / 2) + walSegmentBytes;
   if (freeBytes >= neededBytes) return [];
   return [`${freeBytes} bytes are free in ${path}: below ${neededBytes} the node refuses writes (NO_SPACE)`];
@@ -131,8 +132,8 @@ async function backupWarnings(
   if (backupTo === undefined || backupKeyFile === undefined) return [];
   const { clusterId = null, restored = null } = resumes ? readRecord(dataDir) : {};
   const destination = new Destination(backupTo, backupKeyFile, environment);
-  const clusters = await destination.try(clusterId).finally(() => destination.location.close());
-  if (clusters.length === 0 || clusterId !== null || restored !== null) return [];
+  const backedUpClusters = await destination.try(clusterId).finally(() => destination.location.close());
+  if (backedUpClusters.length === 0 || clusterId !== null || restored !== null) return [];
   const otherwise = autoRestore === true ? "restores that backup" : "waits for `raftkv backup restore`";
   return [
     `${backupTo} holds a backup, so this node joins its cluster or ${otherwise}, and founds no empty one`,
@@ -145,9 +146,11 @@ function certificateWarnings(files: CertificateFiles | null, advertised: HostPor
 
 /** An unknown variable is only a warning, because Kubernetes sets `RAFTKV_` variables of its own. */
 function unknownVariables(environment: Environment): string[] {
-  const known = new Set(OPTIONS.map(environmentNameOf));
+  const settingVariables = new Set(OPTIONS.map(environmentNameOf));
   return Object.keys(environment)
-    .filter((name) => name.startsWith("RAFTKV_") && !known.has(name) && !OTHER_VARIABLES.test(name))
+    .filter(
+      (name) => name.startsWith("RAFTKV_") && !settingVariables.has(name) && !OTHER_VARIABLES.test(name),
+    )
     .sort()
     .map((name) => `${name} is not a setting, and has no effect`);
 }

@@ -57,8 +57,11 @@ export async function forceNewCluster(
     const shapes = log.shapes(FIRST_GROUP);
     const survivor = await inspect(dataDir, record, log, shapes);
     if (!decide(survivor)) return null;
-    const before = inForce(log, shapes);
-    return { ...survivor, newClusterId: await carryOut(dataDir, record, log, survivor, before) };
+    const oldConfiguration = latestConfiguration(log, shapes);
+    return {
+      ...survivor,
+      newClusterId: await writeNewCluster(dataDir, record, log, survivor, oldConfiguration),
+    };
   } finally {
     await log.close();
   }
@@ -67,20 +70,20 @@ export async function forceNewCluster(
 /** Checks that the current user owns the log. The node could not read a log segment created by another user. */
 export function requireOwner(dataDir: string): void {
   // Check the owner of `wal`, because the data directory itself may be a volume owned by another user.
-  const log = statOf(join(dataDir, "wal"));
-  if (log === null) {
+  const walStats = statOf(join(dataDir, "wal"));
+  if (walStats === null) {
     const hint = statOf(join(dataDir, "data", "wal")) === null ? "" : `; ${join(dataDir, "data")} does`;
     throw new DataDirectoryError(
       "NO_DATA",
       `${dataDir} holds no node that has taken part in a cluster${hint}`,
     );
   }
-  const { uid } = log;
-  const mine = process.getuid?.() ?? uid;
-  if (mine === uid) return;
+  const { uid } = walStats;
+  const currentUid = process.getuid?.() ?? uid;
+  if (currentUid === uid) return;
   throw new DataDirectoryError(
     "FOREIGN_DATA",
-    `${dataDir} belongs to the user with the id ${uid}, who runs the node: do this as that user, not as ${mine}`,
+    `${dataDir} belongs to the user with the id ${uid}, who runs the node: do this as that user, not as ${currentUid}`,
   );
 }
 
@@ -143,73 +146,87 @@ async function inspect(
   };
 }
 
-/** If this is interrupted, the directory is marked as unfinished and the command must be run again. */
-async function carryOut(
+/**
+ * Gives node.json new server and cluster ids, and appends a configuration in which this server is the only voter.
+ * Returns the cluster id. If this is interrupted, the directory is marked as unfinished and the command must be run
+ * again.
+ */
+async function writeNewCluster(
   dataDir: string,
   record: NodeRecord,
   log: LogWriter,
   { lastIndex }: Survivor,
-  before: Configuration | null,
+  oldConfiguration: Configuration | null,
 ): Promise<string> {
   const clusterId = randomBytes(16).toString("hex");
-  const own = { id: serverId(newServerId()), index: logIndex(lastIndex + 1) };
-  const itself = record.members.filter(({ name }) => name === record.name);
-  const members = itself.map((member) => ({ ...member, serverId: own.id }));
-  const forced = {
+  // `index` is the position of the configuration entry that introduces the new id.
+  const newServer = { id: serverId(newServerId()), index: logIndex(lastIndex + 1) };
+  const survivorOnly = record.members.filter(({ name }) => name === record.name);
+  const members = survivorOnly.map((member) => ({ ...member, serverId: newServer.id }));
+  const forcedRecord = {
     ...record,
-    serverId: own.id,
+    serverId: newServer.id,
     clusterId,
     members,
-    membersIndex: own.index,
+    membersIndex: newServer.index,
     removed: false,
     unfinished: false,
     olderCopy: undefined,
   };
-  saveRecord(dataDir, { ...forced, unfinished: true });
+  saveRecord(dataDir, { ...forcedRecord, unfinished: true });
   const recovered = log.recovered(FIRST_GROUP);
   const nextTerm = term((recovered?.hardState.currentTerm ?? 0) + 1);
-  const configuration = soleVoter(record, own.id, before);
-  const header = { group: FIRST_GROUP, term: nextTerm, index: own.index, kind: "configuration" as const };
+  const configuration = soleVoter(record, newServer.id, oldConfiguration);
+  const header = {
+    group: FIRST_GROUP,
+    term: nextTerm,
+    index: newServer.index,
+    kind: "configuration" as const,
+  };
   const entry = encodeFrame(header, Buffer.from(encodeConfiguration(configuration)));
   log.append({
     group: FIRST_GROUP,
     hardState: { currentTerm: nextTerm, votedFor: null },
     base: null,
-    entries: [entry, leaseBaseEntry(clusterId, { ...header, index: logIndex(own.index + 1) })],
+    entries: [entry, leaseBaseEntry(clusterId, { ...header, index: logIndex(newServer.index + 1) })],
   });
   await new Promise<void>((resolve, reject) => {
     log.durability.wait(log.stats().nextSeq - 1, (error) => (error === null ? resolve() : reject(error)));
   });
-  saveRecord(dataDir, forced);
+  saveRecord(dataDir, forcedRecord);
   return clusterId;
 }
 
 /** Returns the latest configuration in the log, whether or not it is committed (R21). */
-function inForce(log: LogWriter, shapes: RecoveredShapes | null): Configuration | null {
-  const last = shapes?.configurations.at(-1);
-  return last === undefined
+function latestConfiguration(log: LogWriter, shapes: RecoveredShapes | null): Configuration | null {
+  const lastFrame = shapes?.configurations.at(-1);
+  return lastFrame === undefined
     ? (log.recovered(FIRST_GROUP)?.base.configuration ?? null)
-    : configurationOf(last);
+    : configurationOf(lastFrame);
 }
 
-function soleVoter(record: NodeRecord, id: ServerId, before: Configuration | null): Configuration {
-  const itself = record.members.find(({ name }) => name === record.name);
+function soleVoter(record: NodeRecord, id: ServerId, oldConfiguration: Configuration | null): Configuration {
+  const survivor = record.members.find(({ name }) => name === record.name);
   const entry: MemberEntry = {
     name: record.name,
     id,
-    peer: itself?.peer ?? "",
-    client: itself?.client ?? null,
+    peer: survivor?.peer ?? "",
+    client: survivor?.client ?? null,
     witness: false,
     willVote: false,
   };
-  const old = [...(before?.voters ?? []), ...(before?.outgoing ?? []), ...(before?.learners ?? [])];
+  const oldServerIds = [
+    ...(oldConfiguration?.voters ?? []),
+    ...(oldConfiguration?.outgoing ?? []),
+    ...(oldConfiguration?.learners ?? []),
+  ];
   return {
     voters: [id],
     outgoing: [],
     learners: [],
     witnesses: [],
     autoLeave: false,
-    lease: before?.lease ?? null,
-    directory: { members: [entry], removed: [...new Set(old)] },
+    lease: oldConfiguration?.lease ?? null,
+    directory: { members: [entry], removed: [...new Set(oldServerIds)] },
   };
 }

@@ -25,7 +25,7 @@ const GROUP = String(FIRST_GROUP);
  * The files that a restore moves aside, in order. The identity (node.json) comes first, because the old server must
  * never start with a part of its log (R25).
  */
-const OWN_FILES = ["node.json", "node.json.damaged", "floors.json", "quarantine.json", "root-reset.json"];
+const NODE_FILES = ["node.json", "node.json.damaged", "floors.json", "quarantine.json", "root-reset.json"];
 
 export interface RestoredNode extends Restored {
   /** The directory that holds the node's earlier data, or null if it had none. */
@@ -49,9 +49,9 @@ export function formerClusterOf(options: NodeOptions): string | null {
 export async function requireStopped({ dataDir }: Pick<NodeOptions, "dataDir">): Promise<void> {
   demandMounted(dataDir);
   requireWritable(dataDir);
-  const log = join(dataDir, "wal");
+  const walDir = join(dataDir, "wal");
   // Root must not create a lock file that the node's user cannot open.
-  if (existsSync(join(log, "LOCK"))) await (await nodeFileSystem.lock(log)).release();
+  if (existsSync(join(walDir, "LOCK"))) await (await nodeFileSystem.lock(walDir)).release();
 }
 
 /**
@@ -63,23 +63,25 @@ export function membersToRestore(options: NodeOptions): readonly InitialMember[]
   const record = recordIn(dataDir);
   // An empty node's record only repeats its settings.
   const isEmpty = record === null || (record.clusterId === null && record.restored === null);
-  const known =
+  const lastKnownMembers =
     (isEmpty ? null : parseMembers(record.members.map(entryOf).join())) ??
     readClusterFile(options)?.members ??
     [];
   // A node that has been given another address is being restored elsewhere, so its old member list does not apply.
-  const isItself = (member: InitialMember): boolean =>
+  const isThisNode = (member: InitialMember): boolean =>
     member.name === name && formatHostPort(member) === formatHostPort(advertisePeer);
-  if (known.some(isItself)) {
+  if (lastKnownMembers.some(isThisNode)) {
     // Either the member has moved since the settings were written, or the operator has just corrected them.
-    const isElsewhere = (listed: InitialMember): boolean =>
-      known.some(
-        (member) => member.name === listed.name && formatHostPort(member) !== formatHostPort(listed),
+    const hasOtherAddress = (configuredMember: InitialMember): boolean =>
+      lastKnownMembers.some(
+        (member) =>
+          member.name === configuredMember.name &&
+          formatHostPort(member) !== formatHostPort(configuredMember),
       );
-    if (!initialCluster.some(isElsewhere)) return known;
+    if (!initialCluster.some(hasOtherAddress)) return lastKnownMembers;
     const listOf = (list: readonly InitialMember[]): string =>
       list.map((member) => entryOf({ ...member, peer: formatHostPort(member) })).join();
-    const choice = `the members with their addresses, because the settings have ${listOf(initialCluster)}, but ${name} last knew ${listOf(known)}`;
+    const choice = `the members with their addresses, because the settings have ${listOf(initialCluster)}, but ${name} last knew ${listOf(lastKnownMembers)}`;
     throw new ConfigurationError("--initial-cluster", null, choice);
   }
   if (initialCluster.length > 0) return initialCluster;
@@ -87,7 +89,9 @@ export function membersToRestore(options: NodeOptions): readonly InitialMember[]
 }
 
 /**
- * Restores a stopped node in place. Its earlier data is set aside, and only after the snapshot has proved sound.
+ * Restores a stopped node in place, in three steps: it restores the snapshot into a staging directory, sets the node's
+ * earlier data aside, and moves the staged files in, node.json last. A bad snapshot thus fails before any data is
+ * moved.
  * @param approve throws to cancel. It gets the snapshot's cluster id, and the ids of the node's own cluster and of
  * those from which that one was restored (B15).
  * @throws {WalLockedError} if the node is running, and the errors of `restoreSnapshot`.
@@ -99,40 +103,41 @@ export async function restoreNode(
 ): Promise<RestoredNode> {
   const { dataDir, name } = options;
   demandMounted(dataDir);
-  const existing = requireWritable(dataDir);
-  const old = recordIn(dataDir);
-  if (old !== null && old.name !== name)
-    throw new ConfigurationError("--name", name, `"${old.name}", whose data ${dataDir} holds`);
-  const groups = join(dataDir, "groups");
-  if (existsSync(groups) && statSync(groups).dev !== statSync(dataDir).dev)
+  const nearestExistingDir = requireWritable(dataDir);
+  const oldRecord = recordIn(dataDir);
+  if (oldRecord !== null && oldRecord.name !== name)
+    throw new ConfigurationError("--name", name, `"${oldRecord.name}", whose data ${dataDir} holds`);
+  const groupsDir = join(dataDir, "groups");
+  if (existsSync(groupsDir) && statSync(groupsDir).dev !== statSync(dataDir).dev)
     throw new ConfigurationError(
       "--data-dir",
       dataDir,
       "a directory whose groups/ is on the same file system: move that away first",
     );
-  const made = createDirectory(join(dataDir, "wal"));
-  const staging = restoringOf(dataDir);
+  const outermostCreated = createDirectory(join(dataDir, "wal"));
+  const stagingDir = restoringOf(dataDir);
   try {
     const lock = await nodeFileSystem.lock(join(dataDir, "wal"));
     try {
-      rmSync(staging, { recursive: true, force: true });
-      const known = readClusterFile(options);
-      const hasServed = (old?.clusterId ?? null) !== null;
-      const checkpoint = hasServed ? await peekCheckpoint(join(groups, GROUP)).catch(() => null) : null;
-      const formerCluster = old?.clusterId ?? known?.clusterId ?? null;
-      const source = await clusterOfFile(restore.file);
+      rmSync(stagingDir, { recursive: true, force: true });
+      const clusterFile = readClusterFile(options);
+      const hasServed = (oldRecord?.clusterId ?? null) !== null;
+      const checkpoint = hasServed ? await peekCheckpoint(join(groupsDir, GROUP)).catch(() => null) : null;
+      const formerCluster = oldRecord?.clusterId ?? clusterFile?.clusterId ?? null;
+      const snapshotCluster = await clusterOfFile(restore.file);
       const ancestors = checkpoint ? lineageIn(checkpoint) : [];
-      if (source !== null) approve?.(source, formerCluster === null ? [] : [formerCluster, ...ancestors]);
-      const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: staging }] });
-      const formerRevision = Math.max(known?.revision ?? 0, checkpoint?.revision ?? 0);
-      const aside = setAside(dataDir, old);
+      if (snapshotCluster !== null)
+        approve?.(snapshotCluster, formerCluster === null ? [] : [formerCluster, ...ancestors]);
+      const restored = await restoreSnapshot({ ...restore, targets: [{ name, dataDir: stagingDir }] });
+      const formerRevision = Math.max(clusterFile?.revision ?? 0, checkpoint?.revision ?? 0);
+      const aside = setAside(dataDir, oldRecord);
       // A witness has no store.
-      if (existsSync(join(staging, "groups"))) {
-        createDirectory(groups);
-        renameSync(join(staging, "groups", GROUP), join(groups, GROUP));
-        syncDirectory(groups);
+      if (existsSync(join(stagingDir, "groups"))) {
+        createDirectory(groupsDir);
+        renameSync(join(stagingDir, "groups", GROUP), join(groupsDir, GROUP));
+        syncDirectory(groupsDir);
       }
-      renameSync(recordPath(staging), recordPath(dataDir));
+      renameSync(recordPath(stagingDir), recordPath(dataDir));
       syncDirectory(dataDir);
       return {
         ...restored,
@@ -142,13 +147,13 @@ export async function restoreNode(
         standbys: standbysOf(openRecordOf(dataDir)).map((member) => member.name),
       };
     } finally {
-      rmSync(staging, { recursive: true, force: true });
+      rmSync(stagingDir, { recursive: true, force: true });
       // If the restore failed, an empty staging folder keeps the next start from founding an empty cluster.
-      if (!hasOrigin(recordIn(dataDir))) createDirectory(staging);
+      if (!hasOrigin(recordIn(dataDir))) createDirectory(stagingDir);
       await lock.release();
     }
   } finally {
-    giveToOwner(existing, dataDir, made);
+    chownToServiceUser(nearestExistingDir, dataDir, outermostCreated);
   }
 }
 
@@ -168,12 +173,12 @@ function namesOfData(dataDir: string): string[] {
 }
 
 /** Empties the data directory. Returns where its data went, or null if it held none of a cluster. */
-function setAside(dataDir: string, old: NodeRecord | null): string | null {
+function setAside(dataDir: string, oldRecord: NodeRecord | null): string | null {
   const name = `${BEFORE_RESTORE}${new Date().toISOString().replaceAll(":", "")}`;
   const aside = join(dataDir, name);
-  const hasData = old === null ? namesOfData(dataDir).length > 0 : old.clusterId !== null;
+  const hasData = oldRecord === null ? namesOfData(dataDir).length > 0 : oldRecord.clusterId !== null;
   createDirectory(aside);
-  for (const file of OWN_FILES)
+  for (const file of NODE_FILES)
     if (existsSync(join(dataDir, file))) renameSync(join(dataDir, file), join(aside, file));
   syncDirectory(aside);
   syncDirectory(dataDir);
@@ -187,21 +192,27 @@ function setAside(dataDir: string, old: NodeRecord | null): string | null {
  * If run as root, changes the owner of the restored files. Root usually restores for a service that runs as the owner
  * of the data directory, or of the directory above it.
  */
-function giveToOwner(existing: string, dataDir: string, made: string | null): void {
+function chownToServiceUser(
+  nearestExistingDir: string,
+  dataDir: string,
+  outermostCreated: string | null,
+): void {
   if (process.getuid?.() !== 0) return;
-  const places = existing === dataDir ? [dataDir, dirname(dataDir)] : [existing];
-  const owner = places.map((path) => statSync(path)).find(({ uid }) => uid !== 0);
+  const ownerCandidates = nearestExistingDir === dataDir ? [dataDir, dirname(dataDir)] : [nearestExistingDir];
+  const owner = ownerCandidates.map((path) => statSync(path)).find(({ uid }) => uid !== 0);
   if (owner === undefined) return;
-  const give = (path: string): void => {
+  const chownTree = (path: string): void => {
     lchownSync(path, owner.uid, owner.gid);
     for (const entry of readdirSync(path, { withFileTypes: true })) {
-      if (entry.isDirectory()) give(join(path, entry.name));
+      if (entry.isDirectory()) chownTree(join(path, entry.name));
       else lchownSync(join(path, entry.name), owner.uid, owner.gid);
     }
   };
-  if (made !== null && existing !== dataDir) return give(made);
+  // If the restore created the data directory, everything that it created changes owner. Otherwise only the directory
+  // itself and the node's own files do.
+  if (outermostCreated !== null && nearestExistingDir !== dataDir) return chownTree(outermostCreated);
   lchownSync(dataDir, owner.uid, owner.gid);
   if (existsSync(recordPath(dataDir))) lchownSync(recordPath(dataDir), owner.uid, owner.gid);
   for (const part of ["wal", "groups", "restoring"])
-    if (existsSync(join(dataDir, part))) give(join(dataDir, part));
+    if (existsSync(join(dataDir, part))) chownTree(join(dataDir, part));
 }

@@ -75,7 +75,7 @@ interface CreatedDirectory {
   readonly outermost: string | null;
 }
 
-interface Target {
+interface OpenTarget {
   readonly name: string;
   readonly dataDir: string;
   readonly groupDir: string;
@@ -105,21 +105,21 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
     requireWritable(resolve(dataDir));
     await requireEmptyDataDir(dataDir);
   }
-  const created: CreatedDirectory[] = [];
-  const pending: Target[] = [];
+  const createdDirs: CreatedDirectory[] = [];
+  const openTargets: OpenTarget[] = [];
   try {
     for (const { dataDir, name } of targets) {
-      created.push({ dataDir, outermost: createDirectory(resolve(dataDir)) });
-      pending.push(await begin({ name, dataDir }, members));
+      createdDirs.push({ dataDir, outermost: createDirectory(resolve(dataDir)) });
+      openTargets.push(await openTarget({ name, dataDir }, members));
     }
-    const restored = await restore(options, pending);
+    const restored = await fillTargets(options, openTargets);
     // The warnings that `markMounts` returns are ignored, because the node logs them when it starts.
     for (const { dataDir } of targets) markMounts(resolve(dataDir));
     return restored;
   } catch (error) {
-    for (const { writer } of pending) await writer?.abort();
+    for (const { writer } of openTargets) await writer?.abort();
     // Clean up in reverse order, because the first target may have created the common parent directory.
-    for (const directory of created.toReversed()) await removeCreated(directory);
+    for (const directory of createdDirs.toReversed()) await removeCreated(directory);
     throw error;
   }
 }
@@ -153,19 +153,19 @@ export async function requireEmptyDataDir(dataDir: string): Promise<void> {
   const log = join(dataDir, "wal");
   const isLogEmpty =
     statSync(log, { throwIfNoEntry: false })?.isDirectory() === true && (await namesIn(log)).length === 0;
-  const harmless = isLogEmpty ? ["wal", basename(markerOf(log))] : [];
-  const found = (await namesIn(dataDir)).filter((name) => !harmless.includes(name));
-  if (found.length === 0) return;
+  const allowedNames = isLogEmpty ? ["wal", basename(markerOf(log))] : [];
+  const foreignNames = (await namesIn(dataDir)).filter((name) => !allowedNames.includes(name));
+  if (foreignNames.length === 0) return;
   throw new DataDirectoryError(
     "FOREIGN_DATA",
-    `${dataDir} is not empty (${found[0]} …): a snapshot is restored into a new directory`,
+    `${dataDir} is not empty (${foreignNames[0]} …): a snapshot is restored into a new directory`,
   );
 }
 
-async function begin(
+async function openTarget(
   { name, dataDir }: { readonly name: string; readonly dataDir: string },
   members: readonly InitialMember[],
-): Promise<Target> {
+): Promise<OpenTarget> {
   const groupDir = join(dataDir, "groups", String(FIRST_GROUP));
   const isWitness = members.some((member) => member.name === name && member.witness);
   if (isWitness) return { name, dataDir, groupDir, writer: null };
@@ -173,37 +173,38 @@ async function begin(
   return { name, dataDir, groupDir, writer: await receiveSnapshot(groupDir) };
 }
 
-async function restore(options: RestoreOptions, pending: readonly Target[]): Promise<Restored> {
+async function fillTargets(options: RestoreOptions, openTargets: readonly OpenTarget[]): Promise<Restored> {
   const { control, file, onProgress } = options;
-  const total = statSync(file).size;
-  const stores = pending.filter(({ writer }) => writer !== null).length;
-  // Verification (`control`) reads the file once and each store once, and each of these takes about as long as writing
-  // a store.
-  const passes = control ? 2 * stores + 1 : stores;
-  const passed = (done: number): void => onProgress(Math.round((total * done) / Math.max(passes, 1)), total);
-  const inspected = control ? await inspectSnapshot(file, (bytes) => passed(bytes / total)) : null;
-  const contents = inspected?.hash ?? null;
-  const parser = await readInto(file, pending, (bytes) =>
-    passed(Number(control) + (Math.max(stores, 1) * bytes) / total),
+  const fileBytes = statSync(file).size;
+  const storeCount = openTargets.filter(({ writer }) => writer !== null).length;
+  // Progress is counted in passes over the data, and reported as a share of the file's size. Writing a store is one
+  // pass. Verification (`control`) adds one for the file and one for each store, as each takes about as long.
+  const passes = control ? 2 * storeCount + 1 : storeCount;
+  const reportPasses = (done: number): void =>
+    onProgress(Math.round((fileBytes * done) / Math.max(passes, 1)), fileBytes);
+  const inspection = control ? await inspectSnapshot(file, (bytes) => reportPasses(bytes / fileBytes)) : null;
+  const contentsHash = inspection?.hash ?? null;
+  const parser = await readInto(file, openTargets, (bytes) =>
+    reportPasses(Number(control) + (Math.max(storeCount, 1) * bytes) / fileBytes),
   );
   const { about, digest, head } = parser;
   if (about === null || digest === null || head === null) throw new Error("a snapshot that ended is whole");
-  const changed = await changedHead(head, options);
-  for (const { groupDir, writer } of pending) {
+  const newHead = await changedHead(head, options);
+  for (const { groupDir, writer } of openTargets) {
     if (writer === null) continue;
-    await writer.finish(() => changed);
+    await writer.finish(() => newHead);
     await installSnapshot(groupDir);
   }
   const stateHash =
-    contents === null
+    contentsHash === null
       ? null
-      : await verifyStores(pending, changed, contents, (done) => passed(1 + stores + done));
-  const { index, term, revision, floor, keys } = changed;
+      : await verifyStores(openTargets, newHead, contentsHash, (done) => reportPasses(1 + storeCount + done));
+  const { index, term, revision, floor, keys } = newHead;
   const identity = about.isReplayed === true ? replayedDigest(about.clusterId, head) : digest;
-  const source = sourceOf(identity, changed, options.holdExpiry === true);
+  const source = sourceOf(identity, newHead, options.holdExpiry === true);
   // This is the caller's last chance to give up, which it does by throwing.
-  onProgress(total, total);
-  for (const { name, dataDir } of pending) {
+  onProgress(fileBytes, fileBytes);
+  for (const { name, dataDir } of openTargets) {
     saveRecord(
       dataDir,
       newRecord(name, options.members, {
@@ -211,7 +212,7 @@ async function restore(options: RestoreOptions, pending: readonly Target[]): Pro
       }),
     );
   }
-  return { about, index, term, revision, floor, keys, source, hash: contents, stateHash };
+  return { about, index, term, revision, floor, keys, source, hash: contentsHash, stateHash };
 }
 
 /** Reads only the file's beginning. Returns null if that is cut short, which the restore then reports. */
@@ -226,16 +227,16 @@ export async function clusterOfFile(file: string): Promise<string | null> {
 
 async function readInto(
   file: string,
-  pending: readonly Target[],
+  openTargets: readonly OpenTarget[],
   onRead: (bytes: number) => void,
 ): Promise<SnapshotFileParser> {
   let chunks: Buffer[] = [];
   const parser = new SnapshotFileParser(file, { chunk: ({ bytes }) => chunks.push(bytes) });
-  const flow = createReadStream(file, { highWaterMark: READ_BYTES });
+  const stream = createReadStream(file, { highWaterMark: READ_BYTES });
   let bytes = 0;
-  for await (const piece of flow) {
+  for await (const piece of stream) {
     parser.push(piece as Buffer);
-    for (const chunk of chunks) for (const { writer } of pending) await writer?.add(chunk);
+    for (const chunk of chunks) for (const { writer } of openTargets) await writer?.add(chunk);
     chunks = [];
     bytes += (piece as Buffer).length;
     onRead(bytes);
@@ -246,14 +247,14 @@ async function readInto(
 
 /** Opens each store as a node would, verifies its contents against the snapshot, and returns the state hash. */
 async function verifyStores(
-  pending: readonly Target[],
+  openTargets: readonly OpenTarget[],
   head: Checkpoint,
-  contents: string,
-  onVerified: (stores: number) => void,
+  contentsHash: string,
+  onVerified: (storeCount: number) => void,
 ): Promise<string> {
   let verified = 0;
-  const expected = hashWhole(head, contents, await hashSmallState(head.state, head.floor));
-  for (const { dataDir, groupDir, writer } of pending) {
+  const expected = hashWhole(head, contentsHash, await hashSmallState(head.state, head.floor));
+  for (const { dataDir, groupDir, writer } of openTargets) {
     if (writer === null) continue;
     const store = await Store.open(groupDir);
     try {

@@ -16,25 +16,25 @@ const EARLY_MS = 1;
 export class TickClock {
   readonly ticksMax: number;
   readonly #tickMs: number;
-  #dueMs: number;
+  #nextTickMs: number;
 
   constructor(tickMs: number, electionTimeoutMs: number, nowMs: number) {
     this.#tickMs = tickMs;
     this.ticksMax = Math.max(1, Math.floor(electionTimeoutMs / tickMs / 3));
-    this.#dueMs = nowMs + tickMs;
+    this.#nextTickMs = nowMs + tickMs;
   }
 
   /** Returns the time at which `ticks` more ticks will be due. */
   dueMs(ticks: number): number {
-    return this.#dueMs + (ticks - 1) * this.#tickMs;
+    return this.#nextTickMs + (ticks - 1) * this.#tickMs;
   }
 
-  /** Returns the number of ticks since the last call. `planned` is the number that the caller meant to wait for. */
-  take(nowMs: number, planned = 1): number {
-    if (nowMs < this.#dueMs) return 0;
-    const due = 1 + Math.floor((nowMs - this.#dueMs) / this.#tickMs);
-    this.#dueMs += due * this.#tickMs;
-    return Math.min(due, planned + Math.ceil(LATE_MS / this.#tickMs), this.ticksMax);
+  /** Returns the number of ticks since the last call. `plannedTicks` is how many the caller meant to wait for. */
+  take(nowMs: number, plannedTicks = 1): number {
+    if (nowMs < this.#nextTickMs) return 0;
+    const dueTicks = 1 + Math.floor((nowMs - this.#nextTickMs) / this.#tickMs);
+    this.#nextTickMs += dueTicks * this.#tickMs;
+    return Math.min(dueTicks, plannedTicks + Math.ceil(LATE_MS / this.#tickMs), this.ticksMax);
   }
 }
 
@@ -53,8 +53,8 @@ export class Ticker {
   readonly #clock: TickClock;
   #timer: Timer | null = null;
   /** The number of ticks that the current sleep was meant to last. It is 1 on a busy node. */
-  #planned = 1;
-  /** The number of ticks that the timer is set for, which `hurry` can make lower than `#planned`. */
+  #plannedTicks = 1;
+  /** The number of ticks that the timer is set for, which `hurry` can make lower than `#plannedTicks`. */
   #timerTicks = 1;
   #stopped = false;
 
@@ -70,7 +70,8 @@ export class Ticker {
    * also saves a follower a separate wake-up.
    */
   heard(): void {
-    if (this.#planned > 1 && performance.now() >= this.#clock.dueMs(this.#options.heardTicks)) this.#run();
+    if (this.#plannedTicks > 1 && performance.now() >= this.#clock.dueMs(this.#options.heardTicks))
+      this.#run();
   }
 
   /**
@@ -78,7 +79,7 @@ export class Ticker {
    * the time before the event, and must not count towards the new timeout.
    */
   wake(): void {
-    if (this.#planned === 1) return;
+    if (this.#plannedTicks === 1) return;
     this.#clock.take(performance.now());
     this.#sleep(1);
   }
@@ -86,27 +87,28 @@ export class Ticker {
   /** Shortens a long sleep to `heardTicks`, because a client's request has come. No tick is dropped (R34). */
   hurry(): void {
     const { heardTicks } = this.#options;
-    if (this.#timerTicks > heardTicks + 1) this.#arm(heardTicks);
+    if (this.#timerTicks > heardTicks + 1) this.#setTimer(heardTicks);
   }
 
   stop(): void {
     this.#stopped = true;
+    // Once stopped, `#sleep` clears the timer and sets no new one.
     this.#sleep(1);
   }
 
   readonly #run = (): void => {
     const nowMs = performance.now();
-    const ticks = this.#clock.take(nowMs + EARLY_MS, this.#planned);
-    this.#planned = 1;
+    const ticks = this.#clock.take(nowMs + EARLY_MS, this.#plannedTicks);
+    this.#plannedTicks = 1;
     this.#sleep(this.#options.onTicks(nowMs, ticks));
   };
 
   #sleep(ticks: number): void {
-    this.#planned = this.#stopped ? 1 : Math.max(1, Math.min(ticks, this.#clock.ticksMax));
-    this.#arm(this.#planned);
+    this.#plannedTicks = this.#stopped ? 1 : Math.max(1, Math.min(ticks, this.#clock.ticksMax));
+    this.#setTimer(this.#plannedTicks);
   }
 
-  #arm(ticks: number): void {
+  #setTimer(ticks: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timerTicks = ticks;
     const delayMs = Math.max(1, Math.ceil(this.#clock.dueMs(ticks) - performance.now()));

@@ -63,6 +63,7 @@ export interface ConnectionOptions {
 export class ClientState implements Caller, Reader {
   closed = false;
   largeAnswerAtMs: number | null = null;
+  /** The number of open watches in all of `watchSets`. */
   watches = 0;
   readonly options: ConnectionOptions;
   readonly share: ClientShare;
@@ -119,15 +120,15 @@ export class Connection implements ServiceConnection {
     const caller = this.#client;
     if (caller.closed) return;
     const { authority, budget, commandLimits, timings, traffic } = this.#options;
-    const invalid = whyInvalid(command, commandLimits);
-    if (invalid !== null) {
+    const validationRefusal = whyInvalid(command, commandLimits);
+    if (validationRefusal !== null) {
       traffic.served("failed");
-      return answer.refused(invalid);
+      return answer.refused(validationRefusal);
     }
     const beganMs = performance.now();
     const call = new WriteCall(command, {
       caller,
-      user: this.#user,
+      user: this.#userNumber,
       // The label is dropped on the way if the leader or the log cannot take it yet (F10).
       client: clientOf(command, this.#label, this.#options.serving(), this.#label),
       expiresAtMs: expiryOf(deadlineMs, this.#options, beganMs),
@@ -159,7 +160,8 @@ export class Connection implements ServiceConnection {
     const nowMs = performance.now();
     const call = new RequestCall(request, {
       caller,
-      user: this.#user,
+      user: this.#userNumber,
+      // A request on the wire begins with its id, its operation and its deadline.
       expiresAtMs: expiryOf(request[2], this.#options, nowMs),
       onReply: (reply) => {
         this.#options.traffic.served(reply.op === REPLY_ERROR ? "failed" : "read");
@@ -181,7 +183,7 @@ export class Connection implements ServiceConnection {
     const { authority, forwarder, limits, requestTimeoutMs, watches } = this.#options;
     const { watchesPerConnection: limit } = limits;
     const message = `${limit} watches are open on this connection`;
-    const set = new WatchSet(
+    const watchSet = new WatchSet(
       {
         watches,
         answered: forwarder.answered,
@@ -196,9 +198,9 @@ export class Connection implements ServiceConnection {
       },
       sink,
     );
-    client.watchSets.add(set);
-    if (client.closed) set.close();
-    return set;
+    client.watchSets.add(watchSet);
+    if (client.closed) watchSet.close();
+    return watchSet;
   }
 
   async changeAuth(change: AuthChange): Promise<{ readonly authRevision: number } | RequestRefusal> {
@@ -219,6 +221,7 @@ export class Connection implements ServiceConnection {
     }
     if (!("code" in outcome)) throw new Error(`a change of users was answered with a ${outcome.kind}`);
     if (outcome.code === "OUTCOME_UNKNOWN") audit.changed(actor, change, false);
+    // Only the state machine's refusals have `facts`, and they still need a message.
     return "facts" in outcome ? refusalOf(outcome) : outcome;
   }
 
@@ -247,14 +250,14 @@ export class Connection implements ServiceConnection {
     client.closed = true;
     client.share.close();
     this.#options.readPath.disconnected(client);
-    for (const set of client.watchSets) set.close();
+    for (const watchSet of client.watchSets) watchSet.close();
   }
 
   get #tally(): Tally {
     return this.#meter.of(this.#login);
   }
 
-  get #user(): number {
+  get #userNumber(): number {
     return this.#login.numberIn(this.#options.authority.users());
   }
 
@@ -264,10 +267,10 @@ export class Connection implements ServiceConnection {
     else budget.reserve(call);
   }
 
-  #beginRead<Result>(given: Read<Result>, beganMs: number): void {
+  #beginRead<Result>(protocolRead: Read<Result>, beganMs: number): void {
     const { forwarder, readPath } = this.#options;
-    const expiresAtMs = expiryOf(given.deadlineMs, this.#options, beganMs);
-    const read = new ClientRead(given, this.#client, this.#login, this.#tally);
+    const expiresAtMs = expiryOf(protocolRead.deadlineMs, this.#options, beganMs);
+    const read = new ClientRead(protocolRead, this.#client, this.#login, this.#tally);
     if (read.linearizable) readPath.serve(read, this.#client, beganMs, expiresAtMs);
     else {
       // Even a serializable read must reflect the writes that this member has already acknowledged (C10).
@@ -294,6 +297,7 @@ export class Connection implements ServiceConnection {
   }
 }
 
+/** Adapts a protocol's `Read` to `ReadPath`, and does the client's accounting when the read ends. */
 class ClientRead<Result> implements PathRead<Result> {
   readonly linearizable: boolean;
   readonly isLarge: boolean;

@@ -5,7 +5,7 @@ import { backupConcerns } from "./backup-concerns.js";
 import type { NodeStatus } from "./status.js";
 
 /** A certificate is reported this long before it expires, as in contrib/prometheus/alerts.yaml. */
-const CERTIFICATE_MS = 7 * 86_400_000;
+const CERTIFICATE_WARNING_MS = 7 * 86_400_000;
 /**
  * A member lags if it lacks more entries than this. The limit is high because the statuses are not read at one moment,
  * and a busy cluster commits thousands of entries between two of them.
@@ -48,9 +48,9 @@ export function findingsOf(
     return lag > LAG_ENTRIES ? lag : null;
   };
   return [
-    ...statuses.flatMap((status) => [...ofMember(status, lagOf(status), nowMs)]),
-    ...ofCluster(statuses),
-    ...(leader === undefined ? [] : ofLeader(leader)),
+    ...statuses.flatMap((status) => [...memberFindings(status, lagOf(status), nowMs)]),
+    ...clusterFindings(statuses),
+    ...(leader === undefined ? [] : leaderFindings(leader)),
   ];
 }
 
@@ -58,16 +58,16 @@ export function findingLine({ advice, label, reason, title }: Finding): string {
   return `${label ?? title}: ${reason}. ${advice}`;
 }
 
-function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Generator<Finding> {
+function* memberFindings(status: NodeStatus, lag: number | null, nowMs: number): Generator<Finding> {
   const { certificateEnd, diskFull, diskLow, failure, healing, name } = status;
-  const about = (level: Finding["level"], word: string, is: string) => ({
+  const headline = (level: Finding["level"], word: string, predicate: string) => ({
     level,
     about: { name, word },
-    title: `${name} ${is}`,
+    title: `${name} ${predicate}`,
   });
   if (failure)
     yield {
-      ...about("bad", "failed", "has failed"),
+      ...headline("bad", "failed", "has failed"),
       label: `${name} is not serving`,
       reason: failure.message,
       advice:
@@ -75,47 +75,47 @@ function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Gener
     };
   else if (healing)
     yield {
-      ...about("warn", "healing", "is healing its store"),
+      ...headline("warn", "healing", "is healing its store"),
       label: `${name} is temporarily not serving`,
       reason: healing,
       advice: "Wait until it has another member's snapshot, then check its disk.",
     };
   else if (lag !== null)
     yield {
-      ...about("warn", "lagging", "is lagging"),
+      ...headline("warn", "lagging", "is lagging"),
       reason: `it lacks ${lag.toLocaleString("en")} log entries`,
       advice: "If the lag does not shrink, look for a slow disk with `raftkv top`.",
     };
-  const left =
+  const freeSpaceText =
     diskLow === "inodes"
       ? "few inodes are free"
       : `${Math.floor(status.diskFreeBytes / 2 ** 20)} MiB are free`;
   const advice =
     diskLow === "inodes" ? `Look for other programs' files on that file system. ${FREE_SPACE}` : FREE_SPACE;
-  const hurry = status.members.some(({ witness }) => witness)
+  const witnessNote = status.members.some(({ witness }) => witness)
     ? " Do so soon, because a witness keeps the log for a member that is behind, and fills up too."
     : "";
   if (diskFull)
     yield {
-      ...about("bad", "disk full", "has a full disk"),
+      ...headline("bad", "disk full", "has a full disk"),
       label: `alarm of ${name}`,
-      reason: `its disk is full: ${left}`,
-      advice: `${advice} If a compaction fails or leaves it full, add space or replace the member.${hurry}`,
+      reason: `its disk is full: ${freeSpaceText}`,
+      advice: `${advice} If a compaction fails or leaves it full, add space or replace the member.${witnessNote}`,
     };
   else if (diskLow)
     yield {
-      ...about("warn", "disk low", "is short of disk space"),
-      reason: `it will soon refuse writes: ${left}`,
+      ...headline("warn", "disk low", "is short of disk space"),
+      reason: `it will soon refuse writes: ${freeSpaceText}`,
       advice,
     };
-  if (!certificateEnd || certificateEnd.atMs - nowMs >= CERTIFICATE_MS) return;
+  if (!certificateEnd || certificateEnd.atMs - nowMs >= CERTIFICATE_WARNING_MS) return;
   const { atMs, issuer } = certificateEnd;
-  const which = issuer === null ? "its certificate" : `the certificate of its CA (${issuer})`;
+  const whichCertificate = issuer === null ? "its certificate" : `the certificate of its CA (${issuer})`;
   yield {
     ...(atMs <= nowMs
-      ? about("bad", "certificate", "has an expired certificate")
-      : about("warn", "certificate", "has a certificate that expires within a week")),
-    reason: `${which} is valid until ${new Date(atMs).toISOString()}, and new connections fail from then on`,
+      ? headline("bad", "certificate", "has an expired certificate")
+      : headline("warn", "certificate", "has a certificate that expires within a week")),
+    reason: `${whichCertificate} is valid until ${new Date(atMs).toISOString()}, and new connections fail from then on`,
     advice:
       issuer === null
         ? "Renew it, for example with `raftkv setup renew`, and install the new files. No restart is needed."
@@ -123,23 +123,25 @@ function* ofMember(status: NodeStatus, lag: number | null, nowMs: number): Gener
   };
 }
 
-function* ofCluster(statuses: readonly NodeStatus[]): Generator<Finding> {
-  const differing = statuses.findLast(({ hashAlarm }) => hashAlarm);
-  const others = statuses.filter((one) => one.hashAlarm && one !== differing);
-  if (differing?.hashAlarm)
+function* clusterFindings(statuses: readonly NodeStatus[]): Generator<Finding> {
+  // All hash alarms make one finding. The last alarm is its reason, and the others go into the label before it.
+  const lastAlarmed = statuses.findLast(({ hashAlarm }) => hashAlarm);
+  const otherAlarmed = statuses.filter((status) => status.hashAlarm && status !== lastAlarmed);
+  if (lastAlarmed?.hashAlarm)
     yield {
       level: "bad",
       about: null,
       title: "replicas differ",
       label: [
-        ...others.map(({ hashAlarm, name }) => `alarm of ${name}: ${hashAlarm}`),
-        `alarm of ${differing.name}`,
+        ...otherAlarmed.map(({ hashAlarm, name }) => `alarm of ${name}: ${hashAlarm}`),
+        `alarm of ${lastAlarmed.name}`,
       ].join("; "),
-      reason: differing.hashAlarm,
+      reason: lastAlarmed.hashAlarm,
       advice: 'Keep the data directories, and follow "Replicas differ" in docs/troubleshoot.md.',
     };
+  // Several members may report the same foreign node. The map keeps one report for each name.
   const sightings = statuses.flatMap(({ foreignMembers = [], name: by }) =>
-    foreignMembers.map((one) => [one.name, { ...one, by }] as const),
+    foreignMembers.map((member) => [member.name, { ...member, by }] as const),
   );
   for (const { by, clusterId, name, peer } of new Map(sightings).values())
     yield {
@@ -159,7 +161,7 @@ function* ofCluster(statuses: readonly NodeStatus[]): Generator<Finding> {
     };
 }
 
-function* ofLeader({ clockAlarm, history, members, name: leader }: NodeStatus): Generator<Finding> {
+function* leaderFindings({ clockAlarm, history, members, name: leader }: NodeStatus): Generator<Finding> {
   for (const { name, peer } of members.filter(({ serverId }) => serverId === null))
     yield {
       ...warning(`${name} has not started yet`),

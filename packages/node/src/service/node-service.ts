@@ -116,8 +116,8 @@ export class NodeService implements Service {
     write: (bytes: Uint8Array) => Promise<void>,
     login: Login = ANONYMOUS,
   ): Promise<RequestRefusal | null> {
-    if (!(await this.#hasAnsweredWrites())) return NOT_SHOWN;
-    const take: TakePiece = (bytes) => within(this.options.snapshotIdleMs, write(bytes));
+    if (!(await this.#waitForAnsweredWrites())) return NOT_SHOWN;
+    const take: TakePiece = (bytes) => withIdleTimeout(this.options.snapshotIdleMs, write(bytes));
     return this.save(take, () => snapshotRefusal(this.#parts.authority, () => login));
   }
 
@@ -137,6 +137,7 @@ export class NodeService implements Service {
     const about = { clusterId: this.clusterId ?? "", node: this.options.name, version: VERSION, savedAt };
     let refusal: RequestRefusal | null = null;
     const isAllowed = async (): Promise<boolean> => (refusal = await whyNot()) === null;
+    // `save` returns false only if too many saves are running. A denied save returns true, with `refusal` set.
     if (await serving.data.snapshots.save(about, take, isAllowed, wishes)) return refusal;
     return overloaded("this node is saving too many snapshots at once: try again later");
   }
@@ -150,7 +151,7 @@ export class NodeService implements Service {
   }
 
   /** Waits until this node has applied the writes that it has acknowledged. Resolves with false on timeout (C10). */
-  #hasAnsweredWrites(): Promise<boolean> {
+  #waitForAnsweredWrites(): Promise<boolean> {
     const { forwarder, requestTimeoutMs } = this.#parts;
     return new Promise((resolve) => {
       forwarder.answered.whenApplied(
@@ -162,11 +163,11 @@ export class NodeService implements Service {
   }
 }
 
-async function within(ms: number, taken: Promise<void>): Promise<void> {
+async function withIdleTimeout(ms: number, writing: Promise<void>): Promise<void> {
   let timer: Timer | undefined;
-  const late = new Promise<never>((_resolve, reject) => {
+  const timeout = new Promise<never>((_resolve, reject) => {
     timer = setTimeout(() => reject(new Error(`the snapshot's receiver read nothing for ${ms} ms`)), ms);
     timer.unref();
   });
-  await Promise.race([taken, late]).finally(() => clearTimeout(timer));
+  await Promise.race([writing, timeout]).finally(() => clearTimeout(timer));
 }

@@ -17,7 +17,7 @@ import { validatePassword } from "../auth/changes.js";
 import { hashWith, newSecret, newSetting } from "../auth/passwords/scrypt.js";
 
 const FILE = "root-reset.json";
-const TRY_MS = 5_000;
+const ATTEMPT_TIMEOUT_MS = 5_000;
 const RETRY_MS = 500;
 
 /**
@@ -47,33 +47,36 @@ export class RootReset {
   readonly #dataDir: string;
   readonly #forwarder: Pick<Forwarder, "add">;
   readonly #logger: Logger;
-  #command: Command | null;
-  #tryAtMs = 0;
+  /** Null if there is no usable reset file, and once the reset is finished. */
+  #pendingCommand: Command | null;
+  /** Infinity while an attempt is in flight. */
+  #nextAttemptMs = 0;
 
   constructor(dataDir: string, forwarder: Pick<Forwarder, "add">, logger: Logger) {
     this.#dataDir = dataDir;
     this.#forwarder = forwarder;
     this.#logger = logger;
-    this.#command = this.#read();
+    this.#pendingCommand = this.#readResetFile();
   }
 
   tick(nowMs: number): void {
-    const command = this.#command;
-    if (command === null || nowMs < this.#tryAtMs) return;
-    this.#tryAtMs = Infinity;
-    const ended = (): void => void (this.#tryAtMs = nowMs + RETRY_MS);
-    const from = {
+    const command = this.#pendingCommand;
+    if (command === null || nowMs < this.#nextAttemptMs) return;
+    this.#nextAttemptMs = Infinity;
+    const ended = (): void => void (this.#nextAttemptMs = nowMs + RETRY_MS);
+    const origin = {
       caller: { closed: false, permitted: ended, ended },
       user: MEMBER_USER,
-      expiresAtMs: nowMs + TRY_MS,
+      expiresAtMs: nowMs + ATTEMPT_TIMEOUT_MS,
       answer: { done: (result: CommandResult) => this.#done(result), refused: ended },
     };
-    this.#forwarder.add(new WriteCall(command, from), false);
+    this.#forwarder.add(new WriteCall(command, origin), false);
   }
 
   #done(result: CommandResult): void {
+    // Any other refusal leaves the command pending, so `tick` tries again.
     if (result.kind === "refused" && result.code !== "USER_NOT_FOUND") return;
-    this.#command = null;
+    this.#pendingCommand = null;
     const outcome =
       result.kind === "refused" ? "changed nothing: there is no user root" : "gave root a new password";
     this.#logger.warn({ audit: "rootReset" }, `${FILE} ${outcome}`);
@@ -87,7 +90,7 @@ export class RootReset {
     }
   }
 
-  #read(): Command | null {
+  #readResetFile(): Command | null {
     try {
       const { fields } = parseCheckedJson(readFileSync(join(this.#dataDir, FILE), "utf8"));
       if (!("hash" in fields) || typeof fields.hash !== "string") throw new Error("it has no hash");

@@ -114,7 +114,7 @@ export interface StatusSource {
 /** @param hash true to compute both hashes, or a revision to compute only `hash` at that revision. */
 export async function nodeStatus(source: StatusSource, hash: boolean | number): Promise<NodeStatus> {
   // Hashing comes first, because it is slow and may detect damage that the other fields must report.
-  const hashed =
+  const hashes =
     hash === false ? null : await hashOf(source.serving()?.store ?? null, hash === true ? null : hash);
   const { options, formation } = source;
   const { record } = formation;
@@ -142,10 +142,10 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
     lastIndex: raft?.lastIndex ?? 0,
     revision: serving?.store?.revision ?? 0,
     keys: serving?.store?.keys ?? 0,
-    hash: hashed?.contents ?? null,
-    hashRevision: hashed?.revision ?? null,
-    stateHash: hashed?.hash ?? null,
-    stateHashIndex: hashed?.appliedIndex ?? null,
+    hash: hashes?.contents ?? null,
+    hashRevision: hashes?.revision ?? null,
+    stateHash: hashes?.hash ?? null,
+    stateHashIndex: hashes?.appliedIndex ?? null,
     hashComparedIndex: checks?.comparedIndex ?? 0,
     hashAlarm: checks?.alarm ?? null,
     clockAlarm: serving?.group.time.alarm ?? null,
@@ -171,8 +171,13 @@ export async function nodeStatus(source: StatusSource, hash: boolean | number): 
 
 /** Returns whether the status has one of the reports that may name a key. */
 export function reportsDamage({ failure, serving }: StatusSource): boolean {
-  const now = serving();
-  return (failure() ?? now?.group.healing?.reason ?? now?.data?.hashChecks.state.alarm ?? null) !== null;
+  const servingGroup = serving();
+  return (
+    (failure() ??
+      servingGroup?.group.healing?.reason ??
+      servingGroup?.data?.hashChecks.state.alarm ??
+      null) !== null
+  );
 }
 
 export function whyNotServing({ failure, formation, serving }: StatusSource, authority: Authority): string {
@@ -186,10 +191,10 @@ export function codeOf(failure: Error): string {
   return typeof code === "string" ? code : "INTERNAL";
 }
 
-type Hashed = Partial<StateHash> & { readonly contents: string; readonly revision: number };
+type StoreHashes = Partial<StateHash> & { readonly contents: string; readonly revision: number };
 
 /** Returns null if the store is missing, damaged or replaced by a snapshot, or if the revision is not readable. */
-async function hashOf(store: Store | null, revision: number | null): Promise<Hashed | null> {
+async function hashOf(store: Store | null, revision: number | null): Promise<StoreHashes | null> {
   try {
     if (store === null) return null;
     if (revision === null) return await store.hashState();
@@ -203,18 +208,18 @@ async function hashOf(store: Store | null, revision: number | null): Promise<Has
 }
 
 /** Removes stored keys from the status's error messages, so that any client may see the status (A3). */
-export function forAnybody(found: NodeStatus, authority: Authority): NodeStatus {
-  const { backup = null, failure, hashAlarm, healing } = found;
-  const ofBackup = backup?.failure ?? null;
+export function forAnybody(status: NodeStatus, authority: Authority): NodeStatus {
+  const { backup = null, failure, hashAlarm, healing } = status;
+  const backupFailure = backup?.failure ?? null;
   return {
-    ...found,
+    ...status,
     backup: backup && {
       ...backup,
       // A snapshot that meets a damaged record fails with a message that names its key.
       failure:
-        ofBackup?.code === "STORE_CORRUPT"
-          ? { ...ofBackup, message: authority.forAnybody(ofBackup.message) }
-          : ofBackup,
+        backupFailure?.code === "STORE_CORRUPT"
+          ? { ...backupFailure, message: authority.forAnybody(backupFailure.message) }
+          : backupFailure,
     },
     failure: failure && { code: failure.code, message: authority.forAnybody(failure.message) },
     hashAlarm: hashAlarm && authority.forAnybody(hashAlarm),

@@ -46,11 +46,11 @@ const LASTING_FAULTS = new Set(["EACCES", "EPERM", "EISDIR", "ENOTDIR", "ELOOP",
 /** @throws {ConfigurationError} with the setting, the file and the problem. */
 export function readCertificates({ ca, cert, key, who }: CertificateFiles): Certificates {
   const certPem = certificatesIn(cert);
-  const keyPem = read(key);
+  const keyPem = readPemFile(key);
   const certificate = new X509Certificate(certPem);
   checkUsage(cert, certificate, who);
   if (!certificate.checkPrivateKey(privateKeyIn(key, keyPem)))
-    throw wrong(key, `the private key of the certificate in ${cert.path}`);
+    throw fileError(key, `the private key of the certificate in ${cert.path}`);
   const caPem = ca === null ? null : certificatesIn(ca);
   const contextOptions: SecureContextOptions = {
     cert: certPem,
@@ -101,26 +101,26 @@ export function expiryOf({ validTo }: X509Certificate): number {
   return Date.parse(validTo);
 }
 
-function read(file: NamedFile): Buffer {
+function readPemFile(file: NamedFile): Buffer {
   let bytes: Buffer;
   try {
     bytes = readFileSync(file.path);
   } catch (error) {
     const { code = "EIO" } = error as NodeJS.ErrnoException;
     const mayPass = !LASTING_FAULTS.has(code);
-    throw wrong(file, `a file that can be read, and that fails with ${code}`, { mayPass });
+    throw fileError(file, `a file that can be read, and that fails with ${code}`, { mayPass });
   }
   if (bytes.includes("-----BEGIN ")) return bytes;
   // The file may be empty only briefly, because tools that fetch secrets create a file before filling it.
-  throw wrong(file, "a file in PEM, with a line -----BEGIN …", { mayPass: bytes.length === 0 });
+  throw fileError(file, "a file in PEM, with a line -----BEGIN …", { mayPass: bytes.length === 0 });
 }
 
 function certificatesIn(file: NamedFile): Buffer {
   try {
-    return wholeCertificates(read(file));
+    return wholeCertificates(readPemFile(file));
   } catch (error) {
     throw error instanceof PemError
-      ? wrong(file, `a certificate in PEM, or several: ${error.message}`)
+      ? fileError(file, `a certificate in PEM, or several: ${error.message}`)
       : error;
   }
 }
@@ -129,7 +129,7 @@ function privateKeyIn(file: NamedFile, pem: Buffer): KeyObject {
   try {
     return createPrivateKey(pem);
   } catch (error) {
-    throw wrong(file, `a private key in PEM, without a passphrase: ${(error as Error).message}`);
+    throw fileError(file, `a private key in PEM, without a passphrase: ${(error as Error).message}`);
   }
 }
 
@@ -137,7 +137,7 @@ function privateKeyIn(file: NamedFile, pem: Buffer): KeyObject {
 function checkUsage(file: NamedFile, certificate: X509Certificate, who: CertificateFiles["who"]): void {
   if (isForServers(certificate) && (who === "clients" || isFor(certificate, CLIENT_AUTH))) return;
   const names = who === "clients" ? "serverAuth" : "serverAuth and clientAuth";
-  throw wrong(file, `a certificate with ${names} in its extended key usage, or without that extension`);
+  throw fileError(file, `a certificate with ${names} in its extended key usage, or without that extension`);
 }
 
 /** Creates the context. OpenSSL may still reject the files here, for example if the key is too short. */
@@ -145,10 +145,14 @@ function contextOf(file: NamedFile, options: SecureContextOptions): SecureContex
   try {
     return createSecureContext(options);
   } catch (error) {
-    throw wrong(file, `a certificate that OpenSSL takes: ${(error as Error).message}`);
+    throw fileError(file, `a certificate that OpenSSL takes: ${(error as Error).message}`);
   }
 }
 
-function wrong({ path, setting }: NamedFile, allowed: string, { mayPass = false } = {}): ConfigurationError {
+function fileError(
+  { path, setting }: NamedFile,
+  allowed: string,
+  { mayPass = false } = {},
+): ConfigurationError {
   return new ConfigurationError(setting, path, allowed, { mayPass });
 }

@@ -26,7 +26,7 @@ const OPTION_OF_KEY: ReadonlyMap<string, string> = new Map(
 
 /** A YAML config file: one map whose keys are the flags without the leading dashes, as in `tick-ms: 10`. */
 export class ConfigFile {
-  readonly #given = new Map<string, Given>();
+  readonly #givenByOption = new Map<string, Given>();
 
   /** @throws {ConfigurationError} with the file, the line, the key and the allowed values. */
   constructor(flag: string, path: string) {
@@ -47,23 +47,23 @@ export class ConfigFile {
     if (contents === null || (yaml().isScalar(contents) && contents.value === null)) return;
     if (!yaml().isMap(contents))
       throw new ConfigurationError(flag, path, 'one map in YAML, as in "tick-ms: 10"');
-    for (const pair of (contents as YAMLMap).items) this.#take(path, lines, pair);
+    for (const pair of (contents as YAMLMap).items) this.#addSetting(path, lines, pair);
   }
 
   given(option: string): Given | null {
-    return this.#given.get(option) ?? null;
+    return this.#givenByOption.get(option) ?? null;
   }
 
-  #take(path: string, lines: LineCounter, { key, value }: Pair): void {
+  #addSetting(path: string, lines: LineCounter, { key, value }: Pair): void {
     const range = yaml().isScalar(key) ? key.range : null;
     const line = range === null || range === undefined ? 1 : lines.linePos(range[0]).line;
     const name = yaml().isScalar(key) ? String(key.value) : "?";
     const option = OPTION_OF_KEY.get(name);
     if (option === undefined) throw new ConfigurationError(`${path}:${line}: a key`, name, allowedKeys(name));
     const setting = `${path}:${line}: ${name}`;
-    const typed = textOf(setting, option, value);
-    const text = PATH_OPTION.test(option) ? typed.replace(CONFIG_DIR, () => dirname(path)) : typed;
-    this.#given.set(option, { setting, text });
+    const sourceText = textOf(setting, option, value);
+    const text = PATH_OPTION.test(option) ? sourceText.replace(CONFIG_DIR, () => dirname(path)) : sourceText;
+    this.#givenByOption.set(option, { setting, text });
   }
 }
 
@@ -94,8 +94,9 @@ function textOf(setting: string, option: string, value: unknown): string {
   if (option === "initialCluster" && yaml().isSeq(value)) {
     return value.items.map((item) => textOf(setting, "", item)).join(",");
   }
-  const simple = yaml().isScalar(value) && ["string", "number", "boolean"].includes(typeof value.value);
-  if (!simple) {
+  const isSingleValue =
+    yaml().isScalar(value) && ["string", "number", "boolean"].includes(typeof value.value);
+  if (!isSingleValue) {
     const list = option === "initialCluster" ? ", or a list of NAME=HOST:PORT" : "";
     throw new ConfigurationError(
       setting,
@@ -110,8 +111,8 @@ function textOf(setting: string, option: string, value: unknown): string {
 function allowedKeys(name: string): string {
   const keys = [...OPTION_OF_KEY.keys()];
   const asKey = name.replace(/^-+/, "").replaceAll("_", "-");
-  const wanted = OPTION_OF_KEY.has(keyOf(asKey)) ? keyOf(asKey) : nearest(asKey.toLowerCase(), keys);
-  const guess = wanted === null ? "" : `${wanted}, or another `;
+  const likelyKey = OPTION_OF_KEY.has(keyOf(asKey)) ? keyOf(asKey) : nearest(asKey.toLowerCase(), keys);
+  const guess = likelyKey === null ? "" : `${likelyKey}, or another `;
   return `${guess}one of ${[...keys].sort().join(", ")}`;
 }
 
@@ -126,8 +127,8 @@ function distance(a: string, b: string): number {
   for (let i = 1; i <= a.length; i += 1) {
     const next = [i];
     for (let j = 1; j <= b.length; j += 1) {
-      const changed = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
-      next.push(Math.min(changed, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
+      const substitutionCost = (row[j - 1] ?? 0) + (a[i - 1] === b[j - 1] ? 0 : 1);
+      next.push(Math.min(substitutionCost, (row[j] ?? 0) + 1, (next[j - 1] ?? 0) + 1));
     }
     row = next;
   }

@@ -19,7 +19,8 @@ export interface Surroundings {
 /** A pattern in a path that is almost certainly a mistake. */
 interface Oddity {
   readonly pattern: RegExp;
-  readonly name: (found: string) => string;
+  /** Describes the matched text for an error message. */
+  readonly name: (match: string) => string;
 }
 
 const CHARACTER_NAMES: Readonly<Record<string, string>> = {
@@ -36,42 +37,42 @@ function characterName(character: string): string {
   return CHARACTER_NAMES[character] ?? `the character U+${hex}`;
 }
 
-const quote = (found: string): string => `a quote (${found})`;
-const variable = (found: string): string => `a variable (${found}), which only a shell replaces`;
+const quote = (match: string): string => `a quote (${match})`;
+const variable = (match: string): string => `a variable (${match}), which only a shell replaces`;
 
 /** These prefixes turn an intended absolute path into a relative one. */
 const AT_START: readonly Oddity[] = [
-  { pattern: /^["'`“”„‘’«»]/, name: (found) => `${quote(found)} at its start` },
-  { pattern: /^\s/, name: (found) => `${characterName(found)} at its start` },
+  { pattern: /^["'`“”„‘’«»]/, name: (match) => `${quote(match)} at its start` },
+  { pattern: /^\s/, name: (match) => `${characterName(match)} at its start` },
   { pattern: /^~/, name: () => "a tilde (~) at its start, which only a shell replaces" },
   { pattern: /^\$[{(]?\w+[})]?/, name: variable },
-  { pattern: /^(?:file:\/+|[a-z][a-z\d+]+:\/\/)/i, name: (found) => `the start of a URL (${found})` },
+  { pattern: /^(?:file:\/+|[a-z][a-z\d+]+:\/\/)/i, name: (match) => `the start of a URL (${match})` },
 ];
 
 const ANYWHERE: readonly Oddity[] = [
   { pattern: UNSEEN, name: characterName },
   { pattern: /\ufffd/, name: characterName },
-  { pattern: /\s(?=\/|$)/, name: (found) => `${characterName(found)} at the end of a name` },
+  { pattern: /\s(?=\/|$)/, name: (match) => `${characterName(match)} at the end of a name` },
   { pattern: /["“”„]|['`‘’«»]$/, name: quote },
   // A dollar sign between a letter and a lowercase letter, as in `ca$h`, is not treated as a variable.
   { pattern: /\$(?:[{(]\w+[})]?|[A-Z_]\w*|(?<!\p{L}\$)[a-z]\w*)/u, name: variable },
   {
     pattern: /(?<=^|\/)%(?:[a-zA-Z]|\w+%)(?=\/|$)/,
-    name: (found) => `a placeholder (${found}), which nothing replaces here`,
+    name: (match) => `a placeholder (${match}), which nothing replaces here`,
   },
   { pattern: /\s#(?:\s|[A-Za-z])/, name: () => "a comment (#) behind it" },
 ];
 
 /** Matches a leading tilde or URL scheme after the path has been made absolute. */
-const RESOLVED: Oddity = { pattern: /(?<=\/)(?:~|file:)(?=\/)/, name: (found) => `a folder called ${found}` };
+const RESOLVED: Oddity = { pattern: /(?<=\/)(?:~|file:)(?=\/)/, name: (match) => `a folder called ${match}` };
 
 /** The whitespace that editors and scripts may leave at the end of a line. */
 const LINE_ENDS = ["\r", " ", "\t", "\n", " \r", "\r\n"];
 
 function oddityIn(text: string, oddities: readonly Oddity[]): string | null {
   for (const { name, pattern } of oddities) {
-    const found = pattern.exec(text)?.[0];
-    if (found !== undefined) return name(found);
+    const match = pattern.exec(text)?.[0];
+    if (match !== undefined) return name(match);
   }
   return null;
 }
@@ -82,62 +83,69 @@ function absolute(text: string, { cwd }: Surroundings): string {
 
 /** Returns the part of the path that does not exist yet. Only this part is checked for the `ANYWHERE` patterns. */
 function missingPart(path: string): string {
-  let there = path;
-  while (!existsSync(there) && dirname(there) !== there) there = dirname(there);
-  return path.slice(there.length);
+  let existingAncestor = path;
+  while (!existsSync(existingAncestor) && dirname(existingAncestor) !== existingAncestor)
+    existingAncestor = dirname(existingAncestor);
+  return path.slice(existingAncestor.length);
 }
 
 /** Trims trailing whitespace, as for every other setting, and rejects a path that looks like a mistake. */
-function meantPath({ setting, text }: Given, kind: "a file" | "a directory", around: Surroundings): string {
+function checkedPath(
+  { setting, text }: Given,
+  kind: "a file" | "a directory",
+  surroundings: Surroundings,
+): string {
   const trimmed = text.trimEnd();
   if (trimmed === "" || text.includes("\0")) throw new ConfigurationError(setting, text, kind);
-  const path = absolute(trimmed, around);
+  const path = absolute(trimmed, surroundings);
   const atStart = oddityIn(trimmed, AT_START);
   const oddity = atStart ?? oddityIn(missingPart(path), ANYWHERE);
   if (oddity === null) return path;
-  const wayOut =
+  const hint =
     atStart === null && kind === "a directory" ? ". If that is its name, make the directory first" : "";
-  throw new ConfigurationError(setting, text, `the plain path of ${kind}: this one has ${oddity}${wayOut}`);
+  throw new ConfigurationError(setting, text, `the plain path of ${kind}: this one has ${oddity}${hint}`);
 }
 
 /**
  * Resolves a file setting to an absolute path. An existing file is accepted whatever its name.
  * @throws {ConfigurationError} if the path contains a suspicious character.
  */
-export function filePath(given: Given, around: Surroundings = {}): string {
-  const literal = absolute(given.text, around);
-  return given.text !== "" && existsSync(literal) ? literal : meantPath(given, "a file", around);
+export function filePath(given: Given, surroundings: Surroundings = {}): string {
+  const literalPath = absolute(given.text, surroundings);
+  return given.text !== "" && existsSync(literalPath)
+    ? literalPath
+    : checkedPath(given, "a file", surroundings);
 }
 
 /**
  * Resolves the directory of a node or a cluster. A directory that holds data is accepted whatever its name.
  * @throws {ConfigurationError} if the path is suspicious, or if the data is under a misspelling of the path.
  */
-export function directoryPath(given: Given, around: Surroundings): string {
+export function directoryPath(given: Given, surroundings: Surroundings): string {
   const { setting, text } = given;
-  const literal = absolute(text, around);
-  if (text !== "" && holdsData(literal)) return literal;
-  const path = meantPath(given, "a directory", around);
+  const literalPath = absolute(text, surroundings);
+  if (text !== "" && holdsData(literalPath)) return literalPath;
+  const path = checkedPath(given, "a directory", surroundings);
   if (holdsData(path)) return path;
   // The path was given with trailing whitespace, and a directory with exactly that name exists. That directory may be
   // the intended mount point, so fail instead of using the trimmed path.
-  if (literal !== path && existsSync(literal)) {
+  if (literalPath !== path && existsSync(literalPath)) {
     const end = characterName(text.at(-1) ?? "");
     throw new ConfigurationError(setting, text, `the plain path of a directory: this one ends with ${end}`);
   }
-  const twin = otherSpellings(text.trimEnd(), path, around).find(holdsData);
-  if (twin === undefined) return path;
-  const allowed = `where the data is: nothing is there, and "${twin}" holds data. Move that there, or away`;
+  const misspelledPath = otherSpellings(text.trimEnd(), path, surroundings).find(holdsData);
+  if (misspelledPath === undefined) return path;
+  const allowed = `where the data is: nothing is there, and "${misspelledPath}" holds data. Move that there, or away`;
   throw new ConfigurationError(setting, text, allowed);
 }
 
 /** Returns the paths where data may have been created while the setting was misspelled. */
-function otherSpellings(text: string, path: string, around: Surroundings): readonly string[] {
+function otherSpellings(text: string, path: string, surroundings: Surroundings): readonly string[] {
   const names = path.split(sep);
   const withLineEnds = names.flatMap((name, at) =>
     at === 0 ? [] : LINE_ENDS.map((end) => names.with(at, name + end).join(sep)),
   );
-  const home = around.env?.["HOME"] ?? "";
+  const home = surroundings.env?.["HOME"] ?? "";
   const belowHome = home !== "" && path.startsWith(home + sep) ? [path.slice(home.length)] : [];
   const spellings = [
     `"${text}"`,
@@ -148,7 +156,7 @@ function otherSpellings(text: string, path: string, around: Surroundings): reado
     ...belowHome.flatMap((rest) => [`~${rest}`, `$HOME${rest}`, `\${HOME}${rest}`]),
   ];
   // Without `cwd`, leave the paths relative. Resolving them throws if the working directory was deleted.
-  const { cwd } = around;
+  const { cwd } = surroundings;
   return [...withLineEnds, ...spellings.map((other) => (cwd === undefined ? other : resolve(cwd, other)))];
 }
 

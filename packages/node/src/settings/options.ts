@@ -87,7 +87,7 @@ export const MEMBERS_ALLOWED =
 const CLUSTER_ID_ALLOWED = "32 hexadecimal digits, the clusterId that `raftkv status --json` shows";
 const WITNESS_SUFFIX = "/witness";
 /** The default `--max-value-bytes` of 0.1.0. It applies if the current default would not fit `--max-frame-bytes`. */
-const RELEASED_VALUE_BYTES = 1_048_576;
+const OLD_DEFAULT_VALUE_BYTES = 1_048_576;
 
 function parseName(text: string): string | null {
   const name = text.trim();
@@ -99,11 +99,11 @@ export function parseMembers(text: string): readonly InitialMember[] | null {
   const members: InitialMember[] = [];
   const seen = new Set<string>();
   for (const part of text.split(",")) {
-    const split = part.indexOf("=");
-    const name = parseName(part.slice(0, Math.max(split, 0)));
-    const place = part.slice(split + 1).trim();
-    const witness = place.endsWith(WITNESS_SUFFIX);
-    const address = parseHostPort(witness ? place.slice(0, -WITNESS_SUFFIX.length) : place);
+    const equalsAt = part.indexOf("=");
+    const name = parseName(part.slice(0, Math.max(equalsAt, 0)));
+    const addressText = part.slice(equalsAt + 1).trim();
+    const witness = addressText.endsWith(WITNESS_SUFFIX);
+    const address = parseHostPort(witness ? addressText.slice(0, -WITNESS_SUFFIX.length) : addressText);
     if (name === null || address === null || isWildcard(address.host)) return null;
     const formatted = formatHostPort(address);
     if (seen.has(name) || seen.has(formatted)) return null;
@@ -146,14 +146,14 @@ function readDataDir(settings: Settings): string {
 function readKnobs(settings: Settings): KnobValues {
   const values: Partial<Record<KnobName, number>> = {};
   const defaults = settings.isOn("auto") ? AUTO_DEFAULTS : {};
-  const given = (name: KnobName): number | null =>
+  const givenValue = (name: KnobName): number | null =>
     settings.parsed(name, knobAllowed(KNOBS[name]), (text) => parseKnob(KNOBS[name], text));
-  const memoryBytes = given("memoryBytes") ?? 0;
+  const memoryBytes = givenValue("memoryBytes") ?? 0;
   for (const name of Object.keys(KNOBS) as KnobName[])
-    values[name] = given(name) ?? defaults[name] ?? defaultOf(name, memoryBytes);
+    values[name] = givenValue(name) ?? defaults[name] ?? defaultOf(name, memoryBytes);
   const knobs = values as KnobValues;
   if (settings.given("maxValueBytes") !== null || knobs.maxFrameBytes >= leastFrameBytes(knobs)) return knobs;
-  return { ...knobs, maxValueBytes: RELEASED_VALUE_BYTES };
+  return { ...knobs, maxValueBytes: OLD_DEFAULT_VALUE_BYTES };
 }
 
 /** Returns the smallest frame limit that fits the largest put plus overhead: 1/16 of the put, and at least 4 KiB. */
@@ -269,6 +269,7 @@ function readFormation(
   const clusterId = settings.parsed("clusterId", CLUSTER_ID_ALLOWED, parseClusterId);
   if (clusterId !== null) return { start: "join", auto, clusterId, initialCluster };
   const isListed = initialCluster.some((member) => member.name === name);
+  // Here "resume" means that neither --init nor --join was given, so the member list decides.
   return { start: start === "resume" ? (isListed ? "init" : "join") : start, auto, initialCluster };
 }
 
@@ -279,14 +280,14 @@ function checkOwnEntry(
   advertisePeer: HostPort,
   members: readonly InitialMember[],
 ): void {
-  const own = members.find((member) => member.name === name);
-  const wanted = `${name}=${formatHostPort(advertisePeer)}`;
-  if (own !== undefined && formatHostPort(own) === formatHostPort(advertisePeer)) return;
-  const listed = members.map((member) => `${member.name}=${formatHostPort(member)}`).join(",");
+  const ownEntry = members.find((member) => member.name === name);
+  const expectedEntry = `${name}=${formatHostPort(advertisePeer)}`;
+  if (ownEntry !== undefined && formatHostPort(ownEntry) === formatHostPort(advertisePeer)) return;
+  const listText = members.map((member) => `${member.name}=${formatHostPort(member)}`).join(",");
   throw new ConfigurationError(
     settings.nameOf("initialCluster"),
-    listed,
-    `a list with this node as it advertises itself, ${wanted}`,
+    listText,
+    `a list with this node as it advertises itself, ${expectedEntry}`,
   );
 }
 
@@ -296,12 +297,12 @@ function checkWitness(
   witness: boolean,
   members: readonly InitialMember[],
 ): void {
-  const own = members.find((member) => member.name === name);
-  if (own === undefined || own.witness === witness) return;
+  const ownEntry = members.find((member) => member.name === name);
+  if (ownEntry === undefined || ownEntry.witness === witness) return;
   throw new ConfigurationError(
     settings.nameOf("witness"),
     String(witness),
-    `${own.witness}, as in the entry of ${name} in --initial-cluster, which ${own.witness ? "ends" : "does not end"} with ${WITNESS_SUFFIX}`,
+    `${ownEntry.witness}, as in the entry of ${name} in --initial-cluster, which ${ownEntry.witness ? "ends" : "does not end"} with ${WITNESS_SUFFIX}`,
   );
 }
 

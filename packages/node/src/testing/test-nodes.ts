@@ -57,7 +57,7 @@ export class TestNodes {
     const nodes = new TestNodes();
     try {
       for (const member of members)
-        nodes.#plan(member.name, { ...member, init: true, initialCluster, ...settings });
+        nodes.#configure(member.name, { ...member, init: true, initialCluster, ...settings });
     } catch (error) {
       await nodes.close();
       throw error;
@@ -69,20 +69,20 @@ export class TestNodes {
   async prepare(name: string, settings: RawNodeOptions = {}): Promise<NodeOptions> {
     const [client, peer] = await freePorts(2);
     const listen = { listenClient: `127.0.0.1:${client}`, listenPeer: `127.0.0.1:${peer}` };
-    return this.#plan(name, { join: true, ...listen, ...settings });
+    return this.#configure(name, { join: true, ...listen, ...settings });
   }
 
   /** Changes the options for the node's next start. @throws {RangeError} if there is no such node. */
   change(name: string, changes: Partial<NodeOptions>): void {
-    this.#keep({ ...this.option(name), ...changes });
+    this.#setOptions({ ...this.option(name), ...changes });
   }
 
   /** @throws {RangeError} if there is no such node. */
   option(name: string): NodeOptions {
-    const found = this.options.find((options) => options.name === name);
-    if (found === undefined)
+    const nodeOptions = this.options.find((options) => options.name === name);
+    if (nodeOptions === undefined)
       throw new RangeError(`there is no node ${name}: there are ${this.names.join(", ")}`);
-    return found;
+    return nodeOptions;
   }
 
   get names(): string[] {
@@ -126,11 +126,11 @@ export class TestNodes {
   }
 
   async stop(name: string): Promise<void> {
-    await this.#take(name)?.close();
+    await this.#removeFromRunning(name)?.close();
   }
 
   async kill(name: string): Promise<void> {
-    await this.#take(name)?.kill();
+    await this.#removeFromRunning(name)?.kill();
   }
 
   statuses(options: { readonly hash?: boolean } = {}): Promise<NodeStatus[]> {
@@ -145,13 +145,13 @@ export class TestNodes {
   async leader({ timeoutMs = 30_000, knownBy = 1 }: LeaderWait = {}): Promise<NodeStatus> {
     const deadline = performance.now() + timeoutMs;
     for (;;) {
-      const all = await this.statuses({ hash: false });
-      const [leader] = all.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
-      const know = all.filter((status) => status.leader === leader?.name);
-      if (leader !== undefined && know.length >= knownBy) return leader;
+      const statuses = await this.statuses({ hash: false });
+      const [leader] = statuses.filter(({ role }) => role === "leader").sort((a, b) => b.term - a.term);
+      const agreeingNodes = statuses.filter((status) => status.leader === leader?.name);
+      if (leader !== undefined && agreeingNodes.length >= knownBy) return leader;
       const [failure] = this.failures.values();
       if (failure !== undefined && this.running.size - this.failures.size < knownBy) throw failure;
-      if (performance.now() > deadline) throw new NoLeaderError(timeoutMs, this.names, all);
+      if (performance.now() > deadline) throw new NoLeaderError(timeoutMs, this.names, statuses);
       await delay(POLL_MS);
     }
   }
@@ -165,20 +165,20 @@ export class TestNodes {
     }
   }
 
-  #plan(name: string, settings: RawNodeOptions): NodeOptions {
+  #configure(name: string, settings: RawNodeOptions): NodeOptions {
     // Pass an empty environment (`{}`), so that stray variables cannot affect a test.
-    return this.#keep(
+    return this.#setOptions(
       parseNodeOptions({ ...DEFAULTS, name, dataDir: join(this.dir, name), ...settings }, {}),
     );
   }
 
-  #keep(options: NodeOptions): NodeOptions {
+  #setOptions(options: NodeOptions): NodeOptions {
     const at = this.names.indexOf(options.name);
     this.options[at === -1 ? this.options.length : at] = options;
     return options;
   }
 
-  #take(name: string): RunningNode | undefined {
+  #removeFromRunning(name: string): RunningNode | undefined {
     keepSocketsGoing();
     const node = this.running.get(name);
     this.running.delete(name);

@@ -7,7 +7,10 @@ const group = mutantsIn("group/group.ts", "group/core-clock");
 
 /** Mutants of the rules that the node upholds for the core and the log: leases and disk space. */
 export const AROUND_THE_CORE: readonly Mutant[] = [
-  diskSpace("W12", "writes are taken until the disk is full", ["left >= needed(bytes, before)", "left >= 0"]),
+  diskSpace("W12", "writes are taken until the disk is full", [
+    "availableBytes >= withHysteresis(bytes, wasAllowed)",
+    "availableBytes >= 0",
+  ]),
   diskSpace("W12", "a follower takes entries until there is no room for a segment", [
     "upkeep: reserve * (3 / 8) + segmentBytes,",
     "upkeep: 0 * segmentBytes,",

@@ -4,8 +4,8 @@ import type { Mutant } from "@raftkv/kit";
 /** Errors in who may do what, and in logins. */
 export const AUTH: readonly Mutant[] = [
   mutantsIn("native/auth-service.ts", "auth/operations")("A1", "changes of members are for any user", [
-    "const need = accessLevelFor(op);",
-    'const need = accessLevelFor(op) === "root" && "change" in request ? "login" : accessLevelFor(op);',
+    "const accessLevel = accessLevelFor(op);",
+    'const accessLevel = accessLevelFor(op) === "root" && "change" in request ? "login" : accessLevelFor(op);',
   ]),
   mutantsIn("auth/authorize.ts", "auth/operations")("A10", "the history of a range is not judged", [
     "request.op === Op.history || (request.op === Op.undoCheck && request.query.revision === 0)",
@@ -32,7 +32,7 @@ export const AUTH: readonly Mutant[] = [
   mutantsIn("service/watch/watches.ts", "auth/parts")(
     "A2",
     "a watch outlives the snapshot that took its permission",
-    ["    this.#endDenied();\n    this.#attach();", "    this.#attach();"],
+    ["    this.#endDenied();\n    this.#updateSubscription();", "    this.#updateSubscription();"],
   ),
   mutantsIn("service/forward/calls-frame.ts", "auth/members")("A2", "a forwarded request loses its user", [
     "users.push(call.user);",
@@ -47,8 +47,8 @@ export const AUTH: readonly Mutant[] = [
     "keys.length >= 0",
   ]),
   mutantsIn("native/auth-service.ts", "auth/one-node")("A5", "a failed login leaves the certificate's user", [
-    "isOwn ? base : base.anonymous()",
-    "isOwn ? base : base",
+    "namesCertificateUser ? baseLogin : baseLogin.anonymous()",
+    "namesCertificateUser ? baseLogin : baseLogin",
   ]),
   mutantsIn("auth/tickets.ts", "auth/parts")("A5", "a ticket never expires", [
     "nowMs < bytes",

@@ -34,7 +34,10 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
   mutantsIn("service/forward/forward-handler.ts", "service/forward/authors")(
     "F10",
     "a witness's client is logged before format 8",
-    ["isEarly ? { ...sent, client: 0 } : sent", "isEarly ? { ...sent } : sent"],
+    [
+      "isLabelUnsupported ? { ...sentEnvelope, client: 0 } : sentEnvelope",
+      "isLabelUnsupported ? { ...sentEnvelope } : sentEnvelope",
+    ],
   ),
   forwarder("F10", "an older leader is sent a client", ["call.dropClient();", "void 0;"]),
   forwarder("C10", "a forwarded write gets a new number each time that it is sent", [
@@ -46,7 +49,7 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
     "",
   ]),
   forwarder("C10", "a forwarded write that may be done is refused as not done", [
-    "call.mayBeDone ? UNKNOWN : refusal",
+    "call.mayBeDone ? NO_ANSWER : refusal",
     "refusal",
   ]),
   session("C10", "a forwarded write is confirmed while it still waits", [
@@ -96,12 +99,12 @@ export const BETWEEN_MEMBERS: readonly Mutant[] = [
   mutantsIn("pace/ticker.ts", "pace/ticker")(
     "R7",
     "the ticks that an idle follower slept through are dropped",
-    ["take(nowMs + EARLY_MS, this.#planned)", "take(nowMs + EARLY_MS)"],
+    ["take(nowMs + EARLY_MS, this.#plannedTicks)", "take(nowMs + EARLY_MS)"],
   ),
   mutantsIn("frontend.ts", "pace/ticker")(
     "0.2.0",
     "a protocol given through lendTo misses the ticks of an idle node",
-    ["if (this.#frontend.parts.lendTo !== undefined) return true;", ""],
+    ["if (this.#options.parts.lendTo !== undefined) return true;", ""],
   ),
   checked("R25", "a checksum under a damaged name passes for none", [
     " || Object.values(fields).some(looksLikeChecksum)",

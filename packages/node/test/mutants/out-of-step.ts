@@ -31,16 +31,16 @@ export const OUT_OF_STEP: readonly Mutant[] = [
     ["(group.firstReadIndex ?? Infinity)", "0"],
   ),
   lagging("service/node-service.ts")("C10", "a snapshot lacks a write that its member has answered", [
-    "if (!(await this.#hasAnsweredWrites())) return NOT_SHOWN;",
-    "if (this.#hasAnsweredWrites() === null) return NOT_SHOWN;",
+    "if (!(await this.#waitForAnsweredWrites())) return NOT_SHOWN;",
+    "if (this.#waitForAnsweredWrites() === null) return NOT_SHOWN;",
   ]),
   forwarder("C10", "a write is told as done by a member that has not applied it in time", [
     "this.#stopped ? succeed()",
     "this.#leader !== null ? succeed()",
   ]),
   lagging("native/watches.ts")("A2", "a member that did not catch up denies a watch for good", [
-    "if (behind !== null && isDenied())",
-    "if (behind !== null && !isDenied())",
+    "if (unconfirmedRefusal !== null && isDenied())",
+    "if (unconfirmedRefusal !== null && !isDenied())",
   ]),
   lagging("auth/http-guard.ts")("A2", "a member that did not catch up denies a page", [
     "if (behind !== null && authority.authorize(login, need) !== null) return behind;",

@@ -39,10 +39,10 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   reads("R18", "a read whose index is applied lets all others go that wait", [
-    "const ready = this.#waiting.filter(({ grant }) => grant.index <= index);",
-    "const ready = this.#waiting.some(({ grant }) => grant.index <= index) ? this.#waiting.splice(0) : [];",
+    "const readyBatches = this.#awaitingApply.filter(({ grant }) => grant.index <= index);",
+    "const readyBatches = this.#awaitingApply.some(({ grant }) => grant.index <= index) ? this.#awaitingApply.splice(0) : [];",
   ]),
-  unapplied("R28", "a get passes a deletion of its own key", [" || this.#ranges.some(isIn);", ";"]),
+  unapplied("R28", "a get passes a deletion of its own key", [" || this.#ranges.some(containsKey);", ";"]),
   unapplied("R28", "a range passes a deletion, and tells a revision that others know to be over", [
     "if (key === undefined || changes.has(key)) return false;",
     "if (key === undefined) return true;\n      if (changes.has(key)) return false;",
@@ -56,8 +56,8 @@ export const MUTANTS: readonly Mutant[] = [
     "    if (this.#options.commitIndex() < 0) return false;\n",
   ]),
   survey("R29", "a read passes an entry that another member has applied", [
-    "answer.term !== term || answer.index > applied.index",
-    "answer.term !== term",
+    "response.term !== term || response.index > applied.index",
+    "response.term !== term",
   ]),
   survey("R29", "a member that has restarted forgets what it had applied", [
     "Math.max(applied.index, this.#firstReadIndex, configurationIndex)",
@@ -73,24 +73,24 @@ export const MUTANTS: readonly Mutant[] = [
     "round > 0",
   ]),
   reads("R19", "reads that go on together are all answered under the last one's lease", [
-    "of ready) this.#grant(grant, reads);",
-    "of ready) this.#grant(ready.at(-1)?.grant ?? grant, reads);",
+    "of readyBatches) this.#grant(grant, reads);",
+    "of readyBatches) this.#grant(readyBatches.at(-1)?.grant ?? grant, reads);",
   ]),
   writes("C1", "a write waits on behind a snapshot that ends with its own entry", [
     "proposal.index <= index",
     "proposal.index < index",
   ]),
   compaction("S4", "the log is cut behind its checkpoint when no tail is kept", [
-    "Math.min(checkpoint, appliedIndex, tail,",
-    "Math.min(appliedIndex, tail,",
+    "Math.min(checkpoint, appliedIndex, forTail,",
+    "Math.min(appliedIndex, forTail,",
   ]),
   compaction("R23", "the log stays for the first member only", [
-    "tail, ...forMembers)",
-    "tail, ...forMembers.slice(0, 1))",
+    "forTail, ...forMembers)",
+    "forTail, ...forMembers.slice(0, 1))",
   ]),
   bodies("W2", "the first of two leaders' appends is written in the place of the second", [
-    "this.#staged.length === 1 ? this.#staged[0] : undefined",
-    "this.#staged[0]",
+    "this.#stagedBatches.length === 1 ? this.#stagedBatches[0] : undefined",
+    "this.#stagedBatches[0]",
   ]),
   bodies("W2", "an append that begins with the right term is written on into another leader's entries", [
     "if (frame?.term !== term) break;",
@@ -101,16 +101,16 @@ export const MUTANTS: readonly Mutant[] = [
     "if (frames[0]?.term !== runs[0]?.term) return;",
   ]),
   outgoing("W2", "a member gets the entries of another one whose append begins in the same place", [
-    " && this.#last.count === frames.length",
+    " && this.#lastJoin.count === frames.length",
     "",
   ]),
   applier("S10", "entries are applied behind the first of two snapshots that are being installed", [
-    "this.#suspended -= 1;",
-    "this.#suspended = 0;",
+    "this.#suspensions -= 1;",
+    "this.#suspensions = 0;",
   ]),
   checkpointer("S2", "who asks for a checkpoint during another one gets that, without what came since", [
-    "if (this.#running === null) return this.#start();",
-    "if (this.#running === null || this.#asked === null) return this.#start();",
+    "if (this.#runningCheckpoint === null) return this.#start();",
+    "if (this.#runningCheckpoint === null || this.#nextCheckpoint === null) return this.#start();",
   ]),
   sender("R23", "the end of one member's snapshot makes the others be forgotten", [
     "    this.#close(follower);\n    this.#followers.delete(peer);",
@@ -170,8 +170,8 @@ export const MUTANTS: readonly Mutant[] = [
     "this.#options.unsentBytesMax) break;",
   ]),
   watches("F6", "a blocked watch that is cancelled takes the others of its connection along", [
-    "others?.delete(watcher) === true && others.size === 0",
-    "others?.delete(watcher) === true",
+    "blockedOfSink?.delete(watcher) === true && blockedOfSink.size === 0",
+    "blockedOfSink?.delete(watcher) === true",
   ]),
   mutantsIn("group/healing/damage-note.ts", "group/healing/damage-note")(
     "S12",

@@ -90,16 +90,17 @@ export function wantAuthQuery(value: unknown): AuthQuery {
 export function wantAuthChange(value: unknown, limits: Limits): AuthChange {
   const fields = wantArray(value, "the fields of a change of users");
   const kind = wantKind(CHANGES, fields[0], "a change of users");
-  const having = (length: number): readonly unknown[] => wantTuple(fields, length, `the change ${kind}`);
+  const fieldsOfLength = (length: number): readonly unknown[] =>
+    wantTuple(fields, length, `the change ${kind}`);
   switch (kind) {
     case "enable":
-      return { kind, force: wantBoolean(having(2)[1], "force") };
+      return { kind, force: wantBoolean(fieldsOfLength(2)[1], "force") };
     case "disable":
-      having(1);
+      fieldsOfLength(1);
       return { kind };
     case "userAdd":
     case "userPassword": {
-      const [, name, password] = having(3);
+      const [, name, password] = fieldsOfLength(3);
       return {
         kind,
         name: wantName(name),
@@ -109,12 +110,12 @@ export function wantAuthChange(value: unknown, limits: Limits): AuthChange {
     case "userDelete":
     case "roleAdd":
     case "roleDelete":
-      return { kind, name: wantName(having(2)[1]) };
+      return { kind, name: wantName(fieldsOfLength(2)[1]) };
     case "userGrant":
     case "userRevoke":
-      return { kind, name: wantName(having(3)[1]), role: wantName(fields[2]) };
+      return { kind, name: wantName(fieldsOfLength(3)[1]), role: wantName(fields[2]) };
     case "roleAllow": {
-      const [, name, access, start, end] = having(5);
+      const [, name, access, start, end] = fieldsOfLength(5);
       const range = wantRange(start, end, limits);
       return {
         kind,
@@ -123,7 +124,7 @@ export function wantAuthChange(value: unknown, limits: Limits): AuthChange {
       };
     }
     case "roleDeny":
-      return { kind, name: wantName(having(4)[1]), range: wantRange(fields[2], fields[3], limits) };
+      return { kind, name: wantName(fieldsOfLength(4)[1]), range: wantRange(fields[2], fields[3], limits) };
   }
 }
 

@@ -116,7 +116,7 @@ const FLAGS_OF = {
   replace: 0,
 } as const;
 
-/** Decodes the fields after the request header. @throws {RequestFault} */
+/** Decodes `[id, op, deadlineMs, kind, name, serverId, peer, flags]` from `kind` on. @throws {RequestFault} */
 export function membersChangeOf(fields: readonly unknown[]): MembersChange {
   const kind = CHANGES[wantCount(fields[3], "the kind of change", CHANGES.length) - 1];
   if (kind === undefined) throw new RequestFault(`the kind of change is 0: 1 to ${CHANGES.length} are known`);
@@ -201,14 +201,15 @@ function memberFromWire(item: unknown): MemberInfo {
     10,
     "a member",
   );
-  const known = MEMBER_ROLES[count(role, "a member's role")];
-  if (known === undefined) throw new ProtocolError(`a member's role is ${describe(role)}: 0 to 2 are known`);
+  const roleName = MEMBER_ROLES[count(role, "a member's role")];
+  if (roleName === undefined)
+    throw new ProtocolError(`a member's role is ${describe(role)}: 0 to 2 are known`);
   return {
     name: text(name, "a member's name"),
     serverId: serverId === null ? null : text(serverId, "a member's server id"),
     peer: text(peer, "a member's peer address"),
     client: client === null ? null : text(client, "a member's client address"),
-    role: known,
+    role: roleName,
     witness: witness === true,
     willVote: willVote === true,
     leader: leader === true,

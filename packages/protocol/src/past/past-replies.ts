@@ -33,24 +33,28 @@ const VERDICTS: readonly UndoVerdict[] = [
   "denied",
 ];
 
-/** Each key is sent once, because a long key may have changed in every revision. */
+/**
+ * Each key is sent once, because a long key may have changed in every revision. The summaries refer to the keys by
+ * their positions in that list.
+ */
 export function historyReply(
   requestId: number,
   { floor, hasFolded, next, revision, revisions }: HistoryPage,
 ): WireReply {
-  const places = new Map<Uint8Array, number>();
-  const placeOf = (key: Uint8Array): number => places.get(key) ?? places.set(key, places.size).size - 1;
-  const summaries = revisions.map(({ author, ...one }) => [
-    one.revision,
-    one.timeMs,
-    one.isTimeApproximate,
+  const keyPositions = new Map<Uint8Array, number>();
+  const positionOf = (key: Uint8Array): number =>
+    keyPositions.get(key) ?? keyPositions.set(key, keyPositions.size).size - 1;
+  const summaries = revisions.map(({ author, ...summary }) => [
+    summary.revision,
+    summary.timeMs,
+    summary.isTimeApproximate,
     author === null ? null : [KINDS.indexOf(author.kind), author.user, author.client, author.address],
-    one.puts,
-    one.deletes,
-    one.keys.map(placeOf),
+    summary.puts,
+    summary.deletes,
+    summary.keys.map(positionOf),
   ]);
   const extra = hasFolded ? [true] : [];
-  return [requestId, Op.history, revision, floor, next, [...places.keys()], summaries, ...extra];
+  return [requestId, Op.history, revision, floor, next, [...keyPositions.keys()], summaries, ...extra];
 }
 
 export function revisionAtReply(requestId: number, { isTooEarly, nextMs, revision }: Moment): WireReply {
@@ -58,12 +62,12 @@ export function revisionAtReply(requestId: number, { isTooEarly, nextMs, revisio
 }
 
 export function undoCheckReply(requestId: number, { changes, next, revision }: UndoPage): WireReply {
-  const items = changes.map((one) => [
-    one.key,
-    one.revision,
-    VERDICTS.indexOf(one.verdict),
-    one.bytes,
-    ...(one.last === undefined ? [] : [one.last]),
+  const items = changes.map((change) => [
+    change.key,
+    change.revision,
+    VERDICTS.indexOf(change.verdict),
+    change.bytes,
+    ...(change.last === undefined ? [] : [change.last]),
   ]);
   return [requestId, Op.undoCheck, revision, next, items];
 }
@@ -83,7 +87,9 @@ export function pastReplyFromWire(
     case Op.history: {
       const hasFolded = fields[7] === true;
       const [, , , floor, next, keys, summaries] = tuple(fields, hasFolded ? 8 : 7, "a page of history");
-      const revisions = list(summaries, "the revisions").map((one) => toSummary(one, list(keys, "the keys")));
+      const revisions = list(summaries, "the revisions").map((summary) =>
+        toSummary(summary, list(keys, "the keys")),
+      );
       return {
         requestId,
         op,
@@ -115,7 +121,11 @@ export function pastReplyFromWire(
 }
 
 function toSummary(value: unknown, keys: readonly unknown[]): RevisionSummary {
-  const [revision, timeMs, isApproximate, author, puts, deletes, places] = tuple(value, 7, "a revision");
+  const [revision, timeMs, isApproximate, author, puts, deletes, keyPositions] = tuple(
+    value,
+    7,
+    "a revision",
+  );
   return {
     revision: count(revision, "a revision"),
     timeMs: orNull(timeMs, count),
@@ -123,7 +133,7 @@ function toSummary(value: unknown, keys: readonly unknown[]): RevisionSummary {
     author: orNull(author, toAuthor),
     puts: count(puts, "the number of puts"),
     deletes: count(deletes, "the number of deletions"),
-    keys: list(places, "a revision's keys").map((place) => bytes(oneOf(keys, place), "a key")),
+    keys: list(keyPositions, "a revision's keys").map((position) => bytes(oneOf(keys, position), "a key")),
   };
 }
 
@@ -153,8 +163,8 @@ function orNull<Value>(value: unknown, read: (value: unknown, name: string) => V
   return value === null ? null : read(value, "a field of a reply about history");
 }
 
-function oneOf<Item>(items: readonly Item[], place: unknown): Item {
-  const item = items[count(place, "a position in a list")];
+function oneOf<Item>(items: readonly Item[], position: unknown): Item {
+  const item = items[count(position, "a position in a list")];
   if (item !== undefined) return item;
-  throw new ProtocolError(`a position in a list of ${items.length} is ${describe(place)}`);
+  throw new ProtocolError(`a position in a list of ${items.length} is ${describe(position)}`);
 }

@@ -149,20 +149,21 @@ export function decodePeerWelcome(bytes: Buffer): PeerWelcome {
 function identityToWire(identity: PeerIdentity): readonly unknown[] {
   const { clusterId, name, serverId, advertisePeer, advertiseClient, members } = identity;
   const { membersIndex, restored, logFormat, floors, auto, voters, quietMs } = identity;
-  const wire = members.map((member) => [
+  const wireMembers = members.map((member) => [
     member.name,
     member.serverId,
     member.peer,
     member.client,
     member.witness,
   ]);
-  const later: unknown[] = [membersIndex, restored, logFormat];
+  const tailFields: unknown[] = [membersIndex, restored, logFormat];
   const rounds = auto === undefined ? null : [auto.round, auto.nextRound];
+  // Fields are identified by position, so an optional one needs placeholders for the absent ones before it.
   if (rounds !== null || voters !== undefined || quietMs !== undefined)
-    later.push(floorsToWire(floors ?? []), rounds, voters ?? null);
-  else if (floors !== undefined) later.push(floorsToWire(floors));
-  if (quietMs !== undefined) later.push(quietMs);
-  return [clusterId, name, serverId, advertisePeer, advertiseClient, wire, ...later];
+    tailFields.push(floorsToWire(floors ?? []), rounds, voters ?? null);
+  else if (floors !== undefined) tailFields.push(floorsToWire(floors));
+  if (quietMs !== undefined) tailFields.push(quietMs);
+  return [clusterId, name, serverId, advertisePeer, advertiseClient, wireMembers, ...tailFields];
 }
 
 function identityFromWire(fields: readonly unknown[]): PeerIdentity {

@@ -349,12 +349,16 @@ function toErrorReply(requestId: number, fields: readonly unknown[]): ErrorReply
   return { requestId, op: REPLY_ERROR, ...toRefusal(fields, 2) };
 }
 
+/**
+ * Decodes `[code, retryable, message, leader, retryAfterMs, limit, fact]`, starting at field `at`. The meaning of
+ * `fact` depends on the code. With INVALID_ARGUMENT it may name the real code (see `MARKED_CODES`).
+ */
 function toRefusal(fields: readonly unknown[], at: number): Refusal {
   const wire = fields[at];
   const code = isCount(wire) ? errorCodeOfWire(wire) : null;
   if (code === null) throw new ProtocolError(`an error's code is ${describe(wire)}, which is none`);
   const fact = factOfErrorCode(code);
-  const none = { floor: null, revision: null, lease: null, version: null };
+  const noFacts = { floor: null, revision: null, lease: null, version: null };
   const mark = code === "INVALID_ARGUMENT" ? fields[at + 6] : null;
   return {
     code: (isCount(mark) ? MARKED_CODES[mark - 1] : null) ?? code,
@@ -363,7 +367,7 @@ function toRefusal(fields: readonly unknown[], at: number): Refusal {
     leader: leaderFromWire(fields[at + 3]),
     retryAfterMs: countOrNull(fields[at + 4], "retryAfterMs"),
     limit: countOrNull(fields[at + 5], "the limit"),
-    ...none,
+    ...noFacts,
     ...(fact === null ? {} : { [fact]: countOrNull(fields[at + 6], `the ${fact}`) }),
     ...(code === "APPEND_CONDITION" ? toCondition(fields[at + 6]) : {}),
   };

@@ -45,7 +45,7 @@ const THRESHOLDS: readonly (readonly [file: string, name: string, ...small: numb
   ["node/src/group/catch-up.ts", "FAR_ENTRIES", 0, 1, 5],
   ["node/src/group/catch-up.ts", "UNAPPLIED_MAX", 0, 8],
   ["node/src/group/catch-up.ts", "TURN_BYTES", 1, 1_024],
-  ["node/src/group/catch-up.ts", "HELD_BYTES_MAX", 512, 4_096],
+  ["node/src/group/catch-up.ts", "QUEUED_BYTES_MAX", 512, 4_096],
   ["node/src/group/catch-up.ts", "PROGRESS_MS", 50],
   ["node/src/group/reads/readers.ts", "READERS_MS", 0, 50],
   ["node/src/group/replica/applier.ts", "APPLY_BYTES_MAX", 1, 512],

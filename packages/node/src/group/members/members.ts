@@ -70,6 +70,7 @@ interface QueuedRequest {
 
 /** The request that the Raft core is working on. There is at most one at a time (R21). */
 interface ActiveRequest extends QueuedRequest {
+  /** What the core was asked to do. It is "transfer" also for the first step of removing this leader. */
   readonly doing: "change" | "transfer";
   /** The position of the configuration entry, once it has been appended. */
   entry: { readonly index: LogIndex; readonly term: Term } | null;
@@ -78,15 +79,19 @@ interface ActiveRequest extends QueuedRequest {
 /**
  * Carries out membership changes and leadership transfers one at a time, and answers a change once it is committed. The
  * leader also makes the changes that `AutomaticChanges` finds.
+ *
+ * A request waits in `#queue`, and is `#active` while the core works on it. A request to remove this leader is first
+ * carried out as a transfer. If another member takes over, the requester is referred to it with NOT_LEADER. If none
+ * does, the request is queued again with `removesItself` set.
  */
 export class Members {
   readonly #options: MembersOptions;
   #queue: QueuedRequest[] = [];
   #active: ActiveRequest | null = null;
   /** The requesters that are waiting for the member list. They get it once the configuration is committed. */
-  readonly #listers: MembersRequester[] = [];
+  readonly #listRequesters: MembersRequester[] = [];
   /** The state that was last reported to `onConfiguration`. */
-  #seen: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
+  #lastReported: { readonly configuration: Configuration; readonly isCommitted: boolean } | null = null;
   readonly #automatic: AutomaticChanges;
   #nextCheckMs = 0;
 
@@ -117,8 +122,8 @@ export class Members {
 
   /** Lists the members once the leader's configuration is committed. An uncommitted one may be truncated (R21). */
   listCommitted(requester: MembersRequester): void {
-    this.#listers.push(requester);
-    this.#answerListers();
+    this.#listRequesters.push(requester);
+    this.#answerListRequesters();
   }
 
   whyNotReplaced(name: string, isElsewhere: boolean): string | null {
@@ -135,9 +140,9 @@ export class Members {
     const request = this.#active;
     if (request === null) return false;
     if (command === "transferLeadership" && request.doing === "transfer")
-      this.#notTransferred(request, reason);
+      this.#transferRefused(request, reason);
     else if (command !== "transferLeadership" && request.doing === "change")
-      this.#notChanged(request, reason);
+      this.#changeRefused(request, reason);
     else return false;
     return true;
   }
@@ -151,12 +156,13 @@ export class Members {
   observe(): void {
     const { onConfiguration, raft } = this.#options;
     // Answer the requests for the member list first, because `#settle` may start the next change.
-    this.#answerListers();
+    this.#answerListRequesters();
     this.#settle();
     const { configuration, configurationIndex } = raft;
     const isCommitted = this.#isCommitted;
-    if (this.#seen?.configuration === configuration && this.#seen.isCommitted === isCommitted) return;
-    this.#seen = { configuration, isCommitted };
+    if (this.#lastReported?.configuration === configuration && this.#lastReported.isCommitted === isCommitted)
+      return;
+    this.#lastReported = { configuration, isCommitted };
     onConfiguration(configuration, configurationIndex, isCommitted);
   }
 
@@ -166,7 +172,7 @@ export class Members {
     this.#nextCheckMs = nowMs + CHECK_MS;
     if (this.#options.raft.isLeader && this.#active === null && this.#queue.length === 0)
       this.#queueAutomaticChange();
-    this.#next();
+    this.#beginNext();
   }
 
   abandon(): void {
@@ -175,7 +181,7 @@ export class Members {
     this.#queue = [];
     this.#active = null;
     for (const { requester } of queue) requester?.refused(STOPPING);
-    for (const requester of this.#listers.splice(0)) requester.refused(STOPPING);
+    for (const requester of this.#listRequesters.splice(0)) requester.refused(STOPPING);
     request?.requester?.refused(request.entry === null ? STOPPING : OUTCOME_UNKNOWN);
   }
 
@@ -184,11 +190,11 @@ export class Members {
     return raft.configurationIndex <= raft.commitIndex;
   }
 
-  #answerListers(): void {
-    if (this.#listers.length === 0) return;
+  #answerListRequesters(): void {
+    if (this.#listRequesters.length === 0) return;
     const { leader, raft } = this.#options;
     if (raft.isLeader && !this.#isCommitted) return;
-    for (const requester of this.#listers.splice(0)) {
+    for (const requester of this.#listRequesters.splice(0)) {
       if (raft.isLeader) requester.done(leader(), this.list());
       else requester.refused(notLeader(leader()));
     }
@@ -205,10 +211,10 @@ export class Members {
 
   #enqueue(request: QueuedRequest): void {
     this.#queue.push(request);
-    this.#next();
+    this.#beginNext();
   }
 
-  #next(): void {
+  #beginNext(): void {
     while (this.#active === null) {
       const [request] = this.#queue;
       if (request === undefined) return;
@@ -239,7 +245,7 @@ export class Members {
     const view = this.#view();
     const plan = planOf(operation, view);
     if (plan.kind === "refused") requester?.refused(plan.refusal);
-    else if (plan.kind === "done") this.#done(request);
+    else if (plan.kind === "done") this.#succeed(request);
     else if (plan.kind === "change") this.#beginChange(request, plan.change);
     // The plan is `handOver`: the request removes this leader, which first tries to transfer its leadership.
     else if (request.removesItself) this.#beginChange(request, removalOf(view.own, view));
@@ -253,9 +259,9 @@ export class Members {
 
   #beginLeases(request: QueuedRequest, { lease }: LeasesChange): void {
     const { formatOfAll, logFormat, raft, step } = this.#options;
-    const isOn = isSameLease(lease, raft.configuration.lease ?? null);
+    const isUnchanged = isSameLease(lease, raft.configuration.lease ?? null);
     const refusal = lease === null ? null : leasesRefusal({ inForce: logFormat(), ofAll: formatOfAll() });
-    if (isOn) this.#done(request);
+    if (isUnchanged) this.#succeed(request);
     else if (refusal !== null) request.requester?.refused(refusal);
     else {
       this.#active = { ...request, doing: "change", entry: null };
@@ -265,10 +271,11 @@ export class Members {
 
   #beginTransfer(request: QueuedRequest, name: string | null): void {
     const view = this.#view();
-    const to = name === null ? null : targetOf(name, view);
-    if (to === view.own) this.#done(request);
-    else if (to === null || typeof to === "string") this.#stepTransfer(request, to);
-    else request.requester?.refused(to);
+    const targetOrRefusal = name === null ? null : targetOf(name, view);
+    if (targetOrRefusal === view.own) this.#succeed(request);
+    else if (targetOrRefusal === null || typeof targetOrRefusal === "string")
+      this.#stepTransfer(request, targetOrRefusal);
+    else request.requester?.refused(targetOrRefusal);
   }
 
   #stepTransfer(request: QueuedRequest, to: ServerId | null): void {
@@ -285,12 +292,12 @@ export class Members {
       // The reply names the new leader, so wait until the new leader is known.
       if (raft.isLeader || leader() === null) return;
       this.#active = null;
-      if (request.operation.kind === "transfer") this.#done(request);
+      if (request.operation.kind === "transfer") this.#succeed(request);
       else request.requester?.refused(notLeader(leader()));
     } else if (request.entry !== null && request.entry.index <= raft.commitIndex) {
       const committedTerm = raft.termAt(request.entry.index);
       this.#active = null;
-      if (committedTerm === request.entry.term) this.#done(request);
+      if (committedTerm === request.entry.term) this.#succeed(request);
       // Another term at that index proves that the change failed. A null term means that the entry was compacted, so
       // the outcome is unknown (C1).
       else request.requester?.refused(committedTerm === null ? OUTCOME_UNKNOWN : notLeader(leader()));
@@ -298,21 +305,21 @@ export class Members {
       this.#active = null;
       request.requester?.refused(request.entry === null ? notLeader(leader()) : OUTCOME_UNKNOWN);
     }
-    if (this.#active === null) this.#next();
+    if (this.#active === null) this.#beginNext();
   }
 
-  #done({ requester }: QueuedRequest): void {
+  #succeed({ requester }: QueuedRequest): void {
     requester?.done(this.#options.leader(), this.list());
   }
 
-  #notChanged(request: ActiveRequest, reason: MembershipRefusal | TransferRefusal): void {
+  #changeRefused(request: ActiveRequest, reason: MembershipRefusal | TransferRefusal): void {
     this.#active = null;
     // The next `tick` retries a request that came too early.
     if (reason === "changeInFlight" || reason === "termNotCommitted") this.#queue.unshift(request);
     else request.requester?.refused(REFUSALS[reason] ?? notLeader(this.#options.leader()));
   }
 
-  #notTransferred(request: ActiveRequest, reason: MembershipRefusal | TransferRefusal): void {
+  #transferRefused(request: ActiveRequest, reason: MembershipRefusal | TransferRefusal): void {
     this.#active = null;
     const refusal = REFUSALS[reason];
     if (refusal === undefined) request.requester?.refused(notLeader(this.#options.leader()));
@@ -321,15 +328,15 @@ export class Members {
   }
 
   #expire(nowMs: number): void {
-    for (const requester of this.#listers.splice(0)) {
-      if (requester.expiresAtMs > nowMs) this.#listers.push(requester);
+    for (const requester of this.#listRequesters.splice(0)) {
+      if (requester.expiresAtMs > nowMs) this.#listRequesters.push(requester);
       else requester.refused(unavailable("a membership change is not committed yet"));
     }
     const isLate = ({ requester }: QueuedRequest): boolean =>
       requester !== null && requester.expiresAtMs <= nowMs;
-    const late = this.#queue.filter(isLate);
-    if (late.length > 0) this.#queue = this.#queue.filter((request) => !isLate(request));
-    for (const { requester } of late)
+    const lateRequests = this.#queue.filter(isLate);
+    if (lateRequests.length > 0) this.#queue = this.#queue.filter((request) => !isLate(request));
+    for (const { requester } of lateRequests)
       requester?.refused(unavailable("another membership change is in progress"));
     const request = this.#active;
     if (request === null || !isLate(request)) return;

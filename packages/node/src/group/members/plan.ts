@@ -32,7 +32,13 @@ export type Plan =
 
 const DONE: Plan = { kind: "done" };
 
-/** Checks a membership request against the current members, and returns what to do. It changes nothing itself. */
+/**
+ * Checks a membership request against the current members, and returns what to do. It changes nothing itself.
+ *
+ * The `directory` lists the members by name. A new member passes three steps: `add` lists it with a null id, `bind`
+ * gives it its server's id and makes it a learner, and `promote` makes it a voter. `willVote` marks a member that the
+ * leader is to promote by itself.
+ */
 export function planOf(change: MembersChange | Binding, view: MembersView): Plan {
   const entry = view.directory.members.find(({ name }) => name === change.name) ?? null;
   switch (change.kind) {
@@ -55,22 +61,22 @@ type Add = Extract<MembersChange, { readonly kind: "add" }>;
 
 function add({ learnerOnly, name, peer, witness }: Add, entry: MemberEntry | null, view: MembersView): Plan {
   if (entry !== null) {
-    const votes = roleOf(view.configuration, entry.id) === "voter";
-    if (entry.peer === peer && entry.witness === witness && (votes || entry.willVote === !learnerOnly))
+    const isVoter = roleOf(view.configuration, entry.id) === "voter";
+    if (entry.peer === peer && entry.witness === witness && (isVoter || entry.willVote === !learnerOnly))
       return DONE;
-    const stays = votes || entry.willVote ? "" : ", a learner until it is promoted";
-    const kind = `${entry.witness ? ", a witness" : ""}${stays}`;
-    return refused("MEMBER_EXISTS", `${name} is a member already, at ${entry.peer}${kind}`);
+    const learnerNote = isVoter || entry.willVote ? "" : ", a learner until it is promoted";
+    const roleNote = `${entry.witness ? ", a witness" : ""}${learnerNote}`;
+    return refused("MEMBER_EXISTS", `${name} is a member already, at ${entry.peer}${roleNote}`);
   }
-  const taken = takenBy(peer, view);
-  if (taken !== null) return refused("MEMBER_EXISTS", `${peer} is the address of ${taken}`);
+  const addressOwner = ownerOfAddress(peer, view);
+  if (addressOwner !== null) return refused("MEMBER_EXISTS", `${peer} is the address of ${addressOwner}`);
   const { members } = view.directory;
   if (members.length >= MEMBERS_MAX) {
     const message = `a cluster has at most ${MEMBERS_MAX} members, and this one has ${members.length}: remove one first`;
     return { kind: "refused", refusal: { code: "TOO_LARGE", message, limit: MEMBERS_MAX } };
   }
-  const added = { name, id: null, peer, client: null, witness, willVote: !learnerOnly };
-  return changeTo([], { ...view.directory, members: [...members, added] });
+  const newEntry = { name, id: null, peer, client: null, witness, willVote: !learnerOnly };
+  return changeTo([], { ...view.directory, members: [...members, newEntry] });
 }
 
 function bind({ client, id, peer }: Binding, entry: MemberEntry | null, view: MembersView): Plan {
@@ -84,7 +90,7 @@ function bind({ client, id, peer }: Binding, entry: MemberEntry | null, view: Me
       `${entry.name} does not support the log format, or the format is about to change`,
     );
   const change: MemberChange = { kind: "addLearner", id, witness: entry.witness };
-  return changeTo([change], replaced(view.directory, { ...entry, id, client }));
+  return changeTo([change], withEntry(view.directory, { ...entry, id, client }));
 }
 
 function promote(entry: MemberEntry, force: boolean, view: MembersView): Plan {
@@ -101,7 +107,7 @@ function promote(entry: MemberEntry, force: boolean, view: MembersView): Plan {
     return refused("MEMBER_LAGS", `${name} is ${lag} entries behind, and the limit is ${lagMax}`);
   const risk = riskOf([...configuration.voters, id], witnesses(view), force, view);
   if (risk !== null) return refused("QUORUM_AT_RISK", risk);
-  return changeTo([{ kind: "promote", id }], replaced(view.directory, { ...entry, willVote: false }));
+  return changeTo([{ kind: "promote", id }], withEntry(view.directory, { ...entry, willVote: false }));
 }
 
 function update(entry: MemberEntry, peer: string, view: MembersView): Plan {
@@ -109,9 +115,9 @@ function update(entry: MemberEntry, peer: string, view: MembersView): Plan {
   // Normally a member may not take an address that is listed for another member. The exception is a member that already
   // runs at that address. Otherwise, two members that swapped addresses would block each other's update.
   const runsThere = entry.id !== null && view.runsAt(entry.id) === peer;
-  const taken = runsThere ? null : takenBy(peer, view);
-  if (taken !== null) return refused("MEMBER_EXISTS", `${peer} is the address of ${taken}`);
-  return changeTo([], replaced(view.directory, { ...entry, peer }));
+  const addressOwner = runsThere ? null : ownerOfAddress(peer, view);
+  if (addressOwner !== null) return refused("MEMBER_EXISTS", `${peer} is the address of ${addressOwner}`);
+  return changeTo([], withEntry(view.directory, { ...entry, peer }));
 }
 
 type Remove = Extract<MembersChange, { readonly kind: "remove" }>;
@@ -145,26 +151,28 @@ function replace(entry: MemberEntry, serverId: string | null, view: MembersView)
   const { id, name } = entry;
   if (serverId === null || directory.removed.some((removed) => removed === serverId)) return DONE;
   if (id !== serverId) return notFound(name, view);
-  const votes = roleOf(configuration, id) === "voter";
+  const isVoter = roleOf(configuration, id) === "voter";
   if (view.isAlive(id) && view.reaches(id)) {
     // A repeated request must not remove the new server while it is catching up.
-    if (!votes && entry.willVote) return DONE;
+    if (!isVoter && entry.willVote) return DONE;
     return refused("MEMBER_EXISTS", `${name} is running, as server ${id}: stop it before you replace it`);
   }
   const refusal = obstacleToReplacing(entry, view);
   if (refusal !== null) return { kind: "refused", refusal };
-  const vacant = { ...entry, id: null, client: null, willVote: votes || entry.willVote };
+  const vacantEntry = { ...entry, id: null, client: null, willVote: isVoter || entry.willVote };
   const removed = [...directory.removed, id].slice(-REMOVED_MAX);
-  return changeTo([{ kind: "remove", id }], { ...replaced(directory, vacant), removed });
+  return changeTo([{ kind: "remove", id }], { ...withEntry(directory, vacantEntry), removed });
 }
 
 /** Returns why the cluster cannot spare this member's vote for the time of a replacement, or null if it can. */
 export function obstacleToReplacing({ id, name }: MemberEntry, view: MembersView): RequestRefusal | null {
   const { configuration, directory } = view;
   if (roleOf(configuration, id) !== "voter") return null;
-  const joining = directory.members.find((one) => one.willVote && roleOf(configuration, one.id) !== "voter");
-  if (joining !== undefined) {
-    const message = `${joining.name} must get its vote before ${name} is replaced: start ${joining.name} if it is down, or remove it`;
+  const futureVoter = directory.members.find(
+    (member) => member.willVote && roleOf(configuration, member.id) !== "voter",
+  );
+  if (futureVoter !== undefined) {
+    const message = `${futureVoter.name} must get its vote before ${name} is replaced: start ${futureVoter.name} if it is down, or remove it`;
     return { code: "MEMBER_LAGS", message };
   }
   // Only the witnesses are checked. A leader has a live majority, and removing a silent voter cannot take it away.
@@ -192,27 +200,27 @@ function riskOf(
   force: boolean,
   view: MembersView,
 ): string | null {
-  const dataless = voters.filter((id) => witnessIds.includes(id)).length;
-  if (dataless * 2 >= voters.length) {
+  const witnessCount = voters.filter((id) => witnessIds.includes(id)).length;
+  if (witnessCount * 2 >= voters.length) {
     return voters.length === 0
       ? "the last voter cannot be removed"
-      : `${dataless} of ${voters.length} voters would be witnesses: witnesses must be fewer than half`;
+      : `${witnessCount} of ${voters.length} voters would be witnesses: witnesses must be fewer than half`;
   }
-  const alive = voters.filter((id) => view.isAlive(id)).length;
-  const needed = majority(voters.length);
-  if (force || alive >= needed) return null;
-  return `only ${alive} of the resulting ${voters.length} voters are alive, and ${needed} are needed; --force overrides this check`;
+  const aliveCount = voters.filter((id) => view.isAlive(id)).length;
+  const quorum = majority(voters.length);
+  if (force || aliveCount >= quorum) return null;
+  return `only ${aliveCount} of the resulting ${voters.length} voters are alive, and ${quorum} are needed; --force overrides this check`;
 }
 
 function witnesses({ configuration }: MembersView): readonly ServerId[] {
   return configuration.witnesses;
 }
 
-function takenBy(peer: string, { directory }: MembersView): string | null {
+function ownerOfAddress(peer: string, { directory }: MembersView): string | null {
   return directory.members.find((member) => member.peer === peer)?.name ?? null;
 }
 
-function replaced(directory: MemberDirectory, entry: MemberEntry): MemberDirectory {
+function withEntry(directory: MemberDirectory, entry: MemberEntry): MemberDirectory {
   const members = directory.members.map((member) => (member.name === entry.name ? entry : member));
   return { ...directory, members };
 }

@@ -36,6 +36,7 @@ export interface KnownMembers {
 
 /** The members at one moment, as one server sees them. */
 export interface MembersView {
+  /** The id of the server whose view this is. */
   readonly own: ServerId;
   readonly leads: boolean;
   readonly configuration: Configuration;
@@ -56,34 +57,34 @@ export interface MembersView {
 
 export function viewOf(
   status: RaftStatus,
-  places: KnownMembers,
+  knownMembers: KnownMembers,
   { lagMax, reaches, understands }: Pick<MembersView, "lagMax" | "reaches" | "understands">,
 ): MembersView {
   const { configuration, id: own, lastIndex, progress, role } = status;
-  const byId = new Map(progress.map((one) => [one.id, one]));
+  const progressById = new Map(progress.map((member) => [member.id, member]));
   return {
     own,
     leads: role === "leader",
     configuration,
-    directory: directoryOf(configuration, places),
+    directory: directoryOf(configuration, knownMembers),
     lagMax,
     reaches,
     understands,
     lastIndex,
-    progressOf: (id) => byId.get(id) ?? null,
-    isAlive: (id) => id === own || byId.get(id)?.recentlyActive === true,
-    lagOf: (id) => (id === own ? 0 : lastIndex - (byId.get(id)?.matchIndex ?? 0)),
-    runsAt: (id) => places.runsAt(id),
+    progressOf: (id) => progressById.get(id) ?? null,
+    isAlive: (id) => id === own || progressById.get(id)?.recentlyActive === true,
+    lagOf: (id) => (id === own ? 0 : lastIndex - (progressById.get(id)?.matchIndex ?? 0)),
+    runsAt: (id) => knownMembers.runsAt(id),
   };
 }
 
 /** Returns the configuration's directory, with the latest client address that each member has advertised. */
-function directoryOf({ directory }: Configuration, places: KnownMembers): MemberDirectory {
-  const { members, removed } = directory ?? { members: places.entries(), removed: [] };
+function directoryOf({ directory }: Configuration, knownMembers: KnownMembers): MemberDirectory {
+  const { members, removed } = directory ?? { members: knownMembers.entries(), removed: [] };
   return {
     members: members.map((entry) => ({
       ...entry,
-      client: (entry.id === null ? null : places.member(entry.id)?.client) ?? entry.client,
+      client: (entry.id === null ? null : knownMembers.member(entry.id)?.client) ?? entry.client,
     })),
     removed,
   };

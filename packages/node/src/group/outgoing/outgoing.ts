@@ -40,45 +40,45 @@ interface Batch {
  * Adds entry bodies to the core's messages and packs them into frames. Heartbeats use a separate lane (C5).
  *
  * A message can wait in three places: a commit notice in `#notices`, an append whose entries are not cached in
- * `#fromDisk`, and an append to a "spare" follower, which the quorum does not need, in `#held`.
+ * `#diskQueues`, and an append to a "spare" follower, which the quorum does not need, in `#delayedAppends`.
  */
 export class Outgoing {
   readonly #options: OutgoingOptions;
-  readonly #quick: QuickFollowers;
-  readonly #held: HeldAppends;
+  readonly #quickFollowers: QuickFollowers;
+  readonly #delayedAppends: HeldAppends;
   readonly #notices = new CommitNotices((notices) => this.#send(notices));
   /** Each peer's queue of appends that need a disk read. One read runs at a time, to leave room for other work (C5). */
-  readonly #fromDisk = new Map<ServerId, { waiting: number; last: Promise<void> }>();
-  /** The total number of appends in `#fromDisk`. */
-  #waiting = 0;
-  /** The term of the most recently queued append. */
-  #term = 0;
+  readonly #diskQueues = new Map<ServerId, { waiting: number; last: Promise<void> }>();
+  /** The total number of appends in `#diskQueues`. */
+  #diskQueuedCount = 0;
+  /** The term of the append that was last queued for a disk read. Queued appends of other terms are dropped. */
+  #diskQueuedTerm = 0;
   /** The most recently joined range of entries. The next follower usually needs the same range. */
-  #last: { readonly first: Frame; readonly count: number; readonly bytes: Buffer } | null = null;
+  #lastJoin: { readonly first: Frame; readonly count: number; readonly bytes: Buffer } | null = null;
 
   constructor(options: OutgoingOptions) {
     this.#options = options;
     const { nowMs, raft, self, spareWaitMs } = options;
-    this.#quick = new QuickFollowers({ self, configuration: () => raft.configuration }, nowMs);
-    this.#held = new HeldAppends({
+    this.#quickFollowers = new QuickFollowers({ self, configuration: () => raft.configuration }, nowMs);
+    this.#delayedAppends = new HeldAppends({
       maxMs: spareWaitMs,
       commitIndex: () => raft.commitIndex,
-      release: (peer) => this.#release(peer),
+      release: (peer) => this.#sendDelayed(peer),
     });
   }
 
   /** Learns from an incoming message which followers are fast and which serve linearizable reads. */
   received(message: Message): void {
-    if (message.kind === "readIndexRequest") this.#quick.reads(message.from);
+    if (message.kind === "readIndexRequest") this.#quickFollowers.reads(message.from);
     if (message.kind === "appendResponse" && message.success)
-      this.#quick.acked(message.from, message.matchIndex, message.term);
+      this.#quickFollowers.acked(message.from, message.matchIndex, message.term);
   }
 
   /** Sends the messages in order, except that commit notices may be delayed or dropped. */
   send(messages: readonly Message[]): void {
-    const leaving =
-      this.#waiting === 0 ? messages : messages.filter((message) => !this.#wouldOvertake(message));
-    this.#send(this.#notices.sift(leaving));
+    const inOrder =
+      this.#diskQueuedCount === 0 ? messages : messages.filter((message) => !this.#wouldOvertake(message));
+    this.#send(this.#notices.sift(inOrder));
   }
 
   /**
@@ -88,60 +88,60 @@ export class Outgoing {
    */
   #wouldOvertake(message: Message): boolean {
     if (message.kind !== "appendRequest" || message.entries.from !== message.entries.to) return false;
-    return this.#waitingFor(message.to) > 0;
+    return this.#diskQueuedFor(message.to) > 0;
   }
 
-  #waitingFor(peer: ServerId): number {
-    return this.#waiting === 0 ? 0 : (this.#fromDisk.get(peer)?.waiting ?? 0);
+  #diskQueuedFor(peer: ServerId): number {
+    return this.#diskQueuedCount === 0 ? 0 : (this.#diskQueues.get(peer)?.waiting ?? 0);
   }
 
   #send(messages: readonly Message[]): void {
-    const spare = this.#quick.spareAmong(messages);
+    const spareFollowers = this.#quickFollowers.spareAmong(messages);
     const batches = new Map<string, Batch>();
     for (const message of messages) {
-      const ready = message.kind === "appendRequest" ? this.#withBodies(message) : message;
-      if (ready === null) continue;
-      const { to: peer } = ready;
-      const lane = laneOf(ready);
+      const fullMessage = message.kind === "appendRequest" ? this.#withBodies(message) : message;
+      if (fullMessage === null) continue;
+      const { to: peer } = fullMessage;
+      const lane = laneOf(fullMessage);
       const key = `${lane}/${peer}`;
       let batch = batches.get(key);
       if (batch === undefined) {
-        const mayWait = spare.has(peer) || this.#held.has(peer);
+        const mayWait = spareFollowers.has(peer) || this.#delayedAppends.has(peer);
         batch = { peer, lane, wire: [], bytes: 0, lastIndex: logIndex(0), mayWait };
         batches.set(key, batch);
       }
-      const bytes = ready.kind === "appendRequest" ? ready.entries.length : 0;
+      const bytes = fullMessage.kind === "appendRequest" ? fullMessage.entries.length : 0;
       if (batch.bytes > 0 && batch.bytes + bytes > FRAME_BYTES_TARGET) {
         this.#emit(peer, lane, batch.wire);
         batch.wire = [];
         batch.bytes = 0;
       }
-      batch.wire.push(peerMessageToWire(ready));
+      batch.wire.push(peerMessageToWire(fullMessage));
       batch.bytes += bytes;
       if (message.kind === "appendRequest") batch.lastIndex = logIndex(message.entries.to - 1);
       // Entries may be delayed only for a spare follower. For a message without entries, its kind decides.
-      if (bytes > 0 ? !spare.has(peer) : !mayWait(ready)) batch.mayWait = false;
+      if (bytes > 0 ? !spareFollowers.has(peer) : !isDelayable(fullMessage)) batch.mayWait = false;
     }
-    for (const batch of batches.values()) this.#sendOrHold(batch);
-    this.#last = null;
+    for (const batch of batches.values()) this.#sendOrDelay(batch);
+    this.#lastJoin = null;
   }
 
-  #sendOrHold({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
-    if (lane === "bulk" && mayWait && this.#held.delay(peer, wire, bytes, lastIndex)) return;
-    // A control message may depend on the entries that are held for this peer, so send the entries first. Heartbeats
-    // are the exception: a batch that contains only heartbeats has `mayWait` set, and the entries stay held.
-    if (lane === "control" && !mayWait) this.#release(peer);
+  #sendOrDelay({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
+    if (lane === "bulk" && mayWait && this.#delayedAppends.delay(peer, wire, bytes, lastIndex)) return;
+    // A control message may depend on the entries that are delayed for this peer, so send the entries first. Heartbeats
+    // are the exception: a batch of only heartbeats has `mayWait` set, and the entries stay delayed.
+    if (lane === "control" && !mayWait) this.#sendDelayed(peer);
     this.#emit(peer, lane, wire);
   }
 
   #emit(peer: ServerId, lane: Lane, wire: readonly WirePeerMessage[]): void {
-    // Send the peer's held appends first, because the follower would reject an append that overtook them.
-    if (lane === "bulk") this.#release(peer);
+    // Send the peer's delayed appends first, because the follower would reject an append that overtook them.
+    if (lane === "bulk") this.#sendDelayed(peer);
     this.#options.send(peer, lane, encodePeerFrame(this.#options.group, wire));
   }
 
-  #release(peer: ServerId): void {
-    const wire = this.#held.take(peer);
+  #sendDelayed(peer: ServerId): void {
+    const wire = this.#delayedAppends.take(peer);
     if (wire.length > 0) this.#options.send(peer, "bulk", encodePeerFrame(this.#options.group, wire));
   }
 
@@ -151,29 +151,29 @@ export class Outgoing {
    */
   #withBodies(message: AppendRequest): PeerMessage | null {
     const { from, to } = message.entries;
-    const waiting = this.#waitingFor(message.to);
+    const waiting = this.#diskQueuedFor(message.to);
     if (from === to) return waiting > 0 ? null : { ...message, entries: NO_ENTRIES };
     const { cached, group, log } = this.#options;
     const frames = cached && waiting === 0 ? log.cached(group, from, to, Infinity) : null;
     if (frames !== null) return { ...message, entries: this.#join(frames) };
-    this.#term = message.term;
+    this.#diskQueuedTerm = message.term;
     this.#queueForDisk(message);
     return null;
   }
 
   #queueForDisk(message: AppendRequest): void {
-    const queue = this.#fromDisk.get(message.to) ?? { waiting: 0, last: Promise.resolve() };
-    this.#fromDisk.set(message.to, queue);
+    const queue = this.#diskQueues.get(message.to) ?? { waiting: 0, last: Promise.resolve() };
+    this.#diskQueues.set(message.to, queue);
     queue.waiting += 1;
-    this.#waiting += 1;
+    this.#diskQueuedCount += 1;
     queue.last = queue.last
-      .then(() => (message.term === this.#term ? this.#sendFromDisk(message) : undefined))
+      .then(() => (message.term === this.#diskQueuedTerm ? this.#sendFromDisk(message) : undefined))
       .catch((error: unknown) => {
         if (!isOutdated(error)) this.#options.onFailed(error);
       })
       .finally(() => {
         queue.waiting -= 1;
-        this.#waiting -= 1;
+        this.#diskQueuedCount -= 1;
       });
   }
 
@@ -199,10 +199,10 @@ export class Outgoing {
   #join(frames: readonly Frame[]): Buffer {
     const first = frames[0];
     invariant(first !== undefined, "a range that is not empty has frames");
-    if (this.#last !== null && this.#last.first === first && this.#last.count === frames.length)
-      return this.#last.bytes;
-    const bytes = adjacent(frames) ?? Buffer.concat(frames.map((frame) => frame.bytes));
-    this.#last = { first, count: frames.length, bytes };
+    if (this.#lastJoin !== null && this.#lastJoin.first === first && this.#lastJoin.count === frames.length)
+      return this.#lastJoin.bytes;
+    const bytes = contiguousSlice(frames) ?? Buffer.concat(frames.map((frame) => frame.bytes));
+    this.#lastJoin = { first, count: frames.length, bytes };
     return bytes;
   }
 }
@@ -217,7 +217,7 @@ function isOutdated(error: unknown): boolean {
 }
 
 /** Returns the frames as one slice of their buffer, or null if they are not contiguous in it. */
-function adjacent(frames: readonly Frame[]): Buffer | null {
+function contiguousSlice(frames: readonly Frame[]): Buffer | null {
   const first = frames[0];
   if (first === undefined) return null;
   let end = first.start;
@@ -228,8 +228,8 @@ function adjacent(frames: readonly Frame[]): Buffer | null {
   return first.source.subarray(first.start, end);
 }
 
-/** Whether the message may be delayed, or sent while earlier appends are still held. */
-function mayWait({ kind }: PeerMessage): boolean {
+/** Whether the message may be delayed, or sent while earlier appends are still delayed. */
+function isDelayable({ kind }: PeerMessage): boolean {
   return kind === "appendRequest" || kind === "commitNotice" || kind === "heartbeatRequest";
 }
 

@@ -24,12 +24,13 @@ export class QuickFollowers {
   readonly #options: QuickFollowersOptions;
   readonly #nowMs: () => number;
   #configuration: Configuration | null = null;
+  /** The followers that may become quick: the voters that have data. */
   #candidates: readonly ServerId[] = [];
   /** The number of quick followers that a majority needs, or Infinity if no follower can be spare. */
-  #needed = Infinity;
+  #quickCountNeeded = Infinity;
   #quick: ServerId[] = [];
   #term: Term | null = null;
-  readonly #matched = new Map<ServerId, LogIndex>();
+  readonly #matchIndexes = new Map<ServerId, LogIndex>();
   readonly #readAtMs = new Map<ServerId, number>();
   #appendedAtMs = 0;
 
@@ -44,19 +45,19 @@ export class QuickFollowers {
     if (term !== this.#term) {
       // Entries that were acknowledged in another term may have been truncated since.
       this.#term = term;
-      this.#matched.clear();
+      this.#matchIndexes.clear();
       this.#quick = [];
     }
-    this.#matched.set(follower, matchIndex);
+    this.#matchIndexes.set(follower, matchIndex);
     if (this.#quick.includes(follower) || !this.#candidates.includes(follower)) return;
-    if (this.#quick.length < this.#needed) {
+    if (this.#quick.length < this.#quickCountNeeded) {
       this.#quick.push(follower);
       return;
     }
-    let last = 0;
+    let slowestAt = 0;
     for (let at = 1; at < this.#quick.length; at += 1)
-      if (this.#matchIndexAt(at) < this.#matchIndexAt(last)) last = at;
-    if (this.#matchIndexAt(last) < matchIndex) this.#quick[last] = follower;
+      if (this.#matchIndexAt(at) < this.#matchIndexAt(slowestAt)) slowestAt = at;
+    if (this.#matchIndexAt(slowestAt) < matchIndex) this.#quick[slowestAt] = follower;
   }
 
   /** Records that `follower` has requested a read index. */
@@ -67,26 +68,28 @@ export class QuickFollowers {
   /** Returns the spare followers that are being sent the same entries as all the quick followers. */
   spareAmong(messages: readonly Message[]): ReadonlySet<ServerId> {
     this.#syncConfiguration();
-    if (this.#quick.length < this.#needed) return NOBODY;
+    if (this.#quick.length < this.#quickCountNeeded) return NOBODY;
     const appends = messages.filter(hasEntries);
-    const first = appends.find(({ to }) => to === this.#quick[0]);
-    if (first === undefined || first.term !== this.#term) return NOBODY;
+    const quickAppend = appends.find(({ to }) => to === this.#quick[0]);
+    if (quickAppend === undefined || quickAppend.term !== this.#term) return NOBODY;
     const nowMs = this.#nowMs();
-    const isSeldom = nowMs - this.#appendedAtMs > APPEND_GAP_MS_MAX;
+    const areAppendsRare = nowMs - this.#appendedAtMs > APPEND_GAP_MS_MAX;
     this.#appendedAtMs = nowMs;
-    if (isSeldom || appends.length <= this.#needed) return NOBODY;
-    const same = new Set<ServerId>();
+    if (areAppendsRare || appends.length <= this.#quickCountNeeded) return NOBODY;
+    const recipients = new Set<ServerId>();
     for (const { entries, to } of appends)
-      if (entries.from === first.entries.from && entries.to === first.entries.to) same.add(to);
-    // Delay nothing if a quick follower is being sent different entries, because that follower is still catching up.
-    if (!this.#quick.every((quick) => same.delete(quick))) return NOBODY;
-    for (const [reader, atMs] of this.#readAtMs) if (nowMs - atMs < READERS_MS) same.delete(reader);
-    return same;
+      if (entries.from === quickAppend.entries.from && entries.to === quickAppend.entries.to)
+        recipients.add(to);
+    // Remove the quick followers, which leaves the spare ones. If a quick follower is not among the recipients of these
+    // entries, it is still catching up, so delay nothing.
+    if (!this.#quick.every((quick) => recipients.delete(quick))) return NOBODY;
+    for (const [reader, atMs] of this.#readAtMs) if (nowMs - atMs < READERS_MS) recipients.delete(reader);
+    return recipients;
   }
 
   #matchIndexAt(at: number): number {
     const follower = this.#quick[at];
-    return follower === undefined ? 0 : (this.#matched.get(follower) ?? 0);
+    return follower === undefined ? 0 : (this.#matchIndexes.get(follower) ?? 0);
   }
 
   #syncConfiguration(): void {
@@ -97,12 +100,12 @@ export class QuickFollowers {
     const { self } = this.#options;
     const majority = Math.floor(voters.length / 2) + 1;
     const followers = voters.filter((voter) => voter !== self && !witnesses.includes(voter));
-    this.#needed = voters.includes(self) ? majority - 1 : majority;
+    this.#quickCountNeeded = voters.includes(self) ? majority - 1 : majority;
     // No follower is spare in joint consensus, or when a majority needs all of the followers or none of them.
-    if (outgoing.length > 0 || followers.length <= this.#needed || this.#needed === 0)
-      this.#needed = Infinity;
+    if (outgoing.length > 0 || followers.length <= this.#quickCountNeeded || this.#quickCountNeeded === 0)
+      this.#quickCountNeeded = Infinity;
     this.#candidates = followers;
-    this.#quick = this.#quick.filter((quick) => followers.includes(quick)).slice(0, this.#needed);
+    this.#quick = this.#quick.filter((quick) => followers.includes(quick)).slice(0, this.#quickCountNeeded);
   }
 }
 

@@ -44,9 +44,9 @@ export class AppliedSurvey {
   readonly #firstRound = randomInt(1, FIRST_ROUND_MAX);
   #nextRound = this.#firstRound;
   /** Each member's latest response. */
-  readonly #answers = new Map<ServerId, SurveyResponse>();
+  readonly #responses = new Map<ServerId, SurveyResponse>();
   #firstReadIndex: LogIndex | null = null;
-  #isReading = false;
+  #hasRequestedReadIndex = false;
 
   constructor(options: AppliedSurveyOptions) {
     this.#options = options;
@@ -71,9 +71,9 @@ export class AppliedSurvey {
    * that the survey is meant to skip.
    */
   tick(): void {
-    if (this.#firstReadIndex !== null || this.#isReading) return;
+    if (this.#firstReadIndex !== null || this.#hasRequestedReadIndex) return;
     if (this.#options.standing().leader === null) return;
-    this.#isReading = true;
+    this.#hasRequestedReadIndex = true;
     this.#options.read(OWN_READ_ID);
   }
 
@@ -83,7 +83,7 @@ export class AppliedSurvey {
   }
 
   rejected(readId: number): void {
-    if (readId === OWN_READ_ID) this.#isReading = false;
+    if (readId === OWN_READ_ID) this.#hasRequestedReadIndex = false;
   }
 
   /** Starts a round, unless a member cannot be asked or is already known to be ahead of this store. */
@@ -92,7 +92,7 @@ export class AppliedSurvey {
     const others = this.#others(standing());
     const index = applied()?.index ?? -1;
     const wouldFail = (member: ServerId): boolean =>
-      !mayAsk(member) || (this.#answers.get(member)?.index ?? 0) > index;
+      !mayAsk(member) || (this.#responses.get(member)?.index ?? 0) > index;
     if (others.some(wouldFail)) return;
     for (const member of others) send(member, { kind: "surveyRequest", group, round: this.#nextRound });
     this.#nextRound += 1;
@@ -102,37 +102,38 @@ export class AppliedSurvey {
     const { group, send, standing } = this.#options;
     const { round } = message;
     if (message.kind === "surveyRequest") {
-      const now = standing();
-      const index = this.#bound(now);
-      if (index !== null) send(from, { kind: "surveyResponse", group, round, term: now.currentTerm, index });
-    } else if (round >= (this.#answers.get(from)?.round ?? this.#firstRound) && round < this.#nextRound) {
-      this.#answers.set(from, message);
+      const status = standing();
+      const index = this.#appliedUpperBound(status);
+      if (index !== null)
+        send(from, { kind: "surveyResponse", group, round, term: status.currentTerm, index });
+    } else if (round >= (this.#responses.get(from)?.round ?? this.#firstRound) && round < this.#nextRound) {
+      this.#responses.set(from, message);
     }
   }
 
   /** Returns null unless the responses prove that no member was ahead. Use the result in this event-loop turn only. */
   outcome(): SurveyOutcome | null {
-    const now = this.#options.standing();
+    const status = this.#options.standing();
     const applied = this.#options.applied();
-    const { currentTerm: term, leader } = now;
-    if (applied === null || (this.#bound(now) ?? Infinity) > applied.index) return null;
+    const { currentTerm: term, leader } = status;
+    if (applied === null || (this.#appliedUpperBound(status) ?? Infinity) > applied.index) return null;
     // The survey must not miss a new member that this server does not know yet. An earlier leader cannot have sent
     // such a member entries beyond this store's, because the store has already applied an entry of the current term. If
     // the current leader has added a member, the leader responds with at least the index of that change, so the loop
     // below returns null.
-    if (applied.term !== term || leader === null || !dataMembers(now.configuration).includes(leader))
+    if (applied.term !== term || leader === null || !dataMembers(status.configuration).includes(leader))
       return null;
     let round = Infinity;
-    for (const member of this.#others(now)) {
-      const answer = this.#answers.get(member);
-      if (answer === undefined || answer.term !== term || answer.index > applied.index) return null;
-      round = Math.min(round, answer.round);
+    for (const member of this.#others(status)) {
+      const response = this.#responses.get(member);
+      if (response === undefined || response.term !== term || response.index > applied.index) return null;
+      round = Math.min(round, response.round);
     }
     return { round, term };
   }
 
   /** Returns the index to report in a survey, or null if unknown. It is at least any index this server ever applied. */
-  #bound({ configurationIndex }: SurveyStatus): LogIndex | null {
+  #appliedUpperBound({ configurationIndex }: SurveyStatus): LogIndex | null {
     const applied = this.#options.applied();
     if (applied === null || this.#firstReadIndex === null) return null;
     return logIndex(Math.max(applied.index, this.#firstReadIndex, configurationIndex));

@@ -39,7 +39,7 @@ export interface TurnOfReads {
   readonly byMajorityId: number | null;
 }
 
-interface AskedReads {
+interface ReadBatch {
   readonly readId: number;
   readonly reads: ReadRequest[];
 }
@@ -55,7 +55,7 @@ export interface PendingReadsOptions {
 }
 
 /** Reads that received their read index together. */
-interface GrantedReads {
+interface IndexedBatch {
   readonly grant: ReadGrant;
   /** The first survey round that started after these reads arrived. */
   readonly round: number;
@@ -65,23 +65,24 @@ interface GrantedReads {
 /**
  * Queues linearizable reads. The reads of one event-loop turn share a read id, and so a quorum round (R18).
  *
- * A read is in `#arriving` until the turn ends, in `#asked` until the Raft core grants a read index, and in `#waiting`
- * until the store has applied that index. If a slow entry stalls the store, a read may be granted earlier (R28, R29).
+ * A read is in `#arriving` until the turn ends, in `#awaitingIndex` until the Raft core grants a read index, and in
+ * `#awaitingApply` until the store has applied that index. If a slow entry stalls the store, a read may be granted
+ * earlier (R28, R29).
  */
 export class PendingReads {
   readonly #leaseHolds: (grant: ReadGrant) => boolean;
   readonly #unapplied: UnappliedEntries | null;
   readonly #survey: AppliedSurvey | null;
   /** Whether the store has applied nothing between the last two ticks, or since. */
-  #isStoreStill = false;
+  #isStoreStalled = false;
   #arriving: ReadRequest[] = [];
   #arrivingByMajority: ReadRequest[] = [];
   #lastReadId = 0;
-  readonly #asked = new ByNumber<AskedReads>();
-  /** Granted reads whose index has not been applied yet. The list is short, with one element per turn. */
-  #waiting: GrantedReads[] = [];
-  #byLease = 0;
-  #leaseEnded = 0;
+  readonly #awaitingIndex = new ByNumber<ReadBatch>();
+  /** Batches whose read index has not been applied yet. The list is short, with one element per turn. */
+  #awaitingApply: IndexedBatch[] = [];
+  #leaseGrantCount = 0;
+  #leaseEndedCount = 0;
   #lastExpiryMs = 0;
 
   constructor({ leaseHolds, survey, unapplied }: PendingReadsOptions) {
@@ -100,14 +101,14 @@ export class PendingReads {
 
   get size(): number {
     let size = this.#arriving.length + this.#arrivingByMajority.length;
-    for (const { reads } of this.#asked.values()) size += reads.length;
-    for (const { reads } of this.#waiting) size += reads.length;
+    for (const { reads } of this.#awaitingIndex.values()) size += reads.length;
+    for (const { reads } of this.#awaitingApply) size += reads.length;
     return size;
   }
 
   /** The number of reads granted by the leader lease, and the number whose lease expired before the reply. */
   get leases(): { readonly granted: number; readonly ended: number } {
-    return { granted: this.#byLease, ended: this.#leaseEnded };
+    return { granted: this.#leaseGrantCount, ended: this.#leaseEndedCount };
   }
 
   get firstReadIndex(): LogIndex | null {
@@ -117,40 +118,44 @@ export class PendingReads {
   /** Assigns read ids to the reads that arrived in this turn. */
   takeTurn(): TurnOfReads {
     if (this.#arriving.length === 0 && this.#arrivingByMajority.length === 0) return NO_READS;
-    const turn = { readId: this.#take(this.#arriving), byMajorityId: this.#take(this.#arrivingByMajority) };
+    const turn = {
+      readId: this.#assignReadId(this.#arriving),
+      byMajorityId: this.#assignReadId(this.#arrivingByMajority),
+    };
     this.#arriving = [];
     this.#arrivingByMajority = [];
     return turn;
   }
 
+  /** Takes the core's read index for a batch. The reads themselves are granted once the store is ready for them. */
   granted(grant: ReadGrant, appliedIndex: LogIndex): void {
     this.#survey?.granted(grant);
-    const reads = this.#asked.take(grant.readId)?.reads;
+    const reads = this.#awaitingIndex.take(grant.readId)?.reads;
     if (reads === undefined) return;
-    if (grant.leaseEndMicros !== null) this.#byLease += reads.length;
+    if (grant.leaseEndMicros !== null) this.#leaseGrantCount += reads.length;
     if (grant.index <= appliedIndex) {
       this.#grant(grant, reads);
       return;
     }
-    const granted = { grant, round: this.#survey?.nextRound ?? Infinity, reads };
-    this.#letPass(granted);
-    if (granted.reads.length === 0) return;
-    this.#waiting.push(granted);
-    if (this.#isStoreStill) this.#askOthers();
+    const batch = { grant, round: this.#survey?.nextRound ?? Infinity, reads };
+    this.#grantUnaffected(batch);
+    if (batch.reads.length === 0) return;
+    this.#awaitingApply.push(batch);
+    if (this.#isStoreStalled) this.#startSurvey();
   }
 
   rejected(readId: number): void {
     this.#survey?.rejected(readId);
-    for (const read of this.#asked.take(readId)?.reads ?? []) read.refused();
+    for (const read of this.#awaitingIndex.take(readId)?.reads ?? []) read.refused();
   }
 
   applied(index: LogIndex): void {
-    this.#isStoreStill = false;
-    if (this.#waiting.length === 0) return;
-    const ready = this.#waiting.filter(({ grant }) => grant.index <= index);
-    if (ready.length === 0) return;
-    this.#waiting = this.#waiting.filter(({ grant }) => grant.index > index);
-    for (const { grant, reads } of ready) this.#grant(grant, reads);
+    this.#isStoreStalled = false;
+    if (this.#awaitingApply.length === 0) return;
+    const readyBatches = this.#awaitingApply.filter(({ grant }) => grant.index <= index);
+    if (readyBatches.length === 0) return;
+    this.#awaitingApply = this.#awaitingApply.filter(({ grant }) => grant.index > index);
+    for (const { grant, reads } of readyBatches) this.#grant(grant, reads);
   }
 
   /** Handles another member's survey request or response (R29). */
@@ -165,21 +170,21 @@ export class PendingReads {
    */
   tick(nowMs: number): void {
     this.#survey?.tick();
-    if (this.#waiting.length > 0) this.#isStoreStill = this.#unapplied?.tick() === true;
-    if (this.#waiting.length > 0 && this.#isStoreStill) {
-      for (const granted of this.#waiting) this.#letPass(granted);
-      this.#waiting = this.#waiting.filter(({ reads }) => reads.length > 0);
-      if (this.#waiting.length > 0) this.#askOthers();
+    if (this.#awaitingApply.length > 0) this.#isStoreStalled = this.#unapplied?.tick() === true;
+    if (this.#awaitingApply.length > 0 && this.#isStoreStalled) {
+      for (const batch of this.#awaitingApply) this.#grantUnaffected(batch);
+      this.#awaitingApply = this.#awaitingApply.filter(({ reads }) => reads.length > 0);
+      if (this.#awaitingApply.length > 0) this.#startSurvey();
     }
     if (nowMs - this.#lastExpiryMs < EXPIRY_INTERVAL_MS) return;
     this.#lastExpiryMs = nowMs;
     const late: ReadRequest[] = [];
-    for (const { readId, reads } of this.#asked.values()) {
+    for (const { readId, reads } of this.#awaitingIndex.values()) {
       takeLate(reads, nowMs, late);
-      if (reads.length === 0) this.#asked.delete(readId);
+      if (reads.length === 0) this.#awaitingIndex.delete(readId);
     }
-    for (const { reads } of this.#waiting) takeLate(reads, nowMs, late);
-    this.#waiting = this.#waiting.filter(({ reads }) => reads.length > 0);
+    for (const { reads } of this.#awaitingApply) takeLate(reads, nowMs, late);
+    this.#awaitingApply = this.#awaitingApply.filter(({ reads }) => reads.length > 0);
     for (const read of late) read.refused(true);
   }
 
@@ -187,35 +192,35 @@ export class PendingReads {
     const all = [
       this.#arriving,
       this.#arrivingByMajority,
-      ...this.#asked.values().map(({ reads }) => reads),
-      ...this.#waiting.map((waiting) => waiting.reads),
+      ...this.#awaitingIndex.values().map(({ reads }) => reads),
+      ...this.#awaitingApply.map((batch) => batch.reads),
     ];
     this.#arriving = [];
     this.#arrivingByMajority = [];
-    this.#asked.clear();
-    this.#waiting = [];
+    this.#awaitingIndex.clear();
+    this.#awaitingApply = [];
     for (const reads of all) for (const read of reads) read.refused();
   }
 
-  #take(reads: ReadRequest[]): number | null {
+  #assignReadId(reads: ReadRequest[]): number | null {
     if (reads.length === 0) return null;
     this.#lastReadId += 1;
-    this.#asked.set(this.#lastReadId, { readId: this.#lastReadId, reads });
+    this.#awaitingIndex.set(this.#lastReadId, { readId: this.#lastReadId, reads });
     return this.#lastReadId;
   }
 
-  /** Grants the reads that the unapplied entries cannot affect. The other reads stay in `granted.reads`. */
-  #letPass(granted: GrantedReads): void {
-    const mayPass = this.#unapplied?.passing(granted.grant.index) ?? null;
+  /** Grants the reads that the unapplied entries cannot affect. The other reads stay in `batch.reads`. */
+  #grantUnaffected(batch: IndexedBatch): void {
+    const mayPass = this.#unapplied?.passing(batch.grant.index) ?? null;
     if (mayPass === null) return;
     const passing: ReadRequest[] = [];
     const staying: ReadRequest[] = [];
-    for (const read of granted.reads) (mayPass(read.subject ?? null) ? passing : staying).push(read);
-    granted.reads = staying;
-    this.#grant(granted.grant, passing);
+    for (const read of batch.reads) (mayPass(read.subject ?? null) ? passing : staying).push(read);
+    batch.reads = staying;
+    this.#grant(batch.grant, passing);
   }
 
-  #askOthers(): void {
+  #startSurvey(): void {
     this.#survey?.ask();
     // A single-node cluster has no responses to wait for.
     this.#grantSurveyed();
@@ -223,13 +228,13 @@ export class PendingReads {
 
   /** Grants the reads for which the survey shows that no member was ahead of this store (R29). */
   #grantSurveyed(): void {
-    const outcome = this.#waiting.length === 0 ? null : (this.#survey?.outcome() ?? null);
+    const outcome = this.#awaitingApply.length === 0 ? null : (this.#survey?.outcome() ?? null);
     if (outcome === null) return;
-    const isCovered = ({ grant, round }: GrantedReads): boolean =>
+    const isCovered = ({ grant, round }: IndexedBatch): boolean =>
       round <= outcome.round && grant.term === outcome.term;
-    const ready = this.#waiting.filter(isCovered);
-    this.#waiting = this.#waiting.filter((granted) => !isCovered(granted));
-    for (const granted of ready) this.#grant(granted.grant, granted.reads);
+    const readyBatches = this.#awaitingApply.filter(isCovered);
+    this.#awaitingApply = this.#awaitingApply.filter((batch) => !isCovered(batch));
+    for (const batch of readyBatches) this.#grant(batch.grant, batch.reads);
   }
 
   #grant(grant: ReadGrant, reads: readonly ReadRequest[]): void {
@@ -241,7 +246,7 @@ export class PendingReads {
     return {
       isValid: () => {
         const holds = this.#leaseHolds(grant);
-        if (!holds) this.#leaseEnded += 1;
+        if (!holds) this.#leaseEndedCount += 1;
         return holds;
       },
     };
@@ -250,10 +255,10 @@ export class PendingReads {
 
 /** Moves the reads whose deadline has passed from `reads` to `late`. */
 function takeLate(reads: ReadRequest[], nowMs: number, late: ReadRequest[]): void {
-  let left = 0;
+  let keptCount = 0;
   for (const read of reads) {
     if ((read.expiresAtMs ?? Infinity) <= nowMs) late.push(read);
-    else reads[left++] = read;
+    else reads[keptCount++] = read;
   }
-  reads.length = left;
+  reads.length = keptCount;
 }

@@ -114,18 +114,19 @@ function leaseOf(store: Pick<Store, "get">, key: Uint8Array): number | null {
 
 /** The keys that a sequence of entries may change, whichever branches their transactions take. */
 class PossibleChanges {
+  /** The index up to which entries have been added. */
   lastIndex: number;
   /** Whether some entry has effects that this class does not track. */
   isUnknown = false;
   compacts = false;
   readonly #keys = new Set<string>();
   readonly #ranges: KeyRange[] = [];
-  readonly #revoked = new Set<number>();
-  #expires = false;
+  readonly #revokedLeases = new Set<number>();
+  #mayExpireLeases = false;
   #changesChunks = false;
 
-  constructor(behind: number) {
-    this.lastIndex = behind;
+  constructor(appliedIndex: number) {
+    this.lastIndex = appliedIndex;
   }
 
   add({ bodyFrom, end, index, kind, source }: Frame): void {
@@ -141,42 +142,42 @@ class PossibleChanges {
 
   /** Whether some entry may write or delete the key directly. */
   has(key: Uint8Array): boolean {
-    const isIn = ({ end, start }: KeyRange): boolean =>
+    const containsKey = ({ end, start }: KeyRange): boolean =>
       Buffer.compare(start, key) <= 0 && (end === null || Buffer.compare(key, end) < 0);
     if (this.#changesChunks && parseChunkKey(key) !== null) return true;
-    return this.#keys.has(nameOf(key)) || this.#ranges.some(isIn);
+    return this.#keys.has(keyAsText(key)) || this.#ranges.some(containsKey);
   }
 
   get endsLeases(): boolean {
-    return this.#expires || this.#revoked.size > 0;
+    return this.#mayExpireLeases || this.#revokedLeases.size > 0;
   }
 
   /** Whether the entries may revoke or expire this lease. 0 is no lease, and null is an unknown lease. */
   endsLease(lease: number | null): boolean {
-    return lease === null || this.#revoked.has(lease) || (lease !== 0 && this.#expires);
+    return lease === null || this.#revokedLeases.has(lease) || (lease !== 0 && this.#mayExpireLeases);
   }
 
   #addCommand(command: Command | Op): void {
-    if (command.kind === "put" || command.kind === "increment") this.#keys.add(nameOf(command.key));
+    if (command.kind === "put" || command.kind === "increment") this.#keys.add(keyAsText(command.key));
     else if (command.kind === "delete") this.#addRange(command.range);
     else if (command.kind === "txn")
       for (const op of [...command.then, ...command.else]) this.#addCommand(op);
-    else if (command.kind === "leaseRevoke") this.#revoked.add(command.lease);
-    else if (command.kind === "expire") for (const key of command.keys) this.#keys.add(nameOf(key));
+    else if (command.kind === "leaseRevoke") this.#revokedLeases.add(command.lease);
+    else if (command.kind === "expire") for (const key of command.keys) this.#keys.add(keyAsText(key));
     else if (STREAM_COMMANDS.has(command.kind)) this.#changesChunks = true;
     else if (command.kind === "compact") this.compacts = true;
-    else if (command.kind === "clock") this.#expires = true;
+    else if (command.kind === "clock") this.#mayExpireLeases = true;
     else if (command.kind !== "get" && !HARMLESS.has(command.kind)) this.isUnknown = true;
   }
 
   /** The range is copied, because the log reuses the memory of its entries. */
   #addRange(range: KeyRange): void {
     const { end, start } = range;
-    if (isOneKey(range)) this.#keys.add(nameOf(start));
+    if (isOneKey(range)) this.#keys.add(keyAsText(start));
     else this.#ranges.push({ start: Buffer.from(start), end: end === null ? null : Buffer.from(end) });
   }
 }
 
-function nameOf(key: Uint8Array): string {
+function keyAsText(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.length).toString("latin1");
 }

@@ -61,10 +61,10 @@ export class Applier implements Applies {
   #commitIndex: LogIndex;
   #running = false;
   /** The number of snapshot installations in progress. */
-  #suspended = 0;
+  #suspensions = 0;
   #stopped = false;
-  #idle: (() => void)[] = [];
-  #timer: Timer | null = null;
+  #idleWaiters: (() => void)[] = [];
+  #lazyBatchTimer: Timer | null = null;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
@@ -82,22 +82,22 @@ export class Applier implements Applies {
 
   add(range: IndexRange): void {
     this.#commitIndex = logIndex(range.to - 1);
-    const isEnough = this.#commitIndex - this.#appliedIndex >= LAZY_BATCH_ENTRIES;
-    if (isEnough || this.#options.isAwaited()) this.#start();
-    else this.#timer ??= setTimeout(() => this.#start(), LAZY_BATCH_MS);
+    const isBatchFull = this.#commitIndex - this.#appliedIndex >= LAZY_BATCH_ENTRIES;
+    if (isBatchFull || this.#options.isAwaited()) this.#start();
+    else this.#lazyBatchTimer ??= setTimeout(() => this.#start(), LAZY_BATCH_MS);
   }
 
   hurry(): void {
-    if (this.#timer !== null) this.#start();
+    if (this.#lazyBatchTimer !== null) this.#start();
   }
 
   suspend(): Promise<void> {
-    this.#suspended += 1;
+    this.#suspensions += 1;
     return this.#whenIdle();
   }
 
   resume(index: LogIndex): void {
-    this.#suspended -= 1;
+    this.#suspensions -= 1;
     this.#appliedIndex = index;
     this.#commitIndex = logIndex(Math.max(this.#commitIndex, index));
     this.#start();
@@ -109,61 +109,62 @@ export class Applier implements Applies {
     return this.#whenIdle();
   }
 
-  get #held(): boolean {
-    return this.#stopped || this.#suspended > 0;
+  get #isStoppedOrSuspended(): boolean {
+    return this.#stopped || this.#suspensions > 0;
   }
 
   #stopTimer(): void {
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#timer = null;
+    if (this.#lazyBatchTimer !== null) clearTimeout(this.#lazyBatchTimer);
+    this.#lazyBatchTimer = null;
   }
 
   #start(): void {
     this.#stopTimer();
-    if (this.#running || this.#held || this.#appliedIndex >= this.#commitIndex) return;
+    if (this.#running || this.#isStoppedOrSuspended || this.#appliedIndex >= this.#commitIndex) return;
     this.#running = true;
     void this.#run().catch(this.#options.onFailed);
   }
 
   async #whenIdle(): Promise<void> {
     if (!this.#running) return;
-    await new Promise<void>((resolve) => this.#idle.push(resolve));
+    await new Promise<void>((resolve) => this.#idleWaiters.push(resolve));
   }
 
   async #run(): Promise<void> {
     try {
       for (;;) {
-        const committed = this.#commitIndex;
+        const commitIndexBefore = this.#commitIndex;
         await this.#applyNext();
-        if (this.#appliedIndex >= this.#commitIndex || this.#held) return;
-        // If the batch left some of the entries up to `committed` unapplied, there is a backlog, so let other work run
-        // before the next batch. If only newly committed entries remain, apply them without yielding.
-        if (this.#appliedIndex < committed) await nextTurn();
+        if (this.#appliedIndex >= this.#commitIndex || this.#isStoppedOrSuspended) return;
+        // If the batch left some of the entries up to `commitIndexBefore` unapplied, there is a backlog, so let other
+        // work run before the next batch. If only newly committed entries remain, apply them without yielding.
+        if (this.#appliedIndex < commitIndexBefore) await nextTurn();
       }
     } finally {
       this.#running = false;
-      for (const resolve of this.#idle) resolve();
-      this.#idle = [];
+      for (const resolve of this.#idleWaiters) resolve();
+      this.#idleWaiters = [];
     }
   }
 
   async #applyNext(): Promise<void> {
     const frames = await this.#read();
     if (frames === null) return;
-    for (let at = 0; at < frames.length && !this.#held;) {
+    // The state machine may stop early, at `ANSWER_BYTES_MAX`. It returns one result for each entry that it applied.
+    for (let at = 0; at < frames.length && !this.#isStoppedOrSuspended;) {
       const startMs = performance.now();
       const results = await this.#options
         .machine()
         .apply(at === 0 ? frames : frames.slice(at), ANSWER_BYTES_MAX);
       this.#options.onTook(performance.now() - startMs);
-      this.#applied(frames.slice(at, at + results.length), results);
+      this.#reportApplied(frames.slice(at, at + results.length), results);
       at += results.length;
       // Let the replies go out before producing more results.
       if (at < frames.length) await nextTurn();
     }
   }
 
-  #applied(frames: readonly Frame[], results: readonly (CommandResult | null)[]): void {
+  #reportApplied(frames: readonly Frame[], results: readonly (CommandResult | null)[]): void {
     const { onApplied, onResult } = this.#options;
     let bytes = 0;
     for (const [at, frame] of frames.entries()) {
@@ -185,7 +186,7 @@ export class Applier implements Applies {
       );
     } catch (error) {
       const isGone = error instanceof LogCompactedError || error instanceof LogRangeError;
-      if (isGone && this.#suspended > 0) return null;
+      if (isGone && this.#suspensions > 0) return null;
       throw error;
     }
   }

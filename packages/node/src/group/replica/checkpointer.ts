@@ -24,20 +24,21 @@ export interface CheckpointerOptions {
  * A checkpoint starts at a random fraction of each limit, between this value and 1. All members apply the same entries,
  * so with fixed limits they would all checkpoint, and slow down, at the same moment.
  */
-const PART_MIN = 0.75;
+const LIMIT_FRACTION_MIN = 0.75;
 
 /** Takes a checkpoint when the limit on bytes, entries or time is reached. Only one runs at a time. */
 export class Checkpointer {
   readonly #options: CheckpointerOptions;
+  /** The bytes and entries applied since the last checkpoint started. */
   #bytes = 0;
   #entries = 0;
-  #lastMs = performance.now();
-  #running: Promise<LogIndex | null> | null = null;
+  #lastStartMs = performance.now();
+  #runningCheckpoint: Promise<LogIndex | null> | null = null;
   /** The checkpoint that will follow the running one. All calls to `now` in the meantime share it. */
-  #asked: Promise<LogIndex | null> | null = null;
+  #nextCheckpoint: Promise<LogIndex | null> | null = null;
   #lastIndex: LogIndex | null = null;
   /** The fraction of the limits at which the next checkpoint starts. */
-  #part = partOfBounds();
+  #limitFraction = randomLimitFraction();
 
   constructor(options: CheckpointerOptions) {
     this.#options = options;
@@ -52,46 +53,47 @@ export class Checkpointer {
     this.#entries += entries;
     const { checkpointBytes, checkpointEntries } = this.#options.policy;
     const isDue =
-      this.#bytes >= this.#part * checkpointBytes || this.#entries >= this.#part * checkpointEntries;
+      this.#bytes >= this.#limitFraction * checkpointBytes ||
+      this.#entries >= this.#limitFraction * checkpointEntries;
     if (isDue) void this.#start();
   }
 
   /** If space is low, a checkpoint is taken even without new entries, because it may let the log shrink (W12). */
   tick(nowMs: number): void {
     const { hasSpare, policy } = this.#options;
-    if (nowMs - this.#lastMs < this.#part * policy.checkpointIntervalMs) return;
+    if (nowMs - this.#lastStartMs < this.#limitFraction * policy.checkpointIntervalMs) return;
     if (this.#entries > 0 || !hasSpare()) void this.#start();
   }
 
   /** Takes a checkpoint once any running one has finished. Resolves with its index, or null after a fatal failure. */
   now(): Promise<LogIndex | null> {
-    if (this.#running === null) return this.#start();
-    this.#asked ??= this.#running.then(() => {
-      this.#asked = null;
+    if (this.#runningCheckpoint === null) return this.#start();
+    this.#nextCheckpoint ??= this.#runningCheckpoint.then(() => {
+      this.#nextCheckpoint = null;
       return this.#start();
     });
-    return this.#asked;
+    return this.#nextCheckpoint;
   }
 
   async idle(): Promise<void> {
-    await this.#running;
+    await this.#runningCheckpoint;
   }
 
   #start(): Promise<LogIndex | null> {
-    if (this.#running !== null) return this.#running;
+    if (this.#runningCheckpoint !== null) return this.#runningCheckpoint;
     this.#bytes = 0;
     this.#entries = 0;
-    this.#part = partOfBounds();
-    this.#lastMs = performance.now();
-    this.#running = this.#run()
+    this.#limitFraction = randomLimitFraction();
+    this.#lastStartMs = performance.now();
+    this.#runningCheckpoint = this.#run()
       .catch((error: unknown) => {
         this.#options.onFailed(error);
         return null;
       })
       .finally(() => {
-        this.#running = null;
+        this.#runningCheckpoint = null;
       });
-    return this.#running;
+    return this.#runningCheckpoint;
   }
 
   async #run(): Promise<LogIndex> {
@@ -107,6 +109,6 @@ export class Checkpointer {
   }
 }
 
-function partOfBounds(): number {
-  return PART_MIN + (1 - PART_MIN) * Math.random();
+function randomLimitFraction(): number {
+  return LIMIT_FRACTION_MIN + (1 - LIMIT_FRACTION_MIN) * Math.random();
 }

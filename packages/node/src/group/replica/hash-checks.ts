@@ -59,6 +59,7 @@ interface OwnCheck {
   hash: string | null;
   /** The first key of the next part, or null if this is the last part or hashing has not finished. */
   next: Uint8Array | null;
+  /** Describes the part's key range, for messages. */
   where: string;
   /** Whether all members have reported the same hash. */
   isAgreed: boolean;
@@ -78,10 +79,10 @@ export class HashChecks {
   readonly #reports = new Reports();
   readonly #differing = new Set<ServerId>();
   /** The latest check, or null if there has been none or it was abandoned. */
-  #own: OwnCheck | null = null;
-  /** Whether all members matched in every earlier part of the current round. */
-  #isWhole = false;
-  #lastMs = performance.now();
+  #latestCheck: OwnCheck | null = null;
+  /** Whether every earlier part of the current round was hashed with all its values, and matched on all members. */
+  #isRoundClean = false;
+  #intervalStartMs = performance.now();
   #askedMs = 0;
   #comparedIndex = logIndex(0);
   #compared = 0;
@@ -99,23 +100,23 @@ export class HashChecks {
       .filter((server) => members.includes(server))
       .map(this.#options.nameOf)
       .sort();
-    const differ =
+    const differingAlarm =
       names.length === 0
         ? null
         : `${names.join(", ")} differ${names.length === 1 ? "s" : ""} from the majority`;
     // A tie (conflicting hashes without a majority) raises the alarm. Leave out the hashes of members that have since
     // been removed or found to differ. If the remaining hashes agree, the tie is resolved without waiting for another
     // check.
-    const left = [...(this.#tie?.hashes ?? [])].filter(
+    const tiedHashes = [...(this.#tie?.hashes ?? [])].filter(
       ([server]) =>
         server === this.#options.self || (members.includes(server) && !this.#differing.has(server)),
     );
-    const isOpen = new Set(left.map(([, hash]) => hash)).size > 1;
+    const isTieUnresolved = new Set(tiedHashes.map(([, hash]) => hash)).size > 1;
     return {
       comparedIndex: this.#comparedIndex,
       compared: this.#compared,
       differing: names,
-      alarm: isOpen ? (this.#tie?.message ?? null) : differ,
+      alarm: isTieUnresolved ? (this.#tie?.message ?? null) : differingAlarm,
     };
   }
 
@@ -126,33 +127,33 @@ export class HashChecks {
    */
   due(nowMs: number): Uint8Array | null {
     const { intervalMs } = this.#options;
-    const own = this.#own;
-    if (intervalMs === 0 || this.#stopped || own?.hash === null) return null;
-    const goesOn = own !== null && own.isAgreed && own.next !== null;
-    if (!goesOn && nowMs - this.#lastMs < intervalMs) return null;
+    const check = this.#latestCheck;
+    if (intervalMs === 0 || this.#stopped || check?.hash === null) return null;
+    const continuesRound = check !== null && check.isAgreed && check.next !== null;
+    if (!continuesRound && nowMs - this.#intervalStartMs < intervalMs) return null;
     if (this.#others().length === 0) return null;
-    return own?.next ?? FIRST_KEY;
+    return check?.next ?? FIRST_KEY;
   }
 
   /** Starts hashing the state as of the check entry, which is being applied right now. */
   begin(point: HashPoint): void {
-    this.#lastMs = performance.now();
+    this.#intervalStartMs = performance.now();
     if (this.#stopped) return;
     const { logger } = this.#options;
-    if (this.#own?.hash === null) {
+    if (this.#latestCheck?.hash === null) {
       logger.info(
         { index: point.index },
-        `no hash at index ${point.index}: the hash at index ${this.#own.index} is still being computed`,
+        `no hash at index ${point.index}: the hash at index ${this.#latestCheck.index} is still being computed`,
       );
       return;
     }
     const start = point.start ?? FIRST_KEY;
-    const { isAgreed = false, next = null } = this.#own ?? {};
-    const goesOn = isAgreed && next !== null && Buffer.compare(next, start) === 0;
-    this.#isWhole = start.length === 0 || (this.#isWhole && goesOn);
-    const own = { index: logIndex(point.index), hash: null, next: null, where: "", isAgreed: false };
-    this.#own = own;
-    this.#read(point, own).catch((error: unknown) => this.#unreadable(own, error));
+    const { isAgreed = false, next = null } = this.#latestCheck ?? {};
+    const continuesRound = isAgreed && next !== null && Buffer.compare(next, start) === 0;
+    this.#isRoundClean = start.length === 0 || (this.#isRoundClean && continuesRound);
+    const check = { index: logIndex(point.index), hash: null, next: null, where: "", isAgreed: false };
+    this.#latestCheck = check;
+    this.#hashAndCompare(point, check).catch((error: unknown) => this.#hashingFailed(check, error));
   }
 
   received(from: ServerId, message: StateHashMessage): void {
@@ -160,19 +161,20 @@ export class HashChecks {
     // Different versions may compute different hashes for equal replicas.
     if (version !== this.#options.version) return;
     if (this.#stopped || !this.#reports.add(index, from, hash)) return;
-    const own = this.#reports.at(index).get(this.#options.self);
-    if (own === undefined) return;
-    if (asks) this.#sendHash([from], index, own, false);
+    const ownHash = this.#reports.at(index).get(this.#options.self);
+    if (ownHash === undefined) return;
+    if (asks) this.#sendHash([from], index, ownHash, false);
     this.#compare(index);
   }
 
   tick(nowMs: number): void {
-    const own = this.#own;
-    if (own === null || own.hash === null || this.#stopped || nowMs - this.#askedMs < ASK_AGAIN_MS) return;
-    const known = this.#reports.at(own.index);
-    const missing = this.#others().filter((server) => !known.has(server));
+    const check = this.#latestCheck;
+    if (check === null || check.hash === null || this.#stopped || nowMs - this.#askedMs < ASK_AGAIN_MS)
+      return;
+    const hashByServer = this.#reports.at(check.index);
+    const missing = this.#others().filter((server) => !hashByServer.has(server));
     this.#askedMs = nowMs;
-    this.#sendHash(missing, own.index, own.hash, true);
+    this.#sendHash(missing, check.index, check.hash, true);
   }
 
   stop(): void {
@@ -181,7 +183,7 @@ export class HashChecks {
 
   /** Sends this replica's hash to the others several times, because the connections may not be up yet. */
   async farewell(): Promise<void> {
-    const { hash = null, index = logIndex(0) } = this.#own ?? {};
+    const { hash = null, index = logIndex(0) } = this.#latestCheck ?? {};
     if (hash === null) return;
     for (let times = 0; times < FAREWELLS; times += 1) {
       this.#sendHash(this.#others(), index, hash, false);
@@ -195,41 +197,41 @@ export class HashChecks {
   }
 
   /** Hashes this replica's part, sends the hash to the others, and compares it with those received so far. */
-  async #read(point: HashPoint, own: OwnCheck): Promise<void> {
+  async #hashAndCompare(point: HashPoint, check: OwnCheck): Promise<void> {
     const start = point.start ?? FIRST_KEY;
     // The state other than keys is hashed once per round. Capture it now, before later entries change it.
     const state = start.length === 0 ? hashedState(point) : Promise.resolve("");
     const values = valuesOf(point.index, this.#options.store()?.keys ?? 0);
     const part = point.start === null ? EVERY_KEY : { ...this.#options.partLimits, start, ...values };
     // A round that leaves values out may miss the one that raised an alarm, and must not clear it.
-    if (part.values !== undefined) this.#isWhole = false;
+    if (part.values !== undefined) this.#isRoundClean = false;
     // Wait until the batch that contains the check entry has been applied.
     await Promise.resolve();
     const contents = this.#options.store()?.hashSlowly(point.revision, part, this.#pace());
-    const [stateHash, hashed] = await Promise.all([state, contents]);
-    if (this.#own !== own || this.#stopped) return;
-    if (hashed === undefined) {
-      this.#own = null;
+    const [stateHash, partResult] = await Promise.all([state, contents]);
+    if (this.#latestCheck !== check || this.#stopped) return;
+    if (partResult === undefined) {
+      this.#latestCheck = null;
       return;
     }
-    const { hash, next } = hashed;
-    own.hash = hashWhole(point, hash, stateHash);
-    own.next = next;
-    own.where = whereOf(start, next);
+    const { hash, next } = partResult;
+    check.hash = hashWhole(point, hash, stateHash);
+    check.next = next;
+    check.where = whereOf(start, next);
     // A check blocks garbage collection. Count the interval from the end of the check, so that collection can run.
-    this.#lastMs = performance.now();
-    this.#reports.add(own.index, this.#options.self, own.hash);
+    this.#intervalStartMs = performance.now();
+    this.#reports.add(check.index, this.#options.self, check.hash);
     this.#askedMs = performance.now();
-    this.#sendHash(this.#others(), own.index, own.hash, true);
-    this.#compare(own.index);
+    this.#sendHash(this.#others(), check.index, check.hash, true);
+    this.#compare(check.index);
   }
 
   /** Returns a function that pauses after each piece of hashing, so that hashing uses only `percent` of a CPU. */
   #pace(): (tookMs: number) => Promise<void> {
-    const factor = 100 / this.#options.percent - 1;
+    const pausePerWorkMs = 100 / this.#options.percent - 1;
     let owedMs = 0;
     return async (tookMs) => {
-      owedMs += tookMs * factor;
+      owedMs += tookMs * pausePerWorkMs;
       if (owedMs < PAUSE_MS_MIN) return;
       const startMs = performance.now();
       await pause(owedMs, { ref: false });
@@ -238,17 +240,18 @@ export class HashChecks {
   }
 
   /** If the store was closed or the revision compacted, the check is skipped. Any other error means damage. */
-  #unreadable(own: { readonly index: LogIndex }, error: unknown): void {
-    if (this.#own === own) this.#own = null;
+  #hashingFailed(check: { readonly index: LogIndex }, error: unknown): void {
+    if (this.#latestCheck === check) this.#latestCheck = null;
     if (this.#stopped) return;
     const { code, message } = error as { readonly code?: unknown; readonly message: string };
     if (code === "CLOSED" || code === "COMPACTED") {
-      this.#options.logger.info({ index: own.index }, `no hash at index ${own.index}: ${message}`);
+      this.#options.logger.info({ index: check.index }, `no hash at index ${check.index}: ${message}`);
       return;
     }
     this.#options.onFailed(error);
   }
 
+  /** With `asks`, each peer is asked to reply with its own hash. */
   #sendHash(peers: readonly ServerId[], index: LogIndex, hash: string, asks: boolean): void {
     const { group, send, version } = this.#options;
     const bytes = encodeStateHash({ group, index, hash, asks, version });
@@ -257,50 +260,50 @@ export class HashChecks {
 
   #compare(index: LogIndex): void {
     const { configuration, logger, nameOf, onDiffers, self } = this.#options;
-    const known = this.#reports.at(index);
-    const found = known.get(self);
-    if (found === undefined) return;
+    const hashByServer = this.#reports.at(index);
+    const ownHash = hashByServer.get(self);
+    if (ownHash === undefined) return;
     const verdict = this.#reports.verdict(index, dataVoters(configuration()));
-    const latest = index === this.#own?.index ? this.#own : null;
+    const latest = index === this.#latestCheck?.index ? this.#latestCheck : null;
     // A tie is reported only for the latest check. A majority verdict is acted on for an older check too.
     if (verdict.kind === "open" || (verdict.kind === "tie" && latest === null)) return;
     const where = latest?.where ?? "";
     if (verdict.kind === "tie") {
-      const message = [...known]
+      const message = [...hashByServer]
         .map(([server, hash]) => `${nameOf(server)} ${hash.slice(0, 16)}`)
         .sort()
         .join(", ");
       const tie = `replicas differ at index ${index}${where}, and no majority says yet which is right: ${message}`;
       if (tie !== this.#tie?.message) logger.error({ index }, tie);
-      this.#tie = { message: tie, hashes: new Map(known) };
+      this.#tie = { message: tie, hashes: new Map(hashByServer) };
       return;
     }
-    const right = verdict.hash;
-    if (found !== right) {
-      const agreed = [...known]
-        .filter(([, hash]) => hash === right)
+    const majorityHash = verdict.hash;
+    if (ownHash !== majorityHash) {
+      const agreed = [...hashByServer]
+        .filter(([, hash]) => hash === majorityHash)
         .map(([server]) => nameOf(server))
         .sort();
-      onDiffers(new ReplicaDiffersError({ index, expected: right, found, agreed, where }));
+      onDiffers(new ReplicaDiffersError({ index, expected: majorityHash, found: ownHash, agreed, where }));
       return;
     }
     if (index > this.#comparedIndex) {
       this.#comparedIndex = index;
       this.#compared += 1;
     }
-    this.#compareOthers(index, where, right);
-    if (latest !== null) this.#conclude(latest, right);
+    this.#compareOthers(index, where, majorityHash);
+    if (latest !== null) this.#conclude(latest, majorityHash);
   }
 
-  #compareOthers(index: LogIndex, where: string, right: string): void {
+  #compareOthers(index: LogIndex, where: string, majorityHash: string): void {
     const { logger, nameOf } = this.#options;
     const members = this.#others();
     for (const server of this.#differing) if (!members.includes(server)) this.#differing.delete(server);
     for (const [server, hash] of this.#reports.at(index)) {
-      if (hash === right || !members.includes(server) || this.#differing.has(server)) continue;
+      if (hash === majorityHash || !members.includes(server) || this.#differing.has(server)) continue;
       this.#differing.add(server);
       logger.error(
-        { index, peer: nameOf(server), expected: right, found: hash },
+        { index, peer: nameOf(server), expected: majorityHash, found: hash },
         `${nameOf(server)} differs from the majority at index ${index}${where}: it must be replaced`,
       );
     }
@@ -309,10 +312,10 @@ export class HashChecks {
   /**
    * Records whether all members agree on this part. The alarm is cleared only if they agreed on every part of a round.
    */
-  #conclude(latest: OwnCheck, right: string): void {
-    const known = this.#reports.at(latest.index);
-    latest.isAgreed = this.#others().every((server) => known.get(server) === right);
-    if (!latest.isAgreed || latest.next !== null || !this.#isWhole) return;
+  #conclude(latest: OwnCheck, majorityHash: string): void {
+    const hashByServer = this.#reports.at(latest.index);
+    latest.isAgreed = this.#others().every((server) => hashByServer.get(server) === majorityHash);
+    if (!latest.isAgreed || latest.next !== null || !this.#isRoundClean) return;
     this.#differing.clear();
     this.#tie = null;
   }

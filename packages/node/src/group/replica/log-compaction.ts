@@ -56,7 +56,7 @@ export class LogCompaction {
   /** `checkpoint` is the index up to which the store is durable. Calls must not overlap. */
   async after(checkpoint: LogIndex): Promise<void> {
     const { group, hasSpare, log, logger, onCompacted, policy, raft } = this.#options;
-    const index = this.#limit(checkpoint);
+    const index = this.#compactionIndex(checkpoint);
     if (index <= raft.status().base.index) {
       await this.#makeRoom();
       return;
@@ -79,35 +79,37 @@ export class LogCompaction {
     if (hasSpare() || log.stats().segments + log.spareSegments === 1) return;
     const base = raft.baseAt(raft.status().base.index);
     // Compact only if the log already has this base. The core's base may be a snapshot that is not in the log yet.
-    const isKnown = log.stats().groups.some((one) => one.group === group && one.baseIndex === base?.index);
-    if (base !== null && isKnown) await log.compact(group, base);
+    const logHasBase = log
+      .stats()
+      .groups.some((groupStats) => groupStats.group === group && groupStats.baseIndex === base?.index);
+    if (base !== null && logHasBase) await log.compact(group, base);
   }
 
   /**
    * Returns the index up to which the log may be compacted. Each reason to keep entries yields an index, and the lowest
-   * wins. `behindActive` and `behindSnapshot` are the lowest indexes that the byte limits allow for an active member
+   * wins. `activeFloor` and `snapshotFloor` are the lowest indexes that the byte limits allow for an active member
    * and for one that catches up from a snapshot.
    */
-  #limit(checkpoint: LogIndex): LogIndex {
+  #compactionIndex(checkpoint: LogIndex): LogIndex {
     const { compactable, hasSpare, heldIndex, isFull, isWitness, policy, raft } = this.#options;
-    const tail = Math.max(checkpoint - policy.logKeepEntries, this.#beforeTail(this.#tailBytes()));
+    const forTail = Math.max(checkpoint - policy.logKeepEntries, this.#indexBeforeTail(this.#tailBytes()));
     const { appliedIndex, dataDurableIndex, progress } = raft.status();
-    if (isWitness) return logIndex(Math.min(checkpoint, tail, dataDurableIndex));
+    if (isWitness) return logIndex(Math.min(checkpoint, forTail, dataDurableIndex));
     const activeBytes = Math.min(policy.logKeepActiveBytes, isFull() ? policy.walSegmentBytes : Infinity);
-    const behindActive = this.#beforeTail(activeBytes);
-    const behindSnapshot = hasSpare()
-      ? Math.min(behindActive, this.#beforeTail(policy.logKeepSnapshotBytes))
-      : behindActive;
+    const activeFloor = this.#indexBeforeTail(activeBytes);
+    const snapshotFloor = hasSpare()
+      ? Math.min(activeFloor, this.#indexBeforeTail(policy.logKeepSnapshotBytes))
+      : activeFloor;
     const forMembers = progress.map((member) =>
-      Math.max(this.#neededBy(member), member.catchingUp ? behindSnapshot : behindActive),
+      Math.max(this.#neededBy(member), member.catchingUp ? snapshotFloor : activeFloor),
     );
-    forMembers.push(Math.max(heldIndex(), behindSnapshot));
+    forMembers.push(Math.max(heldIndex(), snapshotFloor));
     // The core learns the applied index only at the end of a batch, so its `appliedIndex` can be lower than the
     // checkpoint. Do not compact beyond either of them.
-    const wanted = Math.min(checkpoint, appliedIndex, tail, ...forMembers);
+    const withoutBackup = Math.min(checkpoint, appliedIndex, forTail, ...forMembers);
     // A gap in the backup is better than a full disk (B4).
-    const forBackup = hasSpare() ? Math.max(compactable(wanted), behindSnapshot) : wanted;
-    return logIndex(Math.min(wanted, forBackup));
+    const forBackup = hasSpare() ? Math.max(compactable(withoutBackup), snapshotFloor) : withoutBackup;
+    return logIndex(Math.min(withoutBackup, forBackup));
   }
 
   /** Returns how much of the log is kept although no member is known to need it. */
@@ -135,8 +137,8 @@ export class LogCompaction {
 
   /** Returns the index after which a member needs the log, or Infinity if no entries have to be kept for it. */
   #neededBy({ id, matchIndex, recentlyActive, state }: ProgressStatus): number {
-    const covered = this.#options.coveredFor(id);
-    if (covered !== null) return covered;
+    const snapshotIndex = this.#options.coveredFor(id);
+    if (snapshotIndex !== null) return snapshotIndex;
     const { isStranded, raft } = this.#options;
     if (isStranded(id)) return Infinity;
     if (id === raft.status().id || !recentlyActive || state === "snapshot") return Infinity;
@@ -144,7 +146,7 @@ export class LogCompaction {
   }
 
   /** Returns the last index before the longest log tail that fits in `bytes` bytes. */
-  #beforeTail(bytes: number): number {
+  #indexBeforeTail(bytes: number): number {
     const { group, log } = this.#options;
     return log.tailStart(group, bytes) - 1;
   }

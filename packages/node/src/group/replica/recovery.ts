@@ -22,38 +22,39 @@ export async function recover(
 ): Promise<RaftRestart> {
   const recovered = log.recovered(id);
   const shapes = log.shapes(id);
-  const begin = record.restored ?? { index: 0, term: 0 };
-  const lastIndex = shapes === null ? begin.index : shapes.to - 1;
+  const origin = record.restored ?? { index: 0, term: 0 };
+  const lastIndex = shapes === null ? origin.index : shapes.to - 1;
   if (appliedIndex > lastIndex) {
     throw new DataDirectoryError(
       "DAMAGED",
       `the log of group ${id} ends at index ${lastIndex}, before the store's checkpoint at ${appliedIndex} (S3)`,
     );
   }
+  // The group has no log yet, so create it.
   if (recovered === null || shapes === null) {
-    if (appliedIndex < begin.index) {
+    if (appliedIndex < origin.index) {
       throw new DataDirectoryError(
         "DAMAGED",
-        `the store of group ${id} is at index ${appliedIndex}, before the snapshot of index ${begin.index} that it was restored from`,
+        `the store of group ${id} is at index ${appliedIndex}, before the snapshot of index ${origin.index} that it was restored from`,
       );
     }
-    const [index, next] = [logIndex(begin.index), logIndex(begin.index + 1)];
-    const hardState = { currentTerm: term(begin.term), votedFor: null };
-    const base = { index, term: term(begin.term), configuration: initialConfiguration(record) };
+    const [index, firstIndex] = [logIndex(origin.index), logIndex(origin.index + 1)];
+    const hardState = { currentTerm: term(origin.term), votedFor: null };
+    const base = { index, term: term(origin.term), configuration: initialConfiguration(record) };
     // A restored cluster's log begins with an entry that moves its lease ids (F12). That entry has the snapshot's term,
     // in which no member of this cluster leads. It is the same on every founder, so the first leader commits it before
     // it grants a lease. It is left out if a founder's version is too old to apply it (F10).
-    const isUnderstood = record.members.every(
+    const allSupportLeaseBase = record.members.every(
       ({ serverId: member }) => (logFormatOf(member ?? "") ?? Infinity) >= LEASE_BASE_FORMAT,
     );
-    const isContinued = record.restored !== null && record.start === "init" && isUnderstood;
-    const place = { group: id, term: base.term, index: next };
-    const first = isContinued ? [leaseBaseEntry(record.clusterId ?? "", place)] : [];
-    log.append({ group: id, hardState, base, entries: first });
+    const needsLeaseBase = record.restored !== null && record.start === "init" && allSupportLeaseBase;
+    const place = { group: id, term: base.term, index: firstIndex };
+    const initialEntries = needsLeaseBase ? [leaseBaseEntry(record.clusterId ?? "", place)] : [];
+    log.append({ group: id, hardState, base, entries: initialEntries });
     await durable(log);
-    const span = { from: next, to: logIndex(next + first.length) };
-    const runs = first.map(() => ({ ...span, term: base.term }));
-    const sizes = first.map(({ bytes }) => bytes.length);
+    const span = { from: firstIndex, to: logIndex(firstIndex + initialEntries.length) };
+    const runs = initialEntries.map(() => ({ ...span, term: base.term }));
+    const sizes = initialEntries.map(({ bytes }) => bytes.length);
     return { hardState, base, entries: { ...span, runs, sizes, configurations: [] }, appliedIndex };
   }
   if (recovered.base.index > appliedIndex) {
@@ -78,7 +79,7 @@ export async function recover(
 /** Checks that node.json and the log agree on this server's id. Under a wrong id the server could never rejoin. */
 function requireOwnLog(
   group: GroupId,
-  { membersIndex, name, serverId: own }: NodeRecord,
+  { membersIndex, name, serverId: ownId }: NodeRecord,
   { configuration, index }: { readonly configuration: Configuration; readonly index: number },
 ): void {
   // Skip a configuration that is older than node.json's member list. A joining node replays configurations from before
@@ -87,13 +88,14 @@ function requireOwnLog(
   const { directory = null, voters } = configuration;
   // If the configuration has a `directory`, look up this server's id by name. The founding configuration has none, so
   // look for the id among the voters. A joining node starts with no voters at all, which is accepted.
-  const known = directory?.members.find((member) => member.name === name)?.id ?? null;
-  const isOther = directory === null ? voters.length > 0 && !voters.includes(serverId(own)) : known !== null;
-  if (!isOther || known === own) return;
-  const there = known === null ? "does not list that server" : `knows it as ${known}`;
+  const idInLog = directory?.members.find((member) => member.name === name)?.id ?? null;
+  const mayDisagree =
+    directory === null ? voters.length > 0 && !voters.includes(serverId(ownId)) : idInLog !== null;
+  if (!mayDisagree || idInLog === ownId) return;
+  const whatLogSays = idInLog === null ? "does not list that server" : `knows it as ${idInLog}`;
   throw new DataDirectoryError(
     "DAMAGED",
-    `node.json says that ${name} is server ${own}, and the log of group ${group} ${there}`,
+    `node.json says that ${name} is server ${ownId}, and the log of group ${group} ${whatLogSays}`,
   );
 }
 
@@ -106,8 +108,8 @@ export function durable(log: LogWriter): Promise<void> {
 
 /** Returns the configuration for an empty log. A joining node has no members until it gets the leader's log (R21). */
 function initialConfiguration(record: NodeRecord): Configuration {
-  const nobody = { voters: [], outgoing: [], learners: [], witnesses: [], autoLeave: false };
-  if (record.start === "join") return nobody;
+  const noMembers = { voters: [], outgoing: [], learners: [], witnesses: [], autoLeave: false };
+  if (record.start === "join") return noMembers;
   const ids = (members: readonly MemberRecord[]): ServerId[] =>
     members.flatMap((member) => (member.serverId === null ? [] : [serverId(member.serverId)])).sort();
   const standbys = standbysOf(record);

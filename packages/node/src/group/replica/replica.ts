@@ -22,7 +22,14 @@ export interface UnopenedStore {
   readonly appliedIndex: number;
 }
 
-/** A group's store and state machine on this node. Installing a snapshot replaces both (S10). */
+/**
+ * A group's store and state machine on this node. Installing a snapshot replaces both (S10).
+ *
+ * The replica is in one of three states, and `store` is null in all but the first:
+ * - Intact: `#live` holds the open store.
+ * - Damaged: `#damage` is set. If the store could not even be opened, `#unopened` describes it.
+ * - Being replaced by a snapshot: `#runningExchange` is set.
+ */
 export class Replica {
   readonly directory: string;
   readonly storeOptions: Partial<StoreOptions>;
@@ -30,7 +37,7 @@ export class Replica {
   #live: { readonly store: Store; readonly machine: StateMachine } | null = null;
   #unopened: UnopenedStore | null = null;
   #damage: StoreCorruptError | null = null;
-  #exchanging: Promise<void> | null = null;
+  #runningExchange: Promise<void> | null = null;
   onHashCheck: (point: HashPoint) => void = () => undefined;
   onDamage: (damage: StoreCorruptError) => void = () => undefined;
 
@@ -72,18 +79,18 @@ export class Replica {
   static unopened(
     directory: string,
     storeOptions: Partial<StoreOptions>,
-    known: UnopenedStore,
+    unopenedStore: UnopenedStore,
     logFormat: number,
   ): Replica {
     const replica = new Replica(directory, storeOptions, logFormat);
-    replica.#unopened = known;
-    replica.#damage = known.damage;
+    replica.#unopened = unopenedStore;
+    replica.#damage = unopenedStore.damage;
     return replica;
   }
 
   /** The current store, or null while it is damaged or being replaced. */
   get store(): Store | null {
-    return this.#exchanging === null && this.#damage === null ? (this.#live?.store ?? null) : null;
+    return this.#runningExchange === null && this.#damage === null ? (this.#live?.store ?? null) : null;
   }
 
   /** Must not be used while `damage` is set. */
@@ -111,12 +118,12 @@ export class Replica {
   }
 
   async checkpoint(whenDurable: WhenDurable): Promise<LogIndex> {
-    await this.#exchanging;
+    await this.#runningExchange;
     return logIndex((await this.#intactStore().checkpoint(whenDurable)).index);
   }
 
   async openSnapshot(withStamps = true): Promise<SnapshotReader> {
-    await this.#exchanging;
+    await this.#runningExchange;
     return this.#intactStore().openSnapshot({ withStamps });
   }
 
@@ -127,13 +134,13 @@ export class Replica {
   }
 
   /**
-   * Deletes the files of a store that is durably marked as damaged, once `unused` has resolved. The checkpoint file
+   * Deletes the files of a store that is durably marked as damaged, once `whenUnused` has resolved. The checkpoint file
    * stays, so the store's generation remains known.
    */
-  async discard(unused: Promise<void>): Promise<void> {
+  async discard(whenUnused: Promise<void>): Promise<void> {
     const path = join(this.directory, `store-${this.generation}`);
     const store = this.#live?.store;
-    await unused;
+    await whenUnused;
     await store?.close();
     await rm(path, { recursive: true, force: true });
   }
@@ -144,9 +151,9 @@ export class Replica {
    * failure is fatal, and the next start then completes the exchange.
    */
   async exchange(index: LogIndex): Promise<void> {
-    this.#exchanging = this.#exchange(index);
-    await this.#exchanging;
-    this.#exchanging = null;
+    this.#runningExchange = this.#exchange(index);
+    await this.#runningExchange;
+    this.#runningExchange = null;
   }
 
   async #exchange(appliedIndex: LogIndex): Promise<void> {
@@ -191,7 +198,7 @@ export class Replica {
 
   /** Closes the store. With `checkpoint` it takes a checkpoint first, unless the store has failed or is damaged. */
   async close(options: { readonly checkpoint: WhenDurable | null }): Promise<void> {
-    await this.#exchanging?.catch(() => undefined);
+    await this.#runningExchange?.catch(() => undefined);
     await this.#live?.store.close(options);
   }
 }

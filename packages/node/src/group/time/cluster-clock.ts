@@ -38,6 +38,11 @@ export interface ClusterClockOptions extends Clocks {
 /**
  * Determines the calendar time on which a majority of the voters agree, during one leader's term (F11). The time is
  * kept as an offset from the monotonic clock, so a jump of this member's wall clock does not affect it.
+ *
+ * The leader polls the clocks in rounds. Three flags describe the result:
+ * - `#round.isDecided`: the current round has a result.
+ * - `#isSettled`: some round has had a result since the term began, or since the wall clock last jumped.
+ * - `#isAgreed`: the latest result was an agreed time.
  */
 export class ClusterClock {
   readonly #options: ClusterClockOptions;
@@ -45,13 +50,13 @@ export class ClusterClock {
   readonly #readings = new Map<ServerId, ClockReading>();
   /** The previous round's responses. They are used for members that have not responded in this round yet. */
   #earlierReadings: ClockReadings = new Map();
-  /** The last agreed offset, or null if there has been none. */
-  #offsetMs: number | null = null;
+  /** Null until a time has been agreed. A later disagreement does not clear it. */
+  #lastAgreedOffsetMs: number | null = null;
   #isAgreed = false;
   #isSettled = false;
   #silentRounds = 0;
   /** The last trusted boot time (wall clock minus uptime), and the time of the wall clock's last jump. */
-  #own = { bootMs: 0, steadySinceMs: 0 };
+  #ownClock = { bootMs: 0, steadySinceMs: 0 };
   #alarm: string | null = null;
 
   constructor(options: ClusterClockOptions) {
@@ -60,7 +65,7 @@ export class ClusterClock {
 
   /** Calendar time minus the monotonic clock, or null while no majority agrees. */
   get agreedOffsetMs(): number | null {
-    return this.#isAgreed ? this.#offsetMs : null;
+    return this.#isAgreed ? this.#lastAgreedOffsetMs : null;
   }
 
   /**
@@ -85,7 +90,10 @@ export class ClusterClock {
   nowMs(notBeforeMs: number): number {
     const { monotonicMs, wallMs } = this.#options;
     const [nowMs, ownMs] = [monotonicMs(), wallMs()];
-    const timeMs = this.#offsetMs === null ? this.#guess(nowMs, ownMs, notBeforeMs) : nowMs + this.#offsetMs;
+    const timeMs =
+      this.#lastAgreedOffsetMs === null
+        ? this.#earliestPlausibleMs(nowMs, ownMs, notBeforeMs)
+        : nowMs + this.#lastAgreedOffsetMs;
     // Prefer this member's own clock if it is within the tolerance, because it is more precise than the agreed time.
     return Math.max(0, Math.abs(ownMs - timeMs) <= CLOCK_TOLERANCE_MS ? ownMs : Math.round(timeMs));
   }
@@ -94,7 +102,7 @@ export class ClusterClock {
     if (this.#hasJumped()) {
       this.#isSettled = false;
       this.#silentRounds = 0;
-      this.#own.steadySinceMs = nowMs;
+      this.#ownClock.steadySinceMs = nowMs;
       this.#beginRound(nowMs);
     } else if (nowMs - this.#round.startMs >= ROUND_MS) {
       if (this.#readings.size > 0) this.#endRound();
@@ -105,6 +113,7 @@ export class ClusterClock {
   answered(from: ServerId, sentMs: number, wallMs: number): void {
     const nowMs = this.#options.monotonicMs();
     if (sentMs < Math.floor(this.#round.startMs) || nowMs - sentMs > ROUND_MS) return;
+    // The member read its clock at some moment between `sentMs` and now, which bounds its offset on both sides.
     this.#readings.set(from, { lowMs: wallMs - nowMs, highMs: wallMs - sentMs });
     this.#decide();
   }
@@ -144,18 +153,19 @@ export class ClusterClock {
     const { configuration, logFormatOf } = this.#options;
     const members = configuration();
     const voters = [...new Set([...members.voters, ...members.outgoing])];
-    const isOlder = (voter: ServerId): boolean => (logFormatOf(voter) ?? Infinity) < CALENDAR_FORMAT;
+    const cannotBePolled = (voter: ServerId): boolean => (logFormatOf(voter) ?? Infinity) < CALENDAR_FORMAT;
     const offsetMs = agreedOffset(this.#readings, members, this.#round.ownOffsetMs);
-    if (voters.length === 1 || (offsetMs === null && voters.some(isOlder))) {
+    if (voters.length === 1 || (offsetMs === null && voters.some(cannotBePolled))) {
       // No majority can be polled: this is the only voter, or some voters run a version without clock requests. The
       // leader falls back on its own clock, once all voters that can respond have done so and none disagrees.
-      const isWaiting = (voter: ServerId): boolean =>
+      const isResponseDue = (voter: ServerId): boolean =>
         !this.#readings.has(voter) && (logFormatOf(voter) ?? 0) >= CALENDAR_FORMAT;
       const contradicts = (voter: ServerId): boolean => {
         const reading = this.#readings.get(voter);
         return reading !== undefined && isOff(reading, this.#round.ownOffsetMs);
       };
-      if (!voters.some(isWaiting)) this.#settle(voters.some(contradicts) ? null : this.#trustedOwnOffset());
+      if (!voters.some(isResponseDue))
+        this.#settle(voters.some(contradicts) ? null : this.#trustedOwnOffset());
     } else if (offsetMs !== null || voters.every((voter) => this.#readings.has(voter)))
       this.#settle(offsetMs);
   }
@@ -166,15 +176,15 @@ export class ClusterClock {
     const { ownOffsetMs } = this.#round;
     const bootMs = wallMs() - uptimeMs();
     const isTrusted =
-      Math.abs(ownOffsetMs - (this.#offsetMs ?? ownOffsetMs)) <= CLOCK_TOLERANCE_MS ||
-      Math.abs(bootMs - this.#own.bootMs) <= CLOCK_TOLERANCE_MS ||
-      monotonicMs() - this.#own.steadySinceMs >= JUMP_WAIT_MS;
-    if (isTrusted) this.#own.bootMs = bootMs;
+      Math.abs(ownOffsetMs - (this.#lastAgreedOffsetMs ?? ownOffsetMs)) <= CLOCK_TOLERANCE_MS ||
+      Math.abs(bootMs - this.#ownClock.bootMs) <= CLOCK_TOLERANCE_MS ||
+      monotonicMs() - this.#ownClock.steadySinceMs >= JUMP_WAIT_MS;
+    if (isTrusted) this.#ownClock.bootMs = bootMs;
     return isTrusted ? ownOffsetMs : null;
   }
 
   #settle(offsetMs: number | null): void {
-    this.#offsetMs = offsetMs ?? this.#offsetMs;
+    this.#lastAgreedOffsetMs = offsetMs ?? this.#lastAgreedOffsetMs;
     this.#isAgreed = offsetMs !== null;
     this.#isSettled = true;
     this.#silentRounds = 0;
@@ -184,18 +194,18 @@ export class ClusterClock {
   #endRound(): void {
     if (!this.#round.isDecided && (this.#silentRounds += 1) >= SILENT_ROUNDS_MAX) this.#settle(null);
     if (!this.#round.isDecided) return;
-    const alarm = this.#describe();
+    const alarm = this.#describeAlarm();
     const { logger } = this.#options;
     if (alarm !== null && alarm !== this.#alarm) logger.warn({ alarm }, alarm);
     else if (alarm === null && this.#alarm !== null) logger.info({}, "the members' clocks agree again");
     this.#alarm = alarm;
   }
 
-  #describe(): string | null {
+  #describeAlarm(): string | null {
     const { nameOf, self } = this.#options;
-    const reference = this.#offsetMs === null ? `that of ${nameOf(self)}` : "the cluster's time";
+    const reference = this.#lastAgreedOffsetMs === null ? `that of ${nameOf(self)}` : "the cluster's time";
     const parts = [...this.#readings].flatMap(([member, reading]) => {
-      const errorMs = errorOf(reading, this.#offsetMs ?? this.#round.ownOffsetMs);
+      const errorMs = errorOf(reading, this.#lastAgreedOffsetMs ?? this.#round.ownOffsetMs);
       if (Math.abs(errorMs) <= CLOCK_TOLERANCE_MS) return [];
       return `the clock of ${nameOf(member)} is ${describeError(errorMs)} ${reference}`;
     });
@@ -203,7 +213,7 @@ export class ClusterClock {
     return parts.length === 0 ? null : parts.join("; ");
   }
 
-  #guess(nowMs: number, ownMs: number, notBeforeMs: number): number {
+  #earliestPlausibleMs(nowMs: number, ownMs: number, notBeforeMs: number): number {
     // 0 means that the cluster has never agreed on a time, so there is no lower bound to check the clocks against.
     if (notBeforeMs === 0) return ownMs;
     const readings = new Map([...this.#earlierReadings, ...this.#readings]);

@@ -6,7 +6,7 @@ import { ClusterClock } from "./cluster-clock.js";
 import type { ClusterClockOptions } from "./cluster-clock.js";
 
 export interface LeaderCalendarOptions extends ClusterClockOptions {
-  /** Returns the current state machine, or null on a witness. */
+  /** Returns the current state machine, or null on a witness and while the store is damaged. */
   readonly machine: () => StateMachine | null;
   /** Returns the leader's log time, or null until the first entry of its term is applied. */
   readonly logTimeMs: () => number | null;
@@ -22,7 +22,7 @@ export class LeaderCalendar {
   readonly #options: LeaderCalendarOptions;
   /** Null unless this member is the leader. */
   #clock: ClusterClock | null = null;
-  #resumes = false;
+  #isResumeRequested = false;
 
   constructor(options: LeaderCalendarOptions) {
     this.#options = options;
@@ -54,6 +54,7 @@ export class LeaderCalendar {
   nowMs(): number {
     const machine = this.#options.machine();
     const originMs = machine?.calendar.originMs ?? 0;
+    // The lower bound is the date of the last applied entry, or 0 if the calendar gives none.
     const notBeforeMs = machine === null || originMs === 0 ? 0 : originMs + machine.logTimeMs;
     return this.#clock?.nowMs(notBeforeMs) ?? this.#options.wallMs();
   }
@@ -65,12 +66,12 @@ export class LeaderCalendar {
 
   ended(): void {
     this.#clock = null;
-    this.#resumes = false;
+    this.#isResumeRequested = false;
   }
 
   /** Makes this leader resume the expiry and trimming that a restore suspended. */
   resume(): void {
-    this.#resumes = this.#clock !== null;
+    this.#isResumeRequested = this.#clock !== null;
   }
 
   tick(nowMs: number): void {
@@ -86,7 +87,7 @@ export class LeaderCalendar {
 
   /** Returns the command that the leader should propose now, or null. */
   due(): Command | null {
-    if (this.#resumes && this.isHeld) return { kind: "expiryResume" };
+    if (this.#isResumeRequested && this.isHeld) return { kind: "expiryResume" };
     return this.#clock?.isSettled === true ? this.#calendarUpdate() : null;
   }
 
@@ -102,7 +103,7 @@ export class LeaderCalendar {
     const offsetMs = this.#clock?.agreedOffsetMs ?? null;
     if (offsetMs === null) return calendar.isCurrent ? { kind: "calendar", originMs: 0 } : null;
     const originMs = Math.max(1, Math.round(offsetMs + this.#options.monotonicMs() - logTimeMs));
-    const isLogged = calendar.isCurrent && Math.abs(originMs - calendar.originMs) <= CLOCK_TOLERANCE_MS;
-    return isLogged ? null : { kind: "calendar", originMs };
+    const isUpToDate = calendar.isCurrent && Math.abs(originMs - calendar.originMs) <= CLOCK_TOLERANCE_MS;
+    return isUpToDate ? null : { kind: "calendar", originMs };
   }
 }

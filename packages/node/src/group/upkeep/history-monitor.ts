@@ -6,10 +6,10 @@ import { MIB } from "../../settings/knobs/knob.js";
 import { isStoreGone } from "./store-gone.js";
 
 const FIRST_MEASUREMENT_MS = 10_000;
-const MEASUREMENT_MS = 60_000;
-const WATCHED_MEASUREMENT_MS = 10_000;
-const BRIEFLY_MS = 2_000;
-const WARNING_MS = 3_600_000;
+const MEASUREMENT_INTERVAL_MS = 60_000;
+const WATCHED_INTERVAL_MS = 10_000;
+const BRIEF_WAIT_MS = 2_000;
+const WARNING_INTERVAL_MS = 3_600_000;
 /** Less history than this is not worth an operator's attention, however small the rest of the store is. */
 const ALARM_BYTES = 16 * MIB;
 
@@ -44,11 +44,11 @@ export class HistoryMonitor {
   readonly #options: HistoryMonitorOptions;
   #sizes = { bytes: 0, storeBytes: 0 };
   /** Identifies the state of the store that `#sizes` describes, so that an unchanged store is not sampled again. */
-  #measured = "";
-  #measuring: Promise<void> | null = null;
-  #measureAtMs = performance.now() + FIRST_MEASUREMENT_MS;
-  #measuredAtMs = performance.now();
-  #warnAtMs = 0;
+  #measuredFingerprint = "";
+  #runningMeasurement: Promise<void> | null = null;
+  #nextMeasurementMs = performance.now() + FIRST_MEASUREMENT_MS;
+  #lastMeasurementMs = performance.now();
+  #nextWarningMs = 0;
 
   constructor(options: HistoryMonitorOptions) {
     this.#options = options;
@@ -75,21 +75,24 @@ export class HistoryMonitor {
   }
 
   tick(nowMs: number): void {
-    if (nowMs < this.#measureAtMs) return;
-    this.#measuredAtMs = nowMs;
-    this.#measureAtMs = nowMs + MEASUREMENT_MS;
+    if (nowMs < this.#nextMeasurementMs) return;
+    this.#lastMeasurementMs = nowMs;
+    this.#nextMeasurementMs = nowMs + MEASUREMENT_INTERVAL_MS;
     void this.#measureOnce();
   }
 
   /** Brings the next measurement forward, because somebody is watching the sizes. */
   hurry(): void {
-    this.#measureAtMs = Math.min(this.#measureAtMs, this.#measuredAtMs + WATCHED_MEASUREMENT_MS);
+    this.#nextMeasurementMs = Math.min(
+      this.#nextMeasurementMs,
+      this.#lastMeasurementMs + WATCHED_INTERVAL_MS,
+    );
   }
 
-  /** Brings `status` up to date, but waits at most `BRIEFLY_MS`, so that a busy node still answers its client. */
+  /** Brings `status` up to date, but waits at most `BRIEF_WAIT_MS`, so that a busy node still answers its client. */
   measureBriefly(): Promise<void> {
     return new Promise((resolve) => {
-      const timer = setTimeout(resolve, BRIEFLY_MS);
+      const timer = setTimeout(resolve, BRIEF_WAIT_MS);
       void this.#measureOnce().finally(() => {
         clearTimeout(timer);
         resolve();
@@ -99,27 +102,27 @@ export class HistoryMonitor {
 
   /** Concurrent calls share one measurement. */
   #measureOnce(): Promise<void> {
-    this.#measuring ??= this.#measure()
+    this.#runningMeasurement ??= this.#measure()
       .catch((error: unknown) => {
         if (!isStoreGone(error)) this.#options.onFailed(error);
       })
-      .finally(() => (this.#measuring = null));
-    return this.#measuring;
+      .finally(() => (this.#runningMeasurement = null));
+    return this.#runningMeasurement;
   }
 
   async #measure(): Promise<void> {
     const store = this.#options.machine() === null ? null : this.#options.store();
     if (store === null) return;
     const { historyBytes, keys, latestBytes } = await store.sizes();
-    const state = [historyBytes, latestBytes, keys, store.collected].join();
-    if (state !== this.#measured) {
+    const fingerprint = [historyBytes, latestBytes, keys, store.collected].join();
+    if (fingerprint !== this.#measuredFingerprint) {
       const bytes = Math.round(historyBytes * (await store.oldVersionsShare()));
       this.#sizes = { bytes, storeBytes: historyBytes + latestBytes };
-      this.#measured = state;
+      this.#measuredFingerprint = fingerprint;
     }
     const alarm = this.status?.alarm ?? null;
-    if (alarm === null || performance.now() < this.#warnAtMs) return;
-    this.#warnAtMs = performance.now() + WARNING_MS;
+    if (alarm === null || performance.now() < this.#nextWarningMs) return;
+    this.#nextWarningMs = performance.now() + WARNING_INTERVAL_MS;
     this.#options.logger.warn(alarm);
   }
 }

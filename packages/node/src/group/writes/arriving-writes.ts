@@ -21,8 +21,10 @@ const TOO_LATE = overloaded("the write's deadline passed while it waited for a b
 
 /**
  * Batches writes before they are proposed, because a batch needs only one message, sync and acknowledgement per
- * follower. Writes wait while the local disk is busy, since the log could not store them any sooner. They also wait
- * while more writes are expected (see `Linger`).
+ * follower. A batch is proposed when none of these reasons to wait is left:
+ * - The local disk is busy, so the log could not store the writes any sooner.
+ * - More writes are expected (see `Linger`).
+ * - All its writes were forwarded, and the previous batch was a crowd that is not answered yet (see `CROWD_WRITES`).
  *
  * A single client with one write in flight never waits, unless the local disk is still syncing its previous write.
  */
@@ -36,13 +38,13 @@ export class ArrivingWrites {
   #timerDueMs = 0;
   #waiting: LogProposal[] = [];
   /** The number of log writes with entries that have not been synced yet. */
-  #unsynced = 0;
+  #unsyncedLogWrites = 0;
   /** When writes started waiting for the busy disk, or null if none are waiting for it. */
   #diskWaitSinceMs: number | null = null;
   /** The session id if all writes of the last batch were pipelined by a single session, otherwise 0. */
   #pipelineSession = 0;
   /** The number of forwarded writes in `#waiting`. */
-  #forwarded = 0;
+  #forwardedCount = 0;
   /** Whether the last batch had at least `CROWD_WRITES` forwarded writes. */
   #wasLastBatchCrowd = false;
   /** When writes started waiting for the previous crowd to be answered, or null if none are waiting. */
@@ -57,16 +59,16 @@ export class ArrivingWrites {
 
   add(proposal: LogProposal): void {
     this.#waiting.push(proposal);
-    if (proposal.isPassedOn === true) this.#forwarded += 1;
+    if (proposal.isPassedOn === true) this.#forwardedCount += 1;
   }
 
   /** Notes that the log has started writing entries. A call to `synced` must follow. */
   writing(): void {
-    this.#unsynced += 1;
+    this.#unsyncedLogWrites += 1;
   }
 
   synced(): void {
-    this.#unsynced -= 1;
+    this.#unsyncedLogWrites -= 1;
   }
 
   /**
@@ -77,29 +79,35 @@ export class ArrivingWrites {
   take(unanswered: number): readonly LogProposal[] | null {
     const nowMs = this.#nowMs();
     // Do not wait for more writes if one pipelining client is the only writer. It has already batched its writes.
-    const isAlone = this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
+    const isSinglePipeline =
+      this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
     // Writes sent directly to the leader do not wait for a crowd of forwarded writes.
-    const isCrowd = this.#wasLastBatchCrowd && this.#forwarded === this.#waiting.length;
-    const waitMs = this.#linger.waitMs(isAlone ? 0 : this.#waiting.length, unanswered, nowMs, isCrowd);
+    const isCrowd = this.#wasLastBatchCrowd && this.#forwardedCount === this.#waiting.length;
+    const lingerMs = this.#linger.waitMs(
+      isSinglePipeline ? 0 : this.#waiting.length,
+      unanswered,
+      nowMs,
+      isCrowd,
+    );
     if (this.#waiting.length === 0) return null;
     const crowdWaitMs = isCrowd && unanswered > 0 ? this.#crowdWaitMs(nowMs) : 0;
-    const leftMs = Math.max(waitMs, crowdWaitMs, this.#diskWaitMs(nowMs));
+    const leftMs = Math.max(lingerMs, crowdWaitMs, this.#diskWaitMs(nowMs));
     if (leftMs > 0) {
       this.#wakeIn(leftMs, nowMs);
       return null;
     }
-    const waiting = this.#waiting;
+    const batch = this.#waiting;
     this.#waiting = [];
     this.#diskWaitSinceMs = null;
     this.#crowdWaitSinceMs = null;
-    this.#wasLastBatchCrowd = this.#forwarded >= CROWD_WRITES;
-    this.#forwarded = 0;
-    this.#pipelineSession = pipelineSessionOf(waiting);
+    this.#wasLastBatchCrowd = this.#forwardedCount >= CROWD_WRITES;
+    this.#forwardedCount = 0;
+    this.#pipelineSession = pipelineSessionOf(batch);
     this.#stopTimer();
-    this.#linger.leave(waiting.length, nowMs);
-    const proposals = waiting.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
-    if (proposals.length < waiting.length)
-      for (const proposal of waiting) if (proposal.expiresAtMs <= nowMs) proposal.refused(TOO_LATE);
+    this.#linger.leave(batch.length, nowMs);
+    const proposals = batch.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
+    if (proposals.length < batch.length)
+      for (const proposal of batch) if (proposal.expiresAtMs <= nowMs) proposal.refused(TOO_LATE);
     return proposals.length === 0 ? null : this.#limitToTurn(proposals);
   }
 
@@ -147,7 +155,7 @@ export class ArrivingWrites {
   }
 
   #diskWaitMs(nowMs: number): number {
-    if (this.#unsynced === 0) return 0;
+    if (this.#unsyncedLogWrites === 0) return 0;
     this.#diskWaitSinceMs ??= nowMs;
     return this.#diskWaitSinceMs + DISK_WAIT_MS_MAX - nowMs;
   }

@@ -32,7 +32,7 @@ export class BadEntriesError extends Error {
 export class EntryBodies {
   readonly #group: GroupId;
   /** Batches in order of arrival. Within a batch, the indexes are consecutive. */
-  #staged: Frame[][] = [];
+  #stagedBatches: Frame[][] = [];
 
   constructor(group: GroupId) {
     this.#group = group;
@@ -46,7 +46,7 @@ export class EntryBodies {
     const { firstIndex, term, proposals, kind, configuration } = appended;
     if (kind !== "command") {
       const body = Buffer.from(configuration === null ? "" : encodeConfiguration(configuration));
-      this.#staged.push([encodeFrame({ group: this.#group, term, index: firstIndex, kind }, body)]);
+      this.#stagedBatches.push([encodeFrame({ group: this.#group, term, index: firstIndex, kind }, body)]);
       return;
     }
     let bytes = 0;
@@ -62,7 +62,7 @@ export class EntryBodies {
       offset += proposal.bytes;
       index = logIndex(index + 1);
     }
-    this.#staged.push(frames);
+    this.#stagedBatches.push(frames);
   }
 
   /**
@@ -73,58 +73,58 @@ export class EntryBodies {
     if (bytes.length === 0) return { from, to: from, runs: [], sizes: [], configurations: [] };
     const frames = readFrames(bytes);
     const shapes = shapesOf(frames, from, this.#group);
-    this.#staged.push(frames);
+    this.#stagedBatches.push(frames);
     return shapes;
   }
 
   /** Returns the frames for `runs`. If an entry was staged twice, the later copy is the one that the core accepted. */
   collect(runs: readonly TermRun[]): Frame[] {
     // In the usual case, a single staged batch is exactly the requested run.
-    const only = this.#staged.length === 1 ? this.#staged[0] : undefined;
-    const run = runs[0];
+    const onlyBatch = this.#stagedBatches.length === 1 ? this.#stagedBatches[0] : undefined;
+    const firstRun = runs[0];
     if (
-      only !== undefined &&
+      onlyBatch !== undefined &&
       runs.length === 1 &&
-      only[0]?.index === run?.from &&
-      only.at(-1)?.index === (run?.to ?? 0) - 1
+      onlyBatch[0]?.index === firstRun?.from &&
+      onlyBatch.at(-1)?.index === (firstRun?.to ?? 0) - 1
     ) {
-      return only;
+      return onlyBatch;
     }
     const frames: Frame[] = [];
-    for (const each of runs) this.#addRun(frames, each);
+    for (const run of runs) this.#addRun(frames, run);
     return frames;
   }
 
   /** Drops all staged frames. The log has taken those it needs, and the core rejected the rest. */
   clear(): void {
-    this.#staged = [];
+    this.#stagedBatches = [];
   }
 
   /** Adds the run's frames range by range. A lookup per entry would be slow, as a turn can stage thousands. */
   #addRun(frames: Frame[], { term, from, to }: TermRun): void {
     for (let index = from; index < to;) {
-      const at = this.#stagedWith(index, term);
-      const staged = this.#staged[at] ?? [];
-      const first = firstIndexOf(staged);
+      const at = this.#lastBatchWith(index, term);
+      const batch = this.#stagedBatches[at] ?? [];
+      const batchStart = firstIndexOf(batch);
       // A later batch overrides this one, so copy only up to the index at which the next such batch begins.
       let until = to;
-      for (let later = at + 1; later < this.#staged.length; later += 1) {
-        const begin = firstIndexOf(this.#staged[later] ?? []);
-        if (begin > index && begin < until) until = begin;
+      for (let later = at + 1; later < this.#stagedBatches.length; later += 1) {
+        const laterStart = firstIndexOf(this.#stagedBatches[later] ?? []);
+        if (laterStart > index && laterStart < until) until = laterStart;
       }
       for (; index < until; index = logIndex(index + 1)) {
-        const frame = staged[index - first];
+        const frame = batch[index - batchStart];
         if (frame?.term !== term) break;
         frames.push(frame);
       }
     }
   }
 
-  /** Returns the position in `#staged` of the last batch that contains this index and term. */
-  #stagedWith(index: LogIndex, term: number): number {
-    for (let at = this.#staged.length - 1; at >= 0; at -= 1) {
-      const staged = this.#staged[at] ?? [];
-      if (staged[index - firstIndexOf(staged)]?.term === term) return at;
+  /** Returns the position in `#stagedBatches` of the last batch that contains this index and term. */
+  #lastBatchWith(index: LogIndex, term: number): number {
+    for (let at = this.#stagedBatches.length - 1; at >= 0; at -= 1) {
+      const batch = this.#stagedBatches[at] ?? [];
+      if (batch[index - firstIndexOf(batch)]?.term === term) return at;
     }
     throw new InvariantViolation(`the body of entry ${index} of term ${term} is staged before it is written`);
   }

@@ -27,18 +27,21 @@ const SKIP_BATCHES_MAX = 4_096;
 export class Linger {
   readonly #maxMs: number;
   /** The total number of writes proposed, and how many of them had been answered at the last check. */
-  #taken = 0;
-  #answered = 0;
-  /** The number of writes answered since `#answeredSinceMs`, minus those proposed since. */
-  #expected = 0;
-  #answeredSinceMs = 0;
+  #proposedTotal = 0;
+  #answeredTotal = 0;
+  /** The number of writes answered since `#firstReplyMs`, minus those proposed since. */
+  #expectedWrites = 0;
+  /** When the current burst of replies began. A reply that comes `#limitMs()` or more after it begins a new burst. */
+  #firstReplyMs = 0;
   /** The latest measured time from proposing a batch to answering it. One batch is sampled at a time. */
-  #tookMs = 0;
+  #batchLatencyMs = 0;
+  /** The batch being timed: when it was proposed, and `#proposedTotal` with that batch included. */
   #sample: { readonly atMs: number; readonly taken: number } | null = null;
   /** The start of the current wait, or null if no write is waiting. */
-  #waitsSinceMs: number | null = null;
+  #waitStartMs: number | null = null;
   #isCrowd = false;
   #hitRate = HIT_RATE_INITIAL;
+  /** The number of batches for which lingering remains suspended. */
   #skipBatches = 0;
   #nextSkipBatches = SKIP_BATCHES_MIN;
 
@@ -54,48 +57,48 @@ export class Linger {
   waitMs(arrived: number, unanswered: number, nowMs: number, isCrowd = false): number {
     this.#isCrowd = isCrowd;
     this.#countAnswers(unanswered, nowMs);
-    if (arrived === 0 || (this.#skipBatches > 0 && !isCrowd) || arrived >= this.#expected * NEARLY_ALL)
+    if (arrived === 0 || (this.#skipBatches > 0 && !isCrowd) || arrived >= this.#expectedWrites * NEARLY_ALL)
       return 0;
     const limitMs = this.#limitMs();
     // Replies that are sent during a wait do not extend it.
-    const sinceMs = Math.min(this.#answeredSinceMs, this.#waitsSinceMs ?? nowMs);
+    const sinceMs = Math.min(this.#firstReplyMs, this.#waitStartMs ?? nowMs);
     const leftMs = sinceMs + limitMs - nowMs;
     if (limitMs < WAIT_MS_MIN || leftMs < WAIT_MS_MIN) return 0;
-    this.#waitsSinceMs ??= nowMs;
+    this.#waitStartMs ??= nowMs;
     return leftMs;
   }
 
   /** Records that a batch of `writes` writes is being proposed. */
   leave(writes: number, nowMs: number): void {
-    if (this.#waitsSinceMs === null) this.#skipBatches = Math.max(0, this.#skipBatches - 1);
-    else if (!this.#isCrowd) this.#learn(writes >= this.#expected * NEARLY_ALL);
-    this.#waitsSinceMs = null;
-    this.#expected = Math.max(0, this.#expected - writes);
-    this.#taken += writes;
-    this.#sample ??= { atMs: nowMs, taken: this.#taken };
+    if (this.#waitStartMs === null) this.#skipBatches = Math.max(0, this.#skipBatches - 1);
+    else if (!this.#isCrowd) this.#updateHitRate(writes >= this.#expectedWrites * NEARLY_ALL);
+    this.#waitStartMs = null;
+    this.#expectedWrites = Math.max(0, this.#expectedWrites - writes);
+    this.#proposedTotal += writes;
+    this.#sample ??= { atMs: nowMs, taken: this.#proposedTotal };
   }
 
   #limitMs(): number {
-    return Math.min(this.#tookMs * (this.#isCrowd ? 1 : SHARE_OF_BATCH), this.#maxMs);
+    return Math.min(this.#batchLatencyMs * (this.#isCrowd ? 1 : SHARE_OF_BATCH), this.#maxMs);
   }
 
   #countAnswers(unanswered: number, nowMs: number): void {
-    const answered = this.#taken - unanswered;
-    const more = answered - this.#answered;
-    this.#answered = answered;
-    if (this.#sample !== null && answered >= this.#sample.taken) {
-      this.#tookMs = nowMs - this.#sample.atMs;
+    const answeredTotal = this.#proposedTotal - unanswered;
+    const newlyAnswered = answeredTotal - this.#answeredTotal;
+    this.#answeredTotal = answeredTotal;
+    if (this.#sample !== null && answeredTotal >= this.#sample.taken) {
+      this.#batchLatencyMs = nowMs - this.#sample.atMs;
       this.#sample = null;
     }
-    if (more <= 0) return;
-    if (nowMs - this.#answeredSinceMs >= this.#limitMs()) {
-      this.#answeredSinceMs = nowMs;
-      this.#expected = 0;
+    if (newlyAnswered <= 0) return;
+    if (nowMs - this.#firstReplyMs >= this.#limitMs()) {
+      this.#firstReplyMs = nowMs;
+      this.#expectedWrites = 0;
     }
-    this.#expected += more;
+    this.#expectedWrites += newlyAnswered;
   }
 
-  #learn(isHit: boolean): void {
+  #updateHitRate(isHit: boolean): void {
     this.#hitRate += ((isHit ? 1 : 0) - this.#hitRate) * HIT_RATE_WEIGHT;
     if (this.#hitRate >= HIT_RATE_INITIAL) this.#nextSkipBatches = SKIP_BATCHES_MIN;
     if (this.#hitRate >= HIT_RATE_MIN) return;

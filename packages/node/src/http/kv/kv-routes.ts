@@ -29,14 +29,14 @@ export class KvRoutes implements ProtocolHandler {
   readonly #service: NodeService;
   readonly #authority: Authority;
   readonly #address: ClientAddress;
-  readonly #election: ElectionWait;
+  readonly #electionWait: ElectionWait;
   readonly #clients = new Map<Socket, HttpClient>();
 
   constructor(service: NodeService, authority: Authority, address: ClientAddress) {
     this.#service = service;
     this.#authority = authority;
     this.#address = address;
-    this.#election = new ElectionWait(service);
+    this.#electionWait = new ElectionWait(service);
   }
 
   isCall({ url = "" }: IncomingMessage): boolean {
@@ -47,11 +47,13 @@ export class KvRoutes implements ProtocolHandler {
     if (request.socket.destroyed) return;
     const client = this.#clientOf(request);
     client.requests += 1;
-    const ended = new Promise((over) => response.once("close", over)).then(() => (client.requests -= 1));
+    const ended = new Promise((resolve) => response.once("close", resolve)).then(
+      () => (client.requests -= 1),
+    );
     // Pipelined HTTP/1.1 requests must take effect in order, so each waits for the previous reply.
-    const turn = client.latest?.ended ?? Promise.resolve();
+    const previousReplyEnded = client.latest?.ended ?? Promise.resolve();
     if (request.httpVersionMajor === 1) client.latest = { request, ended };
-    turn
+    previousReplyEnded
       .then(() => this.#serve(client, request, response))
       .catch((error: unknown) => {
         if (error instanceof Refusal) return this.#send(response, error.reply);
@@ -69,13 +71,13 @@ export class KvRoutes implements ProtocolHandler {
   }
 
   #clientOf({ httpVersionMajor, socket }: IncomingMessage): HttpClient {
-    const known = this.#clients.get(socket);
-    if (known !== undefined) return known;
+    const existingClient = this.#clients.get(socket);
+    if (existingClient !== undefined) return existingClient;
     const { entered, kept, monitored } = this.#address;
-    const http2 = httpVersionMajor === 1 ? undefined : entered.get(socket);
-    const client = new HttpClient(socket, this.#service, kept.account(), http2);
+    const http2Connection = httpVersionMajor === 1 ? undefined : entered.get(socket);
+    const client = new HttpClient(socket, this.#service, kept.account(), http2Connection);
     this.#clients.set(socket, client);
-    if (http2 === undefined) monitored.add(client);
+    if (http2Connection === undefined) monitored.add(client);
     socket.once("close", () => {
       this.#clients.delete(socket);
       monitored.delete(client);
@@ -93,19 +95,21 @@ export class KvRoutes implements ProtocolHandler {
     if (denial !== null) throw new Refusal({ code: denial.code, message: denial.error });
     const login = await httpUser(request, this.#authority, options);
     if ("code" in login) throw new Refusal(login);
+    // Other pages of such a program are tried only for a GET by a user with root's rights.
     const mayBePage = request.method === "GET" && this.#authority.authorize(login, "root") === null;
     if (mayBePage && handler.page(request, response)) return;
     if (client.unanswered >= this.#service.options.maxInflightRequests)
       throw new Refusal(overloaded("this connection has too many requests in progress"));
-    let value: Buffer | undefined;
-    const body = async (): Promise<Buffer> => (value = await this.#body(client, response));
+    // The body is read only if the method asks for it, and counts against the client's memory until the reply.
+    let retainedBody: Buffer | undefined;
+    const body = async (): Promise<Buffer> => (retainedBody = await this.#readBody(client, response));
     client.unanswered += 1;
     try {
       const access = { ...this.#accessOf(client.connection.as(login), response), body };
       this.#send(response, await answer(request, access, this.#service.limits.keyBytes));
     } finally {
       client.unanswered -= 1;
-      if (value !== undefined) client.release(value);
+      if (retainedBody !== undefined) client.release(retainedBody);
     }
   }
 
@@ -125,7 +129,10 @@ export class KvRoutes implements ProtocolHandler {
               return reply.body.length;
             },
             refused: (refusal) => {
-              if (response.destroyed || !this.#election.retries(read, refusal, () => connection.query(read)))
+              if (
+                response.destroyed ||
+                !this.#electionWait.retries(read, refusal, () => connection.query(read))
+              )
                 reject(new Refusal(refusal));
             },
           };
@@ -142,7 +149,7 @@ export class KvRoutes implements ProtocolHandler {
     };
   }
 
-  async #body(client: HttpClient, response: ServerResponse): Promise<Buffer> {
+  async #readBody(client: HttpClient, response: ServerResponse): Promise<Buffer> {
     const { bodies, limits } = this.#service;
     const { socket } = response.req;
     const body = await bodies.readBytes(

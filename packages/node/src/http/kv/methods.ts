@@ -19,7 +19,7 @@ const NOT_FOUND = new Refusal({
   code: "KEY_NOT_FOUND",
   message: "there is no such key; GET with ?prefix lists those that begin so",
 }).reply;
-const FAILED = new Refusal({
+const PRECONDITION_FAILED = new Refusal({
   code: "PRECONDITION_FAILED",
   message: "the key is not as If-Match or If-None-Match demands, and was not changed: read it again",
 }).reply;
@@ -36,8 +36,8 @@ export function answer(
   access: Access,
   keyBytesMax: number,
 ): Promise<Reply> {
-  const reads = method === "GET" || method === "HEAD";
-  if (!reads && method !== "PUT" && method !== "DELETE")
+  const isRead = method === "GET" || method === "HEAD";
+  if (!isRead && method !== "PUT" && method !== "DELETE")
     throw new Refusal({
       code: "METHOD_NOT_ALLOWED",
       message: `${method} is not served: use GET, PUT or DELETE`,
@@ -45,11 +45,11 @@ export function answer(
   const target = new Target(url);
   if (target.key.length > keyBytesMax)
     throw new Refusal({ code: "TOO_LARGE", message: `the key has more than ${keyBytesMax} bytes` });
-  if (reads && target.parameters.has("prefix")) return list(target, access);
+  if (isRead && target.parameters.has("prefix")) return list(target, access);
   if (target.key.length === 0)
     throw invalid("the key is missing: use /kv/KEY, or /kv/PREFIX?prefix for a list");
   const conditions = preconditionsOf(headers);
-  if (reads) return get(target, conditions, access);
+  if (isRead) return get(target, conditions, access);
   if (method === "DELETE") return remove(target, conditions, access);
   if (headers["content-range"] !== undefined || (headers["content-encoding"] ?? "identity") !== "identity")
     throw invalid("the body must be the whole value as it is, without Content-Range and Content-Encoding");
@@ -61,7 +61,7 @@ function get(target: Target, { match, noneMatch }: Preconditions, access: Access
   return access.read(singleKey(target.key), false, ({ store }) => {
     const entry = store.get(target.key);
     if (entry === null) return NOT_FOUND;
-    if (!includes(match ?? "*", entry.modRevision)) return FAILED;
+    if (!includes(match ?? "*", entry.modRevision)) return PRECONDITION_FAILED;
     const headers = { etag: `"${entry.modRevision}"`, "content-type": "application/octet-stream" };
     return { status: includes(noneMatch, entry.modRevision) ? 304 : 200, headers, body: entry.value };
   });
@@ -72,20 +72,21 @@ function list(target: Target, access: Access): Promise<Reply> {
   if (!["", "true"].includes(target.text("prefix") ?? ""))
     throw invalid("prefix takes no value: write the prefix in the path, as in /kv/app/?prefix");
   const limit = Math.min(target.count("limit") ?? PAGE_KEYS, PAGE_KEYS);
-  const asked = target.count("revision");
+  const requestedRevision = target.count("revision");
   const start = target.parameters.get("from") ?? target.key;
   if (!start.subarray(0, target.key.length).equals(target.key))
     throw invalid("from must begin with the prefix");
   const range = { start, end: prefixRange(target.key).end };
   return access.read(range, true, async ({ store }) => {
-    const revision = asked ?? store.revision;
+    const revision = requestedRevision ?? store.revision;
     const { entries, more } = await store.range({ range, revision, limit, maxBytes: PAGE_BYTES });
+    // The next page starts at the last key plus a zero byte, which is the smallest key after it.
     const from = `${percentEncoded(entries.at(-1)?.key ?? start)}%00`;
     return jsonReply(200, {
       revision,
       entries: entries.map(({ key, modRevision, value }) => ({
-        ...field("key", key),
-        ...field("value", value),
+        ...textOrBase64Field("key", key),
+        ...textOrBase64Field("value", value),
         modRevision,
       })),
       next: more
@@ -95,7 +96,7 @@ function list(target: Target, access: Access): Promise<Reply> {
   });
 }
 
-function field(name: string, bytes: Uint8Array): Record<string, string> {
+function textOrBase64Field(name: string, bytes: Uint8Array): Record<string, string> {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
   return isUtf8(bytes) ? { [name]: buffer.toString() } : { [`${name}Base64`]: buffer.toString("base64") };
 }
@@ -103,7 +104,7 @@ function field(name: string, bytes: Uint8Array): Record<string, string> {
 async function put(target: Target, conditions: Preconditions, access: Access): Promise<Reply> {
   target.allow("ttl");
   const extra = { ttlMs: ttlMsOf(target.text("ttl")), keepValue: false, keepLease: false, anyKey: false };
-  const plain = {
+  const plainPut = {
     kind: "put",
     key: target.key,
     value: await access.body(),
@@ -113,10 +114,10 @@ async function put(target: Target, conditions: Preconditions, access: Access): P
   const { results, revision } = await commit(
     target,
     conditions,
-    extra.ttlMs === 0 ? plain : { ...plain, extra },
+    extra.ttlMs === 0 ? plainPut : { ...plainPut, extra },
     access,
   );
-  if (results.length === 0) return FAILED;
+  if (results.length === 0) return PRECONDITION_FAILED;
   return jsonReply(conditions.noneMatch === "*" ? 201 : 200, { revision }, { etag: `"${revision}"` });
 }
 
@@ -131,7 +132,7 @@ async function remove(target: Target, conditions: Preconditions, access: Access)
   target.allow();
   const op = { kind: "delete", range: singleKey(target.key), wantPrevious: false } as const;
   const { results, revision } = await commit(target, conditions, op, access);
-  if (results[0]?.kind !== "delete") return FAILED;
+  if (results[0]?.kind !== "delete") return PRECONDITION_FAILED;
   return results[0].deleted === 0 ? NOT_FOUND : jsonReply(200, { revision });
 }
 

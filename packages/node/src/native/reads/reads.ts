@@ -83,7 +83,7 @@ export interface ReadsOptions {
  */
 export class Reads {
   readonly #options: ReadsOptions;
-  readonly #held = new HeldRevisions<Requester>();
+  readonly #pinnedRevisions = new HeldRevisions<Requester>();
 
   constructor(options: ReadsOptions) {
     this.#options = options;
@@ -96,12 +96,12 @@ export class Reads {
   }
 
   tick(nowMs: number, hasSpare: boolean): void {
-    this.#held.tick(nowMs, hasSpare);
+    this.#pinnedRevisions.tick(nowMs, hasSpare);
   }
 
   disconnected(requester: Requester): void {
     this.#options.readPath.disconnected(requester);
-    this.#held.disconnected(requester);
+    this.#pinnedRevisions.disconnected(requester);
   }
 
   answerTo(
@@ -129,7 +129,7 @@ export class Reads {
       case Op.leaseList:
         return leaseListReply(requestId, machine.leases(group.logTimeMs));
       case Op.leaseTimeToLive:
-        return this.#lease(request, requester, data);
+        return this.#leaseTimeToLive(request, requester, data);
       case Op.keyTimeToLive:
         return timeToLiveOf(request, data);
       case Op.expiryList:
@@ -162,11 +162,11 @@ export class Reads {
   ): Promise<Answer> {
     const { requestId, revision } = request;
     const query = { ...queryOf(request, this.#options.limits), isWanted: () => context.isWanted() };
-    const found = await (revision === 0
+    const page = await (revision === 0
       ? store.rangeList(query)
-      : this.#held.rangeList(requester, store, { ...query, revision }));
+      : this.#pinnedRevisions.rangeList(requester, store, { ...query, revision }));
     // The scan stops early once the read is no longer wanted, so its result may be incomplete.
-    return context.isWanted() ? rangeReply(requestId, found.revision, found) : TOO_LATE;
+    return context.isWanted() ? rangeReply(requestId, page.revision, page) : TOO_LATE;
   }
 
   /** The store indexes only the current expiry times, so those of a past revision are read from the keys. */
@@ -178,18 +178,18 @@ export class Reads {
     context: ReadContext,
   ): Promise<Answer> {
     const { limits } = this.#options;
-    const page = queryOf({ ...EVERYTHING, ...past, keysOnly: true }, limits);
-    const query = { ...page, revision: past.revision, isWanted: () => context.isWanted() };
-    const found = await this.#held.rangeList(requester, store, query);
+    const pageQuery = queryOf({ ...EVERYTHING, ...past, keysOnly: true }, limits);
+    const query = { ...pageQuery, revision: past.revision, isWanted: () => context.isWanted() };
+    const page = await this.#pinnedRevisions.rangeList(requester, store, query);
     if (!context.isWanted()) return TOO_LATE;
-    const entries = found.entries.toArray();
+    const entries = page.entries.toArray();
     const elapsedMs = group.logTimeMs + machine.calendar.skippedMs;
     const keys = entries.flatMap(({ key, lease }) => {
       const dueMs = dueTimeOf(lease);
       return dueMs === null ? [] : [{ key, remainingMs: Math.max(0, dueMs - elapsedMs) }];
     });
-    const last = found.more ? entries.at(-1) : undefined;
-    return expiryListReply(requestId, keys, last === undefined ? null : singleKey(last.key).end);
+    const lastEntry = page.more ? entries.at(-1) : undefined;
+    return expiryListReply(requestId, keys, lastEntry === undefined ? null : singleKey(lastEntry.key).end);
   }
 
   async #usage(
@@ -215,7 +215,7 @@ export class Reads {
     return usageReply(requestId, report);
   }
 
-  async #lease(
+  async #leaseTimeToLive(
     { lease, requestId, withKeys }: LeaseTimeToLiveRequest,
     { login }: Requester,
     { group, machine, store }: ServingData,
@@ -292,6 +292,7 @@ function timeToLiveOf(
 ): WireReply {
   const entry = store.get(key);
   if (entry === null || entry.lease === 0) return keyTimeToLiveReply(requestId, entry !== null, null);
+  // A key's `lease` field holds either the key's own expiry time or the id of a lease.
   const dueMs = dueTimeOf(entry.lease);
   const remainingMs =
     dueMs === null
@@ -314,7 +315,7 @@ function isLarge(request: ReadOperation): boolean {
 function queryOf(request: RangeSelection & Pick<RangeRequest, "revision">, limits: Limits): RangeQuery {
   const { countOnly, keysOnly, limit, minCreateRevision, minModRevision, order, range } = request;
   const { maxCreateRevision, maxModRevision, revision } = request;
-  const page = limit === 0 ? limits.rangeEntries : Math.min(limit, limits.rangeEntries);
+  const pageEntries = limit === 0 ? limits.rangeEntries : Math.min(limit, limits.rangeEntries);
   return {
     range,
     order,
@@ -322,7 +323,7 @@ function queryOf(request: RangeSelection & Pick<RangeRequest, "revision">, limit
     countOnly,
     minModRevision,
     minCreateRevision,
-    limit: page,
+    limit: pageEntries,
     maxBytes: Math.min(RANGE_REPLY_BYTES, limits.frameBytes >> 1),
     ...(revision === 0 ? {} : { revision }),
     ...(maxModRevision === 0 ? {} : { maxModRevision }),

@@ -25,20 +25,20 @@ export class LiveCertificates {
   readonly #logger: Logger;
   #certificates: Certificates;
   #server: Server | null = null;
-  /** The files' fingerprint when they were last loaded. */
-  #read: string;
+  /** The files' fingerprint at the last attempt to load them, even a failed one. */
+  #loadedFingerprint: string;
   /** The files' fingerprint at the last check. */
-  #seen: string;
+  #checkedFingerprint: string;
   #checkedAtMs = 0;
-  #warnings: readonly string[] = [];
+  #loggedWarnings: readonly string[] = [];
 
   private constructor(files: CertificateFiles, advertisedHost: string, checkMs: number, logger: Logger) {
     this.#files = files;
     this.#advertisedHost = advertisedHost;
     this.#checkMs = checkMs;
     this.#logger = logger;
-    this.#read = fingerprintOf(files);
-    this.#seen = this.#read;
+    this.#loadedFingerprint = fingerprintOf(files);
+    this.#checkedFingerprint = this.#loadedFingerprint;
     this.#certificates = readCertificates(files);
     this.#logWarnings();
   }
@@ -90,16 +90,16 @@ export class LiveCertificates {
     this.#checkedAtMs = nowMs;
     const fingerprint = fingerprintOf(this.#files);
     // A renewal writes several files one by one, so reload only once all files have been unchanged for one interval.
-    const isSettled = fingerprint === this.#seen;
-    this.#seen = fingerprint;
-    if (isSettled && fingerprint !== this.#read) this.#renew(fingerprint);
+    const isSettled = fingerprint === this.#checkedFingerprint;
+    this.#checkedFingerprint = fingerprint;
+    if (isSettled && fingerprint !== this.#loadedFingerprint) this.#renew(fingerprint);
     this.#logWarnings();
   }
 
   #renew(fingerprint: string): void {
     const { cert, who } = this.#files;
     const { path } = cert;
-    this.#read = fingerprint;
+    this.#loadedFingerprint = fingerprint;
     try {
       const certificates = readCertificates(this.#files);
       this.#server?.setSecureContext(certificates.contextOptions);
@@ -117,8 +117,9 @@ export class LiveCertificates {
   #logWarnings(): void {
     const warnings = warningsAbout(this.#files, this.#certificates, this.#advertisedHost);
     for (const warning of warnings)
-      if (!this.#warnings.includes(warning)) this.#logger.warn({ path: this.#files.cert.path }, warning);
-    this.#warnings = warnings;
+      if (!this.#loggedWarnings.includes(warning))
+        this.#logger.warn({ path: this.#files.cert.path }, warning);
+    this.#loggedWarnings = warnings;
   }
 }
 

@@ -71,6 +71,7 @@ export class WriteCall extends LeaderCall implements BudgetedWrite {
   command: Command;
   /** The encoded size of the forwarded command, including its user but not its session. */
   commandBytes: number;
+  /** The size of the log entry, which is what the write budget charges. */
   readonly bytes: number;
   permitted = false;
   /** The session and sequence number that all copies of the write share (F3). Both are 0 until assigned. */
@@ -79,13 +80,13 @@ export class WriteCall extends LeaderCall implements BudgetedWrite {
   readonly #answer: WriteAnswer;
   readonly #account: WriteAccount | null;
 
-  constructor(command: Command, from: CallOrigin & { answer: WriteAnswer; account?: WriteAccount }) {
-    super(from);
+  constructor(command: Command, origin: CallOrigin & { answer: WriteAnswer; account?: WriteAccount }) {
+    super(origin);
     this.command = command;
     this.commandBytes = encodedSize(command, forwardedEnvelope(this));
     this.bytes = entryBytes(this.commandBytes);
-    this.#answer = from.answer;
-    this.#account = from.account ?? null;
+    this.#answer = origin.answer;
+    this.#account = origin.account ?? null;
   }
 
   /** A session deduplicates resent writes. The two commands that are safe to execute twice need no session. */
@@ -121,13 +122,14 @@ export class WriteCall extends LeaderCall implements BudgetedWrite {
 
 /** A request about leases or members. */
 export class RequestCall extends LeaderCall {
+  /** The request as an array, which begins with its id and its operation. */
   readonly request: WireRequest;
   readonly #onReply: (reply: Reply) => void;
 
-  constructor(request: WireRequest, from: CallOrigin & { onReply: (reply: Reply) => void }) {
-    super(from);
+  constructor(request: WireRequest, origin: CallOrigin & { onReply: (reply: Reply) => void }) {
+    super(origin);
     this.request = request;
-    this.#onReply = from.onReply;
+    this.#onReply = origin.onReply;
   }
 
   /** True for membership requests. These cannot be deduplicated, so they are resent only after a refusal. */
@@ -140,6 +142,7 @@ export class RequestCall extends LeaderCall {
     this.caller.ended();
   }
 
+  /** Delivers the refusal as an error reply, since the caller has only one callback. */
   refused(refusal: RequestRefusal): void {
     this.succeed(decodedReply(refusalReply(this.request[0], refusal)));
   }

@@ -25,24 +25,25 @@ export interface ForwardConnectionOptions extends ForwardHandlerOptions {
 /** The leader's end of a connection on which a member forwards calls. Results are batched per event-loop turn. */
 export class ForwardConnection implements ForwardingMember {
   readonly #options: ForwardConnectionOptions;
-  readonly #back: ReplyChannel;
+  readonly #replyChannel: ReplyChannel;
   readonly #handler: ForwardHandler;
   readonly #reader = new ByteReader(
     (message) => new ProtocolError(`the forwarded writes are malformed: ${message}`),
   );
+  /** The results of applied writes. Refusals by this node, and the answers to other requests, go into `#replies`. */
   #results: { readonly id: number; readonly index: number; readonly result: CommandResult }[] = [];
   /** A writer without a buffer, which only measures the encoded size of `#results`. */
-  readonly #counter = new ByteWriter(null, 0);
+  readonly #resultsSizer = new ByteWriter(null, 0);
   #replies: WireReply[] = [];
 
-  constructor(options: ForwardConnectionOptions, back: ReplyChannel) {
+  constructor(options: ForwardConnectionOptions, replyChannel: ReplyChannel) {
     this.#options = options;
-    this.#back = back;
+    this.#replyChannel = replyChannel;
     this.#handler = new ForwardHandler(options, this);
   }
 
   get closed(): boolean {
-    return this.#back.closed;
+    return this.#replyChannel.closed;
   }
 
   /** @throws {ProtocolError | CommandFormatError} for a malformed frame. Close the connection then (C6). */
@@ -51,11 +52,13 @@ export class ForwardConnection implements ForwardingMember {
     const nowMs = performance.now();
     if (hasLightClients) this.#options.throttle.otherClientActive(this, nowMs);
     const reader = this.#reader;
+    // Each write consists of its id, its sequence number in the member's session (0 for none), the milliseconds left
+    // until its deadline, and the encoded command.
     for (reader.open(writes); reader.at < writes.length;) {
       const id = reader.varint();
       const number = reader.varint();
       const expiresAtMs = nowMs + reader.varint();
-      const decoded = this.#decoded(id, reader.blob());
+      const decoded = this.#decodeOrRefuse(id, reader.blob());
       if (number !== 0 && session === 0) reader.fail(`write ${id} has a number and no session`);
       const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
       if (decoded !== null)
@@ -68,8 +71,8 @@ export class ForwardConnection implements ForwardingMember {
     this.#wantFlush();
     const answer = { id, index, result };
     this.#results.push(answer);
-    writeAnswer(this.#counter, answer);
-    if (this.#counter.at > FRAME_BYTES) this.flush();
+    writeAnswer(this.#resultsSizer, answer);
+    if (this.#resultsSizer.at > FRAME_BYTES) this.flush();
   }
 
   reply(reply: WireReply): void {
@@ -83,11 +86,11 @@ export class ForwardConnection implements ForwardingMember {
 
   flush(): void {
     if (this.#results.length > 0) {
-      const results = Buffer.allocUnsafe(this.#counter.at);
+      const results = Buffer.allocUnsafe(this.#resultsSizer.at);
       const writer = new ByteWriter(results, 0);
       for (const answer of this.#results) writeAnswer(writer, answer);
       this.#results = [];
-      this.#counter.at = 0;
+      this.#resultsSizer.at = 0;
       this.#send(results, []);
     }
     for (const frame of encodeReplies(this.#replies, FRAME_BYTES)) this.#send(NO_RESULTS, [frame]);
@@ -95,7 +98,7 @@ export class ForwardConnection implements ForwardingMember {
   }
 
   /** Decodes a command. If the command's format is too new for this node, refuses the write and returns null. */
-  #decoded(id: number, bytes: Uint8Array): DecodedCommand | null {
+  #decodeOrRefuse(id: number, bytes: Uint8Array): DecodedCommand | null {
     try {
       return decode(bytes);
     } catch (error) {
@@ -107,7 +110,7 @@ export class ForwardConnection implements ForwardingMember {
 
   #send(results: Buffer, replies: readonly Buffer[]): void {
     const hasLightClients = this.#options.throttle.hasOtherClients;
-    this.#back.send(encodeForwardAnswers({ hasLightClients, results, replies }));
+    this.#replyChannel.send(encodeForwardAnswers({ hasLightClients, results, replies }));
   }
 
   #wantFlush(): void {

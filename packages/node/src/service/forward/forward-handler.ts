@@ -13,7 +13,7 @@ import type { RequestRefusal } from "../../base/refusals.js";
 import { unavailable } from "../../base/refusals.js";
 
 /** Only the leader itself proposes these commands, so they are never accepted from another member. */
-const LEADERS_OWN: ReadonlySet<Command["kind"]> = new Set([
+const LEADER_ONLY_COMMANDS: ReadonlySet<Command["kind"]> = new Set([
   "clock",
   "settingsChange",
   "hashCheck",
@@ -54,14 +54,16 @@ export class ForwardHandler {
     this.#member = member;
   }
 
-  write(id: number, command: Command, sent: Envelope, expiresAtMs: number): void {
+  write(id: number, command: Command, sentEnvelope: Envelope, expiresAtMs: number): void {
     const { admission, serving, whyNot } = this.#options;
-    const now = serving();
+    const servingGroup = serving();
     // A member without data sends its client's label, without knowing whether the log's format allows labels yet. If it
     // does not, the label is dropped here (F10).
-    const isEarly = typeof sent.client === "string" && now?.data?.replica.machine.past.hasStamps !== true;
-    const envelope = isEarly ? { ...sent, client: 0 } : sent;
-    const refusal = now === null ? unavailable(whyNot()) : refusalOf(command, envelope, now);
+    const isLabelUnsupported =
+      typeof sentEnvelope.client === "string" && servingGroup?.data?.replica.machine.past.hasStamps !== true;
+    const envelope = isLabelUnsupported ? { ...sentEnvelope, client: 0 } : sentEnvelope;
+    const refusal =
+      servingGroup === null ? unavailable(whyNot()) : refusalOf(command, envelope, servingGroup);
     if (refusal !== null) this.#member.refused(id, refusal);
     else admission.admit(new ForwardedProposal(this.#member, { id, command, envelope, expiresAtMs }));
   }
@@ -76,7 +78,7 @@ function refusalOf(
   { user = 0 }: Envelope,
   { data, group }: ServingGroup,
 ): RequestRefusal | null {
-  if (LEADERS_OWN.has(command.kind)) return NOT_FORWARDED;
+  if (LEADER_ONLY_COMMANDS.has(command.kind)) return NOT_FORWARDED;
   return isForwardedUnauthenticated(command, user, data?.replica.users ?? null) && group.leads
     ? NO_LOGIN
     : null;

@@ -25,7 +25,7 @@ const LEADER_UNREACHABLE = unavailable("the leader could not be reached in time"
 const NO_SESSION_LEFT = overloaded(
   "this node needs a session to pass writes on, and the cluster has --max-sessions",
 );
-const UNKNOWN: RequestRefusal = {
+const NO_ANSWER: RequestRefusal = {
   code: "OUTCOME_UNKNOWN",
   message: "it was passed to the leader, and no answer came: it may have been carried out, or may yet be",
 };
@@ -47,18 +47,22 @@ export interface ForwarderOptions extends ForwardHandlerOptions {
  * changes, until the call is answered or expires. Every copy of a write has the same sequence number in this node's
  * session, so the write takes effect once (F3). If a write gets no result and any copy of it may have taken effect, the
  * write fails with OUTCOME_UNKNOWN (C1).
+ *
+ * A call is in `#toSend` until it can be sent, and then in `#inFlight` until it is answered. After a temporary refusal
+ * it waits in `#toRetry`, from where it returns to `#toSend`.
  */
 export class Forwarder {
   readonly answered: AnsweredWrites;
   readonly #options: ForwarderOptions;
-  readonly #ownHandler: ForwardHandler;
+  readonly #localHandler: ForwardHandler;
   /** The calls to send as soon as the leader is reachable. */
-  #waiting: Call[] = [];
+  #toSend: Call[] = [];
   /** The calls that were refused temporarily. They are retried at the next tick or change of leader. */
-  #resting: Call[] = [];
-  readonly #sent = new ByNumber<Call>();
+  #toRetry: Call[] = [];
+  readonly #inFlight = new ByNumber<Call>();
   #lastId = 0;
   #leader: LeaderHint | null = null;
+  /** Null until a write needs a session, and again once that session has expired. */
   #session: OwnSession | null = null;
   #isOpeningSession = false;
   #hasLightClients = false;
@@ -69,7 +73,7 @@ export class Forwarder {
   constructor(options: ForwarderOptions) {
     this.#options = options;
     this.answered = new AnsweredWrites(options.serving);
-    this.#ownHandler = new ForwardHandler(options, {
+    this.#localHandler = new ForwardHandler(options, {
       closed: false,
       result: (id, result, index) => this.result(id, result, index),
       reply: (reply) => this.reply(decodedReply(reply)),
@@ -79,7 +83,7 @@ export class Forwarder {
 
   /** The number of calls that were sent and are still unanswered. */
   get underWay(): number {
-    return this.#sent.size;
+    return this.#inFlight.size;
   }
 
   /**
@@ -93,16 +97,16 @@ export class Forwarder {
     }
     if (isLight) this.#hasLightClients = true;
     // On the leader, the call joins the current turn's batch immediately.
-    if (this.#leads() && this.#isReady(call)) this.#serveHere(call);
+    if (this.#leads() && this.#tryAssignSequence(call)) this.#serveHere(call);
     else {
-      this.#waiting.push(call);
+      this.#toSend.push(call);
       this.wake();
     }
   }
 
   /** Schedules the waiting calls to be sent at the end of this turn, if the leader is reachable by then. */
   wake(): void {
-    if (this.#isFlushWanted || this.#waiting.length === 0) return;
+    if (this.#isFlushWanted || this.#toSend.length === 0) return;
     this.#isFlushWanted = true;
     setImmediate(this.#flush);
   }
@@ -112,45 +116,49 @@ export class Forwarder {
     if (leader === null) return;
     // Resend the calls that were sent in an earlier term, except for membership requests. A membership request, such as
     // a leadership transfer, may itself have caused the election, so the old leader may still answer it.
-    this.#giveUpCopies((call) => call.term !== leader.term && isRepeatable(call));
-    this.#requeueResting();
+    this.#treatAsLost((call) => call.term !== leader.term && isRepeatable(call));
+    this.#requeueRetries();
   }
 
   /** Called when the connection to `member` has dropped. */
   wayLost(member: string): void {
-    this.#giveUpCopies((call) => call.sentTo === member);
+    this.#treatAsLost((call) => call.sentTo === member);
   }
 
+  /** Whether any call is waiting to be sent or retried. */
   get isResting(): boolean {
-    return this.#resting.length > 0 || this.#waiting.length > 0;
+    return this.#toRetry.length > 0 || this.#toSend.length > 0;
   }
 
   tick(nowMs: number): void {
-    this.#requeueResting();
+    this.#requeueRetries();
     this.answered.look(nowMs);
     if (nowMs - this.#lastExpiryMs < EXPIRY_INTERVAL_MS) return;
     this.#lastExpiryMs = nowMs;
-    this.#end((call) => call.expiresAtMs <= nowMs, this.#leader === null ? NO_LEADER : LEADER_UNREACHABLE);
+    this.#failMatching(
+      (call) => call.expiresAtMs <= nowMs,
+      this.#leader === null ? NO_LEADER : LEADER_UNREACHABLE,
+    );
   }
 
   /** Fails every pending call, with OUTCOME_UNKNOWN if it may have taken effect (C4). */
   stop(): void {
     this.#stopped = true;
-    this.#requeueResting();
-    this.#end(() => true, STOPPING);
+    this.#requeueRetries();
+    this.#failMatching(() => true, STOPPING);
     this.answered.look(Infinity);
   }
 
   result(id: number, result: CommandResult, index: number): void {
-    const call = this.#sent.take(id);
+    const call = this.#inFlight.take(id);
     if (call === undefined) return;
-    if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, UNKNOWN);
+    if (call instanceof RequestCall || result.kind === "notKept") this.#fail(call, NO_ANSWER);
     else if (result.kind === "refused" && result.code === "SESSION_EXPIRED") this.#sessionExpired(call);
     // A resent copy normally gets the first copy's result from the session. UNAUTHENTICATED is different: it says only
     // that this copy was rejected. An earlier copy may have succeeded, so the outcome is unknown.
     else if (result.kind === "refused" && result.code === "UNAUTHENTICATED" && call.mayBeDone)
-      this.#fail(call, UNKNOWN);
-    else if (isToBeSentAgain(call, result)) this.#resting.push(call);
+      this.#fail(call, NO_ANSWER);
+    else if (isToBeSentAgain(call, result)) this.#toRetry.push(call);
     else this.#succeed(call, result, index);
   }
 
@@ -159,9 +167,9 @@ export class Forwarder {
       this.#refused(reply.requestId, reply as RequestRefusal);
       return;
     }
-    const call = this.#sent.take(reply.requestId);
+    const call = this.#inFlight.take(reply.requestId);
     if (call instanceof RequestCall) call.succeed(reply);
-    else if (call !== undefined) this.#fail(call, UNKNOWN);
+    else if (call !== undefined) this.#fail(call, NO_ANSWER);
   }
 
   #succeed(call: WriteCall, result: CommandResult, index: number): void {
@@ -172,18 +180,19 @@ export class Forwarder {
       const succeed = (): void => call.succeed(result);
       // This kind of write is acknowledged only after this node has applied it, so that later reads here see it. If the
       // node stops first, it serves no more reads, so the write can be acknowledged anyway.
-      const late = (): void => (this.#stopped ? succeed() : call.refused(NOT_APPLIED_HERE));
-      this.answered.whenApplied(call.expiresAtMs, succeed, late);
+      const onNotApplied = (): void => (this.#stopped ? succeed() : call.refused(NOT_APPLIED_HERE));
+      this.answered.whenApplied(call.expiresAtMs, succeed, onNotApplied);
     }
   }
 
   #refused(id: number, refusal: RequestRefusal): void {
-    const call = this.#sent.take(id);
+    const call = this.#inFlight.take(id);
     if (call === undefined) return;
     const { code } = refusal;
     if (code === "OUTCOME_UNKNOWN" && changesSomething(call)) call.mayBeDone = true;
-    const mayPassLater = code === "UNAVAILABLE" || (call.mayBeDone && code !== "UNAUTHENTICATED");
-    if (code === "NOT_LEADER" || (mayPassLater && isRepeatable(call))) this.#resting.push(call);
+    // If an earlier copy may have taken effect, only a retry can reveal the outcome.
+    const isWorthRetrying = code === "UNAVAILABLE" || (call.mayBeDone && code !== "UNAUTHENTICATED");
+    if (code === "NOT_LEADER" || (isWorthRetrying && isRepeatable(call))) this.#toRetry.push(call);
     else this.#fail(call, refusal);
   }
 
@@ -193,45 +202,45 @@ export class Forwarder {
    */
   #sessionExpired(call: WriteCall): void {
     if (this.#session?.id === call.session) this.#session = null;
-    this.#waiting.push(call);
+    this.#toSend.push(call);
     this.wake();
   }
 
   #fail(call: Call, refusal: RequestRefusal): void {
     if (call instanceof WriteCall) this.#session?.remove(call);
-    call.refused(call.mayBeDone ? UNKNOWN : refusal);
+    call.refused(call.mayBeDone ? NO_ANSWER : refusal);
   }
 
   /** Treats the matching sent calls as lost. Each is queued again, or fails if it must not be repeated. */
-  #giveUpCopies(isLost: (call: Call) => boolean): void {
-    for (const call of this.#sent.values(isLost)) {
-      this.#sent.delete(call.id);
+  #treatAsLost(isLost: (call: Call) => boolean): void {
+    for (const call of this.#inFlight.values(isLost)) {
+      this.#inFlight.delete(call.id);
       call.mayBeDone = changesSomething(call);
-      if (isRepeatable(call)) this.#waiting.push(call);
-      else this.#fail(call, UNKNOWN);
+      if (isRepeatable(call)) this.#toSend.push(call);
+      else this.#fail(call, NO_ANSWER);
     }
     this.wake();
   }
 
-  #requeueResting(): void {
-    if (this.#resting.length > 0) this.#waiting = [...this.#resting.splice(0), ...this.#waiting];
+  #requeueRetries(): void {
+    if (this.#toRetry.length > 0) this.#toSend = [...this.#toRetry.splice(0), ...this.#toSend];
     this.wake();
   }
 
   /** Fails the matching calls, whether they were sent or are still waiting. */
-  #end(isOver: (call: Call) => boolean, refusal: RequestRefusal): void {
-    for (const call of this.#sent.values(isOver)) {
-      this.#sent.delete(call.id);
+  #failMatching(shouldFail: (call: Call) => boolean, refusal: RequestRefusal): void {
+    for (const call of this.#inFlight.values(shouldFail)) {
+      this.#inFlight.delete(call.id);
       call.mayBeDone = changesSomething(call);
-      this.#waiting.push(call);
+      this.#toSend.push(call);
     }
-    this.#failWaiting(isOver, refusal);
+    this.#failUnsent(shouldFail, refusal);
   }
 
-  #failWaiting(isOver: (call: Call) => boolean, refusal: RequestRefusal): void {
-    const over = this.#waiting.filter(isOver);
-    if (over.length > 0) this.#waiting = this.#waiting.filter((call) => !isOver(call));
-    for (const call of over) this.#fail(call, refusal);
+  #failUnsent(shouldFail: (call: Call) => boolean, refusal: RequestRefusal): void {
+    const failedCalls = this.#toSend.filter(shouldFail);
+    if (failedCalls.length > 0) this.#toSend = this.#toSend.filter((call) => !shouldFail(call));
+    for (const call of failedCalls) this.#fail(call, refusal);
   }
 
   readonly #flush = (): void => {
@@ -248,24 +257,25 @@ export class Forwarder {
       // The leader's version does not support forwarding, so the waiting calls fail. A call that may have taken effect
       // under an earlier leader keeps waiting, because a later leader may still report its outcome.
       const message = `the leader, ${leader.name}, runs an older version that takes no writes from other members: upgrade it, or move the leadership`;
-      this.#failWaiting((call) => !call.mayBeDone, unavailable(message));
+      this.#failUnsent((call) => !call.mayBeDone, unavailable(message));
     } else if (lane?.open() === true) this.#sendAll(this.#takeReady(nowMs), lane, nowMs);
   };
 
   /** Removes and returns the calls that can be sent now. Writes that need a session stay queued until one is open. */
   #takeReady(nowMs: number): Call[] {
-    const waiting = this.#waiting;
-    this.#waiting = [];
+    const waiting = this.#toSend;
+    this.#toSend = [];
     const ready: Call[] = [];
-    const ended: Call[] = [];
+    const failedCalls: Call[] = [];
     for (const call of waiting) {
-      if (call.caller.closed || call.expiresAtMs <= nowMs || this.#hasLostSession(call)) ended.push(call);
-      else if (this.#isReady(call)) ready.push(call);
-      else this.#waiting.push(call);
+      if (call.caller.closed || call.expiresAtMs <= nowMs || this.#hasLostSession(call))
+        failedCalls.push(call);
+      else if (this.#tryAssignSequence(call)) ready.push(call);
+      else this.#toSend.push(call);
     }
-    const latest = this.#waiting.at(-1);
-    if (latest !== undefined) this.#openSession(latest.expiresAtMs);
-    for (const call of ended) this.#fail(call, LEADER_UNREACHABLE);
+    const lastNeedingSession = this.#toSend.at(-1);
+    if (lastNeedingSession !== undefined) this.#openSession(lastNeedingSession.expiresAtMs);
+    for (const call of failedCalls) this.#fail(call, LEADER_UNREACHABLE);
     return ready;
   }
 
@@ -274,7 +284,7 @@ export class Forwarder {
   }
 
   /** Assigns a sequence number to a write that needs one. Returns false if no session is open yet. */
-  #isReady(call: Call): boolean {
+  #tryAssignSequence(call: Call): boolean {
     if (call instanceof RequestCall || !call.needsSession) return true;
     if (this.#session === null) return false;
     if (call.session !== this.#session.id) this.#session.add(call);
@@ -288,7 +298,7 @@ export class Forwarder {
     const refused = (refusal: RequestRefusal): void => {
       // If no session can be opened, fail the writes that need one. UNAVAILABLE is the exception: it may only mean that
       // this `sessionOpen` timed out, so the writes keep waiting for another attempt.
-      if (refusal.code !== "UNAVAILABLE") this.#failWaiting(needsSession, refusal);
+      if (refusal.code !== "UNAVAILABLE") this.#failUnsent(needsSession, refusal);
     };
     const done = (result: CommandResult): void => {
       if (result.kind === "sessionOpen") this.#session = new OwnSession(result.session);
@@ -299,38 +309,39 @@ export class Forwarder {
       this.wake();
     };
     // If any waiting call has a user, the session is opened as MEMBER_USER, so that no client can take it over (A5).
-    const user = this.#waiting.some((call) => call.user !== 0) ? MEMBER_USER : 0;
-    const from = {
+    const user = this.#toSend.some((call) => call.user !== 0) ? MEMBER_USER : 0;
+    const origin = {
       user,
       caller: { closed: false, permitted: ended, ended },
       expiresAtMs,
       answer: { done, refused },
     };
-    this.add(new WriteCall(command, from), false);
+    this.add(new WriteCall(command, origin), false);
   }
 
   #leads(): boolean {
     return this.#options.serving()?.group.leads === true;
   }
 
+  /** Gives this copy of the call a new id. `to` is the leader's name, or "" if this node serves the call itself. */
   #noteSent(call: Call, to: string): void {
     this.#lastId += 1;
     call.id = this.#lastId;
     call.sentTo = to;
     call.term = this.#leader?.term ?? 0;
-    this.#sent.set(call.id, call);
+    this.#inFlight.set(call.id, call);
   }
 
   #serveHere(call: Call): void {
     this.#noteSent(call, "");
     if (call instanceof RequestCall) {
-      this.#ownHandler.serve(requestFrame(call, performance.now()), call.user);
+      this.#localHandler.serve(requestFrame(call, performance.now()), call.user);
       return;
     }
     const { command, expiresAtMs, id, number, session } = call;
     const answeredBelow = this.#session?.answeredBelow ?? 0;
     const place = number === 0 ? NO_SESSION : { session, number, answeredBelow, predecessor: 0 };
-    this.#ownHandler.write(id, command, forwardedEnvelope(call, place), expiresAtMs);
+    this.#localHandler.write(id, command, forwardedEnvelope(call, place), expiresAtMs);
   }
 
   #sendAll(calls: readonly Call[], lane: LeaderLane, nowMs: number): void {
@@ -346,10 +357,11 @@ export class Forwarder {
           call.dropClient();
         bytes += call.commandBytes;
       }
-      const part = calls.slice(from, to);
-      if (lane.send(callsFrame(part, head, nowMs))) continue;
-      for (const call of part) this.#sent.delete(call.id);
-      this.#resting = this.#resting.concat(calls.slice(from));
+      const frameCalls = calls.slice(from, to);
+      if (lane.send(callsFrame(frameCalls, head, nowMs))) continue;
+      // The lane did not take the frame, so its calls and all later ones are retried.
+      for (const call of frameCalls) this.#inFlight.delete(call.id);
+      this.#toRetry = this.#toRetry.concat(calls.slice(from));
       return;
     }
   }

@@ -13,9 +13,9 @@ import { revisionRefusal } from "../refusals.js";
 import { ReadScheduler } from "./read-scheduler.js";
 
 const CONCURRENCY = 8;
-/** After a reply of LARGE_BYTES or more, all of that client's reads go through the queue for LARGE_MS. */
-const LARGE_BYTES = 64 * 1024;
-const LARGE_MS = 1_000;
+/** After a reply of this size or more, that client's reads go through the queue for `QUEUE_AFTER_LARGE_MS`. */
+const LARGE_REPLY_BYTES = 64 * 1024;
+const QUEUE_AFTER_LARGE_MS = 1_000;
 /** The limit on the total size of large replies per event-loop turn. It amounts to about 0.5 ms of work. */
 const TURN_BYTES = 512 * 1024;
 
@@ -38,7 +38,12 @@ export interface Reader {
   readonly closed: boolean;
   /** True while the client has too many unread replies to be sent more (C7). */
   readonly isBehind: boolean;
-  /** The time of the last large reply: null before any reply, -Infinity after only small ones. */
+  /**
+   * Predicts whether the client's next reply is large. Only `ReadPath` changes it:
+   * - null: the client has had no reply yet, so its reads are queued as a precaution.
+   * - -Infinity: all replies so far were small.
+   * - Otherwise, the time of the last large reply.
+   */
   largeAnswerAtMs: number | null;
 }
 
@@ -128,24 +133,26 @@ export class ReadPath {
     this.#scheduler.remove(reader);
   }
 
+  /** Continues with step 2, once the read is confirmed or if it needs no confirmation. */
   readonly #proceed = (attempt: Attempt): void => {
     const { read, reader } = attempt;
     if (reader.closed) return;
     // Without this check, one small frame of reads could request more data than fits in memory (C7).
     if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
-    else if (read.isLarge || (mayReadMuch(reader) && read.isAlwaysSmall !== true)) this.#enqueue(attempt);
+    else if (read.isLarge || (mayGetLargeReply(reader) && read.isAlwaysSmall !== true))
+      this.#enqueue(attempt);
     else this.#run(attempt)?.catch(this.#options.onFailed);
   };
 
   #enqueue(attempt: Attempt): void {
     const { read, reader } = attempt;
-    const added = this.#scheduler.add(reader, async () => {
+    const isQueued = this.#scheduler.add(reader, async () => {
       if (reader.closed) return;
       if (reader.isBehind) read.refused(TOO_MUCH_UNREAD);
       else if (attempt.isWanted()) await this.#run(attempt);
       else read.refused(TOO_LATE);
     });
-    if (!added) read.refused(TOO_MANY_WAIT);
+    if (!isQueued) read.refused(TOO_MANY_WAIT);
   }
 
   /** Returns null if the read finished synchronously, so that a single-key read allocates no promise. */
@@ -166,7 +173,7 @@ export class ReadPath {
       }
       if (result instanceof Promise)
         return result.then(
-          (found) => this.#send(attempt, found),
+          (value) => this.#send(attempt, value),
           (error: unknown) => this.#failed(attempt, error),
         );
       this.#send(attempt, result);
@@ -176,12 +183,12 @@ export class ReadPath {
 
   #send(attempt: Attempt, result: unknown): void {
     const { read, reader } = attempt;
-    if (!this.#confirm(attempt)) {
+    if (!this.#checkPermitOrRetry(attempt)) {
       read.discard?.(result);
       return;
     }
     const bytes = read.send(result);
-    if (bytes < LARGE_BYTES) reader.largeAnswerAtMs ??= -Infinity;
+    if (bytes < LARGE_REPLY_BYTES) reader.largeAnswerAtMs ??= -Infinity;
     else {
       reader.largeAnswerAtMs = performance.now();
       this.#scheduler.answered(bytes);
@@ -190,7 +197,7 @@ export class ReadPath {
 
   /** A refusal such as "compacted" depends on the stored data, so it needs the same leader lease check as a result. */
   #refuse(attempt: Attempt, refusal: RequestRefusal): void {
-    if (this.#confirm(attempt)) attempt.read.refused(refusal);
+    if (this.#checkPermitOrRetry(attempt)) attempt.read.refused(refusal);
   }
 
   /**
@@ -198,7 +205,7 @@ export class ReadPath {
    * have been paused since the read was permitted (R19). If the lease has expired, the read is repeated after a
    * majority has confirmed the leader. A permit from a majority does not expire, so the read is repeated only once.
    */
-  #confirm(attempt: Attempt): boolean {
+  #checkPermitOrRetry(attempt: Attempt): boolean {
     if (attempt.permit.isValid()) return true;
     const group = this.#options.serving()?.group;
     if (group === undefined) attempt.refused();
@@ -260,7 +267,7 @@ class Attempt implements ReadRequest, ReadContext {
 }
 
 /** Whether the client has had no reply yet, or recently had a large one. Its reads then go through the queue. */
-function mayReadMuch({ largeAnswerAtMs }: Reader): boolean {
+function mayGetLargeReply({ largeAnswerAtMs }: Reader): boolean {
   if (largeAnswerAtMs === null) return true;
-  return largeAnswerAtMs > 0 && performance.now() - largeAnswerAtMs < LARGE_MS;
+  return largeAnswerAtMs > 0 && performance.now() - largeAnswerAtMs < QUEUE_AFTER_LARGE_MS;
 }

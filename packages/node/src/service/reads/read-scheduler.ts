@@ -5,7 +5,7 @@ import { pauseAfterTurn } from "../../pace/pause.js";
 const OTHERS_MS = 100;
 
 /** A queue's array is trimmed once it holds this many started reads, if they are at least half of it. */
-const BEGUN_MAX = 64;
+const STARTED_READS_MAX = 64;
 
 /** One connection's reads in arrival order. The reads before `next` have started. */
 interface Queue {
@@ -35,11 +35,11 @@ export class ReadScheduler<Owner extends object> {
   readonly #options: ReadSchedulerOptions;
   /** The queues in round-robin order. The first is served next. */
   readonly #queues = new Map<Owner, Queue>();
-  #running = 0;
+  #runningCount = 0;
   #turnBytes = 0;
-  #isTurnCounted = false;
-  #otherRequests = 0;
-  #othersAtMs = -Infinity;
+  #isResetScheduled = false;
+  #lastOtherRequestCount = 0;
+  #othersActiveAtMs = -Infinity;
 
   constructor(options: ReadSchedulerOptions) {
     this.#options = options;
@@ -51,6 +51,7 @@ export class ReadScheduler<Owner extends object> {
     return waiting;
   }
 
+  /** Queues a read. Returns false if its owner already has `waitingMax` reads waiting. */
   add(owner: Owner, read: () => Promise<void>): boolean {
     let queue = this.#queues.get(owner);
     if (queue === undefined) {
@@ -59,44 +60,44 @@ export class ReadScheduler<Owner extends object> {
     }
     if (queue.reads.length - queue.next >= this.#options.waitingMax) return false;
     queue.reads.push(read);
-    this.#fill();
+    this.#startReads();
     return true;
   }
 
   /** Counts a large reply toward this turn's limit, even if its read was not queued. */
   answered(bytes: number): void {
     this.#turnBytes += bytes;
-    if (this.#isTurnCounted) return;
-    this.#isTurnCounted = true;
-    const over = (): void => {
-      this.#isTurnCounted = false;
+    if (this.#isResetScheduled) return;
+    this.#isResetScheduled = true;
+    const resetTurnBytes = (): void => {
+      this.#isResetScheduled = false;
       this.#turnBytes = 0;
-      this.#fill();
+      this.#startReads();
     };
-    if (this.#hasOtherClients()) pauseAfterTurn(over);
-    else setImmediate(over);
+    if (this.#hasOtherClients()) pauseAfterTurn(resetTurnBytes);
+    else setImmediate(resetTurnBytes);
   }
 
   remove(owner: Owner): void {
     this.#queues.delete(owner);
   }
 
-  #fill(): void {
+  #startReads(): void {
     const { concurrency, turnBytesMax } = this.#options;
-    while (this.#running < concurrency && this.#turnBytes < turnBytesMax) {
+    while (this.#runningCount < concurrency && this.#turnBytes < turnBytesMax) {
       const read = this.#take();
       if (read === null) return;
-      this.#running += 1;
+      this.#runningCount += 1;
       void this.#run(read);
     }
   }
 
   #hasOtherClients(): boolean {
     const nowMs = performance.now();
-    const asked = this.#options.otherRequests();
-    if (asked !== this.#otherRequests) this.#othersAtMs = nowMs;
-    this.#otherRequests = asked;
-    return nowMs - this.#othersAtMs <= OTHERS_MS;
+    const requestCount = this.#options.otherRequests();
+    if (requestCount !== this.#lastOtherRequestCount) this.#othersActiveAtMs = nowMs;
+    this.#lastOtherRequestCount = requestCount;
+    return nowMs - this.#othersActiveAtMs <= OTHERS_MS;
   }
 
   #take(): (() => Promise<void>) | null {
@@ -104,10 +105,11 @@ export class ReadScheduler<Owner extends object> {
       const read = queue.reads[queue.next];
       queue.next += 1;
       // A client that always has a read pending never empties its queue, so the array must be trimmed (C7).
-      if (queue.next >= BEGUN_MAX && 2 * queue.next >= queue.reads.length) {
+      if (queue.next >= STARTED_READS_MAX && 2 * queue.next >= queue.reads.length) {
         queue.reads.splice(0, queue.next);
         queue.next = 0;
       }
+      // Deleting and setting the key moves the owner to the end of the round.
       this.#queues.delete(owner);
       if (queue.next < queue.reads.length) this.#queues.set(owner, queue);
       if (read !== undefined) return read;
@@ -121,7 +123,7 @@ export class ReadScheduler<Owner extends object> {
     } catch (error) {
       this.#options.onFailed(error);
     }
-    this.#running -= 1;
-    this.#fill();
+    this.#runningCount -= 1;
+    this.#startReads();
   }
 }

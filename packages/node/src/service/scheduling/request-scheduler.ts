@@ -22,18 +22,20 @@ export interface RequestSchedulerLimits {
 export class RequestScheduler {
   readonly throttle = new RequestThrottle();
   readonly #limits: RequestSchedulerLimits;
-  #busy = 0;
+  #busyConnections = 0;
 
   constructor(limits: RequestSchedulerLimits) {
     this.#limits = limits;
   }
 
+  /** Whether a connection that has this many requests and bytes in progress may start another request. */
   admits(requests: number, bytes: number): boolean {
     if (requests < REQUESTS_MIN && bytes < BYTES_MIN) return true;
-    const busy = Math.max(1, this.#busy);
-    const areOthers = this.throttle.hasOtherClients;
-    const requestsMax = (this.#limits.requests * (areOthers ? REQUESTS_BESIDE_OTHERS : 1)) / busy;
-    const bytesMax = (this.#limits.bytes * (areOthers ? BYTES_BESIDE_OTHERS : 1)) / busy;
+    const busyConnections = Math.max(1, this.#busyConnections);
+    const hasOtherClients = this.throttle.hasOtherClients;
+    const requestsMax =
+      (this.#limits.requests * (hasOtherClients ? REQUESTS_BESIDE_OTHERS : 1)) / busyConnections;
+    const bytesMax = (this.#limits.bytes * (hasOtherClients ? BYTES_BESIDE_OTHERS : 1)) / busyConnections;
     return (
       requests < Math.max(REQUESTS_MIN, Math.floor(requestsMax)) &&
       bytes < Math.max(BYTES_MIN, Math.floor(bytesMax))
@@ -42,12 +44,18 @@ export class RequestScheduler {
 
   window(): RequestWindow {
     return new RequestWindow(this, (change) => {
-      this.#busy += change;
+      this.#busyConnections += change;
     });
   }
 }
 
-/** Counts one connection's requests in progress, from decoding until their replies are sent. */
+/**
+ * Counts one connection's requests in progress, from decoding until their replies are sent.
+ *
+ * Two states are tracked separately. The connection is *busy* while it has more than `REQUESTS_MIN` or `BYTES_MIN` in
+ * progress, and then counts when the node's limits are divided. It is *throttled* from `beginThrottling` until it has
+ * nothing queued or in progress, and then needs the throttle's consent for each request.
+ */
 export class RequestWindow {
   readonly #scheduler: RequestScheduler;
   readonly #busyChanged: (change: 1 | -1) => void;
@@ -56,7 +64,7 @@ export class RequestWindow {
   #isBusy = false;
   #isThrottled = false;
   /** The number of requests in progress that were started through the throttle. */
-  #throttled = 0;
+  #throttledRequests = 0;
 
   constructor(scheduler: RequestScheduler, busyChanged: (change: 1 | -1) => void) {
     this.#scheduler = scheduler;
@@ -77,7 +85,7 @@ export class RequestWindow {
   began(bytes: number, arrivedMs: number, weight: number): void {
     this.#requests += 1;
     if (this.#isThrottled) {
-      this.#throttled += 1;
+      this.#throttledRequests += 1;
       this.#scheduler.throttle.began(bytes, weight);
     } else if (!this.#isBusy) this.#scheduler.throttle.otherClientActive(this, arrivedMs);
     this.#updateBusy();
@@ -85,11 +93,12 @@ export class RequestWindow {
 
   /** Records finished requests. Their sizes are not known, so each is assumed to have the average size. */
   ended(requests: number): void {
-    const left = this.#requests - requests;
-    this.#bytes = left === 0 ? 0 : Math.floor((this.#bytes * left) / this.#requests);
-    this.#requests = left;
+    const remainingRequests = this.#requests - requests;
+    this.#bytes =
+      remainingRequests === 0 ? 0 : Math.floor((this.#bytes * remainingRequests) / this.#requests);
+    this.#requests = remainingRequests;
     this.#updateBusy();
-    this.#endThrottled(Math.min(requests, this.#throttled));
+    this.#endThrottled(Math.min(requests, this.#throttledRequests));
   }
 
   /** Sends the connection's requests through the throttle until all of them have been answered. */
@@ -113,7 +122,7 @@ export class RequestWindow {
     this.#bytes = 0;
     this.#updateBusy();
     this.#scheduler.throttle.leave(connection);
-    this.#endThrottled(this.#throttled);
+    this.#endThrottled(this.#throttledRequests);
   }
 
   get #isWithinShare(): boolean {
@@ -122,7 +131,7 @@ export class RequestWindow {
 
   #endThrottled(requests: number): void {
     if (requests === 0) return;
-    this.#throttled -= requests;
+    this.#throttledRequests -= requests;
     this.#scheduler.throttle.ended(requests);
   }
 

@@ -22,39 +22,42 @@ export interface Throttled {
  */
 export class RequestThrottle {
   readonly #waiting = new Set<Throttled>();
-  #othersAtMs = -Infinity;
-  #lastOther: object | null = null;
+  /** When a client that is not busy last started a request, or -Infinity if none counts. */
+  #otherActiveAtMs = -Infinity;
+  #lastOtherClient: object | null = null;
   /** The requests and bytes remaining in the current slice. */
-  #requests = SLICE_REQUESTS;
-  #bytes = SLICE_BYTES;
+  #sliceRequestsLeft = SLICE_REQUESTS;
+  #sliceBytesLeft = SLICE_BYTES;
   /** The start time of the current slice, or null before its first request. */
-  #beganAtMs: number | null = null;
+  #sliceStartMs: number | null = null;
   #inProgress = 0;
   /** The number of unanswered requests from earlier slices. The current slice does not wait for them. */
   #leftOver = 0;
   #isPaused = false;
-  #timer: Timer | null = null;
+  #sliceTimer: Timer | null = null;
 
   /** Records that a connection that is not busy has started a request. */
   otherClientActive(other: object, arrivedMs: number): void {
-    this.#lastOther = other;
-    this.#othersAtMs = arrivedMs;
+    this.#lastOtherClient = other;
+    this.#otherActiveAtMs = arrivedMs;
   }
 
   /** Called when a connection becomes busy, so that its own earlier requests do not count as another client's. */
   becameBusy(connection: object): void {
-    if (this.#lastOther !== connection) return;
-    this.#lastOther = null;
-    this.#othersAtMs = -Infinity;
+    if (this.#lastOtherClient !== connection) return;
+    this.#lastOtherClient = null;
+    this.#otherActiveAtMs = -Infinity;
   }
 
   get hasOtherClients(): boolean {
     // This runs for every request, so the clock is read only if another client has been active.
-    return this.#othersAtMs !== -Infinity && performance.now() - this.#othersAtMs <= OTHERS_MS;
+    return this.#otherActiveAtMs !== -Infinity && performance.now() - this.#otherActiveAtMs <= OTHERS_MS;
   }
 
   get isOpen(): boolean {
-    return (!this.#isPaused && this.#requests > 0 && this.#bytes > 0) || !this.hasOtherClients;
+    return (
+      (!this.#isPaused && this.#sliceRequestsLeft > 0 && this.#sliceBytesLeft > 0) || !this.hasOtherClients
+    );
   }
 
   /** Queues the connection. Its `resume` is called when the throttle opens. */
@@ -67,12 +70,12 @@ export class RequestThrottle {
   }
 
   began(bytes: number, weight: number): void {
-    this.#requests -= weight;
-    this.#bytes -= bytes;
+    this.#sliceRequestsLeft -= weight;
+    this.#sliceBytesLeft -= bytes;
     this.#inProgress += 1;
-    if (this.#beganAtMs !== null) return;
-    this.#beganAtMs = performance.now();
-    this.#timer = setTimeout(() => this.#endSlice(), SLICE_MS);
+    if (this.#sliceStartMs !== null) return;
+    this.#sliceStartMs = performance.now();
+    this.#sliceTimer = setTimeout(() => this.#endSlice(), SLICE_MS);
   }
 
   ended(requests: number): void {
@@ -80,7 +83,7 @@ export class RequestThrottle {
     // The slice is over when only the `#leftOver` requests of earlier slices are still in progress. This is an
     // estimate, because requests are counted but not identified: a finished left-over request is mistaken for one of
     // this slice.
-    if (this.#inProgress <= this.#leftOver && this.#beganAtMs !== null) this.#endSlice();
+    if (this.#inProgress <= this.#leftOver && this.#sliceStartMs !== null) this.#endSlice();
     this.#leftOver = Math.min(this.#leftOver, this.#inProgress);
   }
 
@@ -89,32 +92,33 @@ export class RequestThrottle {
    * requests still load the disk and the store after they are answered.
    */
   get #pauseFactor(): number {
-    const slices = (SLICE_BYTES - this.#bytes) / SLICE_BYTES;
-    return 1 + Math.max(0, slices) + Math.max(0, slices - 1);
+    const fullness = (SLICE_BYTES - this.#sliceBytesLeft) / SLICE_BYTES;
+    // The factor is 1 for no bytes and 2 for `SLICE_BYTES`, and grows twice as fast beyond that.
+    return 1 + Math.max(0, fullness) + Math.max(0, fullness - 1);
   }
 
   #endSlice(): void {
-    const tookMs = performance.now() - (this.#beganAtMs ?? 0);
-    if (this.#timer !== null) clearTimeout(this.#timer);
-    this.#timer = null;
-    this.#beganAtMs = null;
+    const tookMs = performance.now() - (this.#sliceStartMs ?? 0);
+    if (this.#sliceTimer !== null) clearTimeout(this.#sliceTimer);
+    this.#sliceTimer = null;
+    this.#sliceStartMs = null;
     this.#leftOver = this.#inProgress;
     // Slices can also run during a pause, if the other clients have gone idle. Do not start a second pause.
     if (this.#isPaused) return;
     if (!this.hasOtherClients) {
-      this.#next();
+      this.#openNextSlice();
       return;
     }
     this.#isPaused = true;
     pauseFor(tookMs * this.#pauseFactor, () => {
       this.#isPaused = false;
-      this.#next();
+      this.#openNextSlice();
     });
   }
 
-  #next(): void {
-    this.#requests = SLICE_REQUESTS;
-    this.#bytes = SLICE_BYTES;
+  #openNextSlice(): void {
+    this.#sliceRequestsLeft = SLICE_REQUESTS;
+    this.#sliceBytesLeft = SLICE_BYTES;
     // The loop is bounded because a resumed connection may immediately queue again, behind the others.
     for (let left = this.#waiting.size; left > 0 && this.isOpen; left -= 1) {
       const [connection] = this.#waiting;

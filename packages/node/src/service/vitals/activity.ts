@@ -24,15 +24,16 @@ export class Activity {
   readonly #originMs = Date.now() - performance.now();
   readonly #samples: Sample[] = [];
   readonly #marks: Mark[] = [];
-  #second: number;
-  #totals: Omit<Sample, "second"> = { reads: 0, writeTimes: [], readTimes: [] };
-  #leaderTerm: number | null = null;
-  #snapshots = 0;
-  #alarms: readonly string[] = [];
+  #currentSecond: number;
+  /** This and the next three fields hold what was seen at the last sample, so that changes can be detected. */
+  #lastTotals: Omit<Sample, "second"> = { reads: 0, writeTimes: [], readTimes: [] };
+  #lastLeaderTerm: number | null = null;
+  #lastSnapshotCount = 0;
+  #lastAlarms: readonly string[] = [];
 
   constructor(source: ActivitySource) {
     this.#source = source;
-    this.#second = Math.floor(this.nowMs / 1000);
+    this.#currentSecond = Math.floor(this.nowMs / 1000);
     this.#mark("start", `${source.name} started`);
   }
 
@@ -43,10 +44,10 @@ export class Activity {
 
   tick(monotonicMs: number): void {
     const second = Math.floor((this.#originMs + monotonicMs) / 1000);
-    if (second <= this.#second) return;
+    if (second <= this.#currentSecond) return;
     this.#sample();
     this.#noticeEvents();
-    this.#second = second;
+    this.#currentSecond = second;
     for (const list of [this.#samples, this.#marks])
       while ((list[0]?.second ?? second) < second - KEPT_SECONDS) list.shift();
   }
@@ -54,20 +55,20 @@ export class Activity {
   recent(seconds: number): { readonly samples: readonly Sample[]; readonly marks: readonly Mark[] } {
     // A node gets no ticks before its cluster has formed, or after it has failed.
     this.tick(performance.now());
-    const samples = this.#samples.filter(({ second }) => second >= this.#second - seconds);
+    const samples = this.#samples.filter(({ second }) => second >= this.#currentSecond - seconds);
     return { samples, marks: [...this.#marks] };
   }
 
   #sample(): void {
     const { reads, timings } = this.#source;
-    const before = this.#totals;
-    const now = { reads: reads(), writeTimes: timings.write.buckets, readTimes: timings.read.buckets };
-    this.#totals = now;
+    const lastTotals = this.#lastTotals;
+    const totals = { reads: reads(), writeTimes: timings.write.buckets, readTimes: timings.read.buckets };
+    this.#lastTotals = totals;
     const sample = {
-      second: this.#second,
-      reads: now.reads - before.reads,
-      writeTimes: growth(before.writeTimes, now.writeTimes),
-      readTimes: growth(before.readTimes, now.readTimes),
+      second: this.#currentSecond,
+      reads: totals.reads - lastTotals.reads,
+      writeTimes: growth(lastTotals.writeTimes, totals.writeTimes),
+      readTimes: growth(lastTotals.readTimes, totals.readTimes),
     };
     if (sample.reads + sample.writeTimes.length + sample.readTimes.length > 0) this.#samples.push(sample);
   }
@@ -77,27 +78,28 @@ export class Activity {
     const group = this.#source.group();
     if (group === null) return;
     const { leader } = group;
-    if (leader !== null && leader.term !== this.#leaderTerm) {
+    if (leader !== null && leader.term !== this.#lastLeaderTerm) {
       // The first leader that a follower hears from may have been elected long ago.
-      if (this.#leaderTerm !== null || group.leads)
+      if (this.#lastLeaderTerm !== null || group.leads)
         this.#mark("election", `${leader.name} was elected in term ${leader.term}`);
-      this.#leaderTerm = leader.term;
+      this.#lastLeaderTerm = leader.term;
     }
     const snapshots = group.data?.snapshots.counts.received ?? 0;
-    if (snapshots > this.#snapshots) this.#mark("snapshot", `${name} installed a snapshot`);
-    this.#snapshots = snapshots;
+    if (snapshots > this.#lastSnapshotCount) this.#mark("snapshot", `${name} installed a snapshot`);
+    this.#lastSnapshotCount = snapshots;
     const alarms = [
       isDiskFull() && "ran out of disk space",
       group.healing?.isUnderWay === true && "found its store damaged",
       (group.data?.hashChecks.state.alarm ?? null) !== null && "found that replicas differ",
       group.time.alarm !== null && "found a wrong clock",
     ].filter((alarm) => alarm !== false);
-    for (const alarm of alarms) if (!this.#alarms.includes(alarm)) this.#mark("alarm", `${name} ${alarm}`);
-    this.#alarms = alarms;
+    for (const alarm of alarms)
+      if (!this.#lastAlarms.includes(alarm)) this.#mark("alarm", `${name} ${alarm}`);
+    this.#lastAlarms = alarms;
   }
 
   #mark(kind: Mark["kind"], text: string): void {
-    if (this.#marks.push({ second: this.#second, kind, text }) > MARKS_MAX) this.#marks.shift();
+    if (this.#marks.push({ second: this.#currentSecond, kind, text }) > MARKS_MAX) this.#marks.shift();
   }
 }
 

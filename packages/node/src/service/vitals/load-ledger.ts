@@ -16,6 +16,7 @@ export class Tally {
   writes = 0;
   bytesIn = 0;
   bytesOut = 0;
+  /** The last of the ledger's rounds in which a connection looked this tally up. */
   lastRound = 0;
   readonly author: Pick<ClientLoad, "user" | "name" | "address">;
 
@@ -47,7 +48,7 @@ export class LoadLedger {
   readonly #member: string;
   readonly #users: () => UsersView | null;
   readonly #tallies = new Map<string, Tally>();
-  readonly #others = new Tally({ user: null, name: null, address: null });
+  readonly #overflowTally = new Tally({ user: null, name: null, address: null });
   #roundEndsAtMs = 0;
 
   constructor(member: string, users: () => UsersView | null) {
@@ -61,7 +62,7 @@ export class LoadLedger {
     const key = JSON.stringify([user, label]);
     let tally = this.#tallies.get(key);
     if (tally === undefined) {
-      if (this.#tallies.size >= AUTHORS_MAX) return this.#others;
+      if (this.#tallies.size >= AUTHORS_MAX) return this.#overflowTally;
       const { address, name } = splitLabel(label);
       tally = new Tally({ user: user === null ? null : shownName(user), name, address });
       this.#tallies.set(key, tally);
@@ -80,10 +81,11 @@ export class LoadLedger {
   }
 
   list(): ClientLoad[] {
-    return [...this.#tallies.values(), this.#others].flatMap(({ author, bytesIn, bytesOut, reads, writes }) =>
-      reads + writes + bytesOut === 0
-        ? []
-        : { member: this.#member, ...author, reads, writes, bytesIn, bytesOut },
+    return [...this.#tallies.values(), this.#overflowTally].flatMap(
+      ({ author, bytesIn, bytesOut, reads, writes }) =>
+        reads + writes + bytesOut === 0
+          ? []
+          : { member: this.#member, ...author, reads, writes, bytesIn, bytesOut },
     );
   }
 }

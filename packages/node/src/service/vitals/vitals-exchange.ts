@@ -24,7 +24,7 @@ import type { LoadLedger } from "./load-ledger.js";
 import type { MemberVitals, Vitals } from "./vitals.js";
 
 /** How long to wait for a member's response. */
-const ANSWER_MS = 400;
+const ANSWER_TIMEOUT_MS = 400;
 /** The log format of 0.4.0. An earlier version would close the connection if asked for its clients (F10). */
 const CLIENTS_FORMAT = 8;
 
@@ -54,7 +54,7 @@ export interface VitalsExchangeOptions {
 export class VitalsExchange {
   readonly #options: VitalsExchangeOptions;
   /** The callbacks of the unanswered requests, by request number (`poll`). */
-  readonly #waiting = new Map<number, (json: string) => void>();
+  readonly #pendingPolls = new Map<number, (json: string) => void>();
   /** The numbers start at the wall clock, so that a response to this node's previous process matches no request. */
   #lastPoll = Math.max(0, Math.floor(Date.now()));
 
@@ -66,11 +66,11 @@ export class VitalsExchange {
   gather(seconds: number): Promise<MemberVitals[]> {
     const { members, record } = this.#options.formation;
     const others = members.filter(({ name }) => name !== record.name);
-    const wanted = Math.min(Math.max(0, Math.ceil(seconds) || 0), Number.MAX_SAFE_INTEGER);
+    const wholeSeconds = Math.min(Math.max(0, Math.ceil(seconds) || 0), Number.MAX_SAFE_INTEGER);
     const askedMs = Date.now();
     return Promise.all([
-      this.#report(wanted).then((report) => this.#answered(record.name, report, askedMs)),
-      ...others.map((member) => this.#ask(member, wanted)),
+      this.#ownReport(wholeSeconds).then((report) => this.#toMemberVitals(record.name, report, askedMs)),
+      ...others.map((member) => this.#ask(member, wholeSeconds)),
     ]);
   }
 
@@ -110,9 +110,9 @@ export class VitalsExchange {
   received(from: ServerId, message: VitalsMessage): void {
     const { group, poll } = message;
     const { ledger, logger, onFailed, peers } = this.#options;
-    if (message.kind === "vitalsResponse") this.#waiting.get(poll)?.(message.json);
+    if (message.kind === "vitalsResponse") this.#pendingPolls.get(poll)?.(message.json);
     else
-      (message.kind === "clientsRequest" ? Promise.resolve(ledger.list()) : this.#report(message.seconds))
+      (message.kind === "clientsRequest" ? Promise.resolve(ledger.list()) : this.#ownReport(message.seconds))
         .then((report) => JSON.stringify(report))
         .then((json) =>
           peers.send(from, "snapshot", encodeVitalsMessage({ kind: "vitalsResponse", group, poll, json })),
@@ -133,7 +133,7 @@ export class VitalsExchange {
     if (logFormat < CALENDAR_FORMAT) return { name, state: "older" };
     const askedMs = Date.now();
     const report = await this.#poll(serverId(id), { kind: "vitalsRequest", seconds }, parseReport);
-    return report === null ? { name, state: "late" } : this.#answered(name, report, askedMs);
+    return report === null ? { name, state: "late" } : this.#toMemberVitals(name, report, askedMs);
   }
 
   /** Resolves with null if the member is late. */
@@ -146,8 +146,8 @@ export class VitalsExchange {
   ): Promise<Answer | null> {
     const poll = (this.#lastPoll += 1);
     const answer = await new Promise<Answer | null>((resolve) => {
-      const timer = setTimeout(() => resolve(null), ANSWER_MS);
-      this.#waiting.set(poll, (json) => {
+      const timer = setTimeout(() => resolve(null), ANSWER_TIMEOUT_MS);
+      this.#pendingPolls.set(poll, (json) => {
         resolve(parse(json));
         clearTimeout(timer);
       });
@@ -157,19 +157,19 @@ export class VitalsExchange {
         encodeVitalsMessage({ ...question, group: FIRST_GROUP, poll }),
       );
     });
-    this.#waiting.delete(poll);
+    this.#pendingPolls.delete(poll);
     return answer;
   }
 
   /** Builds a member's entry from its report, with the times of its activity converted to this node's clock. */
-  #answered(name: string, { nowMs, wallMs, ...vitals }: Report, askedMs: number): MemberVitals {
+  #toMemberVitals(name: string, { nowMs, wallMs, ...vitals }: Report, askedMs: number): MemberVitals {
     const { authority } = this.#options;
     // The member read its clocks at some time between the request and now, so only an offset beyond that is certain.
     const aheadMs = (readMs: number): number =>
       errorOf({ lowMs: readMs - Date.now(), highMs: readMs - askedMs }, 0);
-    const shift = Math.round(aheadMs(nowMs) / 1000);
+    const shiftSeconds = Math.round(aheadMs(nowMs) / 1000);
     const onOwnClock = <Dated extends { readonly second: number }>(list: readonly Dated[]) =>
-      shift === 0 ? list : list.map((dated) => ({ ...dated, second: dated.second - shift }));
+      shiftSeconds === 0 ? list : list.map((dated) => ({ ...dated, second: dated.second - shiftSeconds }));
     return {
       name,
       state: "answered",
@@ -185,7 +185,7 @@ export class VitalsExchange {
     };
   }
 
-  async #report(seconds: number): Promise<Report> {
+  async #ownReport(seconds: number): Promise<Report> {
     const { activity, clientCertificateEndMs, group, peers, serving, space, status, whyNot } = this.#options;
     group()?.history.hurry();
     return {

@@ -8,7 +8,7 @@ import type { Watcher } from "./watcher.js";
 /** The limits of one read from the store. A chunk stays in memory while it is being delivered. */
 const CHUNK = { maxChanges: 1_024, maxBytes: 256 * 1024 };
 const EVENTS_PER_TURN = 1_024;
-/** `#wantedBy` may yield to the event loop after this many changes, as a transaction can have 100,000 changes (C5). */
+/** `#matchChanges` may yield to the event loop after this many changes, as a transaction can have 100,000 (C5). */
 const CHANGES_PER_CHECK = 256;
 const MATCHING_TURN_MS = 4;
 /**
@@ -77,10 +77,12 @@ export class CatchingUp {
   async #run(): Promise<void> {
     for (let servesFurthestBehind = false; ; servesFurthestBehind = !servesFurthestBehind) {
       await nextTurn();
-      const first = servesFurthestBehind ? this.#furthestBehind() : this.#watchers.values().next().value;
+      const leadWatcher = servesFurthestBehind
+        ? this.#furthestBehind()
+        : this.#watchers.values().next().value;
       const store = this.#options.store();
-      if (first === undefined || store === null) return;
-      const { revision: from, takesFloor: fromFloor } = first;
+      if (leadWatcher === undefined || store === null) return;
+      const { revision: from, takesFloor: fromFloor } = leadWatcher;
       const chunk = await this.#read(store, from, fromFloor);
       if (chunk !== null) await this.#deliverChunk(from, chunk, fromFloor);
     }
@@ -92,10 +94,10 @@ export class CatchingUp {
    * with new writes.
    */
   #furthestBehind(): Watcher | undefined {
-    let last: Watcher | undefined;
+    let furthest: Watcher | undefined;
     for (const watcher of this.#watchers)
-      if (last === undefined || watcher.revision < last.revision) last = watcher;
-    return last;
+      if (furthest === undefined || watcher.revision < furthest.revision) furthest = watcher;
+    return furthest;
   }
 
   async #read(store: Pick<Store, "changes">, from: number, fromFloor: boolean): Promise<ChangeList | null> {
@@ -117,65 +119,72 @@ export class CatchingUp {
     }
   }
 
-  /** Delivers a chunk that starts at revision `from` to the watchers positioned within it. */
+  /**
+   * Delivers a chunk that starts at revision `from` to the watchers positioned within it.
+   *
+   * `mayBeFloor` means that the read was allowed to start at the compaction floor. A watcher at `from` that may not
+   * start there is then left for a read of its own.
+   */
   async #deliverChunk(from: number, chunk: ChangeList, mayBeFloor: boolean): Promise<void> {
     // The store can already hold revisions that have not been published yet.
     const published = this.#options.publishedRevision();
     const next = Math.min(chunk.nextRevision, published + 1);
     const changes = chunk.changes.filter(({ revision }) => revision < next);
-    const here = new Set<Watcher>();
-    let rangesLeft = Math.max(1, Math.floor(MATCHES_MAX / changes.length));
+    const recipients = new Set<Watcher>();
+    let rangeSlotsLeft = Math.max(1, Math.floor(MATCHES_MAX / changes.length));
     for (const watcher of this.#watchers) {
       if (watcher.revision < from || watcher.revision >= next) continue;
       if (mayBeFloor && watcher.revision === from && !watcher.takesFloor) continue;
-      // A range watcher may match every change, so only `rangesLeft` of them are served, to stay within MATCHES_MAX.
-      // The remaining range watchers keep their position, and the chunk is read again for them.
-      if (watcher.keys.kind === "key" || rangesLeft-- > 0) here.add(watcher);
+      // A range watcher may match every change, so only so many of them are served as fit within MATCHES_MAX. The
+      // remaining range watchers keep their position, and the chunk is read again for them.
+      if (watcher.keys.kind === "key" || rangeSlotsLeft-- > 0) recipients.add(watcher);
     }
-    const wanted = await this.#wantedBy(here, changes);
+    const changesByWatcher = await this.#matchChanges(recipients, changes);
     // A watcher may be cancelled during any `await`, so `#watchers` is checked again here and below.
-    for (const watcher of here)
-      if (!wanted.has(watcher) && this.#watchers.has(watcher)) this.#advance(watcher, next);
-    let left = 0;
+    for (const watcher of recipients)
+      if (!changesByWatcher.has(watcher) && this.#watchers.has(watcher)) this.#advance(watcher, next);
+    let eventsLeftInTurn = 0;
     let events: ChangeEvents | null = null;
-    for (const [watcher, matching] of wanted) {
+    for (const [watcher, matching] of changesByWatcher) {
       for (let at = 0; at < matching.length && this.#watchers.has(watcher);) {
-        if (events === null || left <= 0) {
+        // Start a new event-loop turn before the first event, and whenever this turn's events are used up.
+        if (events === null || eventsLeftInTurn <= 0) {
           await nextTurn();
           const store = this.#options.store();
           if (store === null) return;
-          left = EVENTS_PER_TURN;
+          eventsLeftInTurn = EVENTS_PER_TURN;
           events = new ChangeEvents(store);
           continue;
         }
         const to = Math.min(matching.length, at + EVENTS_PER_TURN);
         this.#deliver(watcher, { changes: matching, from: at, to, next }, events);
-        left -= to - at;
+        eventsLeftInTurn -= to - at;
         at = to;
       }
     }
   }
 
-  async #wantedBy(
-    here: ReadonlySet<Watcher>,
+  async #matchChanges(
+    recipients: ReadonlySet<Watcher>,
     changes: readonly Change[],
   ): Promise<ReadonlyMap<Watcher, Change[]>> {
-    const takes = (watcher: Watcher, change: Change): boolean => here.has(watcher) && watcher.takes(change);
-    const wanted = new Map<Watcher, Change[]>();
+    const takes = (watcher: Watcher, change: Change): boolean =>
+      recipients.has(watcher) && watcher.takes(change);
+    const changesByWatcher = new Map<Watcher, Change[]>();
     let beganMs = performance.now();
     for (let at = 0; at < changes.length; at += CHANGES_PER_CHECK) {
       if (performance.now() - beganMs >= MATCHING_TURN_MS) {
         await nextTurn();
         beganMs = performance.now();
       }
-      const more = this.#index.matching(changes.slice(at, at + CHANGES_PER_CHECK), takes);
-      for (const [watcher, matching] of more) {
-        const before = wanted.get(watcher);
-        if (before === undefined) wanted.set(watcher, matching);
-        else before.push(...matching);
+      const sliceMatches = this.#index.matching(changes.slice(at, at + CHANGES_PER_CHECK), takes);
+      for (const [watcher, matching] of sliceMatches) {
+        const earlierMatches = changesByWatcher.get(watcher);
+        if (earlierMatches === undefined) changesByWatcher.set(watcher, matching);
+        else earlierMatches.push(...matching);
       }
     }
-    return wanted;
+    return changesByWatcher;
   }
 
   /** Sends `changes[from, to)` to the watcher. `next` is the first revision after the chunk. */
@@ -184,19 +193,20 @@ export class CatchingUp {
     { changes, from, next, to }: { changes: readonly Change[]; from: number; to: number; next: number },
     events: ChangeEvents,
   ): void {
-    const sent = watcher.isFull ? from : watcher.deliver(changes, events, from, to);
-    this.#options.onDelivered(sent - from);
-    const rest = changes[sent];
-    if (rest === undefined) {
+    const sentTo = watcher.isFull ? from : watcher.deliver(changes, events, from, to);
+    this.#options.onDelivered(sentTo - from);
+    const firstUnsent = changes[sentTo];
+    if (firstUnsent === undefined) {
       this.#advance(watcher, next);
       return;
     }
-    watcher.seenBefore(rest.revision, rest.sub);
-    if (sent === to) return;
+    watcher.seenBefore(firstUnsent.revision, firstUnsent.sub);
+    if (sentTo === to) return;
     this.remove(watcher);
     this.#options.onFull(watcher);
   }
 
+  /** Moves a watcher past the chunk. It goes to the end of the round, or is handed back if it has caught up. */
   #advance(watcher: Watcher, next: number): void {
     watcher.seenBefore(next);
     this.#watchers.delete(watcher);

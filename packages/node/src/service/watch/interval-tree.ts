@@ -19,25 +19,26 @@ type Tree<Item> = Branch<Item> | null;
  */
 export class IntervalTree<Item> {
   #root: Tree<Item> = null;
-  #made = 0;
+  #branchesCreated = 0;
 
   add(start: string, end: string | null, item: Item): void {
     this.#root = this.#insert(this.#root, start, end, item);
   }
 
   remove(start: string, end: string | null, item: Item): void {
-    this.#root = without(this.#root, start, end, item);
+    this.#root = removeFrom(this.#root, start, end, item);
   }
 
-  /** Calls `visit` for each item whose range contains `name`. `visit` must not modify the tree. */
-  around(name: string, visit: (item: Item) => void): void {
-    visitAround(this.#root, name, visit);
+  /** Calls `visit` for each item whose range contains `key`. `visit` must not modify the tree. */
+  around(key: string, visit: (item: Item) => void): void {
+    visitAround(this.#root, key, visit);
   }
 
+  /** Returns the subtree's new root. A child with a higher priority than `branch` is rotated above it. */
   #insert(branch: Tree<Item>, start: string, end: string | null, item: Item): Branch<Item> {
     if (branch === null) {
-      this.#made += 1;
-      const priority = scatter(this.#made);
+      this.#branchesCreated += 1;
+      const priority = scatter(this.#branchesCreated);
       return { start, end, items: new Set([item]), priority, reach: end, left: null, right: null };
     }
     const order = compare(start, end, branch);
@@ -66,46 +67,46 @@ export class IntervalTree<Item> {
   }
 }
 
-function without<Item>(branch: Tree<Item>, start: string, end: string | null, item: Item): Tree<Item> {
+function removeFrom<Item>(branch: Tree<Item>, start: string, end: string | null, item: Item): Tree<Item> {
   if (branch === null) return null;
   const order = compare(start, end, branch);
   if (order === 0) {
     branch.items.delete(item);
-    return branch.items.size > 0 ? branch : joined(branch.left, branch.right);
+    return branch.items.size > 0 ? branch : mergeTrees(branch.left, branch.right);
   }
-  if (order < 0) branch.left = without(branch.left, start, end, item);
-  else branch.right = without(branch.right, start, end, item);
+  if (order < 0) branch.left = removeFrom(branch.left, start, end, item);
+  else branch.right = removeFrom(branch.right, start, end, item);
   return withUpdatedReach(branch);
 }
 
 /** Merges two trees. Every range in `low` must sort before every range in `high`. */
-function joined<Item>(low: Tree<Item>, high: Tree<Item>): Tree<Item> {
+function mergeTrees<Item>(low: Tree<Item>, high: Tree<Item>): Tree<Item> {
   if (low === null) return high;
   if (high === null) return low;
   if (low.priority > high.priority) {
-    low.right = joined(low.right, high);
+    low.right = mergeTrees(low.right, high);
     return withUpdatedReach(low);
   }
-  high.left = joined(low, high.left);
+  high.left = mergeTrees(low, high.left);
   return withUpdatedReach(high);
 }
 
-function visitAround<Item>(branch: Tree<Item>, name: string, visit: (item: Item) => void): void {
-  if (branch === null || (branch.reach !== null && branch.reach <= name)) return;
-  visitAround(branch.left, name, visit);
-  if (branch.start > name) return;
-  if (branch.end === null || name < branch.end) branch.items.forEach(visit);
-  visitAround(branch.right, name, visit);
+function visitAround<Item>(branch: Tree<Item>, key: string, visit: (item: Item) => void): void {
+  if (branch === null || (branch.reach !== null && branch.reach <= key)) return;
+  visitAround(branch.left, key, visit);
+  if (branch.start > key) return;
+  if (branch.end === null || key < branch.end) branch.items.forEach(visit);
+  visitAround(branch.right, key, visit);
 }
 
 function withUpdatedReach<Item>(branch: Branch<Item>): Branch<Item> {
-  branch.reach = further(further(branch.end, branch.left), branch.right);
+  branch.reach = maxReach(maxReach(branch.end, branch.left), branch.right);
   return branch;
 }
 
-function further<Item>(reach: string | null, below: Tree<Item>): string | null {
-  if (reach === null || below === null) return reach;
-  return below.reach === null || below.reach > reach ? below.reach : reach;
+function maxReach<Item>(reach: string | null, subtree: Tree<Item>): string | null {
+  if (reach === null || subtree === null) return reach;
+  return subtree.reach === null || subtree.reach > reach ? subtree.reach : reach;
 }
 
 function compare(start: string, end: string | null, branch: Branch<unknown>): number {

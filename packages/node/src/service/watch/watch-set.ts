@@ -29,7 +29,7 @@ export class WatchSet implements WatchGroup, EventSink {
   readonly #sink: WatchSink;
   /** Keyed by the protocol's watch ID. The protocol may reuse an ID, so each watcher also has an internal ID. */
   readonly #watchers = new Map<number, Watcher>();
-  #lastId = 0;
+  #lastInternalId = 0;
   #closed = false;
 
   constructor(options: WatchSetOptions, sink: WatchSink) {
@@ -62,13 +62,14 @@ export class WatchSet implements WatchGroup, EventSink {
     if (denial !== null) this.#options.onDenied(denial);
     const refusal = denial ?? whyNoMore() ?? watches.whyNot() ?? watches.whyNoRoom(watch.range, this);
     if (refusal !== null) return refusal;
-    this.#lastId += 1;
-    const now = Math.max(watches.publishedRevision, answered.revision);
-    const fromRevision = watch.fromRevision === 0 ? now + 1 : watch.fromRevision;
-    const parameters = { ...watch, watchId: this.#lastId, fromRevision, progress: false };
-    this.#watchers.set(watchId, watches.begin(parameters, this, this.#formOf(watchId, this.#lastId)));
+    this.#lastInternalId += 1;
+    // A write that this node has acknowledged may not be applied here yet, and must not appear as a new event.
+    const currentRevision = Math.max(watches.publishedRevision, answered.revision);
+    const fromRevision = watch.fromRevision === 0 ? currentRevision + 1 : watch.fromRevision;
+    const parameters = { ...watch, watchId: this.#lastInternalId, fromRevision, progress: false };
+    this.#watchers.set(watchId, watches.begin(parameters, this, this.#formOf(watchId, this.#lastInternalId)));
     onCount(1);
-    return now;
+    return currentRevision;
   }
 
   cancel(watchId: number): void {
@@ -102,8 +103,8 @@ export class WatchSet implements WatchGroup, EventSink {
     this.#options.onCount(-1);
   }
 
-  #formOf(watchId: number, ownId: number): EventForm<WatchEvent> {
-    const isOpen = (): boolean => this.#watchers.get(watchId)?.watchId === ownId;
+  #formOf(watchId: number, internalId: number): EventForm<WatchEvent> {
+    const isOpen = (): boolean => this.#watchers.get(watchId)?.watchId === internalId;
     return {
       takesFloor: true,
       eventOf: (change, events, wantPrevious) => events.decoded(change, wantPrevious),

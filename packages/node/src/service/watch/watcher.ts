@@ -57,7 +57,7 @@ export class Watcher {
   state: WatcherState = "live";
   /** The revision of the first undelivered change, and its index in that revision. Not updated while live. */
   #revision: number;
-  #sub = 0;
+  #indexInRevision = 0;
   /** The latest revision that the client has received in an event or a progress mark. */
   #reportedRevision: number;
   #hasSent = false;
@@ -103,14 +103,15 @@ export class Watcher {
 
   /** Returns true if the change is at or after the watcher's position and of a wanted kind. Keys are not checked. */
   takes({ kind, revision, sub }: Change): boolean {
-    if (revision < this.#revision || (revision === this.#revision && sub < this.#sub)) return false;
+    if (revision < this.#revision || (revision === this.#revision && sub < this.#indexInRevision))
+      return false;
     return kind === "put" ? this.#wantsPut : this.#wantsDelete;
   }
 
   /** Sets the position: every change before `revision` and `sub` has been delivered. */
   seenBefore(revision: number, sub = 0): void {
     this.#revision = revision;
-    this.#sub = sub;
+    this.#indexInRevision = sub;
   }
 
   /**
@@ -146,6 +147,7 @@ export class Watcher {
     this.#form.progress(revision);
   }
 
+  /** Returns whether any event was sent since the last call. */
   takeHasSent(): boolean {
     const hasSent = this.#hasSent;
     this.#hasSent = false;

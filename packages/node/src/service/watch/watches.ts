@@ -38,6 +38,9 @@ export interface WatchesOptions {
  * All watches of this node, served from its own store (F6). Live watchers get each batch of changes as soon as the
  * store publishes it (C8). The other watchers replay history until they reach `publishedRevision`, and then go live.
  * Publishing and going live are both synchronous, so no event is lost or duplicated.
+ *
+ * Every watcher is in `#bySink` and, according to its state, in one of `#live`, `#catchingUp` and `#blocked`. A watcher
+ * is blocked while its client is not reading.
  */
 export class Watches {
   readonly #options: WatchesOptions;
@@ -49,26 +52,26 @@ export class Watches {
   #size = 0;
   #eventsSent = 0;
   /** The last revision that may be sent to clients. */
-  #published = 0;
-  /** The last revision delivered to all live watchers. It is below `#published` only during delivery. */
-  #delivered = 0;
+  #publishedRevision = 0;
+  /** The last revision delivered to all live watchers. It is below `#publishedRevision` only during delivery. */
+  #deliveredRevision = 0;
   /** The user table and its change count at the time when the permissions of all watches were last checked. */
-  #authorized: { readonly users: UsersView; readonly changes: number } | null = null;
+  #lastPermissionCheck: { readonly users: UsersView; readonly changes: number } | null = null;
 
   constructor(options: WatchesOptions) {
     this.#options = options;
     this.#progress = new ProgressMarks(options.progressMs);
     this.#catchingUp = new CatchingUp({
       store: options.store,
-      publishedRevision: () => this.#published,
+      publishedRevision: () => this.#publishedRevision,
       onCaughtUp: (watcher) => {
         this.#goLive(watcher);
-        if (watcher.wantsProgress) watcher.sendProgress(this.#published);
+        if (watcher.wantsProgress) watcher.sendProgress(this.#publishedRevision);
       },
       onFull: (watcher) => this.#block(watcher),
       onCompacted: (watcher, { floor, message }) => {
         watcher.compacted(floor, message);
-        this.#ended(watcher);
+        this.#forget(watcher);
       },
       onDelivered: (events) => {
         this.#eventsSent += events;
@@ -92,15 +95,15 @@ export class Watches {
   }
 
   get publishedRevision(): number {
-    return this.#published;
+    return this.#publishedRevision;
   }
 
   seenThrough(watcher: Watcher): number {
-    return watcher.state === "live" ? this.#delivered : watcher.revision - 1;
+    return watcher.state === "live" ? this.#deliveredRevision : watcher.revision - 1;
   }
 
   get isDelivering(): boolean {
-    return this.#delivered < this.#published;
+    return this.#deliveredRevision < this.#publishedRevision;
   }
 
   openAt(sink: EventSink): ReadonlyMap<number, Watcher> | undefined {
@@ -127,18 +130,19 @@ export class Watches {
     const store = this.#options.store();
     if (store === null) return;
     this.#endDenied();
-    this.#attach();
+    this.#updateSubscription();
     const { revision } = store;
-    if (revision > this.#published) {
-      this.#missed(revision);
-      this.#published = revision;
-      this.#delivered = revision;
+    if (revision > this.#publishedRevision) {
+      this.#replayMissed(revision);
+      this.#publishedRevision = revision;
+      this.#deliveredRevision = revision;
     }
     this.#catchingUp.start();
   }
 
   tick(nowMs: number): void {
     for (const [sink, watchers] of this.#blocked) {
+      // Resume only at half the limit, so that the watchers are not blocked again at once.
       if (sink.unsentBytes * 2 > this.#options.unsentBytesMax) continue;
       this.#blocked.delete(sink);
       for (const watcher of watchers) this.#assignState(watcher);
@@ -161,7 +165,8 @@ export class Watches {
   denialOf(range: KeyRange, login: Login | undefined): RequestRefusal | null {
     const users = this.#options.users();
     if (users !== null) return authorize(range, login, users);
-    this.#authorized = null;
+    // The watch is allowed unchecked for now. `#endDenied` checks all watches once the users are available.
+    this.#lastPermissionCheck = null;
     return null;
   }
 
@@ -171,9 +176,12 @@ export class Watches {
    */
   #endDenied(): void {
     const users = this.#options.users();
-    if (users === null || (this.#authorized?.users === users && this.#authorized.changes === users.changes))
+    if (
+      users === null ||
+      (this.#lastPermissionCheck?.users === users && this.#lastPermissionCheck.changes === users.changes)
+    )
       return;
-    this.#authorized = { users, changes: users.changes };
+    this.#lastPermissionCheck = { users, changes: users.changes };
     if (!users.enabled) return;
     for (const watchers of this.#bySink.values()) {
       for (const watcher of watchers.values()) {
@@ -189,7 +197,7 @@ export class Watches {
   /** Opens a watch. Its id must be unused on the sink. No event is delivered before this method returns. */
   begin(request: WatchParameters, sink: EventSink, form: EventForm): Watcher {
     const { fromRevision } = request;
-    const from = fromRevision === 0 ? this.#published + 1 : fromRevision;
+    const from = fromRevision === 0 ? this.#publishedRevision + 1 : fromRevision;
     const watcher = new Watcher({ ...request, fromRevision: from }, sink, form, this.#options.unsentBytesMax);
     let watchers = this.#bySink.get(sink);
     if (watchers === undefined) {
@@ -200,29 +208,29 @@ export class Watches {
     this.#size += 1;
     sink.kept?.take(watcher.keptBytes);
     this.#progress.add(watcher, performance.now());
-    this.#attach();
+    this.#updateSubscription();
     this.#assignState(watcher);
     this.#catchingUp.start();
     return watcher;
   }
 
   /** Subscribes to the store's changes only while there are watches. Without a subscriber, the store collects none. */
-  #attach(): void {
+  #updateSubscription(): void {
     const store = this.#options.store();
-    if (store !== null) store.onChanges = this.#size > 0 ? this.#changed : null;
+    if (store !== null) store.onChanges = this.#size > 0 ? this.#onStoreChanges : null;
   }
 
-  readonly #changed = (changes: readonly Change[]): void => {
+  readonly #onStoreChanges = (changes: readonly Change[]): void => {
     const store = this.#options.store();
     const first = changes[0];
     const last = changes.at(-1);
     if (store === null || first === undefined || last === undefined) return;
     try {
       this.#endDenied();
-      if (first.revision > this.#published + 1) this.#missed(first.revision - 1);
-      this.#published = last.revision;
+      if (first.revision > this.#publishedRevision + 1) this.#replayMissed(first.revision - 1);
+      this.#publishedRevision = last.revision;
       this.#deliverLive(changes, new ChangeEvents(store));
-      this.#delivered = last.revision;
+      this.#deliveredRevision = last.revision;
       this.#catchingUp.start();
     } catch (error) {
       this.#options.onFailed(error);
@@ -230,29 +238,29 @@ export class Watches {
   };
 
   #deliverLive(changes: readonly Change[], events: ChangeEvents): void {
-    let left = EVENTS_PER_BATCH;
+    let eventsLeft = EVENTS_PER_BATCH;
     for (let at = 0, end = 0; at < changes.length; at = end) {
       // Slices end at a revision boundary, so that a transaction is not delivered in two pieces.
       end = endOfRevision(changes, at + SLICE_CHANGES);
       const matching = this.#live.matching(changes.slice(at, end), (watcher, change) =>
         watcher.takes(change),
       );
-      for (const [watcher, wanted] of matching) {
-        const sent = left <= 0 || watcher.isFull ? 0 : watcher.deliver(wanted, events);
-        left -= sent;
-        this.#eventsSent += sent;
-        const stopped = wanted[sent];
-        if (stopped === undefined) continue;
+      for (const [watcher, watcherChanges] of matching) {
+        const sentCount = eventsLeft <= 0 || watcher.isFull ? 0 : watcher.deliver(watcherChanges, events);
+        eventsLeft -= sentCount;
+        this.#eventsSent += sentCount;
+        const firstUnsent = watcherChanges[sentCount];
+        if (firstUnsent === undefined) continue;
         this.#live.remove(watcher);
-        watcher.seenBefore(stopped.revision, stopped.sub);
+        watcher.seenBefore(firstUnsent.revision, firstUnsent.sub);
         this.#assignState(watcher);
       }
     }
   }
 
   /** Makes the live watchers replay the revisions up to `revision`, which were never delivered to them. */
-  #missed(revision: number): void {
-    const next = this.#published + 1;
+  #replayMissed(revision: number): void {
+    const next = this.#publishedRevision + 1;
     for (const watchers of this.#bySink.values()) {
       for (const watcher of watchers.values()) {
         if (watcher.state !== "live" || watcher.revision > revision) continue;
@@ -264,7 +272,7 @@ export class Watches {
   }
 
   #assignState(watcher: Watcher): void {
-    if (watcher.revision > this.#published) this.#goLive(watcher);
+    if (watcher.revision > this.#publishedRevision) this.#goLive(watcher);
     else if (watcher.isFull) this.#block(watcher);
     else this.#catchingUp.add(watcher);
   }
@@ -276,9 +284,9 @@ export class Watches {
 
   #block(watcher: Watcher): void {
     watcher.state = "blocked";
-    const others = this.#blocked.get(watcher.sink);
-    if (others === undefined) this.#blocked.set(watcher.sink, new Set([watcher]));
-    else others.add(watcher);
+    const blockedOfSink = this.#blocked.get(watcher.sink);
+    if (blockedOfSink === undefined) this.#blocked.set(watcher.sink, new Set([watcher]));
+    else blockedOfSink.add(watcher);
   }
 
   #cancel(watcher: Watcher): void {
@@ -290,17 +298,18 @@ export class Watches {
         this.#catchingUp.remove(watcher);
         break;
       case "blocked": {
-        const others = this.#blocked.get(watcher.sink);
-        if (others?.delete(watcher) === true && others.size === 0) this.#blocked.delete(watcher.sink);
+        const blockedOfSink = this.#blocked.get(watcher.sink);
+        if (blockedOfSink?.delete(watcher) === true && blockedOfSink.size === 0)
+          this.#blocked.delete(watcher.sink);
         break;
       }
       case "ended":
         return;
     }
-    this.#ended(watcher);
+    this.#forget(watcher);
   }
 
-  #ended(watcher: Watcher): void {
+  #forget(watcher: Watcher): void {
     watcher.state = "ended";
     this.#progress.remove(watcher);
     const watchers = this.#bySink.get(watcher.sink);
@@ -309,7 +318,7 @@ export class Watches {
       watcher.sink.kept?.give(watcher.keptBytes);
     }
     if (watchers?.size === 0) this.#bySink.delete(watcher.sink);
-    this.#attach();
+    this.#updateSubscription();
   }
 }
 

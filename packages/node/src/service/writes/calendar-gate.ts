@@ -29,7 +29,7 @@ export class CalendarGate {
     const { command } = proposal;
     // With an empty queue, any write that needs no time passes. Otherwise only keep-alives may overtake the queue.
     if (this.#waiting.length === 0 ? !needsCalendar(command) : isRenewal(command)) this.#admit(proposal);
-    else if (this.#waiting.length === 0 && this.#isOpen()) this.#release(proposal);
+    else if (this.#waiting.length === 0 && this.#isOpen()) this.#stampAndAdmit(proposal);
     else if (this.#waitingBytes > WAITING_BYTES_MAX)
       proposal.refused(overloaded("too many writes wait for the leader to learn the time"));
     else {
@@ -54,7 +54,7 @@ export class CalendarGate {
         continue;
       }
       this.#waitingBytes -= proposal.bytes;
-      if (isOpen) this.#release(proposal);
+      if (isOpen) this.#stampAndAdmit(proposal);
       else proposal.refused(overloaded("the leader has not learned the time yet"));
     }
   }
@@ -65,7 +65,7 @@ export class CalendarGate {
     return group === undefined || !group.leads || !group.hasData || group.time.isSettled;
   }
 
-  #release(proposal: LogProposal): void {
+  #stampAndAdmit(proposal: LogProposal): void {
     const { command, envelope } = proposal;
     if (needsCalendar(command)) {
       proposal.command = stamped(command, this.#serving()?.group.time.nowMs() ?? 0);
@@ -108,8 +108,8 @@ function stampedOp(op: Op, nowMs: number): Op {
 }
 
 function stampedTxn(txn: NestedTxn, nowMs: number): NestedTxn {
-  const all = (ops: readonly Op[]): Op[] => ops.map((op) => stampedOp(op, nowMs));
-  return { kind: "txn", compares: txn.compares, then: all(txn.then), else: all(txn.else) };
+  const stampAll = (ops: readonly Op[]): Op[] => ops.map((op) => stampedOp(op, nowMs));
+  return { kind: "txn", compares: txn.compares, then: stampAll(txn.then), else: stampAll(txn.else) };
 }
 
 /** Uses an object literal, because a spread would change the hidden class and deoptimize the encoder. */

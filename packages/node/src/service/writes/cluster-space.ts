@@ -13,10 +13,11 @@ import type { WriteSpace } from "./admission.js";
 /** A voter that lacks what was committed this long ago cannot help to commit the next write. */
 const LAG_MS = 500;
 /** A member of an earlier release is asked at this interval, and when writes have taken this part of its headroom. */
-const ASK = { everyMs: 1_000, part: 1 / 16 };
+const POLL = { everyMs: 1_000, part: 1 / 16 };
 /** A member reports again when its headroom has changed by this part. */
 const REPORTED_PART = 1 / 16;
-const UNKNOWN: RoomReport = { room: ROOM.writes, headroomBytes: Infinity, storeBytes: NaN };
+/** Stands in for a report that is missing. It restricts no write. */
+const UNLIMITED: RoomReport = { room: ROOM.writes, headroomBytes: Infinity, storeBytes: NaN };
 
 export interface ClusterSpaceOptions {
   readonly disk: DiskSpace;
@@ -41,14 +42,15 @@ export class ClusterSpace implements WriteSpace {
    * Members of earlier releases report nothing, so their room is derived from their status (vitals), which is polled.
    * `atMs` is Infinity while a poll is in flight.
    */
-  readonly #asked = new Map<ServerId, { report: RoomReport; atMs: number; spentBytes: number }>();
+  readonly #polledMembers = new Map<ServerId, { report: RoomReport; atMs: number; spentBytes: number }>();
   /** The members that can help to commit, the roomiest first. It is empty on a follower. */
   #voters: readonly Voter[] = [];
   /** The report of the fullest member within the majority that has the most space. */
-  #majority = UNKNOWN;
-  #reported: RoomReport | null = null;
+  #limitingReport = UNLIMITED;
+  #lastReport: RoomReport | null = null;
   /** The last two samples of the commit index, taken `LAG_MS` apart. A member that lacks `older` is lagging. */
-  #commits = { older: 0, newer: 0, atMs: -Infinity };
+  #commitSamples = { older: 0, newer: 0, atMs: -Infinity };
+  /** The estimated disk space of all writes admitted so far. A poll notes it, to measure the writes since then. */
   #spentBytes = 0;
 
   constructor(options: ClusterSpaceOptions) {
@@ -57,7 +59,7 @@ export class ClusterSpace implements WriteSpace {
 
   get room(): Room {
     const { disk, inflightBytes } = this.#options;
-    const { headroomBytes, room } = this.#majority;
+    const { headroomBytes, room } = this.#limitingReport;
     // The followers' reports cannot count the writes that are still on their way to them.
     const isOverdrawn = COPIES * inflightBytes() > Math.max(0, headroomBytes);
     return Math.min(disk.room, room, isOverdrawn ? ROOM.deletes : ROOM.writes) as Room;
@@ -67,14 +69,14 @@ export class ClusterSpace implements WriteSpace {
     const { disk, nameOf } = this.#options;
     if (!disk.admits) return `the leader's disk is full: ${disk.shortage}`;
     const names = this.#voters
-      .filter((voter) => byRoom(voter, this.#majority) >= 0)
+      .filter((voter) => byRoom(voter, this.#limitingReport) >= 0)
       .map(({ id }) => nameOf(id));
     return `no majority has room, because the disk is full on ${names.sort().join(" and ")}`;
   }
 
   get bytesForDeletes(): number {
     const { headroomBytes, thresholds } = this.#options.disk;
-    const freeBytes = thresholds.writes + Math.min(headroomBytes, this.#majority.headroomBytes);
+    const freeBytes = thresholds.writes + Math.min(headroomBytes, this.#limitingReport.headroomBytes);
     return Math.max(freeBytes, thresholds.deletes) - thresholds.upkeep;
   }
 
@@ -89,81 +91,90 @@ export class ClusterSpace implements WriteSpace {
     if (room === ROOM.writes || !group.leads) return null;
     const { configuration, id: self } = group.status;
     const { voters, witnesses } = configuration;
-    const roomier = this.#voters.filter(
-      (one) => one.room > room && one.id !== self && voters.includes(one.id),
+    const roomierVoters = this.#voters.filter(
+      (voter) => voter.room > room && voter.id !== self && voters.includes(voter.id),
     );
-    if (2 * roomier.length <= voters.length) return null;
-    return roomier.find(({ id }) => !witnesses.includes(id))?.id ?? null;
+    // Another leader helps only if a majority of the voters have more room than this one.
+    if (2 * roomierVoters.length <= voters.length) return null;
+    return roomierVoters.find(({ id }) => !witnesses.includes(id))?.id ?? null;
   }
 
   tick(nowMs: number, group: Group, storeBytes: number): void {
     this.#report(storeBytes);
-    if (nowMs - this.#commits.atMs < LAG_MS && this.#asked.size === 0) return;
-    if (nowMs - this.#commits.atMs >= LAG_MS)
-      this.#commits = { older: this.#commits.newer, newer: group.status.commitIndex, atMs: nowMs };
-    this.#askOlderMembers(nowMs, group);
+    if (nowMs - this.#commitSamples.atMs < LAG_MS && this.#polledMembers.size === 0) return;
+    if (nowMs - this.#commitSamples.atMs >= LAG_MS)
+      this.#commitSamples = {
+        older: this.#commitSamples.newer,
+        newer: group.status.commitIndex,
+        atMs: nowMs,
+      };
+    this.#pollOlderMembers(nowMs, group);
     this.count(group);
   }
 
   /** Finds the majority's room anew. Call it when a report arrives, and when the leader changes. */
   count(group: Group | undefined): void {
-    const before = this.#majority.room;
+    const previousRoom = this.#limitingReport.room;
     const status = group?.leads === true ? group.status : null;
     // A new leader has heard no follower yet, so it takes none for lagging.
-    if (status === null) this.#commits.older = this.#commits.newer = 0;
-    this.#voters = status === null ? [] : this.#inStep(status).sort(byRoom);
-    this.#majority = UNKNOWN;
+    if (status === null) this.#commitSamples.older = this.#commitSamples.newer = 0;
+    this.#voters = status === null ? [] : this.#usableReports(status).sort(byRoom);
+    this.#limitingReport = UNLIMITED;
+    // Joint consensus needs a majority of both sets of voters, so the fuller of the two results counts.
     for (const ids of [status?.configuration.voters ?? [], status?.configuration.outgoing ?? []]) {
       const majority = this.#voters.filter(({ id }) => ids.includes(id)).slice(0, (ids.length >> 1) + 1);
-      const fullest = majority.at(-1) ?? UNKNOWN;
-      if (byRoom(fullest, this.#majority) > 0) this.#majority = fullest;
+      const fullest = majority.at(-1) ?? UNLIMITED;
+      if (byRoom(fullest, this.#limitingReport) > 0) this.#limitingReport = fullest;
     }
-    if (this.#majority.room < before) this.#options.onLess();
+    if (this.#limitingReport.room < previousRoom) this.#options.onLess();
   }
 
   /** Returns the reports of the leader and of the reachable members that are not lagging. */
-  #inStep({ id: self, progress }: RaftStatus): Voter[] {
+  #usableReports({ id: self, progress }: RaftStatus): Voter[] {
     const { peers } = this.#options;
     const others = progress.flatMap(({ id, matchIndex }) => {
-      const report = peers.rooms.get(id) ?? this.#asked.get(id)?.report ?? UNKNOWN;
+      const report = peers.rooms.get(id) ?? this.#polledMembers.get(id)?.report ?? UNLIMITED;
       // A full member counts even if it lags, because its disk is then what the operator must hear of.
-      const counts = matchIndex >= this.#commits.older || report.room < ROOM.writes;
-      return id !== self && peers.reaches(id) && counts ? [{ ...report, id }] : [];
+      const isCounted = matchIndex >= this.#commitSamples.older || report.room < ROOM.writes;
+      return id !== self && peers.reaches(id) && isCounted ? [{ ...report, id }] : [];
     });
     // The leader's own disk is judged apart, because it must have room whatever the majority has.
-    return [{ ...UNKNOWN, id: self }, ...others];
+    return [{ ...UNLIMITED, id: self }, ...others];
   }
 
   /** Sends this member's report to the others, if it has changed enough. */
   #report(storeBytes: number): void {
     const { disk, peers } = this.#options;
     const { headroomBytes, room } = disk;
-    const last = this.#reported;
-    if (last?.room === room && Object.is(last.storeBytes, storeBytes)) {
-      const nearerBytes = Math.min(Math.abs(headroomBytes), Math.abs(last.headroomBytes));
-      if (!(Math.abs(headroomBytes - last.headroomBytes) > REPORTED_PART * nearerBytes)) return;
+    const lastReport = this.#lastReport;
+    if (lastReport?.room === room && Object.is(lastReport.storeBytes, storeBytes)) {
+      const smallerBytes = Math.min(Math.abs(headroomBytes), Math.abs(lastReport.headroomBytes));
+      // The test is negated so that NaN, the difference of two equal infinite headrooms, counts as no change.
+      if (!(Math.abs(headroomBytes - lastReport.headroomBytes) > REPORTED_PART * smallerBytes)) return;
     }
-    this.#reported = { room, headroomBytes, storeBytes };
-    peers.reportRoom(this.#reported);
+    this.#lastReport = { room, headroomBytes, storeBytes };
+    peers.reportRoom(this.#lastReport);
   }
 
-  #askOlderMembers(nowMs: number, group: Group): void {
+  #pollOlderMembers(nowMs: number, group: Group): void {
     const { peers, vitalsOf } = this.#options;
     const voters = group.leads ? group.status.configuration.voters : [];
-    const silent = voters.filter((id) => peers.reaches(id) && !peers.rooms.has(id));
-    for (const id of this.#asked.keys()) if (!silent.includes(id)) this.#asked.delete(id);
-    for (const id of silent) {
-      const last = this.#asked.get(id) ?? { report: UNKNOWN, atMs: -Infinity, spentBytes: 0 };
-      const { headroomBytes, room } = last.report;
-      const isSpent = room === ROOM.writes && this.#spentBytes - last.spentBytes > ASK.part * headroomBytes;
-      if (last.atMs === Infinity || (!isSpent && nowMs - last.atMs < ASK.everyMs)) continue;
-      const asked = { report: last.report, atMs: Infinity, spentBytes: this.#spentBytes };
-      this.#asked.set(id, asked);
-      const note = (vitals: Vitals | null): void => {
-        asked.atMs = nowMs;
-        if (vitals !== null) asked.report = this.#reportFrom(vitals);
+    const olderMembers = voters.filter((id) => peers.reaches(id) && !peers.rooms.has(id));
+    for (const id of this.#polledMembers.keys())
+      if (!olderMembers.includes(id)) this.#polledMembers.delete(id);
+    for (const id of olderMembers) {
+      const lastPoll = this.#polledMembers.get(id) ?? { report: UNLIMITED, atMs: -Infinity, spentBytes: 0 };
+      const { headroomBytes, room } = lastPoll.report;
+      const isSpent =
+        room === ROOM.writes && this.#spentBytes - lastPoll.spentBytes > POLL.part * headroomBytes;
+      if (lastPoll.atMs === Infinity || (!isSpent && nowMs - lastPoll.atMs < POLL.everyMs)) continue;
+      const poll = { report: lastPoll.report, atMs: Infinity, spentBytes: this.#spentBytes };
+      this.#polledMembers.set(id, poll);
+      const onVitals = (vitals: Vitals | null): void => {
+        poll.atMs = nowMs;
+        if (vitals !== null) poll.report = this.#reportFrom(vitals);
       };
-      void vitalsOf(id).then(note);
+      void vitalsOf(id).then(onVitals);
     }
   }
 
@@ -175,7 +186,7 @@ export class ClusterSpace implements WriteSpace {
     let room: Room = status.diskFull || headroomBytes < 0 ? ROOM.deletes : ROOM.writes;
     // The member's reserve may be smaller than this node's, so a compaction is always tried.
     if (status.diskFull && status.diskFreeBytes < (writes + dropsAt) / 2) room = ROOM.upkeep;
-    return { ...UNKNOWN, headroomBytes, room };
+    return { ...UNLIMITED, headroomBytes, room };
   }
 }
 

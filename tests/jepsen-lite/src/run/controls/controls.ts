@@ -217,7 +217,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       patches: [
         {
           url: at("@raftkv/node", "group/reads/applied-survey.js"),
-          original: " || answer.index > applied.index",
+          original: " || response.index > applied.index",
           replacement: "",
         },
         {

@@ -5,14 +5,14 @@ export const AUTO_MARKS: readonly Mark[] = [
   {
     name: "a leader removes a voter that is to be replaced",
     file: "node/src/group/members/plan.ts",
-    before: "const vacant =",
-    when: "votes",
+    before: "const vacantEntry =",
+    when: "isVoter",
   },
   {
     name: "a new server is replaced before it has its vote",
     file: "node/src/group/members/plan.ts",
     before: "const removed = [...directory.removed, id].slice(-REMOVED_MAX);\n  return changeTo(",
-    when: "!votes",
+    when: "!isVoter",
   },
   {
     name: "an empty server is told why it is not replaced",

@@ -53,8 +53,8 @@ export const BACKUP_MARKS: readonly Mark[] = [
   {
     name: "the backup holds back a compaction",
     file: "node/src/group/replica/log-compaction.ts",
-    before: "return logIndex(Math.min(wanted, forBackup));",
-    when: "forBackup < wanted",
+    before: "return logIndex(Math.min(withoutBackup, forBackup));",
+    when: "forBackup < withoutBackup",
   },
   {
     name: "a replay meets objects of two shippers that overlap",

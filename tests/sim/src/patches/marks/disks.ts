@@ -38,14 +38,14 @@ export const DISK_MARKS: readonly Mark[] = [
   {
     name: "the log is kept for a member that receives a snapshot",
     file: "node/src/group/replica/log-compaction.ts",
-    before: "if (covered !== null) return covered;",
-    when: "covered !== null",
+    before: "if (snapshotIndex !== null) return snapshotIndex;",
+    when: "snapshotIndex !== null",
   },
   {
     name: "a witness keeps entries that a member with data lacks",
     file: "node/src/group/replica/log-compaction.ts",
     before: "if (isWitness) return",
-    when: "isWitness && dataDurableIndex < Math.min(checkpoint, tail)",
+    when: "isWitness && dataDurableIndex < Math.min(checkpoint, forTail)",
   },
   {
     name: "a checkpoint waits for the log",

@@ -8,7 +8,7 @@ export const FORWARDING_MARKS: readonly Mark[] = [
   {
     name: "a forwarded call is sent again",
     file: FORWARDER,
-    before: "if (isRepeatable(call)) this.#waiting.push(call);",
+    before: "if (isRepeatable(call)) this.#toSend.push(call);",
   },
   {
     name: "a write that was sent again gets its result",
@@ -19,7 +19,7 @@ export const FORWARDING_MARKS: readonly Mark[] = [
   {
     name: "a forwarded call is refused for the time being",
     file: FORWARDER,
-    before: "const mayPassLater =",
+    before: "const isWorthRetrying =",
     when: 'code === "NOT_LEADER" || code === "UNAVAILABLE"',
   },
   {
@@ -54,14 +54,14 @@ export const FORWARDING_MARKS: readonly Mark[] = [
   {
     name: "forwarded calls need several frames",
     file: FORWARDER,
-    before: "const part = calls.slice(from, to);",
+    before: "const frameCalls = calls.slice(from, to);",
     when: "from > 0",
   },
   {
     name: "a node stops with forwarded calls pending",
     file: FORWARDER,
-    before: "this.#end(() => true, STOPPING);",
-    when: "this.#waiting.length + this.#sent.size > 0",
+    before: "this.#failMatching(() => true, STOPPING);",
+    when: "this.#toSend.length + this.#inFlight.size > 0",
   },
   {
     name: "a read waits for a write that its member has answered",
@@ -90,7 +90,7 @@ export const FORWARDING_MARKS: readonly Mark[] = [
     name: "a watch starts ahead of its member's store",
     file: "node/src/service/watch/watch-set.ts",
     before: "const fromRevision = watch.fromRevision",
-    when: "now > watches.publishedRevision",
+    when: "currentRevision > watches.publishedRevision",
   },
   {
     name: "a progress request waits for a watch's history",

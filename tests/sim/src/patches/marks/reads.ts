@@ -36,16 +36,16 @@ export const READ_MARKS: readonly Mark[] = [
     "R28: a read waits for entries that are not in memory": "frames === null",
     "R28: the entries take several ticks to decode": "frames !== null && index > changes.lastIndex",
   }),
-  ...marksAt(PENDING, "for (const granted of ready) this.#grant(granted.grant", {
-    "R29: a read is answered early": "ready.length > 0",
+  ...marksAt(PENDING, "for (const batch of readyBatches) this.#grant(batch.grant", {
+    "R29: a read is answered early": "readyBatches.length > 0",
     "R29: a range or a transaction is answered early":
-      "ready.some(({ reads }) => reads.some(({ subject }) => subject?.key === undefined))",
-    "R29: a read waits for a later round": "this.#waiting.some(({ round }) => round > outcome.round)",
+      "readyBatches.some(({ reads }) => reads.some(({ subject }) => subject?.key === undefined))",
+    "R29: a read waits for a later round": "this.#awaitingApply.some(({ round }) => round > outcome.round)",
   }),
   ...marksAt(SURVEY, "if (others.some(wouldFail)) return;", {
     "R29: a member cannot be asked": "!others.every(mayAsk)",
   }),
-  ...marksAt(SURVEY, "if (index !== null) send(", {
+  ...marksAt(SURVEY, "if (index !== null)", {
     "R29: a member reports its first read index instead of its applied index":
       "index !== null && index === this.#firstReadIndex && index > this.#options.applied().index",
     "R29: a member cannot report yet": "index === null",
@@ -53,11 +53,12 @@ export const READ_MARKS: readonly Mark[] = [
   ...marksAt(SURVEY, "if (applied.term !== term ||", {
     "R29: a read waits for an entry of the current term": "applied.term !== term",
   }),
-  ...marksAt(SURVEY, "if (answer === undefined ||", {
-    "R29: a read waits because a member is ahead": "answer?.term === term && answer.index > applied.index",
-    "R29: a report belongs to another term": "answer !== undefined && answer.term !== term",
+  ...marksAt(SURVEY, "if (response === undefined ||", {
+    "R29: a read waits because a member is ahead":
+      "response?.term === term && response.index > applied.index",
+    "R29: a report belongs to another term": "response !== undefined && response.term !== term",
   }),
-  ...marksAt(PENDING, "if (!holds) this.#leaseEnded += 1;", {
+  ...marksAt(PENDING, "if (!holds) this.#leaseEndedCount += 1;", {
     "R19: a read is answered under a lease": "holds",
     "R19: a lease ends during a read": "!holds",
   }),

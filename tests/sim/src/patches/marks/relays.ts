@@ -32,7 +32,7 @@ export const RELAY_MARKS: readonly Mark[] = [
   {
     name: "the leader changes before it answers a relay",
     file: RELAYS,
-    before: "for (const relay of this.#unanswered.get(TO_LEADER) ?? []) relay.refuse();",
-    when: "(this.#unanswered.get(TO_LEADER)?.size ?? 0) > 0",
+    before: "for (const relay of this.#dialQueues.get(TO_LEADER) ?? []) relay.refuse();",
+    when: "(this.#dialQueues.get(TO_LEADER)?.size ?? 0) > 0",
   },
 ];

@@ -45,8 +45,8 @@ export const UPKEEP_MARKS: readonly Mark[] = [
   {
     name: "a hash check covers a later part of the keys",
     file: "node/src/group/replica/hash-checks.ts",
-    before: "this.#own = own;",
-    when: "goesOn",
+    before: "this.#latestCheck = check;",
+    when: "continuesRound",
   },
   {
     name: "a member asks again for a missing hash",
@@ -57,8 +57,8 @@ export const UPKEEP_MARKS: readonly Mark[] = [
   {
     name: "a leader's wall clock jumps",
     file: "node/src/group/time/cluster-clock.ts",
-    before: "this.#own.steadySinceMs = nowMs;",
-    when: "this.#offsetMs !== null",
+    before: "this.#ownClock.steadySinceMs = nowMs;",
+    when: "this.#lastAgreedOffsetMs !== null",
   },
   {
     name: "no majority agrees on the time",
@@ -85,8 +85,8 @@ export const UPKEEP_MARKS: readonly Mark[] = [
   {
     name: "a stalled process drops the ticks that it missed",
     file: "node/src/pace/ticker.ts",
-    before: "return Math.min(due,",
-    when: "due > this.ticksMax",
+    before: "return Math.min(dueTicks,",
+    when: "dueTicks > this.ticksMax",
   },
   {
     name: "a joining node shortens its first election timeout",

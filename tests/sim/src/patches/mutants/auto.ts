@@ -104,15 +104,15 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     rule: "R30",
     says: "the log does not record that a replaced voter's successor is to vote",
     file: "node/src/group/members/plan.ts",
-    original: "willVote: votes || entry.willVote }",
+    original: "willVote: isVoter || entry.willVote }",
     replacement: "willVote: entry.willVote }",
   },
   {
     rule: "R30",
     says: "a second voter is replaced while the first one's successor is catching up",
     file: "node/src/group/members/plan.ts",
-    original: "if (joining !== undefined) {",
-    replacement: "if (joining?.name === name) {",
+    original: "if (futureVoter !== undefined) {",
+    replacement: "if (futureVoter?.name === name) {",
     tests: REPLACEMENT,
   },
   {

@@ -147,12 +147,12 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       'id: "00000000"',
     ]),
     inCompaction("B4", "the log is kept for the backup without a limit", [
-      "Math.max(compactable(wanted), behindSnapshot)",
-      "compactable(wanted)",
+      "Math.max(compactable(withoutBackup), snapshotFloor)",
+      "compactable(withoutBackup)",
     ]),
     inCompaction("B4", "the log is kept for the backup on a full disk", [
-      "hasSpare() ? Math.max(compactable(wanted), behindSnapshot) : wanted",
-      "Math.max(compactable(wanted), this.#beforeTail(policy.logKeepSnapshotBytes))",
+      "hasSpare() ? Math.max(compactable(withoutBackup), snapshotFloor) : withoutBackup",
+      "Math.max(compactable(withoutBackup), this.#indexBeforeTail(policy.logKeepSnapshotBytes))",
     ]),
     inBackup("B5", "a founder's hanging request is not counted", [
       "void this.#snapshotTask.run(() => host.founded);",

@@ -38,12 +38,12 @@ export const FORWARDING_MUTANTS: readonly Mutant[] = [
     "const place = NO_SESSION;",
   ]),
   mutant("C1", "a forwarded write that expires under way is reported as not done", FORWARDER, [
-    "call.mayBeDone = changesSomething(call);\n      this.#waiting.push(call);",
-    "this.#waiting.push(call);",
+    "call.mayBeDone = changesSomething(call);\n      this.#toSend.push(call);",
+    "this.#toSend.push(call);",
   ]),
   mutant("C1", "a write that may be done moves on to the member's next session", FORWARDER, [
-    " || this.#hasLostSession(call)) ended.push(call);",
-    ") ended.push(call);",
+    " || this.#hasLostSession(call))",
+    ")",
   ]),
   mutant("C10", "a member's session confirms writes that are still open", SESSION, [
     "return this.#answeredBelow;",

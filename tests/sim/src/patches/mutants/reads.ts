@@ -16,11 +16,11 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "command.then",
   ]),
   mutant("R28", "a get passes the revocation of its key's lease", UNAPPLIED, [
-    "return this.#expires || this.#revoked.size > 0;",
-    "return this.#expires;",
+    "return this.#mayExpireLeases || this.#revokedLeases.size > 0;",
+    "return this.#mayExpireLeases;",
   ]),
   mutant("R28", "a get passes the expiry of its key's lease", UNAPPLIED, [
-    " || (lease !== 0 && this.#expires)",
+    " || (lease !== 0 && this.#mayExpireLeases)",
     "",
   ]),
   mutant("R28", "a get passes the deletion of a range that starts at its key", UNAPPLIED, [
@@ -41,20 +41,20 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "return frames !== null;",
   ]),
   mutant("R29", "the survey counts only the last member's answer", SURVEY, [
-    "for (const member of this.#others(now)) {",
-    "for (const member of this.#others(now).slice(-1)) {",
+    "for (const member of this.#others(status)) {",
+    "for (const member of this.#others(status).slice(-1)) {",
   ]),
   mutant("R29", "the survey takes its round from the last member's answer", SURVEY, [
-    "round = Math.min(round, answer.round);",
-    "round = answer.round;",
+    "round = Math.min(round, response.round);",
+    "round = response.round;",
   ]),
   mutant("R29", "a survey covers a read that arrived after it had started", PENDING, [
     "round <= outcome.round &&",
     "round <= outcome.round + 1 &&",
   ]),
   mutant("R29", "the survey allows a member to be one entry ahead", SURVEY, [
-    "answer.index > applied.index)",
-    "answer.index > applied.index + 1)",
+    "response.index > applied.index)",
+    "response.index > applied.index + 1)",
   ]),
   mutant("R29", "a restarted member reports only what it has applied since", SURVEY, [
     "applied.index, this.#firstReadIndex, configurationIndex",
