@@ -69,26 +69,27 @@ export function encodeWatchEvents(
   moreOfRevision = false,
 ): readonly PackedFrame[] {
   const frames: PackedFrame[] = [];
-  let part: Packed[] = [];
+  let frameEvents: Packed[] = [];
   const overhead = eventsFrameBytes(watchIds.length, 0);
   const recipients = watchIds.length === 1 ? watchIds[0] : watchIds;
   let size = overhead;
-  let revision = 0;
+  let lastRevision = 0;
   for (const event of events) {
     const eventBytes = event.wire.bytes.length;
-    if (part.length > 0 && size + eventBytes > frameBytes) {
-      const flags = event.modRevision === revision ? EVENTS_MORE_OF_REVISION : 0;
-      frames.push(pack([NODE_FRAME_EVENTS, recipients, revision, part, flags]));
-      part = [];
+    if (frameEvents.length > 0 && size + eventBytes > frameBytes) {
+      // If this event has the revision of the previous one, the frame ends in the middle of a transaction.
+      const flags = event.modRevision === lastRevision ? EVENTS_MORE_OF_REVISION : 0;
+      frames.push(pack([NODE_FRAME_EVENTS, recipients, lastRevision, frameEvents, flags]));
+      frameEvents = [];
       size = overhead;
     }
-    part.push(event.wire);
+    frameEvents.push(event.wire);
     size += eventBytes;
-    revision = event.modRevision;
+    lastRevision = event.modRevision;
   }
-  if (part.length > 0) {
+  if (frameEvents.length > 0) {
     const flags = moreOfRevision ? EVENTS_MORE_OF_REVISION : 0;
-    frames.push(pack([NODE_FRAME_EVENTS, recipients, revision, part, flags]));
+    frames.push(pack([NODE_FRAME_EVENTS, recipients, lastRevision, frameEvents, flags]));
   }
   return frames;
 }
@@ -118,13 +119,13 @@ export function watchEventsFromWire(frame: readonly unknown[]): WatchEvents {
   if (!isCount(flags) || flags > EVENTS_MORE_OF_REVISION) {
     throw new ProtocolError(`the flags of events are ${describe(flags)}: 0 to 2 are known`);
   }
-  let before = 0;
+  let lastRevision = 0;
   for (const { modRevision } of events) {
-    if (modRevision < before) throw new ProtocolError("the events of a frame are not in order");
-    before = modRevision;
+    if (modRevision < lastRevision) throw new ProtocolError("the events of a frame are not in order");
+    lastRevision = modRevision;
   }
   const isProgress = flags === EVENTS_PROGRESS;
-  if (isProgress !== (events.length === 0) || (!isProgress && before !== revision)) {
+  if (isProgress !== (events.length === 0) || (!isProgress && lastRevision !== revision)) {
     throw new ProtocolError("a frame of events does not end with the revision that it names");
   }
   return {

@@ -1,13 +1,17 @@
 // The fast path for encoding a range reply's entries as MessagePack, straight from the buffers that hold them. The
-// tokens are 0x90 | length for an array, 0xc4 to 0xc6 for bytes, 0xcc to 0xce for unsigned integers, and 0xcb for a
+// tokens are 0x90 + length for an array, 0xc4 to 0xc6 for bytes, 0xcc to 0xce for unsigned integers, and 0xcb for a
 // float 64.
+//
+// The input has two `sources` per entry: the buffers of its key and of its value. It also has eight `numbers` per
+// entry: key start, key end, value start, value end, createRevision, modRevision, version and lease. Every `write…`
+// function returns the offset after the bytes that it wrote.
 import { shownLease } from "../lease-numbers.js";
 import { ENTRY_FIELDS } from "../op.js";
 import { COLUMNS } from "./key-value-columns.js";
 import type { KeyValueColumns } from "./key-value-columns.js";
 
-/** The number of entries whose values are prefetched together. */
-const AHEAD = 32;
+/** Entries are encoded in groups of this many. The values of a group are prefetched together. */
+const GROUP_ENTRIES = 32;
 const CACHE_LINE_BYTES = 64;
 /** Only the start of a value is prefetched. The CPU prefetches the rest by itself during the copy. */
 const PREFETCHED_BYTES_MAX = 512;
@@ -27,8 +31,8 @@ const { copy } = Buffer.prototype;
 export function writeColumns(columns: KeyValueColumns, target: Buffer, from: number): number {
   const view = viewOf(target);
   let at = from;
-  for (let first = 0; first < columns.length; first += AHEAD) {
-    const end = Math.min(first + AHEAD, columns.length);
+  for (let first = 0; first < columns.length; first += GROUP_ENTRIES) {
+    const end = Math.min(first + GROUP_ENTRIES, columns.length);
     const source = commonSource(columns, first, end);
     if (source === null) {
       prefetch(columns, first, end);
@@ -65,6 +69,7 @@ function writeRun(
   let at = from;
   for (let column = first * COLUMNS; column < end * COLUMNS; column += COLUMNS) {
     view.setUint8(at++, 0x90 | ENTRY_FIELDS);
+    // The first pass writes the key, and the second the value.
     for (let part = column; part < column + 4; part += 2) {
       const start = offsetAt(numbers, part);
       const to = offsetAt(numbers, part + 1);
@@ -105,15 +110,15 @@ function copyWords(source: DataView, from: number, to: number, view: DataView, s
 
 /** Reads each cache line of the values before the copy, so the cache misses overlap. This halves the copying time. */
 function prefetch({ numbers, sources }: KeyValueColumns, first: number, end: number): void {
-  let seen = 0;
+  let loadedBits = 0;
   for (let entry = first; entry < end; entry += 1) {
     const source = sources[2 * entry + 1] as Buffer;
     const from = offsetAt(numbers, entry * COLUMNS + 2);
     const to = Math.min(offsetAt(numbers, entry * COLUMNS + 3), from + PREFETCHED_BYTES_MAX);
-    for (let at = from; at < to; at += CACHE_LINE_BYTES) seen |= source[at] as number;
-    if (to > from) seen |= source[to - 1] as number;
+    for (let at = from; at < to; at += CACHE_LINE_BYTES) loadedBits |= source[at] as number;
+    if (to > from) loadedBits |= source[to - 1] as number;
   }
-  PREFETCHED[0] = seen;
+  PREFETCHED[0] = loadedBits;
 }
 
 function writeEntry(
@@ -126,6 +131,7 @@ function writeEntry(
   const column = entry * COLUMNS;
   target[from] = 0x90 | ENTRY_FIELDS;
   let at = from + 1;
+  // Part 0 is the key, and part 1 is the value.
   for (let part = 0; part < 2; part += 1) {
     const start = offsetAt(numbers, column + 2 * part);
     const end = offsetAt(numbers, column + 2 * part + 1);
@@ -154,14 +160,14 @@ function writeBytesHead(view: DataView, at: number, length: number): number {
 }
 
 function writeNumber(view: DataView, at: number, value: number): number {
-  const whole = value >>> 0;
-  if (whole !== value) {
+  const uint32 = value >>> 0;
+  if (uint32 !== value) {
     view.setUint8(at, 0xcb);
     view.setFloat64(at + 1, value);
     return at + 9;
   }
-  if (whole >= 0x80) return writeSized(view, at, 0xcc, whole);
-  view.setUint8(at, whole);
+  if (uint32 >= 0x80) return writeSized(view, at, 0xcc, uint32);
+  view.setUint8(at, uint32);
   return at + 1;
 }
 

@@ -1,3 +1,5 @@
+// Turns the fields of a request into a typed `ClientRequest`. Fields 0 to 2 are the id, the operation and the deadline.
+// Each `want…` function validates one value and returns it, or throws a `RequestFault`.
 import { wantAuthChange, wantAuthQuery, wantProof } from "../auth/auth-requests.js";
 import { marginOf } from "../cluster/leader-leases.js";
 import { TTL_MS_MAX } from "../limits.js";
@@ -95,12 +97,16 @@ interface Head {
   readonly deadlineMs: number;
 }
 
-/** Decodes the fields after the request header. The caller has checked the field count. @throws {RequestFault} */
+/**
+ * Decodes the fields after the request header. The caller has checked the field count.
+ * @param operationBudget how many more operations the request's frame may contain. This request's are subtracted.
+ * @throws {RequestFault}
+ */
 export function toBody(
   { requestId, op, deadlineMs }: Head,
   fields: readonly unknown[],
   limits: Limits,
-  operations: { left: number },
+  operationBudget: { left: number },
 ): ClientRequest {
   switch (op) {
     case Op.put: {
@@ -123,7 +129,7 @@ export function toBody(
     }
     case Op.get: {
       const key = wantKey(fields[3], limits);
-      const linearizable = wantConsistency(fields[4]);
+      const linearizable = wantLinearizable(fields[4]);
       return { requestId, op, deadlineMs, key, linearizable, revision: wantCount(fields[5], "the revision") };
     }
     case Op.delete: {
@@ -133,17 +139,17 @@ export function toBody(
     }
     case Op.range: {
       const range = wantRange(fields[3], fields[4], limits);
-      const linearizable = wantConsistency(fields[5]);
+      const linearizable = wantLinearizable(fields[5]);
       const revision = wantCount(fields[6], "the revision");
       return { requestId, op, deadlineMs, linearizable, revision, ...selectionFromWire(range, fields, 7) };
     }
     case Op.txn: {
       const predecessor = wantPredecessor(fields[3], requestId);
-      const reader = new TxnReader(limits, operations);
+      const reader = new TxnReader(limits, operationBudget);
       return { requestId, op, deadlineMs, predecessor, ...reader.read(fields, 4) };
     }
     default:
-      return toRareBody({ requestId, op, deadlineMs }, fields, limits, operations);
+      return toRareBody({ requestId, op, deadlineMs }, fields, limits, operationBudget);
   }
 }
 
@@ -153,7 +159,7 @@ function toRareBody(
   { requestId, op, deadlineMs }: Head & { readonly op: Exclude<Op, CommonOp> },
   fields: readonly unknown[],
   limits: Limits,
-  operations: { left: number },
+  operationBudget: { left: number },
 ): ClientRequest {
   switch (op) {
     case Op.streamChange:
@@ -167,14 +173,14 @@ function toRareBody(
     case Op.streamInfo: {
       const by = wantCount(fields[5], "what is sought by", 1) === 0 ? "seq" : "time";
       const seek = { by, at: wantCount(fields[6], "what is sought") } as const;
-      const linearizable = wantConsistency(fields[4]);
+      const linearizable = wantLinearizable(fields[4]);
       return { requestId, op, deadlineMs, name: wantStreamName(fields[3]), linearizable, seek };
     }
     case Op.streamList: {
       const prefix = wantKey(fields[3], limits);
       const after = fields[4] === null ? null : wantKey(fields[4], limits);
       const limit = wantCount(fields[5], "the limit");
-      return { requestId, op, deadlineMs, prefix, after, limit, linearizable: wantConsistency(fields[6]) };
+      return { requestId, op, deadlineMs, prefix, after, limit, linearizable: wantLinearizable(fields[6]) };
     }
     case Op.revisionRaise: {
       const revision = wantId(fields[3], "the revision", RAISED_REVISION_MAX);
@@ -195,7 +201,7 @@ function toRareBody(
     case Op.undoCheck:
       return { requestId, op, deadlineMs, query: wantUndoQuery(fields, limits) };
     case Op.undo: {
-      const items = countedList(fields[3], "changes", limits, operations);
+      const items = countedList(fields[3], "changes", limits, operationBudget);
       const changes = items.map((item) => wantKeyChange(item, limits));
       const isPartial = wantBoolean(fields[4], "whether it is partial");
       return { requestId, op, deadlineMs, undo: { kind: "undo", changes, isPartial } };
@@ -205,7 +211,12 @@ function toRareBody(
       return { requestId, op, deadlineMs, prefix, exact: wantBoolean(fields[4], "whether to be exact") };
     }
     case Op.expiryList: {
-      const list = { requestId, op, deadlineMs, after: fields[3] === null ? null : wantPage(fields[3]) };
+      const list = {
+        requestId,
+        op,
+        deadlineMs,
+        after: fields[3] === null ? null : wantPageCursor(fields[3]),
+      };
       if (fields.length === 4) return list;
       const [start, end, revision] = wantTuple(fields[4], 3, "the past range");
       return {
@@ -222,7 +233,7 @@ function toRareBody(
     case Op.leaseRevoke:
       return { requestId, op, deadlineMs, lease: wantId(fields[3], "the lease") };
     case Op.leaseKeepAlive: {
-      const leases = countedList(fields[3], "leases", limits, operations);
+      const leases = countedList(fields[3], "leases", limits, operationBudget);
       return { requestId, op, deadlineMs, leases: leases.map((lease) => wantId(lease, "a lease")) };
     }
     case Op.leaseTimeToLive: {
@@ -233,7 +244,7 @@ function toRareBody(
       return { requestId, op, deadlineMs, revision: wantId(fields[3], "the revision") };
     case Op.catalogChange: {
       const expectedVersion = wantCount(fields[3], "the expected version");
-      const routes = countedList(fields[4], "routes", limits, operations);
+      const routes = countedList(fields[4], "routes", limits, operationBudget);
       return {
         requestId,
         op,
@@ -247,7 +258,7 @@ function toRareBody(
     case Op.watchCancel:
       return { requestId, op, deadlineMs, watchId: wantCount(fields[3], "the watch") };
     case Op.memberList:
-      return { requestId, op, deadlineMs, linearizable: wantConsistency(fields[3]) };
+      return { requestId, op, deadlineMs, linearizable: wantLinearizable(fields[3]) };
     case Op.memberChange:
       return { requestId, op, deadlineMs, change: membersChangeOf(fields) };
     case Op.leaderTransfer:
@@ -275,12 +286,12 @@ function wantLeaseId(value: unknown): bigint {
   throw new RequestFault(`the lease's id is ${describe(value)}: 8 bytes are expected, not all zero`);
 }
 
-function wantPage(value: unknown): Buffer {
+function wantPageCursor(value: unknown): Buffer {
   if (Buffer.isBuffer(value) && value.length >= LEASE_BYTES) return value;
   throw new RequestFault(`the page is ${describe(value)}: nil is expected, or what the last reply gave`);
 }
 
-function wantConsistency(value: unknown): boolean {
+function wantLinearizable(value: unknown): boolean {
   if (value === 0 || value === 1) return value === 0;
   throw new RequestFault(`the consistency is ${describe(value)}: 0 (linearizable) or 1 (serializable)`);
 }
@@ -290,14 +301,14 @@ function countedList(
   value: unknown,
   name: "leases" | "routes" | "changes",
   limits: Limits,
-  operations: { left: number },
+  operationBudget: { left: number },
 ): readonly unknown[] {
   const items = wantArray(value, `the ${name}`);
   const limit = limits.operationsInTxn;
   if (items.length > limit) {
     throw new RequestFault(`the request has ${items.length} ${name}, the cluster takes ${limit}`, { limit });
   }
-  operations.left -= items.length;
+  operationBudget.left -= items.length;
   return items;
 }
 
@@ -315,8 +326,8 @@ function toWatch(
   fields: readonly unknown[],
   limits: Limits,
 ): Omit<WatchRequest, "requestId" | "op" | "deadlineMs"> {
-  const all = WATCH_WANTS_PREVIOUS + WATCH_NO_PUT + WATCH_NO_DELETE + WATCH_PROGRESS;
-  const flags = wantCount(fields[7], "the flags", all);
+  const allFlags = WATCH_WANTS_PREVIOUS + WATCH_NO_PUT + WATCH_NO_DELETE + WATCH_PROGRESS;
+  const flags = wantCount(fields[7], "the flags", allFlags);
   const noPut = (flags & WATCH_NO_PUT) !== 0;
   const noDelete = (flags & WATCH_NO_DELETE) !== 0;
   if (noPut && noDelete) throw new RequestFault("a watch with both noPut and noDelete would report nothing");

@@ -132,9 +132,9 @@ export function leaseGrantRequest(
   leaseId?: bigint,
 ): WireRequest {
   if (leaseId === undefined) return [id, Op.leaseGrant, deadlineMs, ttlMs];
-  const chosen = Buffer.allocUnsafe(8);
-  chosen.writeBigInt64BE(leaseId);
-  return [id, Op.leaseGrant, deadlineMs, ttlMs, chosen];
+  const leaseIdBytes = Buffer.allocUnsafe(8);
+  leaseIdBytes.writeBigInt64BE(leaseId);
+  return [id, Op.leaseGrant, deadlineMs, ttlMs, leaseIdBytes];
 }
 
 export function leaseRevokeRequest(id: number, deadlineMs: number, lease: number): WireRequest {
@@ -214,6 +214,7 @@ export function watchCancelRequest(id: number, deadlineMs: number, watchId: numb
 /** Returns whether the request needs a node with VERSION_OF_STREAMS or later. */
 export function needsVersion3(request: WireRequest): boolean {
   const op = request[1];
+  // Version 3 added an optional last field to put and leaseGrant. No operation from `increment` on is older than it.
   if (op === Op.put) return request.length > 7;
   if (op === Op.txn) return isOfVersion3([op, ...request.slice(4)]);
   return op === Op.leaseGrant ? request.length > 4 : op >= Op.increment;

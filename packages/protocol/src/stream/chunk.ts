@@ -53,7 +53,10 @@ export function recordBytes({ body, headers }: StreamRecordBytes): number {
   return bytes;
 }
 
-/** Encodes records back to back, so the results of two calls can be concatenated. */
+/**
+ * Encodes records back to back, so the results of two calls can be concatenated. A record is its number of headers as a
+ * varint, then each header's name and value, then the body. Each of those is a *blob*: a varint length and the bytes.
+ */
 export function encodeRecords(records: readonly StreamRecordBytes[]): Buffer {
   let size = 0;
   for (const record of records) size += recordBytes(record);
@@ -102,9 +105,11 @@ export function measureRecords(
   let count = 0;
   let headers = 0;
   for (; reader.at < bytes.length; count += 1) {
-    const own = reader.varint();
-    if (own > headers) headers = own;
-    for (let left = 2 * own; left > 0 && reader.at < bytes.length; left -= 1) reader.skipBlob();
+    const headerCount = reader.varint();
+    if (headerCount > headers) headers = headerCount;
+    // Each header is two blobs, a name and a value. The body is one more.
+    for (let blobsLeft = 2 * headerCount; blobsLeft > 0 && reader.at < bytes.length; blobsLeft -= 1)
+      reader.skipBlob();
     reader.skipBlob();
   }
   return reader.at === bytes.length ? { count, headers } : null;

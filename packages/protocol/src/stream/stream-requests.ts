@@ -1,3 +1,5 @@
+// The requests of streams, in both directions. The `…Request` functions encode them for a client. The `want…` functions
+// validate and decode their fields on a node.
 import { measureRecords } from "./chunk.js";
 import { FENCE_BYTES_MAX, STREAM_NAME_BYTES_MAX, appendLimitsOf } from "../limits.js";
 import type { Limits } from "../limits.js";
@@ -92,19 +94,20 @@ export function wantAppend(fields: readonly unknown[], at: number, limits: Limit
 function wantRecords(value: unknown, limits: Limits): Buffer {
   if (!Buffer.isBuffer(value))
     throw new RequestFault(`the records are ${describe(value)}: bytes are expected`);
-  const allowed = appendLimitsOf(limits);
-  if (value.length > allowed.bytes) throw tooMany(value.length, "bytes", allowed.bytes, "append-bytes");
-  const found = measureRecords(value);
-  if (found === null) throw new RequestFault("the last record of the append is cut short");
-  if (found.count === 0) throw new RequestFault("the append has no record");
-  if (found.count > allowed.records) throw tooMany(found.count, "records", allowed.records, "append-records");
-  if (found.headers > allowed.headers)
-    throw tooMany(found.headers, "headers in one record", allowed.headers, "record-headers");
+  const maximum = appendLimitsOf(limits);
+  if (value.length > maximum.bytes) throw tooMany(value.length, "bytes", maximum.bytes, "append-bytes");
+  const measure = measureRecords(value);
+  if (measure === null) throw new RequestFault("the last record of the append is cut short");
+  if (measure.count === 0) throw new RequestFault("the append has no record");
+  if (measure.count > maximum.records)
+    throw tooMany(measure.count, "records", maximum.records, "append-records");
+  if (measure.headers > maximum.headers)
+    throw tooMany(measure.headers, "headers in one record", maximum.headers, "record-headers");
   return value;
 }
 
-function tooMany(found: number, what: string, limit: number, knob: string): RequestFault {
-  const message = `the append has ${found} ${what}, the cluster takes ${limit} (--max-${knob})`;
+function tooMany(amount: number, what: string, limit: number, knob: string): RequestFault {
+  const message = `the append has ${amount} ${what}, the cluster takes ${limit} (--max-${knob})`;
   return new RequestFault(message, { limit });
 }
 

@@ -26,7 +26,7 @@ interface Block {
   readonly body: string[];
 }
 
-interface Found {
+interface ParsedBlock {
   readonly line: number;
   readonly pem: string;
   readonly certificate: X509Certificate;
@@ -45,15 +45,15 @@ export function wholeCertificates(file: Uint8Array): Buffer {
   const text = Buffer.from(file)
     .toString("utf8")
     .replace(/(?<=-----\s*)\0$/, "");
-  const found = blocksOf(text)
+  const parsedBlocks = blocksOf(text)
     .filter(({ label }) => CERTIFICATE_LABELS.has(label))
     .map(certificateOf);
-  if (found.length === 0) throw new PemError("there is no line -----BEGIN CERTIFICATE-----");
-  const all = found.map(({ certificate }) => certificate);
-  for (const { certificate, line } of found)
-    if (isAltered(certificate, all))
+  if (parsedBlocks.length === 0) throw new PemError("there is no line -----BEGIN CERTIFICATE-----");
+  const certificates = parsedBlocks.map(({ certificate }) => certificate);
+  for (const { certificate, line } of parsedBlocks)
+    if (isAltered(certificate, certificates))
       throw damaged(line, "begins a certificate whose signature does not fit: it was changed");
-  return Buffer.from(found.map(({ pem }) => pem).join(""));
+  return Buffer.from(parsedBlocks.map(({ pem }) => pem).join(""));
 }
 
 function damaged(line: number, what: string): PemError {
@@ -62,28 +62,34 @@ function damaged(line: number, what: string): PemError {
 
 function blocksOf(text: string): readonly Block[] {
   const blocks: Block[] = [];
-  let open: Block | null = null;
+  let openBlock: Block | null = null;
   // `trim` also removes a byte-order mark, which `cat` can leave in the middle of a file.
   const lines = text.split(/\r*\n|\r/).map((line) => line.trim());
   for (const [index, content] of lines.entries()) {
     const line = index + 1;
     const [, mark, label = ""] = MARK.exec(content) ?? [];
     if (mark === "BEGIN") {
-      if (open !== null) throw damaged(open.line, `begins a block that has no -----END ${open.label}-----`);
+      if (openBlock !== null)
+        throw damaged(openBlock.line, `begins a block that has no -----END ${openBlock.label}-----`);
       if (CONTAINER_LABELS.has(label))
         throw damaged(line, `begins ${label}: \`openssl pkcs7 -print_certs\` makes certificates of it`);
-      open = { label, line, body: [] };
+      openBlock = { label, line, body: [] };
     } else if (mark === "END") {
-      if (open?.label !== label) throw damaged(line, `ends a block that has no -----BEGIN ${label}-----`);
-      blocks.push(open);
-      open = null;
+      if (openBlock?.label !== label)
+        throw damaged(line, `ends a block that has no -----BEGIN ${label}-----`);
+      blocks.push(openBlock);
+      openBlock = null;
     } else {
-      const fault = open === null ? faultBetween(content, line === lines.length) : faultInside(content, open);
+      const fault =
+        openBlock === null
+          ? faultBetweenBlocks(content, line === lines.length)
+          : faultInsideBlock(content, openBlock);
       if (fault !== null) throw damaged(line, fault);
-      open?.body.push(content);
+      openBlock?.body.push(content);
     }
   }
-  if (open !== null) throw damaged(open.line, `begins a block that has no -----END ${open.label}-----`);
+  if (openBlock !== null)
+    throw damaged(openBlock.line, `begins a block that has no -----END ${openBlock.label}-----`);
   return blocks;
 }
 
@@ -92,21 +98,21 @@ function faultOfMark(content: string): string | null {
   return DAMAGED_MARK.test(content) ? "has a BEGIN or END that is damaged, or not alone on its line" : null;
 }
 
-function faultInside(content: string, { label }: Block): string | null {
+function faultInsideBlock(content: string, { label }: Block): string | null {
   const isSound = !CERTIFICATE_LABELS.has(label) || BASE64.test(content.replaceAll(/[ \t]/g, ""));
   return faultOfMark(content) ?? (isSound ? null : "is in a certificate, and is no base64");
 }
 
 /** Any text is allowed between certificates (RFC 7468, §2), except the remains of a damaged certificate. */
-function faultBetween(content: string, isLast: boolean): string | null {
+function faultBetweenBlocks(content: string, isLastLine: boolean): string | null {
   if (content.includes("\0")) return "is no text: a certificate in DER or UTF-16 must be made PEM first";
   if (content.startsWith("#")) return null;
   if (LINE_OF_BODY.test(content)) return "is base64 without a -----BEGIN CERTIFICATE----- before it";
-  if (isLast && content !== "" && "-----BEGIN".startsWith(content)) return "is cut off";
+  if (isLastLine && content !== "" && "-----BEGIN".startsWith(content)) return "is cut off";
   return faultOfMark(content);
 }
 
-function certificateOf({ body, label, line }: Block): Found {
+function certificateOf({ body, label, line }: Block): ParsedBlock {
   const base64 = body.join("").replaceAll(/[ \t]/g, "");
   const pem = `-----BEGIN ${label}-----\n${base64.replaceAll(/.{1,64}/g, "$&\n")}-----END ${label}-----\n`;
   let certificate: X509Certificate;
@@ -118,8 +124,8 @@ function certificateOf({ body, label, line }: Block): Found {
     throw damaged(line, "begins a certificate that cannot be read: a part of it is missing or changed");
   }
   // Only a TRUSTED CERTIFICATE may have extra data, because its trust settings follow the certificate itself.
-  const hasMore = Buffer.byteLength(base64, "base64") > certificate.raw.length;
-  if (!BASE64.test(base64) || (hasMore && label !== "TRUSTED CERTIFICATE"))
+  const hasExtraData = Buffer.byteLength(base64, "base64") > certificate.raw.length;
+  if (!BASE64.test(base64) || (hasExtraData && label !== "TRUSTED CERTIFICATE"))
     throw damaged(line, "begins a certificate that has extra data before its END");
   return { line, pem, certificate };
 }

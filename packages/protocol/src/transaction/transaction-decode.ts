@@ -1,3 +1,5 @@
+// Decodes transactions, and the parts that they share with plain requests. Each `want…` function validates a value and
+// returns it, or throws a `RequestFault`.
 import { singleKey } from "../key-range.js";
 import type { Compare, KeyRange, RangeSelection, Txn, TxnIncrement, TxnOp, TxnPut } from "../model.js";
 import { TTL_MS_MAX, TXN_DEPTH_MAX } from "../limits.js";
@@ -60,12 +62,12 @@ export function wantIncrement(fields: readonly unknown[], at: number, limits: Li
 export class TxnReader {
   readonly #limits: Limits;
   /** The frame's remaining operation budget. */
-  readonly #frame: { left: number };
+  readonly #frameBudget: { left: number };
   #operations = 0;
 
   constructor(limits: Limits, frame: { left: number }) {
     this.#limits = limits;
-    this.#frame = frame;
+    this.#frameBudget = frame;
   }
 
   /** Decodes the compares and the two branches, starting at field `at`. */
@@ -79,9 +81,9 @@ export class TxnReader {
     if (depth > TXN_DEPTH_MAX) {
       throw new RequestFault(`transactions are nested more than ${TXN_DEPTH_MAX} levels deep`);
     }
-    const compares = this.#list(fields[at], "the compares");
-    const then = this.#list(fields[at + 1], "the operations of then");
-    const otherwise = this.#list(fields[at + 2], "the operations of else");
+    const compares = this.#countedList(fields[at], "the compares");
+    const then = this.#countedList(fields[at + 1], "the operations of then");
+    const otherwise = this.#countedList(fields[at + 2], "the operations of else");
     return {
       compares: compares.map((compare) => this.#compare(compare)),
       then: then.map((op) => this.#op(op, depth)),
@@ -89,10 +91,10 @@ export class TxnReader {
     };
   }
 
-  #list(value: unknown, name: string): readonly unknown[] {
+  #countedList(value: unknown, name: string): readonly unknown[] {
     const items = wantArray(value, name);
     this.#operations += items.length;
-    this.#frame.left -= items.length;
+    this.#frameBudget.left -= items.length;
     const limit = this.#limits.operationsInTxn;
     if (this.#operations > limit) {
       throw new RequestFault(`the transaction has more operations than the ${limit} that the cluster takes`, {
@@ -124,6 +126,7 @@ export class TxnReader {
     const limits = this.#limits;
     switch (fields[0]) {
       case Op.put: {
+        // A put has 5 fields, or 6 with `extra`.
         if (fields.length !== 6) wantTuple(fields, 5, "a put in a transaction");
         const put: TxnPut = {
           kind: "put",
@@ -146,6 +149,7 @@ export class TxnReader {
           wantPrevious: wantCount(fields[3], "the flags", WRITE_WANTS_PREVIOUS) === WRITE_WANTS_PREVIOUS,
         };
       case Op.range:
+        // A range has 10 fields, or 11 with `extra`.
         if (fields.length !== 11) wantTuple(fields, 10, "a range in a transaction");
         return {
           kind: "get",

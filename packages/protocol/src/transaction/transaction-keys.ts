@@ -18,9 +18,9 @@ interface Write {
  */
 export function refuseDoubleWrites(txn: Txn): void {
   // A branch with a single operation, which is the usual case, can conflict only inside a nested transaction.
-  if (txn.then.length > 1) writesOf(txn.then);
+  if (txn.then.length > 1) checkBranch(txn.then);
   else for (const op of txn.then) if (op.kind === "txn") refuseDoubleWrites(op);
-  if (txn.else.length > 1) writesOf(txn.else);
+  if (txn.else.length > 1) checkBranch(txn.else);
   else for (const op of txn.else) if (op.kind === "txn") refuseDoubleWrites(op);
 }
 
@@ -43,7 +43,8 @@ function onlyReads(op: TxnOp): boolean {
   return op.kind === "get" || (op.kind === "txn" && isReadOnly(op));
 }
 
-function writesOf(ops: readonly TxnOp[]): Write[] {
+/** Returns all writes that the branch may make. @throws {RequestFault} if two of them conflict. */
+function checkBranch(ops: readonly TxnOp[]): Write[] {
   const writes: Write[] = [];
   for (const [operation, op] of ops.entries()) {
     for (const write of writesOfOp(op)) {
@@ -72,7 +73,7 @@ function writesOfOp(op: TxnOp): Write[] {
     case "txn":
       // Only one of the two branches runs, so they cannot conflict. The caller gives all these writes the same
       // `operation`, and `hasConflict` ignores conflicts within one operation.
-      return [...writesOf(op.then), ...writesOf(op.else)];
+      return [...checkBranch(op.then), ...checkBranch(op.else)];
   }
 }
 
@@ -82,36 +83,36 @@ function writesOfOp(op: TxnOp): Write[] {
  */
 function hasConflict(writes: Write[]): boolean {
   writes.sort(inOrder);
-  let put: Write | null = null;
-  /**
-   * `far` is the delete seen so far whose range ends highest. A put conflicts if its key is below that end, unless the
-   * put and `far` belong to the same operation. In that case the put is checked against `other`, the highest-ending
-   * delete of any other operation.
-   */
-  let far: Write | null = null;
-  let other: Write | null = null;
+  let lastPut: Write | null = null;
+  // `furthest` is the delete seen so far whose range ends highest. A put conflicts if its key is below that end, unless
+  // both belong to the same operation. In that case the put is checked against `runnerUp`, the highest-ending delete of
+  // any other operation.
+  let furthest: Write | null = null;
+  let runnerUp: Write | null = null;
   for (const write of writes) {
     const { isPut, operation, start } = write;
     if (isPut) {
-      if (put?.start === start && put.operation !== operation) return true;
-      const near = far?.operation === operation ? other : far;
-      if (near !== null && (near.end === null || start < near.end)) return true;
-      put = write;
-    } else if (far === null || reachesFurther(write, far)) {
-      if (far?.operation !== operation) other = far;
-      far = write;
-    } else if (far.operation !== operation && (other === null || reachesFurther(write, other))) other = write;
+      if (lastPut?.start === start && lastPut.operation !== operation) return true;
+      const rivalDelete = furthest?.operation === operation ? runnerUp : furthest;
+      if (rivalDelete !== null && (rivalDelete.end === null || start < rivalDelete.end)) return true;
+      lastPut = write;
+    } else if (furthest === null || reachesFurther(write, furthest)) {
+      if (furthest?.operation !== operation) runnerUp = furthest;
+      furthest = write;
+    } else if (furthest.operation !== operation && (runnerUp === null || reachesFurther(write, runnerUp)))
+      runnerUp = write;
   }
   return false;
 }
 
-function inOrder(one: Write, two: Write): number {
-  if (one.start !== two.start) return one.start < two.start ? -1 : 1;
-  return Number(one.isPut) - Number(two.isPut);
+/** Orders writes by key. A delete comes before a put of its start key, so that the sweep sees the delete in time. */
+function inOrder(a: Write, b: Write): number {
+  if (a.start !== b.start) return a.start < b.start ? -1 : 1;
+  return Number(a.isPut) - Number(b.isPut);
 }
 
-function reachesFurther(one: Write, two: Write): boolean {
-  return two.end !== null && (one.end === null || one.end > two.end);
+function reachesFurther(a: Write, b: Write): boolean {
+  return b.end !== null && (a.end === null || a.end > b.end);
 }
 
 function toText(bytes: Uint8Array): string {

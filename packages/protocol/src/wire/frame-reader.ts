@@ -31,7 +31,7 @@ export function unpackArray(bytes: Buffer, valuesMax = Infinity): readonly unkno
 export class FrameReader {
   readonly frame: Buffer;
   #at = 0;
-  #values = 0;
+  #valueCount = 0;
   readonly #valuesMax: number;
 
   /** @param valuesMax limits the total number of array elements, since each may cost an allocation (C5). */
@@ -44,6 +44,7 @@ export class FrameReader {
     return this.#at;
   }
 
+  /** Reads the header of the outermost array and returns its length. */
   frameHead(): number {
     const length = this.arrayHead();
     if (length >= 0) return length;
@@ -53,13 +54,15 @@ export class FrameReader {
   /** Reads an array header and returns its length. Returns -1, consuming nothing, if the next value is not an array. */
   arrayHead(): number {
     const token = this.frame[this.#at] ?? 0;
+    // The tokens 0x90 to 0x9f contain the length. After 0xdc it follows in 2 bytes, and after 0xdd in 4.
     if ((token < 0x90 || token >= 0xa0) && token !== 0xdc && token !== 0xdd) return -1;
     this.#at += 1;
-    const length = token < 0xa0 ? token - 0x90 : this.#unsigned(token === 0xdc ? 2 : 4);
-    const left = this.frame.length - this.#at;
-    if (length > left) throw new ProtocolError(`an array claims ${length} elements, ${left} bytes are left`);
-    this.#values += length;
-    if (this.#values > this.#valuesMax)
+    const length = token < 0xa0 ? token - 0x90 : this.#readUnsigned(token === 0xdc ? 2 : 4);
+    const bytesLeft = this.frame.length - this.#at;
+    if (length > bytesLeft)
+      throw new ProtocolError(`an array claims ${length} elements, ${bytesLeft} bytes are left`);
+    this.#valueCount += length;
+    if (this.#valueCount > this.#valuesMax)
       throw new ProtocolError(`more than ${this.#valuesMax} values are in the frame`);
     return length;
   }
@@ -67,14 +70,15 @@ export class FrameReader {
   /** Skips a byte string and returns the offset of its contents, or -1 if the next value is not a byte string. */
   passBytes(): number {
     const token = this.frame[this.#at] ?? 0;
+    // After the tokens 0xc4, 0xc5 and 0xc6, the length follows in 1, 2 and 4 bytes respectively.
     if (token < 0xc4 || token > 0xc6) return -1;
     this.#at += 1;
-    return this.#pass(this.#unsigned(1 << (token - 0xc4)));
+    return this.#advance(this.#readUnsigned(1 << (token - 0xc4)));
   }
 
   /** Skips to `offset` after the caller has decoded that part of the frame itself. */
   passTo(offset: number): void {
-    this.#pass(offset - this.#at);
+    this.#advance(offset - this.#at);
   }
 
   /** Reads the next `length` values at nesting level `depth`. */
@@ -96,12 +100,12 @@ export class FrameReader {
     }
     if (token < 0xcc || token > 0xce) return this.#otherValue(token, depth);
     this.#at += 1;
-    return this.#unsigned(1 << (token - 0xcc)); // uint 8 to 32
+    return this.#readUnsigned(1 << (token - 0xcc)); // uint 8 to 32
   }
 
   end(): void {
-    const left = this.frame.length - this.#at;
-    if (left > 0) throw new ProtocolError(`${left} extra bytes follow the end of the frame`);
+    const bytesLeft = this.frame.length - this.#at;
+    if (bytesLeft > 0) throw new ProtocolError(`${bytesLeft} extra bytes follow the end of the frame`);
   }
 
   #otherValue(token: number, depth: number): unknown {
@@ -124,9 +128,9 @@ export class FrameReader {
       case 0xc3:
         return true;
       case 0xcb: // float 64
-        return this.frame.readDoubleBE(this.#pass(8));
+        return this.frame.readDoubleBE(this.#advance(8));
       default:
-        this.#pass(this.#bytesOfRareScalar(token));
+        this.#advance(this.#bytesOfRareScalar(token));
         return unpackr.unpack(this.frame, { start, end: this.#at });
     }
   }
@@ -137,15 +141,15 @@ export class FrameReader {
     if (token >= 0xa0 && token < 0xc0) return token - 0xa0; // short str
     if (token === 0xcf) return 8; // uint 64
     if (token >= 0xd0 && token <= 0xd3) return 1 << (token - 0xd0); // int 8 to 64
-    if (token >= 0xd9 && token <= 0xdb) return this.#unsigned(1 << (token - 0xd9)); // str 8 to 32
+    if (token >= 0xd9 && token <= 0xdb) return this.#readUnsigned(1 << (token - 0xd9)); // str 8 to 32
     throw new ProtocolError(
       `byte 0x${token.toString(16)} at ${this.#at - 1} begins nothing that this protocol uses`,
     );
   }
 
-  #unsigned(size: number): number {
+  #readUnsigned(size: number): number {
     const { frame } = this;
-    const at = this.#pass(size);
+    const at = this.#advance(size);
     const first = frame[at] as number;
     if (size === 1) return first;
     const high = (first << 8) | (frame[at + 1] as number);
@@ -154,7 +158,8 @@ export class FrameReader {
       : high * 0x10000 + (((frame[at + 2] as number) << 8) | (frame[at + 3] as number));
   }
 
-  #pass(size: number): number {
+  /** Consumes `size` bytes and returns the offset of the first. */
+  #advance(size: number): number {
     const from = this.#at;
     if (from + size > this.frame.length) throw cutShort();
     this.#at = from + size;

@@ -71,20 +71,21 @@ export function withHead(frame: PackedFrame, masked: boolean): Buffer {
   const { length } = frame;
   const lengthBytes = length < 126 ? 0 : length < 0x1_00_00 ? 2 : 8;
   const headBytes = 2 + lengthBytes + (masked ? 4 : 0);
-  const whole = Buffer.from(frame.buffer, frame.byteOffset - headBytes, headBytes + length);
+  const message = Buffer.from(frame.buffer, frame.byteOffset - headBytes, headBytes + length);
   const maskBit = masked ? 0x80 : 0;
-  whole[0] = 0x82;
-  if (lengthBytes === 0) whole[1] = maskBit | length;
+  // 0x82 marks a final, binary frame. The length codes 126 and 127 announce a length of 2 and 8 bytes.
+  message[0] = 0x82;
+  if (lengthBytes === 0) message[1] = maskBit | length;
   else if (lengthBytes === 2) {
-    whole[1] = maskBit | 126;
-    whole.writeUInt16BE(length, 2);
+    message[1] = maskBit | 126;
+    message.writeUInt16BE(length, 2);
   } else {
-    whole[1] = maskBit | 127;
-    whole.writeUInt32BE(Math.floor(length / 2 ** 32), 2);
-    whole.writeUInt32BE(length % 2 ** 32, 6);
+    message[1] = maskBit | 127;
+    message.writeUInt32BE(Math.floor(length / 2 ** 32), 2);
+    message.writeUInt32BE(length % 2 ** 32, 6);
   }
-  if (masked) whole.fill(0, headBytes - 4, headBytes);
-  return whole;
+  if (masked) message.fill(0, headBytes - 4, headBytes);
+  return message;
 }
 
 function write(value: unknown): void {
@@ -121,22 +122,22 @@ function writeArrayHead(length: number): void {
 
 function writeNumber(value: number): void {
   if (at + HEAD_OF_VALUE_BYTES > slab.length) grow(HEAD_OF_VALUE_BYTES);
-  const whole = value >>> 0;
-  if (whole !== value) at = slab.writeDoubleBE(value, writeToken(0xcb));
-  else if (whole < 0x80) slab[at++] = whole;
-  else if (whole < 0x1_00) {
+  const uint32 = value >>> 0;
+  if (uint32 !== value) at = slab.writeDoubleBE(value, writeToken(0xcb));
+  else if (uint32 < 0x80) slab[at++] = uint32;
+  else if (uint32 < 0x1_00) {
     slab[at++] = 0xcc;
-    slab[at++] = whole;
-  } else if (whole < 0x1_00_00) {
+    slab[at++] = uint32;
+  } else if (uint32 < 0x1_00_00) {
     slab[at++] = 0xcd;
-    slab[at++] = whole >>> 8;
-    slab[at++] = whole;
+    slab[at++] = uint32 >>> 8;
+    slab[at++] = uint32;
   } else {
     slab[at++] = 0xce;
-    slab[at++] = whole >>> 24;
-    slab[at++] = whole >>> 16;
-    slab[at++] = whole >>> 8;
-    slab[at++] = whole;
+    slab[at++] = uint32 >>> 24;
+    slab[at++] = uint32 >>> 16;
+    slab[at++] = uint32 >>> 8;
+    slab[at++] = uint32;
   }
 }
 
@@ -187,19 +188,22 @@ function writeToken(token: number): number {
   return at + 1;
 }
 
+/** Ensures room for a value's header and `bytes` more. */
 function makeRoom(bytes: number): void {
   if (at + HEAD_OF_VALUE_BYTES + bytes > slab.length) grow(HEAD_OF_VALUE_BYTES + bytes);
 }
 
 /** Moves the partial frame to a slab with room for `bytes` more. */
 function grow(bytes: number): void {
-  const used = at - start;
-  const needed = HEAD_BYTES_MAX + used + bytes;
-  const isLarge = needed > SLAB_BYTES;
-  const larger = Buffer.allocUnsafeSlow(isLarge ? Math.max(needed + SLAB_BYTES, used * 2) : SLAB_BYTES);
-  slab.copy(larger, HEAD_BYTES_MAX, start, at);
-  slab = larger;
+  const usedBytes = at - start;
+  const neededBytes = HEAD_BYTES_MAX + usedBytes + bytes;
+  const isLarge = neededBytes > SLAB_BYTES;
+  const newSlab = Buffer.allocUnsafeSlow(
+    isLarge ? Math.max(neededBytes + SLAB_BYTES, usedBytes * 2) : SLAB_BYTES,
+  );
+  slab.copy(newSlab, HEAD_BYTES_MAX, start, at);
+  slab = newSlab;
   start = HEAD_BYTES_MAX;
-  at = start + used;
-  if (!isLarge) shared = larger;
+  at = start + usedBytes;
+  if (!isLarge) shared = newSlab;
 }
