@@ -59,7 +59,8 @@ class ScheduledTimer implements Timer {
   #dueAtMs = 0;
   #isRef = true;
   #isCleared = false;
-  #waiting: AbortController | null = null;
+  /** Aborts the wait in progress. Null once the timer has fired or was cleared. */
+  #currentWait: AbortController | null = null;
 
   constructor(run: () => void, delayMs: number | null, repeats: boolean) {
     this.#run = run;
@@ -84,25 +85,25 @@ class ScheduledTimer implements Timer {
 
   clear(): void {
     this.#isCleared = true;
-    this.#waiting?.abort(null);
-    this.#waiting = null;
+    this.#currentWait?.abort(null);
+    this.#currentWait = null;
   }
 
   #setRef(isRef: boolean): this {
     if (isRef === this.#isRef) return this;
     this.#isRef = isRef;
-    if (this.#waiting !== null) this.#arm();
+    if (this.#currentWait !== null) this.#arm();
     return this;
   }
 
   #arm(): void {
-    this.#waiting?.abort(null);
-    const waiting = (this.#waiting = new AbortController());
+    this.#currentWait?.abort(null);
+    const controller = (this.#currentWait = new AbortController());
     const leftMs = Math.max(1, Math.ceil(this.#dueAtMs - performance.now()));
-    const options = { signal: waiting.signal, ref: this.#isRef };
+    const options = { signal: controller.signal, ref: this.#isRef };
     const fire = (): void => {
-      if (this.#waiting !== waiting) return;
-      this.#waiting = null;
+      if (this.#currentWait !== controller) return;
+      this.#currentWait = null;
       if (this.#repeats) this.refresh();
       this.#run();
     };
@@ -119,8 +120,9 @@ const isNative = (
 
 /** Matches the stack frames of Node itself and of `ws`. */
 const SOCKET_CODE = /[( ]node:|[\\/]ws[\\/]lib[\\/]/;
-const MENDED = Symbol.for("raftkv.nextTickMended");
+const IS_PATCHED = Symbol.for("raftkv.nextTickMended");
 const ticking: { nextTick: Tick } = process;
+/** The `process.nextTick` that `keepSocketsGoing` examined last. */
 let knownNextTick: unknown = null;
 
 /**
@@ -133,17 +135,18 @@ export function keepSocketsGoing(): void {
   const current: Tick & MaybeFake = ticking.nextTick;
   if (current === knownNextTick) return;
   knownNextTick = current;
-  const fake = current.clock;
-  if (fake === undefined || MENDED in fake) return;
-  const { nextTick: faked, _nextTick: real } = fake as Record<string, Tick | undefined>;
-  if (faked === undefined || real === undefined) return;
+  const fakeClock = current.clock;
+  if (fakeClock === undefined || IS_PATCHED in fakeClock) return;
+  const { nextTick: fakeTick, _nextTick: realTick } = fakeClock as Record<string, Tick | undefined>;
+  if (fakeTick === undefined || realTick === undefined) return;
   const route: Tick = (...values) => {
+    // The trace omits the frames from `current` inwards, so its first frame is the caller of `process.nextTick`.
     const trace = { stack: "" };
     Error.captureStackTrace(trace, current);
     const caller = trace.stack.split("\n", 2)[1] ?? "";
-    (SOCKET_CODE.test(caller) ? real : faked)(...values);
+    (SOCKET_CODE.test(caller) ? realTick : fakeTick)(...values);
   };
-  Object.assign(fake, { [MENDED]: true, nextTick: Object.assign(route, faked) });
+  Object.assign(fakeClock, { [IS_PATCHED]: true, nextTick: Object.assign(route, fakeTick) });
 }
 
 export function setTimeout(run: () => void, delayMs: number): Timer {
@@ -152,11 +155,11 @@ export function setTimeout(run: () => void, delayMs: number): Timer {
 }
 
 export function setInterval(run: () => void, everyMs: number): Timer {
-  const look = (): void => {
+  const runOnce = (): void => {
     keepSocketsGoing();
     run();
   };
-  return isNative ? native.setInterval(look, everyMs) : new ScheduledTimer(look, everyMs, true);
+  return isNative ? native.setInterval(runOnce, everyMs) : new ScheduledTimer(runOnce, everyMs, true);
 }
 
 export function setImmediate(run: () => void): Immediate {

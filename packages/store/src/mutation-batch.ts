@@ -52,11 +52,13 @@ export class MutationBatch {
   /** The store's position, or a private copy of it between `writeAhead` and `beginEntry`. */
   #position: BatchTarget["position"];
   /** The net change in each lease's key count from the changes written ahead. */
-  readonly #leaseKeys = new Map<number, number>();
+  readonly #pendingLeaseKeys = new Map<number, number>();
+  /** The index of the next change within its revision. */
   #sub = 0;
-  #changedInEntry = false;
+  /** Whether the current transaction has allocated its revision, through a change or `takeRevision`. */
+  #hasRevision = false;
   /** The store's revision before this batch, or null if the changes are not to be reported. */
-  #notedFrom: number | null = null;
+  #reportAfterRevision: number | null = null;
 
   constructor(target: BatchTarget) {
     this.#target = target;
@@ -83,13 +85,13 @@ export class MutationBatch {
     position.index = index;
     position.term = term;
     if (this.#position === position) this.beginTransaction();
-    else this.#showAhead();
+    else this.#publishWrittenAhead();
   }
 
   /** Begins a group of changes that share a revision. Direct writes call this instead of `beginEntry`. */
   beginTransaction(): void {
     this.#sub = 0;
-    this.#changedInEntry = false;
+    this.#hasRevision = false;
   }
 
   /** The store's revision, including the changes made by this batch so far. */
@@ -133,12 +135,12 @@ export class MutationBatch {
 
   /** Deletes a key. Does nothing and returns false if the key is absent or `ifLease` returns false for its lease. */
   delete(key: Uint8Array, ifLease?: (lease: number) => boolean): boolean {
-    const deleted = placed(key, NOTHING);
+    const deletion = placed(key, NOTHING);
     const { latest } = this.#target;
-    latest.lookUpBefore(deleted);
+    latest.lookUpBefore(deletion);
     if (latest.before.version === 0) return false;
     if (ifLease !== undefined && !ifLease(latest.before.lease)) return false;
-    this.#change(deleted, false, 0);
+    this.#change(deletion, false, 0);
     return true;
   }
 
@@ -157,13 +159,13 @@ export class MutationBatch {
 
   /** Sets whether `takeChanges` reports the changes from now on. */
   noteChanges(noted: boolean): void {
-    this.#notedFrom = noted ? this.revision : null;
+    this.#reportAfterRevision = noted ? this.revision : null;
   }
 
   /** Returns the batch's changes in order, or null if they are not to be reported. */
   takeChanges(): Change[] | null {
-    const from = this.#notedFrom;
-    this.#notedFrom = null;
+    const from = this.#reportAfterRevision;
+    this.#reportAfterRevision = null;
     if (from === null) return null;
     const changes: Change[] = [];
     for (const version of this.#target.memtables.since(from + 1))
@@ -173,8 +175,8 @@ export class MutationBatch {
 
   /** Allocates a revision for the transaction, even if it changes no key. */
   takeRevision(): void {
-    if (this.#changedInEntry) return;
-    this.#changedInEntry = true;
+    if (this.#hasRevision) return;
+    this.#hasRevision = true;
     this.#position.revision += 1;
     this.#target.emptyRevisions.add(this.#position.revision, this.#position.revision);
   }
@@ -182,7 +184,7 @@ export class MutationBatch {
   /** Raises the revision in an entry that changes no key. The skipped revisions are recorded as empty. */
   raiseRevision(revision: number): void {
     const { emptyRevisions, position } = this.#target;
-    invariant(!this.#changedInEntry, "the revision is raised by an entry that changes no key");
+    invariant(!this.#hasRevision, "the revision is raised by an entry that changes no key");
     invariant(
       revision > position.revision && Number.isSafeInteger(revision),
       "a raised revision is a safe integer above the current one",
@@ -192,23 +194,24 @@ export class MutationBatch {
   }
 
   /** Atomically makes the changes that were written ahead visible. */
-  #showAhead(): void {
+  #publishWrittenAhead(): void {
     const { onLeaseKeys, position } = this.#target;
     position.revision = this.#position.revision;
     position.keys = this.#position.keys;
     this.#position = position;
-    for (const [lease, change] of this.#leaseKeys) onLeaseKeys(lease, change);
-    this.#leaseKeys.clear();
-    if (this.#sub > NOTED_CHANGES_MAX) this.#notedFrom = null;
+    for (const [lease, change] of this.#pendingLeaseKeys) onLeaseKeys(lease, change);
+    this.#pendingLeaseKeys.clear();
+    if (this.#sub > NOTED_CHANGES_MAX) this.#reportAfterRevision = null;
   }
 
   /** The caller must have loaded the version that this change replaces into `latest.before`. */
   #change(put: PlacedPut, isPut: boolean, lease: number): number {
     const { latest, memtables, queue, marks, collectable } = this.#target;
     const position = this.#position;
-    if (!this.#changedInEntry) position.revision += 1;
+    // The first change allocates the revision. If `takeRevision` has done so, the revision no longer counts as empty.
+    if (!this.#hasRevision) position.revision += 1;
     else if (this.#sub === 0) this.#target.emptyRevisions.dropLast();
-    this.#changedInEntry = true;
+    this.#hasRevision = true;
     if (collectable.size > 0) collectable.delete(nameOf(put));
     const { lease: leaseBefore, modRevision: revisionBefore, version: versionBefore } = latest.before;
     latest.add(
@@ -243,7 +246,7 @@ export class MutationBatch {
   #leaseKeysChanged(lease: number, change: number): void {
     const { onLeaseKeys, position } = this.#target;
     if (this.#position === position) onLeaseKeys(lease, change);
-    else this.#leaseKeys.set(lease, (this.#leaseKeys.get(lease) ?? 0) + change);
+    else this.#pendingLeaseKeys.set(lease, (this.#pendingLeaseKeys.get(lease) ?? 0) + change);
   }
 }
 

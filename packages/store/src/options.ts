@@ -79,6 +79,7 @@ export const REAL_DISK: StoreDisk = { fileSystem: nodeFileSystem, openDatabase }
 export function storeOptions(options: Partial<StoreOptions>): ResolvedOptions {
   const { unsettledBytesMax: alias = DEFAULTS.memtableBytesMax, ...others } = options;
   checkSize("unsettledBytesMax", alias);
+  // Later fields win: `memtableBytesMax` over its deprecated alias, and the alias over the default.
   const complete = { ...DEFAULTS, memtableBytesMax: alias, ...others };
   for (const name of [
     "cacheBytes",

@@ -119,7 +119,7 @@ export abstract class ReadableStore {
    * @throws {StoreFailedError} an earlier write failed (S9).
    */
   get(key: Uint8Array, options?: { readonly revision?: number }): KeyValue | null {
-    return this.#readOne(readKey, key, this.#readable(options?.revision));
+    return this.#readOne(readKey, key, this.#resolveRevision(options?.revision));
   }
 
   /**
@@ -133,8 +133,8 @@ export abstract class ReadableStore {
 
   /** Like `range`, but without an object per entry, for callers that only encode the result. */
   async rangeList(query: RangeQuery): Promise<RangeList> {
-    const revision = this.#readable(query.revision);
-    return this.#reading(revision, () => readRange(this.parts, query, revision));
+    const revision = this.#resolveRevision(query.revision);
+    return this.#readPinned(revision, () => readRange(this.parts, query, revision));
   }
 
   /**
@@ -146,7 +146,7 @@ export abstract class ReadableStore {
     this.assertServing();
     const { latest, position } = this.parts;
     const { revision } = position;
-    return this.#reading(revision, () =>
+    return this.#readPinned(revision, () =>
       readRange(this.parts, query, revision, (found) => latest.holdFound(found, needsValues)),
     );
   }
@@ -156,7 +156,7 @@ export abstract class ReadableStore {
    * replicas, because each replica garbage-collects at its own pace.
    */
   async isBlank(range: KeyRange): Promise<boolean> {
-    return this.#reading(this.#readable(undefined), () => isBlank(this.parts, range));
+    return this.#readPinned(this.#resolveRevision(undefined), () => isBlank(this.parts, range));
   }
 
   /**
@@ -164,11 +164,11 @@ export abstract class ReadableStore {
    * @throws {FutureRevisionError} the revision is above the current one.
    * @throws {CompactedError} the revision is below the compaction floor.
    */
-  hold(asked: number): HeldRevision {
-    const revision = this.#readable(asked);
+  hold(requestedRevision: number): HeldRevision {
+    const revision = this.#resolveRevision(requestedRevision);
     const rangeList = async (query: RangeQuery): Promise<RangeList> => {
       this.assertServing();
-      return this.#reading(revision, () => readRange(this.parts, query, revision));
+      return this.#readPinned(revision, () => readRange(this.parts, query, revision));
     };
     return {
       revision,
@@ -194,32 +194,32 @@ export abstract class ReadableStore {
   async changes(fromRevision: number, limit: ChangesLimit): Promise<ChangeList> {
     this.assertServing();
     const { floor, revision } = this.parts.position;
-    const first = limit.fromFloor === true && floor > 0 ? floor : floor + 1;
-    if (fromRevision < first) throw new CompactedError(fromRevision, floor);
+    const firstAllowed = limit.fromFloor === true && floor > 0 ? floor : floor + 1;
+    if (fromRevision < firstAllowed) throw new CompactedError(fromRevision, floor);
     const source = { ...this.parts, floor };
-    return this.#reading(fromRevision - 1, () => listChanges(source, fromRevision, revision, limit));
+    return this.#readPinned(fromRevision - 1, () => listChanges(source, fromRevision, revision, limit));
   }
 
   /** Lets `read` see all history from the compaction floor to the current revision. It does not block writes. */
   async readPast<Result>(read: (past: Past) => Promise<Result>): Promise<Result> {
     this.assertServing();
-    return this.#reading(this.parts.position.floor, () => read(new Past(this.parts)));
+    return this.#readPinned(this.parts.position.floor, () => read(new Past(this.parts)));
   }
 
   /** Loads the live keys of a range for the next log entry. No entry may be applied until this resolves. */
   async loadRange(range: KeyRange): Promise<LoadedRange> {
     this.assertServing();
     const { revision } = this.parts.position;
-    return this.#reading(revision, () => loadRange(this.parts, range, revision));
+    return this.#readPinned(revision, () => loadRange(this.parts, range, revision));
   }
 
   /** Loads the keys attached to a lease, in key order. No entry may be applied until this resolves. */
   async loadLease(lease: number): Promise<LoadedRange> {
     this.assertServing();
-    const counted = this.countedKeys(lease);
-    return this.#reading(this.parts.position.revision, async () => {
+    const expectedKeys = this.countedKeys(lease);
+    return this.#readPinned(this.parts.position.revision, async () => {
       const loaded = await loadLease(this.parts, lease);
-      this.#expectMarks(lease, counted, loaded.length);
+      this.#requireLeaseKeys(lease, expectedKeys, loaded.length);
       return loaded;
     });
   }
@@ -230,11 +230,11 @@ export abstract class ReadableStore {
     limit: { readonly maxKeys: number; readonly maxBytes: number },
   ): Promise<LeaseKeys> {
     this.assertServing();
-    const counted = this.countedKeys(lease);
+    const expectedKeys = this.countedKeys(lease);
     const position = { ...this.parts.position };
-    return this.#reading(position.revision, async () => {
+    return this.#readPinned(position.revision, async () => {
       const found = await keysOfLease({ ...this.parts, position }, lease, limit);
-      if (!found.more) this.#expectMarks(lease, counted, found.keys.length);
+      if (!found.more) this.#requireLeaseKeys(lease, expectedKeys, found.keys.length);
       return found;
     });
   }
@@ -243,7 +243,7 @@ export abstract class ReadableStore {
   async leaseMarks(leases: LeaseSpan, { maxKeys }: { readonly maxKeys: number }): Promise<LeaseMarks> {
     this.assertServing();
     const { revision } = this.parts.position;
-    return this.#reading(revision, () => listLeaseMarks(this.parts, leases, { maxKeys, revision }));
+    return this.#readPinned(revision, () => listLeaseMarks(this.parts, leases, { maxKeys, revision }));
   }
 
   /**
@@ -251,8 +251,8 @@ export abstract class ReadableStore {
    * @throws {FutureRevisionError} the revision is above the current one.
    * @throws {CompactedError} the revision is below the compaction floor.
    */
-  async hash(asked?: number): Promise<ContentsHash> {
-    const revision = this.#readable(asked);
+  async hash(requestedRevision?: number): Promise<ContentsHash> {
+    const revision = this.#resolveRevision(requestedRevision);
     const { index: appliedIndex } = this.parts.position;
     if (this.#lastHash?.revision !== revision) {
       this.#lastHash = { revision, hash: this.#hashAt(revision) };
@@ -265,9 +265,9 @@ export abstract class ReadableStore {
    * until the hash is done, so prefer small parts.
    * @throws {CompactedError} the revision is below the compaction floor.
    */
-  async hashSlowly(asked: number, part: KeysPart, pace: Pace): Promise<HashedPart> {
-    const revision = this.#readable(asked);
-    return this.#reading(revision, () => hashContents(this.parts, revision, part, pace));
+  async hashSlowly(requestedRevision: number, part: KeysPart, pace: Pace): Promise<HashedPart> {
+    const revision = this.#resolveRevision(requestedRevision);
+    return this.#readPinned(revision, () => hashContents(this.parts, revision, part, pace));
   }
 
   /** Hashes the whole replicated state at one applied index, so that replicas can be compared. */
@@ -287,7 +287,7 @@ export abstract class ReadableStore {
   /** Returns the store's memory and disk usage. */
   async sizes(): Promise<StoreSizes> {
     this.assertServing();
-    return this.#reading(this.parts.position.revision, async () => ({
+    return this.#readPinned(this.parts.position.revision, async () => ({
       ...(await sizesOf(this.parts.database)),
       keys: this.parts.position.keys,
       unwrittenBytes: this.unwrittenBytes,
@@ -298,19 +298,19 @@ export abstract class ReadableStore {
 
   /** Estimates the fraction of `historyBytes` that a compaction up to the current revision would free. */
   async oldVersionsShare(): Promise<number> {
-    const revision = this.#readable(undefined);
-    return this.#reading(revision, () => oldVersionsShare(this.parts, revision));
+    const revision = this.#resolveRevision(undefined);
+    return this.#readPinned(revision, () => oldVersionsShare(this.parts, revision));
   }
 
   /** Adds up the live and the old versions under a prefix by folder. It does not block writes. */
   async usage(query: UsageQuery): Promise<FolderUsage> {
-    const revision = this.#readable(undefined);
-    return this.#reading(revision, () => folderUsage(this.parts, query, revision));
+    const revision = this.#resolveRevision(undefined);
+    return this.#readPinned(revision, () => folderUsage(this.parts, query, revision));
   }
 
   async #hashAt(revision: number): Promise<string> {
     try {
-      const { hash } = await this.#reading(revision, () => hashContents(this.parts, revision, EVERY_KEY));
+      const { hash } = await this.#readPinned(revision, () => hashContents(this.parts, revision, EVERY_KEY));
       return hash;
     } catch (error) {
       this.#lastHash = null;
@@ -319,9 +319,9 @@ export abstract class ReadableStore {
   }
 
   /** Throws if the lease index has fewer keys for the lease than the state machine counted (S13). */
-  #expectMarks(lease: number, counted: number | null, found: number): void {
-    if (counted === null || found >= counted) return;
-    const expected = `the marks of ${counted} keys of lease ${lease}`;
+  #requireLeaseKeys(lease: number, expectedKeys: number | null, found: number): void {
+    if (expectedKeys === null || found >= expectedKeys) return;
+    const expected = `the marks of ${expectedKeys} keys of lease ${lease}`;
     throw new StoreCorruptError(this.parts.database.location, expected, `${found}`);
   }
 
@@ -333,7 +333,8 @@ export abstract class ReadableStore {
     }
   }
 
-  async #reading<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
+  /** Runs `read` with `revision` pinned, so that the garbage collector keeps the history that it needs. */
+  async #readPinned<Result>(revision: number, read: () => Promise<Result>): Promise<Result> {
     try {
       return await this.parts.pins.during(revision, read);
     } catch (error) {
@@ -344,13 +345,13 @@ export abstract class ReadableStore {
   }
 
   /** Returns the revision to read, by default the current one. Throws if it cannot be read (S8). */
-  #readable(asked: number | undefined): number {
+  #resolveRevision(requestedRevision: number | undefined): number {
     this.assertServing();
     const { revision, floor } = this.parts.position;
-    if (asked === undefined) return revision;
-    if (asked > revision) throw new FutureRevisionError(asked, revision);
-    if (asked < floor) throw new CompactedError(asked, floor);
-    return asked;
+    if (requestedRevision === undefined) return revision;
+    if (requestedRevision > revision) throw new FutureRevisionError(requestedRevision, revision);
+    if (requestedRevision < floor) throw new CompactedError(requestedRevision, floor);
+    return requestedRevision;
   }
 }
 

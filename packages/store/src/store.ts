@@ -35,7 +35,13 @@ import { performance } from "./bytes/timers.js";
 const WRITING_TURN_MS = 4;
 const ALREADY_DURABLE: WhenDurable = () => Promise.resolve();
 
-/** The multi-version key-value store of one Raft group. See docs/internals/storage-format.md for its files. */
+/**
+ * The multi-version key-value store of one Raft group. See docs/internals/storage-format.md for its files.
+ *
+ * Writes come in two ways. Before `attachGroup`, they are *direct*: each is synced and checkpointed. Afterwards they
+ * come only from the log, in batches from `beginBatch` to `applyMutationsRaft`. The store serves until `#failure` or
+ * `#closing` is set.
+ */
 export class Store extends ReadableStore {
   readonly #options: ResolvedOptions;
   readonly #fileSystem: StoreDisk["fileSystem"];
@@ -66,6 +72,8 @@ export class Store extends ReadableStore {
     const { queue, position } = parts;
     const onFailure = (error: Error): void => this.fail(error);
     queue.onFailure = onFailure;
+    // The revisions of the durable checkpoint and of the one being written. The checkpointer updates them, and the
+    // batch stores undo data for both (S3).
     const marks = { recorded: position.revision, pending: null };
     this.#options = options;
     this.#directState = new Map(checkpoint?.state);
@@ -93,6 +101,7 @@ export class Store extends ReadableStore {
       { flusher: this.#flusher, directory, fileSystem, generation, sample, state, marks, onFailure },
       checkpoint,
     );
+    // The deleted keys whose tombstones the collector is about to remove. The batch takes out any key that it writes.
     const collectable = new Set<string>();
     const recorded = (): Checkpoint | null => this.checkpointed;
     this.#collector = new Collector({
@@ -122,8 +131,13 @@ export class Store extends ReadableStore {
     options: Partial<StoreOptions> = {},
     disk: StoreDisk = REAL_DISK,
   ): Promise<Store> {
-    const complete = storeOptions(options);
-    return new Store(directory, await openAtCheckpoint(directory, complete, disk), complete, disk);
+    const resolvedOptions = storeOptions(options);
+    return new Store(
+      directory,
+      await openAtCheckpoint(directory, resolvedOptions, disk),
+      resolvedOptions,
+      disk,
+    );
   }
 
   /** The last durable checkpoint, or null if there is none. The log entries after it must be kept (S4). */
@@ -204,7 +218,7 @@ export class Store extends ReadableStore {
       batch === this.#batch && this.#batchOpen,
       "the batch that is handed over is the one that was begun",
     );
-    await this.#apply(this.#options.mode === "sync");
+    await this.#endBatch(this.#options.mode === "sync");
   }
 
   /**
@@ -212,10 +226,10 @@ export class Store extends ReadableStore {
    * resolves. Only the state machine may call it (S6).
    */
   async deletePrefixAtRaft(entry: Applied, prefix: Uint8Array): Promise<PrefixDeletion> {
-    const loaded = await this.loadRange(prefixRange(prefix));
+    const loadedKeys = await this.loadRange(prefixRange(prefix));
     const batch = this.beginBatch();
     batch.beginEntry(entry.index, entry.term);
-    return this.#deleteLoaded(batch, loaded, this.#options.mode === "sync");
+    return this.#deleteLoaded(batch, loadedKeys, this.#options.mode === "sync");
   }
 
   /**
@@ -231,7 +245,7 @@ export class Store extends ReadableStore {
       throw this.noticed(error);
     }
     const { revision } = batch;
-    await this.#apply(true);
+    await this.#endBatch(true);
     await this.checkpoint(ALREADY_DURABLE);
     return { revision };
   }
@@ -243,10 +257,10 @@ export class Store extends ReadableStore {
    */
   async deletePrefixAt(prefix: Uint8Array): Promise<PrefixDeletion> {
     this.#assertDirect();
-    const loaded = await this.loadRange(prefixRange(prefix));
-    const done = await this.#deleteLoaded(this.#beginDirect(), loaded, true);
+    const loadedKeys = await this.loadRange(prefixRange(prefix));
+    const deletion = await this.#deleteLoaded(this.#beginDirect(), loadedKeys, true);
     await this.checkpoint(ALREADY_DURABLE);
-    return done;
+    return deletion;
   }
 
   /**
@@ -258,9 +272,9 @@ export class Store extends ReadableStore {
   async checkpoint(whenDurable: WhenDurable): Promise<Checkpoint> {
     this.assertServing();
     try {
-      const made = await this.#checkpointer.make(whenDurable);
+      const newCheckpoint = await this.#checkpointer.make(whenDurable);
       this.#collector.checkpointed();
-      return made;
+      return newCheckpoint;
     } catch (error) {
       throw this.#failure ?? error;
     }
@@ -268,13 +282,14 @@ export class Store extends ReadableStore {
 
   /**
    * Opens a snapshot stream at the current applied index or slightly later (S10). Writes pause briefly while the write
-   * queue drains, and LevelDB then takes none until it is flushed (S18). The reader must be closed, because an open snapshot keeps disk space from being freed.
+   * queue drains, and LevelDB then takes none until it is flushed (S18). The reader must be closed, because an open
+   * snapshot keeps disk space from being freed.
    */
   async openSnapshot({ withStamps = true } = {}): Promise<SnapshotReader> {
     while (this.#snapshotOpening !== null) await this.#snapshotOpening;
     this.assertServing();
-    let opened = (): void => undefined;
-    this.#snapshotOpening = new Promise((resolve) => (opened = resolve));
+    let resumeWrites = (): void => undefined;
+    this.#snapshotOpening = new Promise((resolve) => (resumeWrites = resolve));
     try {
       do await this.parts.queue.drained();
       while (this.parts.queue.unwrittenBytes > 0);
@@ -290,7 +305,7 @@ export class Store extends ReadableStore {
       return new SnapshotReader({ source, position, state, onClosed, onError });
     } finally {
       this.#snapshotOpening = null;
-      opened();
+      resumeWrites();
     }
   }
 
@@ -305,12 +320,12 @@ export class Store extends ReadableStore {
   /** Fails the store permanently, so that reads and writes throw (S9). Calls `onFailure` or `onDamage` once. */
   fail(cause: unknown): void {
     if (this.#failure !== null) return;
-    const classified = levelFailure(this.parts.database.location, cause);
+    const diagnosis = levelFailure(this.parts.database.location, cause);
     const failure = new StoreFailedError(cause);
-    this.#failure = classified instanceof StoreCorruptError ? classified : failure;
+    this.#failure = diagnosis instanceof StoreCorruptError ? diagnosis : failure;
     this.parts.queue.fail(this.#failure);
     const { onDamage, onFailure } = this.#options;
-    if (classified instanceof StoreCorruptError && onDamage !== undefined) onDamage(classified);
+    if (diagnosis instanceof StoreCorruptError && onDamage !== undefined) onDamage(diagnosis);
     else onFailure(failure);
   }
 
@@ -353,22 +368,22 @@ export class Store extends ReadableStore {
     return batch;
   }
 
-  async #deleteLoaded(batch: MutationBatch, loaded: LoadedRange, sync: boolean): Promise<PrefixDeletion> {
-    for (const { key } of loaded) batch.delete(key);
+  async #deleteLoaded(batch: MutationBatch, loadedKeys: LoadedRange, sync: boolean): Promise<PrefixDeletion> {
+    for (const { key } of loadedKeys) batch.delete(key);
     const { revision } = batch;
-    await this.#apply(sync);
-    return { revision, deleted: loaded.length };
+    await this.#endBatch(sync);
+    return { revision, deleted: loadedKeys.length };
   }
 
-  async #apply(sync: boolean): Promise<void> {
+  async #endBatch(sync: boolean): Promise<void> {
     this.#batchOpen = false;
     this.parts.latest.release();
     const changes = this.#batch.takeChanges();
-    const wait = this.parts.queue.handOver(sync);
-    if (wait !== null) await wait;
+    const queueReady = this.parts.queue.handOver(sync);
+    if (queueReady !== null) await queueReady;
     if (changes !== null && changes.length > 0) this.onChanges?.(changes);
-    const room = this.#flusher.relieve();
-    if (room !== null) await room;
+    const memoryFreed = this.#flusher.relieve();
+    if (memoryFreed !== null) await memoryFreed;
     if (this.#snapshotOpening !== null) await this.#snapshotOpening;
   }
 
@@ -377,10 +392,10 @@ export class Store extends ReadableStore {
   }
 
   protected override noticed(error: unknown): unknown {
-    const classified = levelFailure(this.parts.database.location, error);
-    if (!(classified instanceof StoreCorruptError)) return error;
-    this.fail(classified);
-    return classified;
+    const diagnosis = levelFailure(this.parts.database.location, error);
+    if (!(diagnosis instanceof StoreCorruptError)) return error;
+    this.fail(diagnosis);
+    return diagnosis;
   }
 
   protected override countedKeys(lease: number): number | null {

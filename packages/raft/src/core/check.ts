@@ -136,28 +136,31 @@ function checkWithinTerm(now: RaftStatus, before: RaftStatus): void {
   );
   if (before.role !== "leader" || now.role !== "leader") return;
   invariant(now.lastIndex >= before.lastIndex, "a leader appends only (§3.6.3)");
-  const changes = now.configurationIndex > before.configurationIndex;
-  if (changes) {
+  const hasNewConfiguration = now.configurationIndex > before.configurationIndex;
+  if (hasNewConfiguration) {
     invariant(
       before.configurationIndex <= now.commitIndex,
       "a change of the members starts when the one before is committed (R21)",
     );
     invariant(
-      isJoint(before.configuration) || isJoint(now.configuration) || oneStep(now, before),
+      isJoint(before.configuration) || isJoint(now.configuration) || isOneStep(now, before),
       "members change one at a time or through a joint configuration (§4.2, §4.3)",
     );
   }
   for (const progress of now.progress) {
-    const known = before.progress.find(({ id }) => id === progress.id);
-    if (known !== undefined && !changes) {
-      invariant(progress.matchIndex >= known.matchIndex, "matchIndex never falls within a term (R11)");
+    const progressBefore = before.progress.find(({ id }) => id === progress.id);
+    if (progressBefore !== undefined && !hasNewConfiguration) {
+      invariant(
+        progress.matchIndex >= progressBefore.matchIndex,
+        "matchIndex never falls within a term (R11)",
+      );
     }
   }
 }
 
 /** Whether at most one voter was added or removed, so that every old majority overlaps every new one. */
-function oneStep(now: RaftStatus, before: RaftStatus): boolean {
+function isOneStep(now: RaftStatus, before: RaftStatus): boolean {
   const { voters } = now.configuration;
-  const kept = before.configuration.voters.filter((id) => voters.includes(id)).length;
-  return voters.length - kept + (before.configuration.voters.length - kept) <= 1;
+  const commonVoters = before.configuration.voters.filter((id) => voters.includes(id)).length;
+  return voters.length - commonVoters + (before.configuration.voters.length - commonVoters) <= 1;
 }

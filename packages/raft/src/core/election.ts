@@ -27,6 +27,7 @@ export function campaign(state: RaftState): void {
   leaveRole(state);
   state.role = "preCandidate";
   state.leader = null;
+  // The next campaign is scheduled now, in case this one fails. Only a few such quick retries follow a leader's loss.
   if (state.quickCampaigns > 0) {
     state.quickCampaigns -= 1;
     campaignSoon(state);
@@ -119,11 +120,11 @@ export function handlePreVoteResponse(state: RaftState, message: PreVoteResponse
 
 /** Handles RequestVote (§3.4, §3.6.1). The message's term is already the current term. */
 export function handleVoteRequest(state: RaftState, message: VoteRequest): void {
-  const free = state.votedFor === message.from || (state.votedFor === null && state.leader === null);
+  const isVoteFree = state.votedFor === message.from || (state.votedFor === null && state.leader === null);
   // A promise to honor the old leader's lease still holds after this server has moved to a new term (R8, R19).
-  const bound = isPromised(state) && state.promisedTo !== message.from && !message.transfer;
+  const isBoundByLease = isPromised(state) && state.promisedTo !== message.from && !message.transfer;
   // This server votes even if it is a learner in its own configuration, which may be out of date (R5).
-  const mayVote = free && (!bound || state.votedFor === message.from);
+  const mayVote = isVoteFree && (!isBoundByLease || state.votedFor === message.from);
   const granted = mayVote && isUpToDate(state, message.lastLogTerm, message.lastLogIndex);
   const response: VoteResponse = {
     kind: "voteResponse",
@@ -207,8 +208,8 @@ function becomeLeader(state: RaftState): void {
 
 /** The leader counts its own copy of an entry only after it is synced (R1, §10.2.1). */
 export function noteOwnDurable(state: RaftState): void {
-  const own = state.progress.get(state.options.id);
-  if (own?.acknowledged(state.outbox.durableIndex) === true) maybeCommit(state);
+  const ownProgress = state.progress.get(state.options.id);
+  if (ownProgress?.acknowledged(state.outbox.durableIndex) === true) maybeCommit(state);
 }
 
 /** Compares logs by the term of the last entry, then by length (§3.6.1, R5). */
@@ -235,11 +236,14 @@ function campaignSoon(state: RaftState): void {
   const { fastFailoverTicks, id, priority } = state.options;
   if (state.quickCampaigns === 0 || fastFailoverTicks === 0 || leaseSettings(state) !== null) return;
   if (!isVoter(configuration, id) || lacksData(state)) return;
-  const round = new Set([...configuration.voters, ...configuration.outgoing]).size * fastFailoverTicks;
-  const soon = fastFailoverTicks + (PRIORITY_MAX - priority) * round + state.random.below(round);
-  const at = state.electionElapsedTicks + soon;
-  if (at >= state.electionTimeoutTicks) return;
+  // Each priority has its own time window, the highest priority first. A server picks a random tick in its window. The
+  // window grows with the number of voters, so that two of them rarely campaign at once.
+  const windowTicks = new Set([...configuration.voters, ...configuration.outgoing]).size * fastFailoverTicks;
+  const delayTicks =
+    fastFailoverTicks + (PRIORITY_MAX - priority) * windowTicks + state.random.below(windowTicks);
+  const timeoutTicks = state.electionElapsedTicks + delayTicks;
+  if (timeoutTicks >= state.electionTimeoutTicks) return;
   // The flag marks the timeout as shortened, so that the normal timeout is restored once a leader is heard from.
   state.leaderConnectionLost = true;
-  state.electionTimeoutTicks = at;
+  state.electionTimeoutTicks = timeoutTicks;
 }

@@ -64,6 +64,7 @@ export function tickTransfer(state: RaftState): void {
   const isIneligible = !mayLead(state, transfer.to);
   if (!isIneligible && transfer.elapsedTicks < state.options.electionTimeoutTicks) return;
   const target = state.progress.get(transfer.to);
+  // A target that got TimeoutNow and did not take over counts as having declined. `bestTarget` tries it last.
   if (transfer.asked && target !== undefined) target.declinedTick = state.ticks;
   state.transfer = null;
   if (transfer.commanded) refuse(state, "expired");
@@ -92,23 +93,26 @@ export function bestTarget(state: RaftState): ServerId | null {
   let best: ServerId | null = null;
   let bestMatch = -1;
   let bestDeclinedTick = Infinity;
-  for (const [id, known] of progress) {
-    if (!mayLead(state, id) || ticks - known.heardTick >= options.electionTimeoutTicks) continue;
-    if (known.declinedTick > bestDeclinedTick) continue;
-    if (known.declinedTick < bestDeclinedTick) bestMatch = -1;
-    bestDeclinedTick = known.declinedTick;
-    const isNext = best === null || precedesInRing(options.id, id, best);
-    if (known.matchIndex > bestMatch || (known.matchIndex === bestMatch && isNext)) {
+  for (const [id, member] of progress) {
+    if (!mayLead(state, id) || ticks - member.heardTick >= options.electionTimeoutTicks) continue;
+    // `declinedTick` is the time of the member's last failure to take over, or 0. The lowest one wins, and `matchIndex`
+    // decides only among equals.
+    if (member.declinedTick > bestDeclinedTick) continue;
+    if (member.declinedTick < bestDeclinedTick) bestMatch = -1;
+    bestDeclinedTick = member.declinedTick;
+    const winsTie = best === null || precedesInRing(options.id, id, best);
+    if (member.matchIndex > bestMatch || (member.matchIndex === bestMatch && winsTie)) {
       best = id;
-      bestMatch = known.matchIndex;
+      bestMatch = member.matchIndex;
     }
   }
   return best;
 }
 
-/** Whether `a` precedes `b` in the ring of ids that starts after `own`. */
-function precedesInRing(own: ServerId, a: ServerId, b: ServerId): boolean {
-  return a > own === b > own ? a < b : a > own;
+/** Whether `a` precedes `b` in the ring of ids that starts after `ownId`. */
+function precedesInRing(ownId: ServerId, a: ServerId, b: ServerId): boolean {
+  // The ids above `ownId` come first. Two ids on the same side of it are in ascending order.
+  return a > ownId === b > ownId ? a < b : a > ownId;
 }
 
 /** A voter that is leaving a joint configuration may still lead. It may be the only server with all data (R24). */

@@ -67,21 +67,21 @@ export class LogShape {
     const entryTerm = this.termAt(index);
     if (entryTerm === null) return null;
     let { configuration } = this.#base;
-    for (const at of this.#configurations) {
-      if (at.index > index) break;
-      ({ configuration } = at);
+    for (const entry of this.#configurations) {
+      if (entry.index > index) break;
+      ({ configuration } = entry);
     }
     return { index, term: entryTerm, configuration };
   }
 
   /** Returns the configuration that applies at `index`, followed by all later ones. */
   configurationsFrom(index: LogIndex): Configuration[] {
-    const found = [this.#base.configuration];
-    for (const at of this.#configurations) {
-      if (at.index <= index) found.length = 0;
-      found.push(at.configuration);
+    const configurations = [this.#base.configuration];
+    for (const entry of this.#configurations) {
+      if (entry.index <= index) configurations.length = 0;
+      configurations.push(entry.configuration);
     }
-    return found;
+    return configurations;
   }
 
   /** Discards the entries up to `index`, which becomes the base (§5.1). */
@@ -89,6 +89,7 @@ export class LogShape {
     const base = this.baseAt(index);
     invariant(base !== null && index >= this.#base.index, "the compaction index is in the log");
     this.#base = base;
+    // A run is dropped if the next run starts at or before the first remaining entry.
     while ((this.#runs[1]?.from ?? Infinity) <= index + 1) this.#runs.shift();
     if (index >= this.#lastIndex) this.#runs.length = 0;
     while ((this.#configurations[0]?.index ?? Infinity) <= index) this.#configurations.shift();
@@ -131,7 +132,7 @@ export class LogShape {
       invariant(run.term >= this.lastTerm, "terms in a log never fall");
       this.#runs.push({ term: run.term, from: run.from });
     }
-    for (const at of configurations) this.#configurations.push(at);
+    for (const entry of configurations) this.#configurations.push(entry);
     this.#lastIndex = logIndex(to - 1);
   }
 
@@ -149,14 +150,17 @@ export class LogShape {
   /** Appends the entries of `shapes` from index `from` on, which must be `lastIndex + 1`. */
   appendShapes(shapes: EntryShapes, from: LogIndex): void {
     invariant(from === this.#lastIndex + 1, "entries are appended without a gap");
-    let next = 0;
-    while (next < shapes.configurations.length && (shapes.configurations[next]?.index ?? Infinity) < from)
-      next += 1;
+    let configurationAt = 0;
+    while (
+      configurationAt < shapes.configurations.length &&
+      (shapes.configurations[configurationAt]?.index ?? Infinity) < from
+    )
+      configurationAt += 1;
     for (const run of shapes.runs) {
       for (let index = Math.max(run.from, from); index < run.to; index += 1) {
-        const at = shapes.configurations[next];
-        const configuration = at !== undefined && at.index === index ? at.configuration : null;
-        if (configuration !== null) next += 1;
+        const entry = shapes.configurations[configurationAt];
+        const configuration = entry !== undefined && entry.index === index ? entry.configuration : null;
+        if (configuration !== null) configurationAt += 1;
         this.append(run.term, shapes.sizes[index - shapes.from] ?? 0, configuration);
       }
     }
@@ -204,7 +208,7 @@ export class LogShape {
     const configurations =
       this.#configurations.length === 0
         ? this.#configurations
-        : this.#configurations.filter((at) => at.index >= from && at.index < to);
+        : this.#configurations.filter((entry) => entry.index >= from && entry.index < to);
     return { from, to, runs: this.runsIn(from, to), sizes, configurations };
   }
 
@@ -217,13 +221,13 @@ export class LogShape {
    */
   lastAtOrBelow(index: LogIndex, maxTerm: Term): LogIndex {
     const baseIndex = this.#base.index;
-    let at: number = Math.min(index, this.#lastIndex);
-    while (at > baseIndex) {
-      const run = this.#runs[this.#runAt(logIndex(at))];
-      if (run === undefined || run.term <= maxTerm) return logIndex(at);
-      at = Math.max(run.from - 1, baseIndex);
+    let candidate: number = Math.min(index, this.#lastIndex);
+    while (candidate > baseIndex) {
+      const run = this.#runs[this.#runAt(logIndex(candidate))];
+      if (run === undefined || run.term <= maxTerm) return logIndex(candidate);
+      candidate = Math.max(run.from - 1, baseIndex);
     }
-    return logIndex(at === baseIndex && this.#base.term > maxTerm ? baseIndex - 1 : at);
+    return logIndex(candidate === baseIndex && this.#base.term > maxTerm ? baseIndex - 1 : candidate);
   }
 
   /** Returns the position in #runs of the run that contains `index`. */

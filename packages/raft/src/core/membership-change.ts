@@ -59,25 +59,25 @@ export const isMember = ({ voters, outgoing, learners }: Configuration, id: Serv
 
 /** Applies `change` to a non-joint configuration. Returns the new configuration or a refusal. */
 export function applyChange(
-  from: Configuration,
+  current: Configuration,
   change: MembershipChange,
 ): Configuration | MembershipRefusal {
-  const voters = new Set(from.voters);
-  const learners = new Set(from.learners);
-  const witnesses = new Set(from.witnesses);
+  const voters = new Set(current.voters);
+  const learners = new Set(current.learners);
+  const witnesses = new Set(current.witnesses);
   for (const member of change.members) {
     const refusal = changeMember(member, voters, learners, witnesses);
     if (refusal !== null) return refusal;
   }
   if (![...voters].some((id) => !witnesses.has(id))) return "noDataVoter";
   const { directory } = change;
-  if (directory === undefined && equal(voters, from.voters) && equal(learners, from.learners))
+  if (directory === undefined && hasSameIds(voters, current.voters) && hasSameIds(learners, current.learners))
     return "noChange";
-  const joint = change.joint !== "auto" || difference(voters, from.voters) > 1;
+  const needsJoint = change.joint !== "auto" || changedVoters(voters, current.voters) > 1;
   const next: Configuration = {
-    ...from,
+    ...current,
     voters: [...voters],
-    outgoing: joint ? from.voters : [],
+    outgoing: needsJoint ? current.voters : [],
     learners: [...learners],
     autoLeave: change.joint !== "manual",
     ...(directory === undefined ? {} : { directory }),
@@ -85,14 +85,14 @@ export function applyChange(
   // A removed witness remains a witness for as long as the joint configuration includes it.
   return {
     ...next,
-    witnesses: [...new Set([...from.witnesses, ...witnesses])].filter((id) => isMember(next, id)),
+    witnesses: [...new Set([...current.witnesses, ...witnesses])].filter((id) => isMember(next, id)),
   };
 }
 
 /** Returns the configuration that follows a joint one (§4.3). */
 export function withoutOutgoing(joint: Configuration): Configuration {
-  const left = { ...joint, outgoing: [] };
-  return { ...left, witnesses: joint.witnesses.filter((id) => isMember(left, id)) };
+  const successor = { ...joint, outgoing: [] };
+  return { ...successor, witnesses: joint.witnesses.filter((id) => isMember(successor, id)) };
 }
 
 export function isValidLease({ electionTimeoutMicros, marginPercent }: LeaseSettings): boolean {
@@ -135,11 +135,11 @@ function changeMember(
   }
 }
 
-function difference(voters: ReadonlySet<ServerId>, before: readonly ServerId[]): number {
-  const kept = before.filter((id) => voters.has(id)).length;
-  return voters.size - kept + (before.length - kept);
+function changedVoters(voters: ReadonlySet<ServerId>, before: readonly ServerId[]): number {
+  const commonVoters = before.filter((id) => voters.has(id)).length;
+  return voters.size - commonVoters + (before.length - commonVoters);
 }
 
-function equal(now: ReadonlySet<ServerId>, before: readonly ServerId[]): boolean {
+function hasSameIds(now: ReadonlySet<ServerId>, before: readonly ServerId[]): boolean {
   return now.size === before.length && before.every((id) => now.has(id));
 }

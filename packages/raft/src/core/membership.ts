@@ -13,36 +13,37 @@ type Command = "changeMembership" | "leaveJoint" | "changeLease";
 
 /** Changes the membership in one step if that is safe, otherwise through a joint configuration (§4.2, §4.3). */
 export function handleChangeMembership(state: RaftState, change: MembershipChange): void {
-  const early = cannotChange(state);
-  if (early !== null) {
-    refuse(state, "changeMembership", early);
+  const stateRefusal = refusalOfAnyChange(state);
+  if (stateRefusal !== null) {
+    refuse(state, "changeMembership", stateRefusal);
     return;
   }
+  // `applyChange` returns the new configuration, or a refusal as a string.
   const next = applyChange(state.log.configuration, change);
-  const refusal = typeof next === "string" ? next : lagging(state, change);
+  const refusal = typeof next === "string" ? next : refusalOfLaggingLearner(state, change);
   if (refusal !== null) refuse(state, "changeMembership", refusal);
-  else if (typeof next !== "string") enter(state, next);
+  else if (typeof next !== "string") appendConfiguration(state, next);
 }
 
 export function handleLeaveJoint(state: RaftState): void {
   const { log } = state;
-  let refusal = refuseUnlessLeader(state);
+  let refusal = refusalUnlessLeader(state);
   if (refusal === null && !isJoint(log.configuration)) refusal = "noChange";
   if (refusal === null && log.configurationIndex > state.commitIndex) refusal = "changeInFlight";
   if (refusal !== null) refuse(state, "leaveJoint", refusal);
-  else enter(state, withoutOutgoing(log.configuration));
+  else appendConfiguration(state, withoutOutgoing(log.configuration));
 }
 
 /** Lease settings are part of the configuration, so they apply as soon as the entry is appended (R19, R21). */
 export function handleChangeLease(state: RaftState, lease: LeaseSettings | null): void {
-  let refusal = cannotChange(state);
+  let refusal = refusalOfAnyChange(state);
   if (refusal === null && lease !== null && !isValidLease(lease)) refusal = "badLease";
   if (refusal !== null) {
     refuse(state, "changeLease", refusal);
     return;
   }
   state.leaseSinceMicros = state.nowMicros ?? 0;
-  enter(state, { ...state.log.configuration, lease });
+  appendConfiguration(state, { ...state.log.configuration, lease });
 }
 
 /** Leaves a committed joint configuration, including one inherited from the previous leader (§4.3, R21). */
@@ -51,7 +52,7 @@ export function leaveJointWhenCommitted(state: RaftState): void {
   const { configuration } = log;
   if (!isJoint(configuration) || !configuration.autoLeave) return;
   if (log.configurationIndex > state.commitIndex || !hasCommittedInTerm(state)) return;
-  enter(state, withoutOutgoing(configuration));
+  appendConfiguration(state, withoutOutgoing(configuration));
 }
 
 /**
@@ -67,21 +68,21 @@ export function stepDownWhenRemoved(state: RaftState): void {
   becomeFollower(state, state.currentTerm, null);
 }
 
-function enter(state: RaftState, configuration: Configuration): void {
+function appendConfiguration(state: RaftState, configuration: Configuration): void {
   appendOwn(state, configuration);
   // The new configuration may have a smaller quorum, which may be enough to commit more entries.
   maybeCommit(state);
 }
 
-function refuseUnlessLeader(state: RaftState): MembershipRefusal | null {
+function refusalUnlessLeader(state: RaftState): MembershipRefusal | null {
   if (state.role === "leader") return null;
   return state.leader === null ? "noLeader" : "notLeader";
 }
 
 /** Allows one change at a time, and none before the leader has committed an entry of its term (§4.1, R21). */
-function cannotChange(state: RaftState): MembershipRefusal | null {
+function refusalOfAnyChange(state: RaftState): MembershipRefusal | null {
   const { log } = state;
-  const refusal = refuseUnlessLeader(state);
+  const refusal = refusalUnlessLeader(state);
   if (refusal !== null) return refusal;
   if (!hasCommittedInTerm(state)) return "termNotCommitted";
   // The log must not grow during a leadership transfer, and a change would append an entry (R20).
@@ -97,14 +98,14 @@ function cannotChange(state: RaftState): MembershipRefusal | null {
  * with data failed, nobody could send the learner those entries. In a group with witnesses, the learner must therefore
  * have the log up to the current configuration entry (R24).
  */
-function lagging(state: RaftState, change: MembershipChange): MembershipRefusal | null {
+function refusalOfLaggingLearner(state: RaftState, change: MembershipChange): MembershipRefusal | null {
   const { log, options, progress } = state;
   for (const member of change.members) {
     if (member.kind !== "promote") continue;
-    const known = progress.get(member.id);
-    if (known === undefined || known.state !== "replicate") return "notCaughtUp";
-    if (log.lastIndex - known.matchIndex > options.promotionLagEntriesMax) return "notCaughtUp";
-    if (log.configuration.witnesses.length > 0 && known.matchIndex < log.configurationIndex)
+    const learner = progress.get(member.id);
+    if (learner === undefined || learner.state !== "replicate") return "notCaughtUp";
+    if (log.lastIndex - learner.matchIndex > options.promotionLagEntriesMax) return "notCaughtUp";
+    if (log.configuration.witnesses.length > 0 && learner.matchIndex < log.configurationIndex)
       return "notCaughtUp";
   }
   return null;

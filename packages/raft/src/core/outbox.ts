@@ -27,20 +27,24 @@ interface PendingWrite {
 /**
  * Collects the Raft core's output until its caller, the shell, takes it. Holds back messages that must wait for the
  * disk (R1), and tracks what each pending write will make durable.
+ *
+ * A change to the term, vote or log is first *unwritten*. `takeWrite` hands it to the shell, which makes it *pending*,
+ * and `persisted` reports it *durable*.
  */
 export class Outbox<P extends Proposal> {
   appended: AppendedProposals<P>[] = [];
   reads: ReadGrant[] = [];
+  /** `rejected` has proposals and reads, and `refused` has administrative commands. */
   rejected: Rejection<P>[] = [];
   refused: Refusal[] = [];
   snapshots: SnapshotTask[] = [];
   #sendNow: Message[] = [];
   #heldBack: Message[] = [];
-  #hardState: HardState | null = null;
-  #base: LogBase | null = null;
+  #unwrittenHardState: HardState | null = null;
+  #unwrittenBase: LogBase | null = null;
   /** The first index that has not been handed to the shell for writing, or null if there is none. */
   #unwrittenFrom: LogIndex | null = null;
-  readonly #pending: PendingWrite[] = [];
+  readonly #pendingWrites: PendingWrite[] = [];
   #lastWriteSeq = 0;
   #durableIndex: LogIndex;
 
@@ -65,7 +69,7 @@ export class Outbox<P extends Proposal> {
   }
 
   saveHardState(currentTerm: Term, votedFor: ServerId | null): void {
-    this.#hardState = { currentTerm, votedFor };
+    this.#unwrittenHardState = { currentTerm, votedFor };
   }
 
   /** Schedules the entries from `from` on for writing. They replace any entries on disk at those indexes. */
@@ -76,31 +80,31 @@ export class Outbox<P extends Proposal> {
   /** Called after a truncation, so that no pending write marks an index from `from` on as durable (R15). */
   truncated(from: LogIndex): void {
     const last = logIndex(from - 1);
-    for (const write of this.#pending) if (write.lastIndex > last) write.lastIndex = last;
+    for (const write of this.#pendingWrites) if (write.lastIndex > last) write.lastIndex = last;
     if (this.#durableIndex > last) this.#durableIndex = last;
     if (this.#unwrittenFrom !== null && this.#unwrittenFrom > from) this.#unwrittenFrom = from;
   }
 
   /** Called when a snapshot replaces the whole log. Unwritten and pending entries are void. */
   replaced(base: LogBase): void {
-    for (const write of this.#pending) write.lastIndex = logIndex(0);
+    for (const write of this.#pendingWrites) write.lastIndex = logIndex(0);
     if (this.#durableIndex > base.index) this.#durableIndex = base.index;
     this.#unwrittenFrom = null;
-    this.#base = base;
+    this.#unwrittenBase = base;
   }
 
   /** Marks all writes up to `writeSeq` as durable, and returns the latest hard state among them. */
   persisted(writeSeq: number): HardState | null {
     invariant(writeSeq <= this.#lastWriteSeq, "only a write that was handed out can be persisted");
     let hardState: HardState | null = null;
-    let done = 0;
-    for (const write of this.#pending) {
+    let durableWrites = 0;
+    for (const write of this.#pendingWrites) {
       if (write.writeSeq > writeSeq) break;
       hardState = write.hardState ?? hardState;
       if (write.lastIndex > this.#durableIndex) this.#durableIndex = write.lastIndex;
-      done += 1;
+      durableWrites += 1;
     }
-    this.#pending.splice(0, done);
+    this.#pendingWrites.splice(0, durableWrites);
     return hardState;
   }
 
@@ -109,8 +113,8 @@ export class Outbox<P extends Proposal> {
       this.#sendNow.length === 0 &&
       this.#heldBack.length === 0 &&
       this.#unwrittenFrom === null &&
-      this.#hardState === null &&
-      this.#base === null &&
+      this.#unwrittenHardState === null &&
+      this.#unwrittenBase === null &&
       this.appended.length === 0 &&
       this.reads.length === 0 &&
       this.rejected.length === 0 &&
@@ -133,10 +137,11 @@ export class Outbox<P extends Proposal> {
   takeWrite(log: LogShape): StorageWrite | null {
     const { lastIndex } = log;
     const from = this.#unwrittenFrom;
-    const base = this.#base;
-    if (from === null && base === null && this.#hardState === null) {
+    const base = this.#unwrittenBase;
+    if (from === null && base === null && this.#unwrittenHardState === null) {
       if (this.#heldBack.length === 0) return null;
-      if (this.#pending.length === 0) {
+      // With writes pending, an empty write carries the messages, so that they wait for those writes.
+      if (this.#pendingWrites.length === 0) {
         this.#sendNow.push(...this.#heldBack);
         this.#heldBack = [];
         return null;
@@ -145,18 +150,18 @@ export class Outbox<P extends Proposal> {
     this.#lastWriteSeq += 1;
     const write: StorageWrite = {
       writeSeq: this.#lastWriteSeq,
-      hardState: this.#hardState,
+      hardState: this.#unwrittenHardState,
       base,
       entries: from === null ? [] : log.runsIn(from, logIndex(lastIndex + 1)),
       thenSend: this.#heldBack,
     };
-    this.#pending.push({
+    this.#pendingWrites.push({
       writeSeq: write.writeSeq,
       hardState: write.hardState,
       lastIndex: from === null && base === null ? logIndex(0) : lastIndex,
     });
-    this.#hardState = null;
-    this.#base = null;
+    this.#unwrittenHardState = null;
+    this.#unwrittenBase = null;
     this.#unwrittenFrom = null;
     this.#heldBack = [];
     return write;

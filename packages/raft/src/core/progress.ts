@@ -73,10 +73,10 @@ export class Progress {
 
   /** Returns to probing after a snapshot was sent or failed. The next heartbeat response triggers the probe. */
   snapshotDone(ok: boolean): void {
-    const behind = ok ? Math.max(this.matchIndex, this.snapshotIndex) : this.matchIndex;
+    const expectedMatch = ok ? Math.max(this.matchIndex, this.snapshotIndex) : this.matchIndex;
     this.catchingUp &&= ok;
     this.#become("probe");
-    this.nextIndex = logIndex(behind + 1);
+    this.nextIndex = logIndex(expectedMatch + 1);
     this.probeSent = true;
   }
 
@@ -116,6 +116,8 @@ export class Progress {
       this.becomeProbe();
       return true;
     }
+    // Only the rejection of the current probe counts. The next probe goes back as far as `retryFrom` says, but never to
+    // an entry that is known to match.
     if (prevLogIndex !== this.nextIndex - 1) return false;
     const next = Math.max(Math.min(prevLogIndex, retryFrom + 1), this.matchIndex + 1);
     invariant(next >= 1, "nextIndex is at least 1");

@@ -47,13 +47,14 @@ import { handOverFromWitness, witnessCompactable } from "./witness.js";
  */
 export class Raft<P extends Proposal = Proposal> {
   readonly #state: RaftState<P>;
-  #softState: SoftState;
-  #compactable: LogIndex;
+  /** The values that the shell already knows. A Ready includes them only when they have changed. */
+  #reportedSoftState: SoftState;
+  #reportedCompactable: LogIndex;
 
   constructor(options: RaftOptions, restart: RaftRestart) {
     this.#state = startState<P>(options, restart);
-    this.#softState = { role: "follower", currentTerm: this.#state.currentTerm, leader: null };
-    this.#compactable = this.#state.log.base.index;
+    this.#reportedSoftState = { role: "follower", currentTerm: this.#state.currentTerm, leader: null };
+    this.#reportedCompactable = this.#state.log.base.index;
   }
 
   /**
@@ -251,21 +252,21 @@ export class Raft<P extends Proposal = Proposal> {
 
   #hasSoftStateChanged(): boolean {
     const { role, currentTerm, leader } = this.#state;
-    const before = this.#softState;
+    const before = this.#reportedSoftState;
     return before.role !== role || before.currentTerm !== currentTerm || before.leader !== leader;
   }
 
   #takeSoftState(): SoftState | null {
     if (!this.#hasSoftStateChanged()) return null;
     const { role, currentTerm, leader } = this.#state;
-    this.#softState = { role, currentTerm, leader };
-    return this.#softState;
+    this.#reportedSoftState = { role, currentTerm, leader };
+    return this.#reportedSoftState;
   }
 
   #takeCompactable(): LogIndex | null {
     const compactable = witnessCompactable(this.#state);
-    if (compactable <= this.#compactable || compactable <= this.#state.log.base.index) return null;
-    this.#compactable = compactable;
+    if (compactable <= this.#reportedCompactable || compactable <= this.#state.log.base.index) return null;
+    this.#reportedCompactable = compactable;
     return compactable;
   }
 }

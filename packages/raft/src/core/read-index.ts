@@ -82,8 +82,8 @@ function grantByLease(state: RaftState): void {
 function startRound(state: RaftState): void {
   const { leaderReads } = state;
   const { waiting, waitingForMajority, waitingRemote } = leaderReads;
-  const count = waiting.length + waitingForMajority.length + waitingRemote.size;
-  if (count === 0 || !mayStartRound(state)) return;
+  const waitingCount = waiting.length + waitingForMajority.length + waitingRemote.size;
+  if (waitingCount === 0 || !mayStartRound(state)) return;
   // Until the leader commits an entry of its term, its commit index may lag behind acknowledged writes (R18).
   if (!hasCommittedInTerm(state)) return;
   leaderReads.lastRound += 1;
@@ -107,13 +107,15 @@ function confirmRounds(state: RaftState): void {
   const { leaderReads, options, progress } = state;
   const { rounds } = leaderReads;
   if (rounds.length === 0) return;
-  const confirmed = quorumReached(state.log.configuration, (voter) =>
+  // This is the highest round that a majority has answered. The leader itself counts for every round.
+  const confirmedRound = quorumReached(state.log.configuration, (voter) =>
     voter === options.id ? Infinity : (progress.get(voter)?.readRoundAcked ?? 0),
   );
   // An answer to a later round confirms the earlier ones too, because it was asked for after their reads had arrived.
   for (let round = rounds[0]; round !== undefined; round = rounds[0]) {
-    if (confirmed < round.number) return;
+    if (confirmedRound < round.number) return;
     rounds.shift();
+    // Later rounds may overlap if this one was slow, and go only to the peers that answered first (read-round.ts).
     leaderReads.isSlow = isSlow(state, round);
     if (round.askedAll) noteFastPeers(state, round.number);
     for (const readId of round.local) grantLocal(state, readId, round.readIndex, null);

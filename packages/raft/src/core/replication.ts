@@ -116,15 +116,15 @@ export function handleAppendResponse(state: RaftState, message: AppendResponse):
     progress.refused(message.prevLogIndex, retryFrom);
     return;
   }
-  const advanced = progress.acknowledged(message.matchIndex);
+  const hasAdvanced = progress.acknowledged(message.matchIndex);
   // Any acknowledgement that is not stale ends probing. A member in the snapshot state must acknowledge the snapshot's
   // index. Until then it still lacks compacted entries, which appends cannot deliver (R23).
-  const agrees =
+  const mayPipeline =
     progress.state === "probe"
       ? message.matchIndex >= progress.matchIndex
       : progress.state === "snapshot" && progress.matchIndex >= progress.snapshotIndex;
-  if (agrees) progress.becomeReplicate();
-  if (advanced) maybeCommit(state);
+  if (mayPipeline) progress.becomeReplicate();
+  if (hasAdvanced) maybeCommit(state);
   if (progress.matchIndex >= state.commitIndex) progress.catchingUp = false;
 }
 

@@ -8,12 +8,12 @@ const STRETCHES_MAX = 256 * 1024;
  */
 export class SizeSums {
   /** The first index of each stretch. */
-  #starts: number[] = [];
+  #firstIndexes: number[] = [];
   /** The total size of all entries before each stretch. */
-  #before: number[] = [];
+  #bytesBefore: number[] = [];
   /** The index after the last entry. */
   #end: number;
-  #bytes = 0;
+  #totalBytes = 0;
   #stretchBytes = STRETCH_BYTES_MIN;
   #lastStretchFound = 0;
 
@@ -26,67 +26,68 @@ export class SizeSums {
   }
 
   add(bytes: number): void {
-    const begun = this.#before.at(-1);
-    if (begun === undefined || this.#bytes + bytes - begun > this.#stretchBytes) {
-      if (this.#starts.length >= STRETCHES_MAX) this.#thin();
-      this.#starts.push(this.#end);
-      this.#before.push(this.#bytes);
+    const bytesBeforeLast = this.#bytesBefore.at(-1);
+    if (bytesBeforeLast === undefined || this.#totalBytes + bytes - bytesBeforeLast > this.#stretchBytes) {
+      if (this.#firstIndexes.length >= STRETCHES_MAX) this.#mergeStretches();
+      this.#firstIndexes.push(this.#end);
+      this.#bytesBefore.push(this.#totalBytes);
     }
     this.#end += 1;
-    this.#bytes += bytes;
+    this.#totalBytes += bytes;
   }
 
   /** Returns the running total of entry sizes up to `index`, exclusive. Subtract two totals to get a range's size. */
   before(index: number): number {
-    if (index >= this.#end) return this.#bytes;
+    if (index >= this.#end) return this.#totalBytes;
     const at = this.#stretchWith(index);
-    const from = this.#starts[at] ?? index;
-    const to = this.#starts[at + 1] ?? this.#end;
-    const bytesFrom = this.#before[at] ?? 0;
-    const bytesTo = this.#before[at + 1] ?? this.#bytes;
+    const from = this.#firstIndexes[at] ?? index;
+    const to = this.#firstIndexes[at + 1] ?? this.#end;
+    const bytesFrom = this.#bytesBefore[at] ?? 0;
+    const bytesTo = this.#bytesBefore[at + 1] ?? this.#totalBytes;
+    // The total is interpolated between the start and the end of the stretch.
     return bytesFrom + Math.floor(((bytesTo - bytesFrom) * (index - from)) / (to - from));
   }
 
   /** Returns the end of the longest range that starts at `from` and fits in `bytesMax`. It may be empty. */
   endWithin(from: number, bytesMax: number): number {
-    const most = this.before(from) + bytesMax;
+    const totalMax = this.before(from) + bytesMax;
     let low = from;
     let high = this.#end;
     while (low < high) {
       const middle = Math.ceil((low + high) / 2);
-      if (this.before(middle) <= most) low = middle;
+      if (this.before(middle) <= totalMax) low = middle;
       else high = middle - 1;
     }
     return low;
   }
 
   truncate(from: number): void {
-    this.#bytes = this.before(from);
-    while ((this.#starts.at(-1) ?? 0) >= from) {
-      this.#starts.pop();
-      this.#before.pop();
+    this.#totalBytes = this.before(from);
+    while ((this.#firstIndexes.at(-1) ?? 0) >= from) {
+      this.#firstIndexes.pop();
+      this.#bytesBefore.pop();
     }
     this.#end = from;
   }
 
   /** Drops the stretches that lie entirely below `index`. */
   dropBefore(index: number): void {
-    let covered = 0;
-    while ((this.#starts[covered + 1] ?? Infinity) <= index) covered += 1;
-    this.#starts.splice(0, covered);
-    this.#before.splice(0, covered);
+    let dropCount = 0;
+    while ((this.#firstIndexes[dropCount + 1] ?? Infinity) <= index) dropCount += 1;
+    this.#firstIndexes.splice(0, dropCount);
+    this.#bytesBefore.splice(0, dropCount);
   }
 
   /** Returns the position of the stretch that contains `index`. The previous result is tried first. */
   #stretchWith(index: number): number {
     const last = this.#lastStretchFound;
-    if ((this.#starts[last] ?? Infinity) <= index && index < (this.#starts[last + 1] ?? Infinity))
+    if ((this.#firstIndexes[last] ?? Infinity) <= index && index < (this.#firstIndexes[last + 1] ?? Infinity))
       return last;
     let low = 0;
-    let high = this.#starts.length - 1;
+    let high = this.#firstIndexes.length - 1;
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
-      if ((this.#starts[middle] ?? Infinity) <= index) low = middle;
+      if ((this.#firstIndexes[middle] ?? Infinity) <= index) low = middle;
       else high = middle - 1;
     }
     this.#lastStretchFound = low;
@@ -94,17 +95,17 @@ export class SizeSums {
   }
 
   /** Doubles the stretch size and merges neighboring stretches that fit. */
-  #thin(): void {
+  #mergeStretches(): void {
     this.#stretchBytes *= 2;
     const starts: number[] = [];
     const before: number[] = [];
-    for (const [at, start] of this.#starts.entries()) {
-      const bytesTo = this.#before[at + 1] ?? this.#bytes;
+    for (const [at, start] of this.#firstIndexes.entries()) {
+      const bytesTo = this.#bytesBefore[at + 1] ?? this.#totalBytes;
       if (bytesTo - (before.at(-1) ?? -Infinity) <= this.#stretchBytes) continue;
       starts.push(start);
-      before.push(this.#before[at] ?? 0);
+      before.push(this.#bytesBefore[at] ?? 0);
     }
-    this.#starts = starts;
-    this.#before = before;
+    this.#firstIndexes = starts;
+    this.#bytesBefore = before;
   }
 }

@@ -39,7 +39,7 @@ export function handleSnapshotReported(state: RaftState, peer: ServerId, ok: boo
 export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot): void {
   const { base, from } = message;
   if (logCovers(state, base)) {
-    takeCommitted(state, base, from);
+    commitFromOwnLog(state, base, from);
     return;
   }
   if (!message.withData) {
@@ -47,6 +47,7 @@ export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot
     return;
   }
   const incoming = state.incomingSnapshot;
+  // An announcement is ignored while this leader's snapshot with at least the same base is already arriving.
   if (
     incoming !== null &&
     incoming.from === from &&
@@ -75,7 +76,7 @@ export function handleSnapshotReceived(
   state.incomingSnapshot = null;
   if (logCovers(state, base)) {
     state.outbox.snapshots.push({ kind: "discard" });
-    takeCommitted(state, base, from);
+    commitFromOwnLog(state, base, from);
     return;
   }
   install(state, base, from, { withData: true });
@@ -106,7 +107,7 @@ function logCovers(state: RaftState, base: LogBase): boolean {
   return base.index <= state.commitIndex || state.log.termAt(base.index) === base.term;
 }
 
-function takeCommitted(state: RaftState, base: LogBase, leader: ServerId): void {
+function commitFromOwnLog(state: RaftState, base: LogBase, leader: ServerId): void {
   advanceCommit(state, base.index);
   acknowledge(state, leader, state.commitIndex);
 }

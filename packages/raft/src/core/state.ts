@@ -133,9 +133,9 @@ export function heardLeader(state: RaftState, leader: ServerId): void {
 
 /** Updates the leader's `progress` to hold exactly the members of the current configuration. */
 export function trackMembers(state: RaftState): void {
-  const now = members(state.log.configuration);
-  for (const id of state.progress.keys()) if (!now.includes(id)) state.progress.delete(id);
-  for (const id of now) {
+  const memberIds = members(state.log.configuration);
+  for (const id of state.progress.keys()) if (!memberIds.includes(id)) state.progress.delete(id);
+  for (const id of memberIds) {
     if (!state.progress.has(id)) {
       state.progress.set(id, new Progress(logIndex(state.log.lastIndex + 1), state.options, state.ticks));
     }

@@ -62,13 +62,15 @@ export class WalAppender {
   readonly #options: AppenderOptions;
   readonly #preparer: SegmentPreparer;
   readonly #encoder = new BatchEncoder();
+  /** The segment being written, and its entry in `segments`. Both are null until the first batch. */
   #segment: OpenSegment | null = null;
   #use: SegmentUse | null = null;
   #nextBatch: number;
   #lastSeq: number;
   /** The callback of the batch in progress, or null if there is none. */
-  #done: Completion | null = null;
-  #failed: Error | null = null;
+  #onBatchDone: Completion | null = null;
+  /** The error with which all further batches are rejected, after a failure or `close`. */
+  #failure: Error | null = null;
   #batches = 0;
   #syncs = 0;
 
@@ -86,6 +88,7 @@ export class WalAppender {
     return this.#preparer.isReady;
   }
 
+  /** The paths of compacted segments' files that are kept for recycling (W13). */
   get spares(): string[] {
     return this.#preparer.spares;
   }
@@ -105,12 +108,12 @@ export class WalAppender {
    * batch may or may not be on disk. Calls must not overlap.
    */
   append(appends: readonly Append[], done: Completion): void {
-    if (this.#failed !== null || this.#done !== null) {
-      const error = this.#failed ?? new Error("a batch was appended while another is in progress");
+    if (this.#failure !== null || this.#onBatchDone !== null) {
+      const error = this.#failure ?? new Error("a batch was appended while another is in progress");
       queueMicrotask(() => done(error));
       return;
     }
-    this.#done = done;
+    this.#onBatchDone = done;
     const bytes = batchBytes(appends);
     const segment = this.#segment;
     if (segment !== null && this.#use !== null && this.#use.bytes + bytes <= segment.bytes) {
@@ -118,29 +121,29 @@ export class WalAppender {
       return;
     }
     this.#rotate(appends).then(
-      ({ segment: fresh, use, parts }) => this.#write(fresh, use, parts, appends),
+      ({ segment: nextSegment, use, parts }) => this.#write(nextSegment, use, parts, appends),
       (error: unknown) => this.#finish(error as Error),
     );
   }
 
   /** Rejects all further batches, because another part of the log has failed (W1). */
   fail(error: Error): void {
-    this.#failed ??= error;
+    this.#failure ??= error;
   }
 
   /** Frees the unused preallocated space, unless the log has failed. No batch may be in progress. */
   async close(): Promise<void> {
     const segment = this.#segment;
-    const clean = this.#failed === null;
+    const isHealthy = this.#failure === null;
     this.#segment = null;
-    this.#failed ??= new Error("the appender is closed");
-    await this.#preparer.close({ remove: clean });
-    if (segment !== null && clean) {
+    this.#failure ??= new Error("the appender is closed");
+    await this.#preparer.close({ remove: isHealthy });
+    if (segment !== null && isHealthy) {
       await segment.file.truncate(this.#use?.bytes ?? SEGMENT_HEADER_BYTES);
       await segment.file.sync();
     }
     await segment?.file.close();
-    if (clean) await this.#options.fileSystem.syncDirectory(this.#options.dir);
+    if (isHealthy) await this.#options.fileSystem.syncDirectory(this.#options.dir);
   }
 
   /** Switches to the next segment, whose first batch starts with the state of every group (W10). */
@@ -190,6 +193,7 @@ export class WalAppender {
       seed: segment.seed,
     });
     const end = offset + batchBytes(parts);
+    // A recycled file still has its old contents, so zeros must mark where the batches end (W13).
     if (segment.isRecycled && end < segment.bytes) buffers.push(endMark(end, segment.bytes));
     const { clock, onSynced } = this.#options;
     const startMs = clock.now();
@@ -201,15 +205,15 @@ export class WalAppender {
       segment.file.datasync((syncError) => {
         if (syncError === null) {
           onSynced(clock.now() - startMs);
-          this.#note(appends, segment.number, offset, parts.length - appends.length);
+          this.#updateGroups(appends, segment.number, offset, parts.length - appends.length);
           this.#nextBatch += 1;
           this.#lastSeq = lastSeq;
           this.#batches += 1;
           this.#syncs += 1;
           use.bytes = end;
           // Mark the previous batch's segment. That is the current segment, unless this batch started a new one.
-          const followed = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
-          if (followed !== undefined) followed.isFollowed = true;
+          const previousUse = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
+          if (previousUse !== undefined) previousUse.isFollowed = true;
           // The next segment is prepared once this one is half full. It is then ready in time, and a small log never
           // needs a second file.
           if (use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
@@ -223,7 +227,7 @@ export class WalAppender {
    * Updates each group's state and entry locations after a batch is written. `controlParts` is the number of groups
    * whose state records precede the appends in the batch. It is 0 except in a segment's first batch.
    */
-  #note(appends: readonly Append[], segment: number, offset: number, controlParts: number): void {
+  #updateGroups(appends: readonly Append[], segment: number, offset: number, controlParts: number): void {
     let record = controlParts * CONTROL_RECORDS;
     for (const append of appends) {
       let group = this.groups.get(append.group);
@@ -243,9 +247,9 @@ export class WalAppender {
   }
 
   #finish(error: Error | null): void {
-    const done = this.#done;
-    this.#done = null;
-    if (error !== null) this.#failed = error;
+    const done = this.#onBatchDone;
+    this.#onBatchDone = null;
+    if (error !== null) this.#failure = error;
     done?.(error);
   }
 }

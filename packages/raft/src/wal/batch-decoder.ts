@@ -95,8 +95,10 @@ export function readBatchHeader(bytes: Buffer, origin: BatchOrigin): BatchHeader
   };
 }
 
+/** The bytes that the current batch's checksum covers. `splitRecords` collects them, and `decodeBatch` checks them. */
 const digest = new Digest();
 
+/** A record whose body, the batch's bytes [from, to), is not decoded yet. `count` is its number of entries. */
 interface RawRecord {
   readonly kind: number;
   readonly group: number;
@@ -107,13 +109,13 @@ interface RawRecord {
 
 /** Verifies and decodes a batch. `bytes` must be `header.length` long, and the returned frames refer to it. */
 export function decodeBatch(bytes: Buffer, header: BatchHeader, seed: number): LogRecord[] | Damage {
-  const raw = splitRecords(bytes, header.records);
-  if (raw instanceof Damage) return raw;
+  const rawRecords = splitRecords(bytes, header.records);
+  if (rawRecords instanceof Damage) return rawRecords;
   const expected = bytes.readUInt32LE(4);
   const found = digest.checksum(seed);
   if (expected !== found) return new Damage(4, `the batch checksum ${hex(expected)}`, hex(found));
   const records: LogRecord[] = [];
-  for (const record of raw) {
+  for (const record of rawRecords) {
     const decoded = decodeRecord(bytes, record);
     if (decoded instanceof Damage) return decoded;
     records.push(decoded);

@@ -45,23 +45,24 @@ export function batchBytes(parts: readonly BatchPart[]): number {
 
 /** Encodes one batch at a time. The returned buffers are valid until the next call. */
 export class BatchEncoder {
+  /** `#gather` collects the bytes to write, and `#digest` those that the batch's checksum covers. */
   readonly #gather = new Gather();
   readonly #digest = new Digest();
-  #records = 0;
+  #recordCount = 0;
 
   /** Returns the buffers to write consecutively at `fields.offset`. Large frames are not copied. */
   encode(parts: readonly BatchPart[], fields: BatchFields): Buffer[] {
-    let unpadded = BATCH_HEADER_BYTES;
-    this.#records = 0;
+    let unpaddedBytes = BATCH_HEADER_BYTES;
+    this.#recordCount = 0;
     for (const part of parts) {
-      unpadded += part.bytes;
-      this.#records += part.control.length + (part.entries.length === 0 ? 0 : 1);
+      unpaddedBytes += part.bytes;
+      this.#recordCount += part.control.length + (part.entries.length === 0 ? 0 : 1);
     }
-    const length = align(unpadded);
+    const length = align(unpaddedBytes);
     const header = this.#gather.reserve(BATCH_HEADER_BYTES);
     header.writeUInt32LE(BATCH_MAGIC, 0);
     header.writeUInt32LE(length, 8);
-    header.writeUInt32LE(this.#records, 12);
+    header.writeUInt32LE(this.#recordCount, 12);
     writeInteger(header, 16, fields.number);
     writeInteger(header, 24, fields.epoch);
     writeInteger(header, 32, fields.offset);
@@ -75,7 +76,7 @@ export class BatchEncoder {
       }
       if (part.entries.length > 0) this.#addEntries(part.entries);
     }
-    this.#gather.reserve(length - unpadded).fill(0);
+    this.#gather.reserve(length - unpaddedBytes).fill(0);
     header.writeUInt32LE(this.#digest.checksum(fields.seed), 4);
     return this.#gather.take();
   }

@@ -18,18 +18,21 @@ interface Overwrite {
   readonly from: LogIndex;
 }
 
-/** One group's log, including queued appends. Validates each append and tracks which entries are readable on disk. */
+/**
+ * One group's log, including queued appends. Validates each append and tracks which entries are readable on disk. An
+ * append passes through it twice: `accept` when it is queued, and `settle` when it is durable.
+ */
 export class GroupTail {
   readonly group: GroupId;
   readonly memtable: GroupMemtable | null;
   #base: LogBase | null;
   #lastIndex: LogIndex;
-  readonly #runs: TermRuns;
+  readonly #termRuns: TermRuns;
   /** Entries below this index are durable and are not being overwritten. */
-  #stable: LogIndex;
-  #overwrites: Overwrite[] = [];
+  #stableEnd: LogIndex;
+  #pendingOverwrites: Overwrite[] = [];
   /** Counts overwrites, so that a disk read can detect that it raced with one. */
-  #rewrites = 0;
+  #overwriteCount = 0;
 
   constructor(options: {
     readonly group: GroupId;
@@ -41,10 +44,10 @@ export class GroupTail {
     this.group = options.group;
     this.#base = options.base;
     this.#lastIndex = options.lastIndex;
-    this.#runs = options.runs;
-    this.#stable = logIndex(options.lastIndex + 1);
+    this.#termRuns = options.runs;
+    this.#stableEnd = logIndex(options.lastIndex + 1);
     this.memtable =
-      options.memtableBytes === null ? null : new GroupMemtable(options.memtableBytes, this.#stable);
+      options.memtableBytes === null ? null : new GroupMemtable(options.memtableBytes, this.#stableEnd);
   }
 
   get baseIndex(): LogIndex {
@@ -56,11 +59,11 @@ export class GroupTail {
   }
 
   get stable(): LogIndex {
-    return this.#stable;
+    return this.#stableEnd;
   }
 
   get rewrites(): number {
-    return this.#rewrites;
+    return this.#overwriteCount;
   }
 
   /**
@@ -86,18 +89,20 @@ export class GroupTail {
   /** Called when `append` and all earlier appends are on disk. */
   settle(append: Append): void {
     if (append.base === null && append.entries.length === 0) return;
-    if (this.#overwrites.length > 0)
-      this.#overwrites = this.#overwrites.filter((entry) => entry.seq > append.seq);
+    if (this.#pendingOverwrites.length > 0)
+      this.#pendingOverwrites = this.#pendingOverwrites.filter((entry) => entry.seq > append.seq);
+    // The log is durable to the end of this append, but a later append may be about to overwrite a part of it.
     let stable = (append.entries.at(-1)?.index ?? append.baseLastIndex) + 1;
-    for (const overwrite of this.#overwrites) stable = Math.min(stable, overwrite.from);
-    this.#stable = logIndex(stable);
-    this.memtable?.evict(this.#stable);
+    for (const overwrite of this.#pendingOverwrites) stable = Math.min(stable, overwrite.from);
+    this.#stableEnd = logIndex(stable);
+    this.memtable?.evict(this.#stableEnd);
   }
 
   /** Whether the index and term of `base` match an entry of the log or the log's current base. */
   holds(base: LogBase): boolean {
-    const held = base.index === this.baseIndex ? (this.#base?.term ?? base.term) : this.#runs.at(base.index);
-    return base.index <= this.#lastIndex && held === base.term;
+    const termInLog =
+      base.index === this.baseIndex ? (this.#base?.term ?? base.term) : this.#termRuns.at(base.index);
+    return base.index <= this.#lastIndex && termInLog === base.term;
   }
 
   /** Returns the log's last index after `base` is set. */
@@ -127,15 +132,15 @@ export class GroupTail {
   }
 
   #setBase(base: LogBase, lastIndex: LogIndex, seq: number): void {
-    const kept = lastIndex > base.index;
+    const keepsEntries = lastIndex > base.index;
     const next = logIndex(lastIndex + 1);
-    if (kept) {
-      this.#runs.dropThrough(base.index);
+    if (keepsEntries) {
+      this.#termRuns.dropThrough(base.index);
       this.memtable?.dropBefore(logIndex(base.index + 1));
     } else {
-      this.#runs.clear();
+      this.#termRuns.clear();
       this.memtable?.restart(next);
-      this.#rewrite(logIndex(Math.min(this.baseIndex + 1, next)), seq);
+      this.#noteOverwrite(logIndex(Math.min(this.baseIndex + 1, next)), seq);
     }
     this.#base = base;
     this.#lastIndex = lastIndex;
@@ -145,18 +150,18 @@ export class GroupTail {
     const first = batch.entries[0];
     if (first === undefined) return;
     if (first.index <= this.#lastIndex) {
-      this.#runs.truncate(first.index);
-      this.#rewrite(first.index, seq);
+      this.#termRuns.truncate(first.index);
+      this.#noteOverwrite(first.index, seq);
     }
-    for (const frame of batch.entries) this.#runs.add(frame.index, frame.term);
+    for (const frame of batch.entries) this.#termRuns.add(frame.index, frame.term);
     this.#lastIndex = logIndex(first.index + batch.entries.length - 1);
     this.memtable?.add(batch.entries);
   }
 
-  #rewrite(from: LogIndex, seq: number): void {
-    this.#rewrites += 1;
-    this.#overwrites.push({ seq, from });
-    this.#stable = logIndex(Math.min(this.#stable, from));
+  #noteOverwrite(from: LogIndex, seq: number): void {
+    this.#overwriteCount += 1;
+    this.#pendingOverwrites.push({ seq, from });
+    this.#stableEnd = logIndex(Math.min(this.#stableEnd, from));
   }
 }
 

@@ -71,27 +71,27 @@ export async function inspectLog(options: InspectOptions): Promise<Inspection> {
   const { dir, from = 0, onProgress, onRecords } = options;
   const view = await StableView.open(options.fileSystem ?? nodeFileSystem, dir);
   try {
-    const total = view.bytes;
+    const totalBytes = view.bytes;
     let batches = 0;
     let entries = 0;
-    let before = 0;
+    let finishedBytes = 0;
     const run = new RecoveryRun(dir, (batch) => {
       batches += 1;
       for (const record of batch.records) if (record.kind === "entries") entries += record.frames.length;
-      onProgress?.(before + batch.offset + batch.header.length, total);
+      onProgress?.(finishedBytes + batch.offset + batch.header.length, totalBytes);
       return onRecords === undefined || batch.header.lastSeq < from ? undefined : onRecords(recordsOf(batch));
     });
     for (const name of view.names()) {
       const path = `${dir}/${name}`;
       const { bytes, file } = view.file(path);
       await run.readSegment(file, path, segmentNumber(name) ?? 0, bytes);
-      before += bytes;
-      onProgress?.(before, total);
+      finishedBytes += bytes;
+      onProgress?.(finishedBytes, totalBytes);
     }
     const { groups, lastSeq, newestEpoch, segments, torn } = run.finish([]);
     return {
       segments: segments.length,
-      bytes: total,
+      bytes: totalBytes,
       batches,
       entries,
       lastPosition: lastSeq,
@@ -118,8 +118,8 @@ function recordsOf({ bytes, header, offset, path, records }: ReadBatch): Inspect
   const location = { file: path, position: header.lastSeq, batch: header.number };
   const checksum = bytes.readUInt32LE(4);
   if (records.length === 0) {
-    const none = { group: null, index: null, term: null };
-    return [{ ...location, offset, length: header.length, ...none, type: "seal", checksum }];
+    const nullFields = { group: null, index: null, term: null };
+    return [{ ...location, offset, length: header.length, ...nullFields, type: "seal", checksum }];
   }
   const inspected: InspectedRecord[] = [];
   let at = BATCH_HEADER_BYTES;

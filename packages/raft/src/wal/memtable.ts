@@ -34,8 +34,8 @@ export class GroupMemtable {
   #nextIndex: number;
   #bytes = 0;
   /** The frames of the last `add`. They are requested most often, so they are returned without copying. */
-  #latest: readonly Frame[] = [];
-  #latestFrom = 0;
+  #lastAdded: readonly Frame[] = [];
+  #lastAddedFrom = 0;
 
   constructor(bytesMax: number, nextIndex: number) {
     this.#bytesMax = bytesMax;
@@ -62,29 +62,31 @@ export class GroupMemtable {
     if (first === undefined) return;
     if (first.index < this.#firstIndex) this.restart(first.index);
     else this.truncate(first.index);
-    let begin = first;
+    // Frames that are adjacent in memory are copied together. The run being collected starts with `runFirst`, and ends
+    // at the offset `end` of its buffer.
+    let runFirst = first;
     let { end } = first;
     let room = this.#blocks.roomFor(first.size);
     for (const frame of frames) {
-      const isAdjacent = frame.source === begin.source && frame.start === end;
-      const isRunFull = frame.end - begin.start > room || frame.index - begin.index === RUN_ENTRIES_MAX;
+      const isAdjacent = frame.source === runFirst.source && frame.start === end;
+      const isRunFull = frame.end - runFirst.start > room || frame.index - runFirst.index === RUN_ENTRIES_MAX;
       if (frame !== first && (!isAdjacent || isRunFull)) {
-        this.#copy(begin, frame.index, end);
-        begin = frame;
+        this.#copyIn(runFirst, frame.index, end);
+        runFirst = frame;
         room = this.#blocks.roomFor(frame.size);
       }
       ({ end } = frame);
     }
-    this.#copy(begin, first.index + frames.length, end);
+    this.#copyIn(runFirst, first.index + frames.length, end);
     this.#nextIndex = first.index + frames.length;
-    this.#latest = frames;
-    this.#latestFrom = first.index;
+    this.#lastAdded = frames;
+    this.#lastAddedFrom = first.index;
   }
 
   truncate(from: number): void {
     if (from >= this.#nextIndex) return;
-    this.#latest = [];
-    for (let last = this.#last(); last !== undefined && last.to > from; last = this.#last()) {
+    this.#lastAdded = [];
+    for (let last = this.#lastRun(); last !== undefined && last.to > from; last = this.#lastRun()) {
       const end = last.from >= from ? last.start : offsetIn(last, from);
       this.#bytes -= last.end - end;
       last.end = end;
@@ -102,7 +104,7 @@ export class GroupMemtable {
     this.#runs = [];
     this.#head = 0;
     this.#bytes = 0;
-    this.#latest = [];
+    this.#lastAdded = [];
     this.#firstIndex = nextIndex;
     this.#nextIndex = nextIndex;
   }
@@ -113,7 +115,7 @@ export class GroupMemtable {
       return;
     }
     if (index <= this.#firstIndex) return;
-    while ((this.#runs[this.#head]?.to ?? index) < index) this.#dropFirst();
+    while ((this.#runs[this.#head]?.to ?? index) < index) this.#dropFirstRun();
     const first = this.#runs[this.#head];
     if (first !== undefined) {
       const start = offsetIn(first, index);
@@ -122,27 +124,29 @@ export class GroupMemtable {
       first.from = index;
     }
     this.#firstIndex = index;
-    this.#compact();
+    this.#trimEvictedSlots();
   }
 
   /** Evicts the oldest runs until the rest fits. Entries from `stable` on stay, since they are not yet on disk. */
   evict(stable: LogIndex): void {
     while (this.#bytes > this.#bytesMax && (this.#runs[this.#head]?.to ?? Infinity) <= stable)
-      this.#dropFirst();
-    this.#compact();
+      this.#dropFirstRun();
+    this.#trimEvictedSlots();
   }
 
   /** Returns the entries [from, to) that fit in `bytesMax` (at least one), or null if the range is not all cached. */
   get(from: LogIndex, to: LogIndex, bytesMax: number): Frame[] | null {
     if (from < this.#firstIndex || to > this.#nextIndex || from >= to) return null;
-    const latestFrom = this.#latest.length === 0 ? Infinity : this.#latestFrom;
-    const copiedTo = Math.min(to, latestFrom);
-    const frames = from < copiedTo ? this.#read(from, copiedTo, bytesMax) : [];
+    // The entries below `copiedTo` are copied out of the blocks. The rest come from `#lastAdded`, unless `bytesMax` is
+    // reached before.
+    const lastAddedFrom = this.#lastAdded.length === 0 ? Infinity : this.#lastAddedFrom;
+    const copiedTo = Math.min(to, lastAddedFrom);
+    const frames = from < copiedTo ? this.#copyOut(from, copiedTo, bytesMax) : [];
     if (from + frames.length < copiedTo) return frames;
     let bytes = 0;
     for (const { size } of frames) bytes += size;
     for (let index = from + frames.length; index < to; index += 1) {
-      const frame = this.#latest[index - latestFrom] as Frame;
+      const frame = this.#lastAdded[index - lastAddedFrom] as Frame;
       bytes += frame.size;
       if (bytes > bytesMax && frames.length > 0) return frames;
       frames.push(frame);
@@ -151,26 +155,26 @@ export class GroupMemtable {
   }
 
   /**
-   * Copies frames that are adjacent in memory into a block. `begin` is the first frame, `to` is the index after the
-   * last frame, and `end` is the offset in `begin.source` at which the last frame ends.
+   * Copies frames that are adjacent in memory into a block. `runFirst` is the first frame, `to` is the index after the
+   * last frame, and `end` is the offset in `runFirst.source` at which the last frame ends.
    */
-  #copy(begin: Frame, to: number, end: number): void {
-    const bytes = end - begin.start;
-    const block = this.#blocks.copy(begin.source, begin.start, end);
+  #copyIn(runFirst: Frame, to: number, end: number): void {
+    const bytes = end - runFirst.start;
+    const block = this.#blocks.copy(runFirst.source, runFirst.start, end);
     const start = block.used - bytes;
     this.#bytes += bytes;
-    const last = this.#last();
+    const last = this.#lastRun();
     if (last?.block === block && last.end === start && to - last.from <= RUN_ENTRIES_MAX) {
       last.to = to;
       last.end = block.used;
       return;
     }
     block.runs += 1;
-    this.#runs.push({ block, from: begin.index, to, start, end: block.used });
+    this.#runs.push({ block, from: runFirst.index, to, start, end: block.used });
   }
 
   /** Copies the entries [from, to) into a new buffer, limited as in `get`. */
-  #read(from: number, to: number, bytesMax: number): Frame[] {
+  #copyOut(from: number, to: number, bytesMax: number): Frame[] {
     const pieces: { readonly source: Buffer; readonly start: number; readonly end: number }[] = [];
     let bytes = 0;
     for (let at = this.#runWith(from), index = from; index < to; at += 1) {
@@ -210,21 +214,22 @@ export class GroupMemtable {
     return low;
   }
 
-  #last(): Run | undefined {
+  #lastRun(): Run | undefined {
     return this.#runs.length > this.#head ? this.#runs.at(-1) : undefined;
   }
 
-  #dropFirst(): void {
+  #dropFirstRun(): void {
     const run = this.#runs[this.#head] as Run;
     this.#runs[this.#head] = undefined;
     this.#bytes -= run.end - run.start;
     this.#head += 1;
     this.#blocks.release(run.block);
     this.#firstIndex = run.to;
-    if (run.to > this.#latestFrom) this.#latest = [];
+    if (run.to > this.#lastAddedFrom) this.#lastAdded = [];
   }
 
-  #compact(): void {
+  /** Removes the evicted slots from `#runs` once they are half of it, so that an eviction rarely moves the array. */
+  #trimEvictedSlots(): void {
     if (this.#head < 64 || this.#head * 2 < this.#runs.length) return;
     this.#runs = this.#runs.slice(this.#head);
     this.#head = 0;

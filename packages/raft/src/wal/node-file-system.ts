@@ -74,8 +74,8 @@ class NodeFile implements LogFile {
     writev(this.#fd, pieces, position, (error, written) => {
       // A short write is treated as a failure. On a preallocated file, Linux writes everything or fails, so a short
       // write means that libuv has hidden an error. That error may be a failed sync, which must not be retried (W1).
-      const failed = error ?? (written < bytes ? new PartlySyncedError(written, bytes) : null);
-      done(failed, written);
+      const failure = error ?? (written < bytes ? new PartlySyncedError(written, bytes) : null);
+      done(failure, written);
     });
   }
 
@@ -116,6 +116,7 @@ class NodeFile implements LogFile {
     return closeFile(this.#fd);
   }
 
+  /** Takes a shared lock for a reader, which keeps the writer from recycling this file as a new segment (W13). */
   hold(): void {
     try {
       // The result can be ignored. `tryLock` fails only if the writer is already reusing the file for a new segment.
@@ -126,6 +127,7 @@ class NodeFile implements LogFile {
     }
   }
 
+  /** Whether a reader has called `hold` on this file. */
   isHeld(): boolean {
     return !tryLock(this.#fd);
   }
@@ -143,13 +145,13 @@ export const nodeFileSystem: FileSystem = {
     return readdir(dir);
   },
   async makeDirectory(dir: string): Promise<void> {
-    const first = await mkdir(dir, { recursive: true, mode: 0o750 });
-    if (first === undefined) return;
+    const firstCreated = await mkdir(dir, { recursive: true, mode: 0o750 });
+    if (firstCreated === undefined) return;
     // A new directory is durable only once its parent has been synced.
-    const top = dirname(resolve(first));
+    const existingAncestor = dirname(resolve(firstCreated));
     for (let path = dirname(resolve(dir)); ; path = dirname(path)) {
       await syncDirectory(path);
-      if (path === top) break;
+      if (path === existingAncestor) break;
     }
   },
   syncDirectory,

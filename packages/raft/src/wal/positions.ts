@@ -65,9 +65,9 @@ export class Positions {
 
   /** Drops the marks that are needed only for entries at or below `index`. */
   dropThrough(index: LogIndex): void {
-    let covered = 0;
-    while ((this.#marks[covered + 1]?.index ?? Infinity) <= index + 1) covered += 1;
-    this.#marks.splice(0, covered);
+    let dropCount = 0;
+    while ((this.#marks[dropCount + 1]?.index ?? Infinity) <= index + 1) dropCount += 1;
+    this.#marks.splice(0, dropCount);
   }
 
   clear(): void {
@@ -89,8 +89,8 @@ export class Positions {
     return this.#marks.slice(low, end);
   }
 
-  #isNear(before: RecordLocation, location: RecordLocation): boolean {
-    return before.segment === location.segment && location.offset - before.offset < this.#strideBytes;
+  #isNear(previous: RecordLocation, location: RecordLocation): boolean {
+    return previous.segment === location.segment && location.offset - previous.offset < this.#strideBytes;
   }
 
   /**
@@ -100,14 +100,14 @@ export class Positions {
    */
   #thin(): void {
     this.#strideBytes *= 2;
-    const kept: Mark[] = [];
+    const survivors: Mark[] = [];
     for (const mark of this.#marks) {
-      const before = kept.at(-1);
-      if (mark.boundary || before === undefined || !this.#isNear(before, mark)) kept.push(mark);
+      const previous = survivors.at(-1);
+      if (mark.boundary || previous === undefined || !this.#isNear(previous, mark)) survivors.push(mark);
     }
     // The loop keeps at least one mark per segment, so a log with very many segments can still have too many marks. In
     // that case, every other mark is dropped as well.
-    const isEnough = kept.length <= MARKS_MAX / 2;
-    this.#marks = isEnough ? kept : kept.filter((mark, at) => mark.boundary || at % 2 === 0);
+    const isFewEnough = survivors.length <= MARKS_MAX / 2;
+    this.#marks = isFewEnough ? survivors : survivors.filter((mark, at) => mark.boundary || at % 2 === 0);
   }
 }

@@ -30,7 +30,7 @@ export class EntryReader {
   /** Ordered by number and shared with the appender. */
   readonly #segments: readonly SegmentUse[];
   /** The last bytes read from disk, cached because successive messages to a lagging follower need the same bytes. */
-  #last: { readonly segment: number; readonly read: ReadBytes } | null = null;
+  #lastRead: { readonly segment: number; readonly read: ReadBytes } | null = null;
 
   constructor(fileSystem: FileSystem, segments: readonly SegmentUse[]) {
     this.#fileSystem = fileSystem;
@@ -46,39 +46,40 @@ export class EntryReader {
     const marks = positions.covering(request.from, request.to);
     // Overwritten entries stay on disk, and a boundary mark points to their replacements. The scan starts at the first
     // mark and jumps to each boundary mark. It ignores the other marks.
-    const legs = marks.filter((mark, at) => at === 0 || mark.boundary);
-    for (let at = 0; at < legs.length && !walk.full; at += 1) {
-      const leg = legs[at];
-      if (leg !== undefined) await this.#readLeg(walk, leg, legs[at + 1]?.index ?? request.to);
+    const startMarks = marks.filter((mark, at) => at === 0 || mark.boundary);
+    for (let at = 0; at < startMarks.length && !walk.full; at += 1) {
+      const startMark = startMarks[at];
+      if (startMark !== undefined)
+        await this.#scanFrom(walk, startMark, startMarks[at + 1]?.index ?? request.to);
     }
-    if (walk.frames.length === 0) throw this.#missing(walk);
+    if (walk.frames.length === 0) throw this.#missingEntryError(walk);
     return walk.frames;
   }
 
-  /** Scans forward from the mark `leg`, across segments, until the walk is full or reaches index `to`. */
-  async #readLeg(walk: EntryWalk, leg: Mark, to: LogIndex): Promise<void> {
-    let { offset, record } = leg;
+  /** Scans forward from the mark `startMark`, across segments, until the walk is full or reaches index `to`. */
+  async #scanFrom(walk: EntryWalk, startMark: Mark, to: LogIndex): Promise<void> {
+    let { offset, record } = startMark;
     // Iterate over a copy, because compaction may remove segments during the read.
-    for (const segment of this.#segments.filter(({ number }) => number >= leg.segment)) {
+    for (const segment of this.#segments.filter(({ number }) => number >= startMark.segment)) {
       const file = await retryOnEmfile(() => this.#fileSystem.open(segment.path, "read"));
       try {
-        const last = this.#last?.segment === segment.number ? this.#last.read : undefined;
+        const last = this.#lastRead?.segment === segment.number ? this.#lastRead.read : undefined;
         const window = new FileWindow(file, segment.bytes, true, last);
         while (offset < segment.bytes && !walk.reached(to)) {
           offset += await walk.batch(window, segment, { offset, record }, to);
           record = 0;
         }
-        this.#last = { segment: segment.number, read: window.last };
+        this.#lastRead = { segment: segment.number, read: window.last };
       } finally {
         await file.close();
       }
       if (walk.reached(to)) return;
       offset = SEGMENT_HEADER_BYTES;
     }
-    throw this.#missing(walk);
+    throw this.#missingEntryError(walk);
   }
 
-  #missing(walk: EntryWalk): LogCorruptError {
+  #missingEntryError(walk: EntryWalk): LogCorruptError {
     const last = this.#segments.at(-1);
     return walk.corrupt(last?.path ?? "", last?.bytes ?? 0, `entry ${walk.next}`, "the end of the log");
   }
@@ -88,13 +89,13 @@ export class EntryReader {
 class EntryWalk {
   readonly frames: Frame[] = [];
   readonly #request: EntryRequest;
-  #next: number;
+  #nextIndex: number;
   #bytes = 0;
   #full = false;
 
   constructor(request: EntryRequest) {
     this.#request = request;
-    this.#next = request.from;
+    this.#nextIndex = request.from;
   }
 
   get full(): boolean {
@@ -102,11 +103,11 @@ class EntryWalk {
   }
 
   get next(): LogIndex {
-    return logIndex(this.#next);
+    return logIndex(this.#nextIndex);
   }
 
   reached(to: LogIndex): boolean {
-    return this.#full || this.#next >= to;
+    return this.#full || this.#nextIndex >= to;
   }
 
   /** Collects the wanted entries from the batch at `offset`, starting at `record`. Returns the batch's length. */
@@ -130,29 +131,30 @@ class EntryWalk {
         `${bytes.length} to the end of the file`,
       );
     }
+    // A record's header has its kind at offset 0, its group at 4, and its body's length at 8 (record.ts).
     let at = BATCH_HEADER_BYTES;
     for (let record = 0; record < header.records && !this.reached(to); record += 1) {
       const from = at + RECORD_HEADER_BYTES;
       const end = from > bytes.length ? Infinity : from + bytes.readUInt32LE(at + 8);
       if (end > bytes.length)
         throw this.corrupt(segment.path, offset + at, "a record inside its batch", "one that is longer");
-      const wanted = record >= firstRecord && bytes[at] === ENTRIES;
-      if (wanted && bytes.readUInt32LE(at + 4) === this.#request.group) {
-        this.#entries(bytes.subarray(from, end), segment.path, offset + from, to);
+      const isCandidate = record >= firstRecord && bytes[at] === ENTRIES;
+      if (isCandidate && bytes.readUInt32LE(at + 4) === this.#request.group) {
+        this.#scanEntries(bytes.subarray(from, end), segment.path, offset + from, to);
       }
       at = end;
     }
     return header.length;
   }
 
-  #entries(body: Buffer, file: string, offset: number, to: LogIndex): void {
+  #scanEntries(body: Buffer, file: string, offset: number, to: LogIndex): void {
     for (let at = 0; at < body.length && !this.reached(to);) {
       if (body.length - at < FRAME_HEADER_BYTES)
         throw this.corrupt(file, offset + at, "an entry", `${body.length - at} bytes`);
       const length = body.readUInt32LE(at);
       // Only the entries that are returned are verified, which keeps skipping cheap.
-      if (readInteger(body, at + INDEX_OFFSET) === this.#next) {
-        this.#take(body, at, file, offset);
+      if (readInteger(body, at + INDEX_OFFSET) === this.#nextIndex) {
+        this.#collectEntry(body, at, file, offset);
       } else if (length < FRAME_HEADER_BYTES || length > body.length - at) {
         throw this.corrupt(file, offset + at, "the length of an entry", String(length));
       }
@@ -160,13 +162,13 @@ class EntryWalk {
     }
   }
 
-  #take(body: Buffer, at: number, file: string, offset: number): void {
+  #collectEntry(body: Buffer, at: number, file: string, offset: number): void {
     let frame: Frame;
     try {
       frame = readFrame(body, at);
     } catch (error) {
       if (!(error instanceof FrameError)) throw error;
-      throw this.corrupt(file, offset + at, `entry ${this.#next} as it was written`, error.message);
+      throw this.corrupt(file, offset + at, `entry ${this.#nextIndex} as it was written`, error.message);
     }
     this.#bytes += frame.size;
     if (this.#bytes > this.#request.bytesMax && this.frames.length > 0) {
@@ -174,7 +176,7 @@ class EntryWalk {
       return;
     }
     this.frames.push(frame);
-    this.#next += 1;
+    this.#nextIndex += 1;
   }
 
   corrupt(file: string, offset: number, expected: string, found: string): LogCorruptError {

@@ -77,11 +77,11 @@ export function writeRecordHeader(target: Buffer, offset: number, header: Record
 }
 
 export function encodeHardState(group: GroupId, hardState: HardState): Buffer {
-  const voted = hardState.votedFor === null ? null : Buffer.from(hardState.votedFor, "utf8");
-  const record = allocateRecord(HARD_STATE, group, 9 + (voted?.length ?? 0));
+  const candidateId = hardState.votedFor === null ? null : Buffer.from(hardState.votedFor, "utf8");
+  const record = allocateRecord(HARD_STATE, group, 9 + (candidateId?.length ?? 0));
   writeInteger(record, RECORD_HEADER_BYTES, hardState.currentTerm);
-  record[RECORD_HEADER_BYTES + 8] = voted === null ? 0 : 1;
-  voted?.copy(record, RECORD_HEADER_BYTES + 9);
+  record[RECORD_HEADER_BYTES + 8] = candidateId === null ? 0 : 1;
+  candidateId?.copy(record, RECORD_HEADER_BYTES + 9);
   return record;
 }
 

@@ -92,7 +92,12 @@ export interface ReadBatch extends Omit<Extract<CursorStep, { kind: "batch" }>, 
   readonly path: string;
 }
 
-/** Reads the segments in order, and distinguishes a torn tail from corruption. */
+/**
+ * Reads the segments in order, and distinguishes a torn tail from corruption.
+ *
+ * Bytes after a segment's last valid batch are *garbage*. Garbage counts as a torn tail only if a crash during the last
+ * write explains it. A valid batch after it, garbage in a second segment or a truncated file rules that out.
+ */
 export class RecoveryRun {
   readonly #segments: FoundSegment[] = [];
   readonly #groups = new Map<GroupId, RecoveredLog>();
@@ -126,12 +131,12 @@ export class RecoveryRun {
       if (this.#onBatch !== null) await this.#onBatch({ ...step, path });
     }
     if (step.kind === "damage" && step.damage.isWhole)
-      throw this.#damagedBefore(path, step, "its checksums match, so a later version wrote it");
+      throw this.#corruptionAt(path, step, "its checksums match, so a later version wrote it");
     const survey = await cursor.survey(step.offset);
     if (survey.batchAt !== null)
-      throw this.#damagedBefore(path, step, `a whole batch follows at byte ${survey.batchAt}`);
+      throw this.#corruptionAt(path, step, `a whole batch follows at byte ${survey.batchAt}`);
     if (step.kind === "damage" && step.damage.isCutShort)
-      throw this.#damagedBefore(path, step, "the file was truncated, which a crash cannot cause");
+      throw this.#corruptionAt(path, step, "the file was truncated, which a crash cannot cause");
     const segment: FoundSegment = { ...header, path, fileBytes, end: step.offset };
     this.#segments.push(segment);
     if (survey.written) this.#garbage.push({ segment, step });
@@ -143,9 +148,10 @@ export class RecoveryRun {
     if (torn !== undefined) {
       // This valid batch comes after garbage. The garbage cannot be a torn write, because recovery removes a torn tail
       // before any new batch is written (W3). It must be corruption.
-      throw this.#damagedBefore(torn.segment.path, torn.step, `batch ${header.number} follows in ${path}`);
+      throw this.#corruptionAt(torn.segment.path, torn.step, `batch ${header.number} follows in ${path}`);
     }
     const expected = this.#lastBatchNumber + 1;
+    // The first batch may have any positive number, because compaction deletes the oldest segments.
     if (this.#lastBatch === null ? header.number < 1 : header.number !== expected) {
       throw corrupt(path, offset, `batch ${expected}`, `batch ${header.number}`);
     }
@@ -161,7 +167,7 @@ export class RecoveryRun {
 
   #addRecord(record: LogRecord, path: string, location: RecordLocation): void {
     const { offset } = location;
-    const log = this.#log(record.group);
+    const log = this.#logOf(record.group);
     switch (record.kind) {
       case "hardState":
         log.written.setHardState(record.hardState);
@@ -195,7 +201,7 @@ export class RecoveryRun {
     }
   }
 
-  #log(group: GroupId): RecoveredLog {
+  #logOf(group: GroupId): RecoveredLog {
     let log = this.#groups.get(group);
     if (log === undefined) {
       log = { written: new WrittenGroup(group), shapes: new ShapeBuilder() };
@@ -208,7 +214,7 @@ export class RecoveryRun {
     const [torn, second] = this.#garbage;
     // Only one batch is written at a time, so a crash cannot tear two.
     if (torn !== undefined && second !== undefined) {
-      throw this.#damagedBefore(torn.segment.path, torn.step, `${second.segment.path} is torn as well`);
+      throw this.#corruptionAt(torn.segment.path, torn.step, `${second.segment.path} is torn as well`);
     }
     for (const { written } of this.#groups.values()) {
       if (written.firstIndex > written.base.index + 1) {
@@ -233,9 +239,10 @@ export class RecoveryRun {
     };
   }
 
-  #damagedBefore(path: string, step: TrailingGarbage["step"], later: string): WalCorruptError {
+  /** Returns the error for the garbage at `step`. `evidence` says why it cannot be a torn tail. */
+  #corruptionAt(path: string, step: TrailingGarbage["step"], evidence: string): WalCorruptError {
     const { expected, found } = describe(step);
-    return corrupt(path, step.offset, expected, `${found}, and ${later}`);
+    return corrupt(path, step.offset, expected, `${found}, and ${evidence}`);
   }
 }
 

@@ -21,17 +21,17 @@ export class FileWindow {
   readonly file: LogFile;
   readonly fileBytes: number;
   /** The buffer shared by all reads, or null if each read allocates its own. */
-  readonly #reused: Buffer<ArrayBuffer> | null;
+  readonly #sharedBuffer: Buffer<ArrayBuffer> | null;
   #bytes: Buffer;
   #offset: number;
 
-  /** @param keeps whether the caller retains the returned bytes. If not, the next read overwrites them. */
-  constructor(file: LogFile, fileBytes: number, keeps = true, last: ReadBytes = NOTHING_READ) {
+  /** @param callerRetains whether the caller retains the returned bytes. If not, the next read overwrites them. */
+  constructor(file: LogFile, fileBytes: number, callerRetains = true, last: ReadBytes = NOTHING_READ) {
     this.file = file;
     this.fileBytes = fileBytes;
     this.#bytes = last.bytes;
     this.#offset = last.offset;
-    this.#reused = keeps ? null : Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, fileBytes));
+    this.#sharedBuffer = callerRetains ? null : Buffer.allocUnsafeSlow(Math.min(CHUNK_BYTES, fileBytes));
   }
 
   /** The cached bytes, with which a later window on the same file can start. */
@@ -43,12 +43,12 @@ export class FileWindow {
   async read(offset: number, length: number): Promise<Buffer> {
     const end = Math.min(offset + length, this.fileBytes);
     if (offset < this.#offset || end > this.#offset + this.#bytes.length) {
-      const wanted = Math.max(0, Math.min(Math.max(length, CHUNK_BYTES), this.fileBytes - offset));
-      const reused = this.#reused;
+      const windowBytes = Math.max(0, Math.min(Math.max(length, CHUNK_BYTES), this.fileBytes - offset));
+      const sharedBuffer = this.#sharedBuffer;
       const target =
-        reused !== null && wanted <= reused.length
-          ? reused.subarray(0, wanted)
-          : Buffer.allocUnsafeSlow(wanted);
+        sharedBuffer !== null && windowBytes <= sharedBuffer.length
+          ? sharedBuffer.subarray(0, windowBytes)
+          : Buffer.allocUnsafeSlow(windowBytes);
       this.#bytes = target.subarray(0, await this.file.read(target, offset));
       this.#offset = offset;
     }
@@ -99,7 +99,9 @@ export class SegmentCursor {
     if (header instanceof Damage) return { kind: "damage", offset, damage: header };
     const bytes = await this.#window.read(offset, header.length);
     const records =
-      bytes.length === header.length ? decodeBatch(bytes, header, this.#segment.seed) : shrunk(bytes, header);
+      bytes.length === header.length
+        ? decodeBatch(bytes, header, this.#segment.seed)
+        : shortReadDamage(bytes, header);
     if (records instanceof Damage) return { kind: "damage", offset, damage: records };
     return { kind: "batch", offset, header, records, bytes };
   }
@@ -132,6 +134,6 @@ export class SegmentCursor {
   }
 }
 
-function shrunk(bytes: Buffer, header: BatchHeader): Damage {
+function shortReadDamage(bytes: Buffer, header: BatchHeader): Damage {
   return new Damage(8, `${header.length} bytes`, `${bytes.length} to the end of the file`);
 }

@@ -106,14 +106,16 @@ export function readSegmentHeader(header: Buffer, path: string, number: number):
   if (!header.subarray(0, MAGIC.length).equals(MAGIC)) {
     throw damaged(0, `the magic ${MAGIC.toString("hex")}`, header.subarray(0, MAGIC.length).toString("hex"));
   }
+  // The header's checksum also serves as the seed, since it covers the random identity.
   const seed = header.readUInt32LE(8);
-  const computed = crc32(header.subarray(12, SEGMENT_HEADER_BYTES));
-  if (seed !== computed) throw damaged(8, `the header checksum ${hex(computed)}`, hex(seed));
+  const checksum = crc32(header.subarray(12, SEGMENT_HEADER_BYTES));
+  if (seed !== checksum) throw damaged(8, `the header checksum ${hex(checksum)}`, hex(seed));
   const format = header.readUInt32LE(12);
   const isRecycled = format === RECYCLED_FORMAT;
   if (format !== ZEROED_FORMAT && !isRecycled) throw new WalFormatError(path, format, RECYCLED_FORMAT);
-  const stored = readInteger(header, 16);
-  if (stored !== number) throw damaged(16, `segment ${number}, as its name says`, `segment ${stored}`);
+  const numberInHeader = readInteger(header, 16);
+  if (numberInHeader !== number)
+    throw damaged(16, `segment ${number}, as its name says`, `segment ${numberInHeader}`);
   return { number, epoch: readInteger(header, 24), seed, isRecycled };
 }
 
@@ -134,16 +136,16 @@ export async function createSegment(
 ): Promise<OpenSegment> {
   const temporary = temporaryPath(`${dir}/${segmentName(segment.number)}`);
   const header = encodeSegmentHeader(segment.number, segment.epoch, ZEROED_FORMAT);
-  const prepared = await retryOnEmfile(() => fileSystem.open(temporary, "create"));
+  const temporaryFile = await retryOnEmfile(() => fileSystem.open(temporary, "create"));
   try {
-    await writeAll(prepared, [header], 0);
-    await writeZeros(prepared, SEGMENT_HEADER_BYTES, segment.bytes);
+    await writeAll(temporaryFile, [header], 0);
+    await writeZeros(temporaryFile, SEGMENT_HEADER_BYTES, segment.bytes);
   } catch (error) {
     // Free the partial file, because the store needs the remaining space (W12).
     if (isOutOfSpace(error)) await fileSystem.unlink(temporary);
     throw error;
   } finally {
-    await prepared.close();
+    await temporaryFile.close();
   }
   return nameSegment(fileSystem, dir, temporary, header, segment);
 }
@@ -159,20 +161,24 @@ export async function recycleSegment(
   segment: SegmentPlan,
 ): Promise<OpenSegment | null> {
   const header = encodeSegmentHeader(segment.number, segment.epoch, RECYCLED_FORMAT);
-  const prepared = await retryOnEmfile(() => fileSystem.open(spare, "write"));
+  const temporaryFile = await retryOnEmfile(() => fileSystem.open(spare, "write"));
   try {
-    if (prepared.isHeld?.() === true) {
+    if (temporaryFile.isHeld?.() === true) {
       await fileSystem.unlink(spare);
       return null;
     }
-    await writeAll(prepared, [header, endMark(SEGMENT_HEADER_BYTES, segment.bytes)], 0);
+    await writeAll(temporaryFile, [header, endMark(SEGMENT_HEADER_BYTES, segment.bytes)], 0);
     // The file must end with a batch header's worth of zeros. A crash can lose the end mark after a batch, and recovery
     // then reads the old bytes behind that batch. If those bytes are nonzero and too few for a batch header, recovery
     // concludes that the file was truncated and reports corruption.
-    await writeAll(prepared, [ZEROS.subarray(0, BATCH_HEADER_BYTES)], segment.bytes - BATCH_HEADER_BYTES);
-    await prepared.sync();
+    await writeAll(
+      temporaryFile,
+      [ZEROS.subarray(0, BATCH_HEADER_BYTES)],
+      segment.bytes - BATCH_HEADER_BYTES,
+    );
+    await temporaryFile.sync();
   } finally {
-    await prepared.close();
+    await temporaryFile.close();
   }
   return nameSegment(fileSystem, dir, spare, header, segment);
 }

@@ -30,7 +30,7 @@ export class StableView {
       // The newer segment's end is fixed first. In the opposite order, the writer could add a batch to each segment
       // between the two steps, and the view would include the second batch but miss the first.
       const tail = [...view.#files.keys()].toReversed().slice(0, TAIL_SEGMENTS);
-      for (const path of tail) await view.#bound(path);
+      for (const path of tail) await view.#fixEnd(path);
       return view;
     } catch (error) {
       await view.close();
@@ -61,7 +61,10 @@ export class StableView {
     for (const { file } of files) await file.close();
   }
 
-  /** Returns false if compaction deleted a listed segment before it could be opened and held. */
+  /**
+   * Opens every segment, and locks it against recycling (`hold`). Returns false if compaction removed a listed segment
+   * before that was done.
+   */
   async #openAll(): Promise<boolean> {
     const numbers = (await this.#fileSystem.list(this.#dir))
       .map(segmentNumber)
@@ -77,9 +80,10 @@ export class StableView {
         throw error;
       }
     }
+    // A segment may have been recycled between its opening and its lock. Its name is then gone from the directory.
     const names = new Set(await this.#fileSystem.list(this.#dir));
     if (!numbers.every((number) => names.has(segmentName(number)))) return false;
-    for (const opened of this.#files.values()) opened.bytes = await opened.file.size();
+    for (const segment of this.#files.values()) segment.bytes = await segment.file.size();
     return true;
   }
 
@@ -88,17 +92,18 @@ export class StableView {
    * batch may be a write in progress, so the segment is reread for a while. If the bytes never become a batch, they are
    * a torn tail or corruption. They then stay in the view so that the caller can report them.
    */
-  async #bound(path: string): Promise<void> {
-    const opened = this.#files.get(path);
-    if (opened === undefined) return;
+  async #fixEnd(path: string): Promise<void> {
+    const segment = this.#files.get(path);
+    if (segment === undefined) return;
     let end = SEGMENT_HEADER_BYTES;
     for (let attempt = 0; attempt < TAIL_READS_MAX; attempt += 1) {
-      const stop = await endOfValidBatches(opened.file, path, end);
-      if (stop === null) return;
-      const moved = attempt > 0 && stop.end > end;
-      end = stop.end;
-      if (moved || !stop.written) {
-        opened.bytes = end;
+      const scan = await endOfValidBatches(segment.file, path, end);
+      if (scan === null) return;
+      const hasNewBatch = attempt > 0 && scan.end > end;
+      end = scan.end;
+      // The end is final if the invalid bytes have become a batch, or if nothing follows the last batch.
+      if (hasNewBatch || !scan.written) {
+        segment.bytes = end;
         return;
       }
       await new Promise<void>((resolve) => setTimeout(resolve, TAIL_REREAD_MS));

@@ -34,6 +34,9 @@ import { queueMicrotask } from "../timers.js";
  * The write-ahead log. Appends that arrive while one batch is being written and synced form the next batch, which gives
  * group commit without any added delay. An append stays queued until it is known to be on disk. After a write fails,
  * the writer is poisoned and rejects all further calls (W1).
+ *
+ * The writer is open while `#closing` and `#finalError` are both null. `close` sets `#closing`, after which only the
+ * queued appends are still written. `#finalError` is set when that is done, or at once by a failure.
  */
 export class LogWriter {
   /** The writer epoch, which increases each time the log is opened (W6). */
@@ -43,6 +46,7 @@ export class LogWriter {
   readonly #reader: EntryReader;
   readonly #lock: DirectoryLock;
   readonly #onEvent: WalEventHandler;
+  /** Null in the WAL-only mode, which has no memtable. */
   readonly #memtableBytes: number | null;
   readonly #recovered = new Map<GroupId, RecoveredGroup>();
   readonly #shapes = new Map<GroupId, ShapeBuilder>();
@@ -51,10 +55,10 @@ export class LogWriter {
   readonly #compaction: Compaction;
   readonly #sealTimer: SealTimer;
   #lastSeq: number;
-  #writing = false;
+  #isWriting = false;
   /** Whether the last batch holds no appends, so that no seal is needed (see `#seal`). */
-  #sealed = true;
-  #ended: WalPoisonedError | WalClosedError | null = null;
+  #isSealed = true;
+  #finalError: WalPoisonedError | WalClosedError | null = null;
   #closing: Promise<void> | null = null;
   #onDrained: (() => void) | null = null;
 
@@ -63,11 +67,11 @@ export class LogWriter {
    * @throws {WalOptionError | WalLockedError | WalCorruptError | WalEpochError | WalFormatError}
    */
   static async open(options: LogWriterOptions): Promise<LogWriter> {
-    const checked = checkOptions(options);
-    await checked.fileSystem.makeDirectory(checked.dir);
-    const lock = await checked.fileSystem.lock(checked.dir);
+    const settings = checkOptions(options);
+    await settings.fileSystem.makeDirectory(settings.dir);
+    const lock = await settings.fileSystem.lock(settings.dir);
     try {
-      return new LogWriter(checked, lock, await openLog(checked));
+      return new LogWriter(settings, lock, await openLog(settings));
     } catch (error) {
       await lock.release();
       throw error;
@@ -156,9 +160,9 @@ export class LogWriter {
     this.#queue.push(tail.accept(batch, seq));
     this.#tails.set(batch.group, tail);
     this.#lastSeq = seq;
-    if (!this.#writing) {
+    if (!this.#isWriting) {
       // Deferred to a microtask, so that other appends made by the current task join the same batch.
-      this.#writing = true;
+      this.#isWriting = true;
       queueMicrotask(this.#writeNext);
     }
     return seq;
@@ -196,21 +200,25 @@ export class LogWriter {
         throw new LogRangeError(group, from, to, lastIndex);
       const cached = tail.memtable?.get(from, to, limit.maxBytes) ?? null;
       if (cached !== null) return cached;
+      // `written` is the group's log on disk, while `tail` includes queued appends. Only the entries below
+      // `tail.stable` can be read from disk.
       const written = this.#appender.groups.get(group);
       if (written === undefined || from >= tail.stable) {
-        await this.#durable(this.#lastSeq);
+        await this.#whenDurable(this.#lastSeq);
         continue;
       }
-      const rewrites = tail.rewrites;
+      const rewritesBefore = tail.rewrites;
       const end = logIndex(Math.min(to, tail.stable));
       const request = { group, from, to: end, bytesMax: limit.maxBytes };
-      const read = await this.#reader.read(written.positions, request).catch((error: Error) => error);
+      const framesOrError = await this.#reader
+        .read(written.positions, request)
+        .catch((error: Error) => error);
       this.#checkOpen();
       // If entries were overwritten or compacted during the read, neither its result nor its error can be trusted.
-      if (tail.rewrites !== rewrites || from <= tail.baseIndex) continue;
+      if (tail.rewrites !== rewritesBefore || from <= tail.baseIndex) continue;
       // `instanceof Error` would miss an error that was created in another VM context.
-      if (!Array.isArray(read)) throw read;
-      return read;
+      if (!Array.isArray(framesOrError)) throw framesOrError;
+      return framesOrError;
     }
   }
 
@@ -229,9 +237,9 @@ export class LogWriter {
     this.#checkOpen();
     const tail = this.#tails.get(group);
     invariant(tail?.holds(base) === true, `the log of group ${group} contains the new base`);
-    await this.#durable(this.append({ group, hardState: null, base, entries: [] }));
+    await this.#whenDurable(this.append({ group, hardState: null, base, entries: [] }));
     try {
-      return await this.#compaction.run(() => this.#ended !== null || this.#closing !== null, sparesMax);
+      return await this.#compaction.run(() => this.#finalError !== null || this.#closing !== null, sparesMax);
     } catch (error) {
       throw this.#poison(error as Error);
     }
@@ -243,16 +251,16 @@ export class LogWriter {
    */
   tailStart(group: GroupId, bytesMax: number): LogIndex {
     this.#checkOpen();
-    const behind = new Map<number, number>();
+    const bytesToLogEnd = new Map<number, number>();
     let bytes = 0;
     for (const segment of this.#appender.segments.toReversed()) {
       bytes += segment.bytes;
-      behind.set(segment.number, bytes);
+      bytesToLogEnd.set(segment.number, bytes);
     }
     const written = this.#appender.groups.get(group);
     const first = written?.positions.firstWithin(
       bytesMax,
-      (mark) => (behind.get(mark.segment) ?? Infinity) - mark.offset,
+      (mark) => (bytesToLogEnd.get(mark.segment) ?? Infinity) - mark.offset,
     );
     return first ?? logIndex((written?.lastIndex ?? 0) + 1);
   }
@@ -295,14 +303,14 @@ export class LogWriter {
 
   async #close(): Promise<void> {
     this.#sealTimer.stop();
-    await this.#drained();
+    await this.#whenDrained();
     await this.#compaction.idle();
-    if (this.#ended === null && !this.#sealed) {
+    if (this.#finalError === null && !this.#isSealed) {
       this.#seal();
-      await this.#drained();
+      await this.#whenDrained();
     }
-    this.#ended ??= new WalClosedError();
-    this.durability.end(this.#ended);
+    this.#finalError ??= new WalClosedError();
+    this.durability.end(this.#finalError);
     try {
       await this.#appender.close();
     } finally {
@@ -310,45 +318,46 @@ export class LogWriter {
     }
   }
 
-  #drained(): Promise<void> {
+  #whenDrained(): Promise<void> {
     return new Promise((resolve) => {
-      if (this.#writing) this.#onDrained = resolve;
+      if (this.#isWriting) this.#onDrained = resolve;
       else resolve();
     });
   }
 
-  #durable(seq: number): Promise<void> {
+  #whenDurable(seq: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.durability.wait(seq, (error) => (error === null ? resolve() : reject(error)));
     });
   }
 
   #checkOpen(): void {
-    if (this.#ended !== null) throw this.#ended;
+    if (this.#finalError !== null) throw this.#finalError;
     if (this.#closing !== null) throw new WalClosedError();
   }
 
   readonly #writeNext = (): void => {
     const appends = this.#queue.snapshot();
+    // Barriers alone need no write, because all earlier batches are already durable.
     if (appends.every((append) => append.bytes === 0)) {
-      queueMicrotask(() => this.#written(null));
+      queueMicrotask(() => this.#onBatchWritten(null));
       return;
     }
-    this.#sealed = false;
-    this.#appender.append(appends, (error) => this.#written(error));
+    this.#isSealed = false;
+    this.#appender.append(appends, (error) => this.#onBatchWritten(error));
   };
 
   /** Writes an empty batch, so that corruption in the previous batch cannot be mistaken for a torn tail (W3). */
   #seal(): void {
-    if (this.#writing || this.#sealed || this.#ended !== null) return;
-    this.#writing = true;
-    this.#sealed = true;
-    this.#appender.append([], (error) => this.#written(error));
+    if (this.#isWriting || this.#isSealed || this.#finalError !== null) return;
+    this.#isWriting = true;
+    this.#isSealed = true;
+    this.#appender.append([], (error) => this.#onBatchWritten(error));
   }
 
-  #written(error: Error | null): void {
+  #onBatchWritten(error: Error | null): void {
     if (error !== null) this.#poison(error);
-    if (this.#ended !== null) {
+    if (this.#finalError !== null) {
       this.#becomeIdle();
       return;
     }
@@ -357,22 +366,22 @@ export class LogWriter {
     // Start the next write before notifying the waiters, to keep the disk busy.
     if (this.#queue.length > 0) this.#writeNext();
     else this.#becomeIdle();
-    if (!this.#sealed && this.#closing === null) this.#sealTimer.written();
+    if (!this.#isSealed && this.#closing === null) this.#sealTimer.written();
     const last = appends.at(-1);
     if (last !== undefined) this.durability.advance(last.seq);
   }
 
   #becomeIdle(): void {
-    this.#writing = false;
+    this.#isWriting = false;
     this.#onDrained?.();
     this.#onDrained = null;
   }
 
   /** Fails the log permanently. A retried sync could succeed even though the kernel has dropped the data (W1). */
   #poison(cause: Error): Error {
-    if (this.#ended !== null) return this.#ended;
+    if (this.#finalError !== null) return this.#finalError;
     const error = new WalPoisonedError(cause);
-    this.#ended = error;
+    this.#finalError = error;
     this.#appender.fail(error);
     this.#sealTimer.stop();
     this.durability.end(error);

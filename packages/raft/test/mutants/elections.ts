@@ -103,8 +103,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     "return lastLogTerm >= log.lastTerm && lastLogIndex >= 0;",
   ]),
   election("R5", "a vote is given to whoever asks", [
-    "const free = state.votedFor === message.from || (state.votedFor === null && state.leader === null);",
-    "const free = state.leader === null;",
+    "const isVoteFree = state.votedFor === message.from || (state.votedFor === null && state.leader === null);",
+    "const isVoteFree = state.leader === null;",
   ]),
   receive("R5", "a vote request of a later term is taken for a vote that was given (openraft #1220)", [
     "  becomeFollower(state, message.term, null);\n  return true;",

@@ -63,7 +63,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   positionsTested(
     "W2",
     "a long log forgets where entries were written again, and gives those that were replaced",
-    ["mark.boundary || before === undefined", "before === undefined"],
+    ["mark.boundary || previous === undefined", "previous === undefined"],
   ),
   repair("W3", "a torn tail is cut off, and comes back with the next power loss, behind it newer batches", [
     "    await file.truncate(segment.end);\n    await file.sync();",
@@ -89,7 +89,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   writerTested(
     "W3",
     "the last acknowledged batch cannot be told from a torn one, however long ago it was written",
-    ["    if (!this.#sealed && this.#closing === null) this.#sealTimer.written();\n", ""],
+    ["    if (!this.#isSealed && this.#closing === null) this.#sealTimer.written();\n", ""],
   ),
   batchDecoder("W3", "what stands before the damage in a batch is used", [
     "    if (decoded instanceof Damage) return decoded;\n    records.push",
@@ -104,7 +104,7 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   writer("W5", "what the base covers is deleted while the record of the base is under way", [
-    "    await this.#durable(this.append({ group, hardState: null, base, entries: [] }));",
+    "    await this.#whenDurable(this.append({ group, hardState: null, base, entries: [] }));",
     "    this.append({ group, hardState: null, base, entries: [] });\n    const written = this.#appender.groups.get(group);\n    written?.setBase(base, written.lastIndex);",
   ]),
   compaction("W5", "a segment goes that holds entries above the base", [
@@ -116,15 +116,15 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "      segments.shift();",
   ]),
   positions("W5", "the segment with the first entry above the base goes along with those below it", [
-    "    while ((this.#marks[covered + 1]?.index ?? Infinity) <= index + 1) covered += 1;",
-    "    while ((this.#marks[covered]?.index ?? Infinity) <= index + 1) covered += 1;",
+    "    while ((this.#marks[dropCount + 1]?.index ?? Infinity) <= index + 1) dropCount += 1;",
+    "    while ((this.#marks[dropCount]?.index ?? Infinity) <= index + 1) dropCount += 1;",
   ]),
   recoveryByGroups("W5", "a log opens although the oldest entries of its second group are gone", [
     "of this.#groups.values())",
     "of [...this.#groups.values()].slice(0, 1))",
   ]),
   writer("W6", "two writers have one directory", [
-    "const lock = await checked.fileSystem.lock(checked.dir);",
+    "const lock = await settings.fileSystem.lock(settings.dir);",
     "const lock: DirectoryLock = { release: () => Promise.resolve() };",
   ]),
   recovery("W6", "a segment of an earlier writer is read behind those of a later one", [
@@ -202,15 +202,15 @@ export const LOG_MUTANTS: readonly Mutant[] = [
   groupTailTested(
     "R15",
     "once an earlier append is durable, entries are read from the disk that a queued one replaces",
-    ["const overwrite of this.#overwrites)", "const overwrite of this.#overwrites.slice(-1))"],
+    ["const overwrite of this.#pendingOverwrites)", "const overwrite of this.#pendingOverwrites.slice(-1))"],
   ),
   groupTailTested("R15", "a second overwrite further on makes readable again what the first one replaces", [
-    "logIndex(Math.min(this.#stable, from))",
+    "logIndex(Math.min(this.#stableEnd, from))",
     "from",
   ]),
   groupTailTested(
     "R15",
     "a read that is under way gives what was replaced meanwhile, from the second change of leader on",
-    ["this.#rewrites += 1;", "this.#rewrites = 1;"],
+    ["this.#overwriteCount += 1;", "this.#overwriteCount = 1;"],
   ),
 ];

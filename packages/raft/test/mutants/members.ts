@@ -44,12 +44,12 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   membership("R21", "a joint configuration is left before a majority of both halves has it", [
-    "if (log.configurationIndex > state.commitIndex || !hasCommittedInTerm(state)) return;\n  enter",
-    "if (!hasCommittedInTerm(state)) return;\n  enter",
+    "if (log.configurationIndex > state.commitIndex || !hasCommittedInTerm(state)) return;\n  appendConfiguration",
+    "if (!hasCommittedInTerm(state)) return;\n  appendConfiguration",
   ]),
   membership("R21", "nobody leaves a joint configuration that should leave on its own (etcd #12136)", [
-    "  enter(state, withoutOutgoing(configuration));\n}",
-    '  if (hasCommittedInTerm(state) && state.role !== "leader") enter(state, withoutOutgoing(configuration));\n}',
+    "  appendConfiguration(state, withoutOutgoing(configuration));\n}",
+    '  if (hasCommittedInTerm(state) && state.role !== "leader") appendConfiguration(state, withoutOutgoing(configuration));\n}',
   ]),
   quorum("R21", "while joint, a majority of one half is enough to commit", [
     "  return Math.min(incoming, halfReached(configuration.outgoing, reachedBy));",
@@ -60,24 +60,27 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     'return incoming === "won" || outgoing === "won" ? "won" : "pending";',
   ]),
   membershipChange("R21", "several voters come and go in one step", [
-    "difference(voters, from.voters) > 1;",
-    "difference(voters, from.voters) > 9;",
+    "changedVoters(voters, current.voters) > 1;",
+    "changedVoters(voters, current.voters) > 9;",
   ]),
   membership("R21", "a leader that is no member any more leads on", [
     "if (isVoter(log.configuration, options.id) || log.configurationIndex > state.commitIndex) return;",
     "if (isVoter(log.configuration, options.id) || log.configurationIndex >= state.commitIndex - 1e9) return;",
   ]),
   membership("R22", "a learner that has nothing yet gets a vote", [
-    "log.lastIndex - known.matchIndex > options.promotionLagEntriesMax",
-    "log.lastIndex - known.matchIndex > options.promotionLagEntriesMax + 1e9",
+    "log.lastIndex - learner.matchIndex > options.promotionLagEntriesMax",
+    "log.lastIndex - learner.matchIndex > options.promotionLagEntriesMax + 1e9",
   ]),
   membership(
     "R22",
     "a learner that has acknowledged nothing, or waits for a snapshot, gets a vote while the log is short",
-    ['if (known === undefined || known.state !== "replicate") return', "if (known === undefined) return"],
+    [
+      'if (learner === undefined || learner.state !== "replicate") return',
+      "if (learner === undefined) return",
+    ],
   ),
   membershipChange("R22", "a witness becomes a data member when anything is changed", [
-    "    witnesses: [...new Set([...from.witnesses, ...witnesses])].filter((id) => isMember(next, id)),",
+    "    witnesses: [...new Set([...current.witnesses, ...witnesses])].filter((id) => isMember(next, id)),",
     "    witnesses: [...witnesses].filter((id) => isMember(next, id) && next.learners.includes(id)),",
   ]),
   snapshot("R23", "a snapshot that the log agrees with drops the entries behind it", [
@@ -99,7 +102,7 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
   logShape(
     "R23",
     "a snapshot carries the configuration of the end of the log instead of its own (hashicorp/raft #697)",
-    ["      if (at.index > index) break;\n", ""],
+    ["      if (entry.index > index) break;\n", ""],
   ),
   propose("R24", "a witness that leads accepts proposals", [
     '  if (isWitness(state, state.options.id)) {\n    reject(state, proposals, "witness");\n    return;\n  }\n',
@@ -118,8 +121,8 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     "for (const configuration of [state.log.configuration]) {",
   ]),
   membership("R24", "a learner gets a vote that lacks what witnesses compacted before it was a member", [
-    "log.configuration.witnesses.length > 0 && known.matchIndex < log.configurationIndex",
-    "log.configuration.witnesses.length > 0 && known.matchIndex < log.base.index",
+    "log.configuration.witnesses.length > 0 && learner.matchIndex < log.configurationIndex",
+    "log.configuration.witnesses.length > 0 && learner.matchIndex < log.base.index",
   ]),
   witnessTested(
     "R24",

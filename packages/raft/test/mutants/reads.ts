@@ -17,8 +17,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   readIndex("R18", "reads are granted without asking anyone", [
-    "  if (confirmed < round.number) return;",
-    "  if (confirmed < 0) return;",
+    "  if (confirmedRound < round.number) return;",
+    "  if (confirmedRound < 0) return;",
   ]),
   readIndexTested("R18", "the answer to one round confirms those that overlap it", [
     "    number: leaderReads.lastRound,",
@@ -103,8 +103,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "R19",
     "a promise is forgotten when something else has brought the server into the candidate's term",
     [
-      "const mayVote = free && (!bound || state.votedFor === message.from);",
-      "const mayVote = free && (!bound || state.currentTerm > 0);",
+      "const mayVote = isVoteFree && (!isBoundByLease || state.votedFor === message.from);",
+      "const mayVote = isVoteFree && (!isBoundByLease || state.currentTerm > 0);",
     ],
   ),
 ];

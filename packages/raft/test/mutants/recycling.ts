@@ -13,7 +13,7 @@ export const RECYCLING_MUTANTS: readonly Mutant[] = [
     "if (segment.isRecycled && end < 0)",
   ]),
   segmentTested("W13", "a crash leaves an old segment under a new segment's name", [
-    "    await prepared.sync();\n",
+    "    await temporaryFile.sync();\n",
     "",
   ]),
   segmentCursorTested(

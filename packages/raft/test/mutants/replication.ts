@@ -93,19 +93,19 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
   outbox(
     "R15",
     "a completed write is matched to an index: the ack of a suffix that was overwritten counts for its replacement",
-    ["for (const write of this.#pending) if (write.lastIndex > last) write.lastIndex = last;", ""],
+    ["for (const write of this.#pendingWrites) if (write.lastIndex > last) write.lastIndex = last;", ""],
   ),
   outboxTested("R15", "an older write that is under way counts for the entries that replaced its own", [
-    "of this.#pending) if (write.lastIndex > last)",
-    "of this.#pending.slice(-1)) if (write.lastIndex > last)",
+    "of this.#pendingWrites) if (write.lastIndex > last)",
+    "of this.#pendingWrites.slice(-1)) if (write.lastIndex > last)",
   ]),
   outbox("R15", "what was overwritten still counts as durable", [
     "    if (this.#durableIndex > last) this.#durableIndex = last;\n",
     "",
   ]),
   outbox("R15", "an answer overtakes the writes that are under way", [
-    "      if (this.#pending.length === 0) {\n        this.#sendNow",
-    "      if (this.#pending.length >= 0) {\n        this.#sendNow",
+    "      if (this.#pendingWrites.length === 0) {\n        this.#sendNow",
+    "      if (this.#pendingWrites.length >= 0) {\n        this.#sendNow",
   ]),
   raft(
     "R16",

@@ -10,7 +10,7 @@ import { compareKeys } from "../tables/key-order.js";
 
 const CHECKSUM_BYTES = 4;
 /** The scratch buffer in which a record and its checksum are assembled. Larger records get their own buffer. */
-const SEALING = Buffer.allocUnsafeSlow(128 * 1024);
+const SCRATCH = Buffer.allocUnsafeSlow(128 * 1024);
 /** A loop over a key of up to this size costs less than a call to `crc32`. */
 const SHORT_KEY_BYTES = 64;
 /** The entry for a byte is the CRC's register after that byte, if it was 0 before. */
@@ -43,25 +43,25 @@ export class CheckedLevel implements LevelDatabase {
   }
 
   async getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]> {
-    const found = await this.#level.getMany(keys);
+    const storedValues = await this.#level.getMany(keys);
     return keys.map((key, i) => {
-      const stored = found[i];
+      const stored = storedValues[i];
       return stored === undefined ? undefined : this.#verified(key, stored);
     });
   }
 
   iterator(options: IteratorOptions): DatabaseIterator {
-    return this.#checked(this.#level.iterator(options), options);
+    return this.#verifyingIterator(this.#level.iterator(options), options);
   }
 
   /** See `scanLevel`. */
   async scan(options: IteratorOptions): Promise<DatabaseIterator> {
-    return this.#checked(await scanLevel(this.#level, options), options);
+    return this.#verifyingIterator(await scanLevel(this.#level, options), options);
   }
 
-  #checked(iterator: DatabaseIterator, options: IteratorOptions): DatabaseIterator {
+  #verifyingIterator(iterator: DatabaseIterator, options: IteratorOptions): DatabaseIterator {
     const direction = options.reverse ? -1 : 1;
-    let last: Buffer | null = null;
+    let previousKey: Buffer | null = null;
     return {
       nextv: async (count) => {
         const records = await iterator.nextv(count);
@@ -69,9 +69,12 @@ export class CheckedLevel implements LevelDatabase {
           const [key, stored] = record;
           record[1] = this.#verified(key, stored);
           // A corrupt table index can point to blocks that are intact but out of order.
-          if (last !== null && direction * compareKeys(key, 0, key.length, last, 0, last.length) <= 0)
+          if (
+            previousKey !== null &&
+            direction * compareKeys(key, 0, key.length, previousKey, 0, previousKey.length) <= 0
+          )
             throw damagedRecord(this.location, key, "in key order", "it out of order");
-          last = key;
+          previousKey = key;
         }
         return records;
       },
@@ -123,7 +126,7 @@ class SealingBatch implements DatabaseBatch {
 
   put(key: Buffer, value: Buffer): void {
     const end = key.length + value.length;
-    const bytes = end + CHECKSUM_BYTES <= SEALING.length ? SEALING : Buffer.allocUnsafe(end + CHECKSUM_BYTES);
+    const bytes = end + CHECKSUM_BYTES <= SCRATCH.length ? SCRATCH : Buffer.allocUnsafe(end + CHECKSUM_BYTES);
     // Join the key and the value, because copying the key costs less than a second call to `crc32`.
     copyBytes(key, 0, key.length, bytes, 0);
     bytes.set(value, key.length);
@@ -146,6 +149,7 @@ class SealingBatch implements DatabaseBatch {
 
 /** Returns an error that describes the record by its key. The description is wrong if the key itself is corrupt. */
 function damagedRecord(location: string, recordKey: Buffer, how: string, found: string): StoreCorruptError {
+  // The key of a change or a lease mark is a type byte, a number (the revision or the lease), and the user's key.
   const isNumbered = recordKey.length >= CHANGE_PREFIX_BYTES;
   if (!isNumbered || (recordKey[0] !== CHANGE && recordKey[0] !== ATTACHED))
     return new StoreCorruptError(location, `the record ${shownKey(recordKey)} ${how}`, found);
@@ -159,6 +163,7 @@ function damagedRecord(location: string, recordKey: Buffer, how: string, found: 
     const revisions = { from: number, to: number };
     return new StoreCorruptError(location, expected, found, { keys: [key], revisions });
   }
+  // A change record without a user's key may be a pack, which holds the changes of several revisions.
   const to = number % PACK_REVISIONS === 0 ? number + PACK_REVISIONS - 1 : number;
   const expected = `the record of revisions ${number} to ${to} ${how}`;
   return new StoreCorruptError(location, expected, found, { revisions: { from: number, to } });

@@ -25,12 +25,12 @@ export class SeenRecords {
   readonly #file: SpillFile;
   readonly #inMemory = new Fingerprints();
   #inMemoryMax = IN_MEMORY_MAX;
-  #seen = 0;
+  #pairCount = 0;
   #missing: number | null = null;
-  #prints: number[] = [];
-  #numbers: number[] = [];
+  #bufferedPrints: number[] = [];
+  #bufferedNumbers: number[] = [];
   /** The notes of each group, in the order in which they were made. */
-  readonly #groups = Array.from({ length: GROUPS }, (): Spilled[] => []);
+  readonly #piecesByGroup = Array.from({ length: GROUPS }, (): Spilled[] => []);
 
   constructor(file: SpillFile) {
     this.#file = file;
@@ -38,7 +38,7 @@ export class SeenRecords {
 
   /** Whether it is time for `spill`. */
   get isFull(): boolean {
-    return this.#prints.length >= RUN_NOTES;
+    return this.#bufferedPrints.length >= RUN_NOTES;
   }
 
   /** The number of a pair whose deferred lookup failed, or null. It is final after `compare`. */
@@ -48,7 +48,7 @@ export class SeenRecords {
 
   add(number: number, key: Buffer): void {
     const print = fingerprint(number, key);
-    if ((this.#seen += 1) <= this.#inMemoryMax) this.#inMemory.add(partOf(number, print), print);
+    if ((this.#pairCount += 1) <= this.#inMemoryMax) this.#inMemory.add(partOf(number, print), print);
     else this.#note(print, number);
   }
 
@@ -56,16 +56,18 @@ export class SeenRecords {
   mayHave(number: number, key: Buffer): boolean {
     const print = fingerprint(number, key);
     if (this.#inMemory.has(partOf(number, print), print)) return true;
-    if (this.#seen <= this.#inMemoryMax || number === 0) return false;
+    // The miss is final if all pairs are in memory. A lookup of the number 0 cannot be deferred, since a note marks a
+    // lookup by a negative number.
+    if (this.#pairCount <= this.#inMemoryMax || number === 0) return false;
     this.#note(print, -number);
     return true;
   }
 
   /** Sorts the buffered notes by group, and appends them to the file. */
   async spill(): Promise<void> {
-    const [prints, numbers] = [this.#prints, this.#numbers];
+    const [prints, numbers] = [this.#bufferedPrints, this.#bufferedNumbers];
     if (prints.length === 0) return;
-    [this.#prints, this.#numbers] = [[], []];
+    [this.#bufferedPrints, this.#bufferedNumbers] = [[], []];
     const groupOf = (at: number): number => partOf(Math.abs(numbers[at] ?? 0), prints[at] ?? 0) % GROUPS;
     const groups = new Uint8Array(prints.length).map((_, at) => groupOf(at));
     // This is a counting sort. Each group's offset moves from its start to its end.
@@ -81,21 +83,21 @@ export class SeenRecords {
       view.setFloat64(offset + NUMBER_AT, numbers[at] ?? 0, true);
       offsets[group] = offset + NOTE_BYTES;
     });
-    if (this.#groups[0]?.length === 0 && !(await this.#file.hasRoom())) {
+    if (this.#piecesByGroup[0]?.length === 0 && !(await this.#file.hasRoom())) {
       // The disk is full from the start. Keep all pairs in the set, which needs several times less memory than notes.
       this.#inMemoryMax = Infinity;
       this.#missing = replay(bytes, this.#inMemory);
       return;
     }
     const pieces = await this.#file.add(bytes, offsets.slice(0, GROUPS));
-    pieces.forEach((piece, group) => this.#groups[group]?.push(piece));
+    pieces.forEach((piece, group) => this.#piecesByGroup[group]?.push(piece));
   }
 
   /** Answers the deferred lookups, and yields after each step of that work. */
   async *compare(): AsyncGenerator<void, void, void> {
     await this.spill();
     let pieces = 0;
-    for (const group of this.#groups) {
+    for (const group of this.#piecesByGroup) {
       const seen = new Fingerprints();
       for (const piece of group.splice(0)) {
         this.#missing ??= replay(await piece(), seen);
@@ -108,8 +110,8 @@ export class SeenRecords {
   }
 
   #note(print: number, number: number): void {
-    this.#prints.push(print);
-    this.#numbers.push(number);
+    this.#bufferedPrints.push(print);
+    this.#bufferedNumbers.push(number);
   }
 }
 

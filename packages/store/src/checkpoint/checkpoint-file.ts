@@ -21,7 +21,7 @@ const STAMPED_FORMAT = 7;
 /** A snapshot begins with a checkpoint file of format 1, whatever the format of the store. */
 export const SNAPSHOT_HEAD_FORMAT = 1;
 const HEAD = /^raftkv-checkpoint (\d+) crc32=([0-9a-f]{8}) bytes=(\d+)$/;
-const HEAD_OF_ANY_LENGTH = /^raftkv-checkpoint (\d+) /;
+const HEAD_PREFIX = /^raftkv-checkpoint (\d+) /;
 const NEWLINE = 0x0a;
 const HEAD_BYTES_MAX = 128;
 
@@ -102,7 +102,7 @@ export async function peekCheckpoint(directory: string): Promise<Checkpoint | nu
 /** Returns the format of the checkpoint file. The caller must already have validated the file. */
 export async function readFormat(fileSystem: FileSystem, directory: string): Promise<number> {
   const bytes = await fileSystem.readFile(checkpointPath(directory));
-  const head = HEAD_OF_ANY_LENGTH.exec(bytes?.toString("latin1", 0, HEAD_BYTES_MAX) ?? "");
+  const head = HEAD_PREFIX.exec(bytes?.toString("latin1", 0, HEAD_BYTES_MAX) ?? "");
   return Number(head?.[1]);
 }
 
@@ -143,7 +143,7 @@ export async function encodeCheckpoint(
 ): Promise<Buffer> {
   const names = [...checkpoint.state.keys()].sort();
   const values = names.map((name) => checkpoint.state.get(name) ?? new Uint8Array());
-  const facts = {
+  const fields = {
     index: checkpoint.index,
     term: checkpoint.term,
     revision: checkpoint.revision,
@@ -154,18 +154,19 @@ export async function encodeCheckpoint(
     emptyRevisions: checkpoint.emptyRevisions,
     state: names.map((name, i) => [name, values[i]?.length ?? 0]),
   };
-  const parts = [Buffer.from(`${JSON.stringify(facts)}\n`), ...values];
+  const parts = [Buffer.from(`${JSON.stringify(fields)}\n`), ...values];
   const bodyBytes = parts.reduce((sum, { length }) => sum + length, 0);
   const head = (crc: number): string =>
     `raftkv-checkpoint ${format} crc32=${crc.toString(16).padStart(8, "0")} bytes=${bodyBytes}\n`;
+  // The header is written last, when the checksum is known. Its length does not depend on the checksum.
   const headBytes = head(0).length;
   const bytes = Buffer.allocUnsafeSlow(headBytes + bodyBytes);
   let [crc, at] = [crcOfFormat(format), headBytes];
   for (const part of parts) {
-    for (const short of shortParts(part)) {
-      crc = crc32(short, crc);
-      bytes.set(short, at);
-      at += short.length;
+    for (const slice of shortParts(part)) {
+      crc = crc32(slice, crc);
+      bytes.set(slice, at);
+      at += slice.length;
       await nextTurn();
     }
   }
@@ -202,40 +203,41 @@ function crcOfFormat(format: number): number {
 }
 
 function decodeBody(body: Buffer, path: string): Checkpoint {
-  const factsEnd = body.indexOf(NEWLINE);
-  const facts: unknown = JSON.parse(body.toString("utf8", 0, factsEnd));
-  if (!isFacts(facts)) throw new StoreCorruptError(path, "the fields of a checkpoint", JSON.stringify(facts));
+  const jsonEnd = body.indexOf(NEWLINE);
+  const fields: unknown = JSON.parse(body.toString("utf8", 0, jsonEnd));
+  if (!isJsonFields(fields))
+    throw new StoreCorruptError(path, "the fields of a checkpoint", JSON.stringify(fields));
   const state = new Map<string, Uint8Array>();
-  let offset = factsEnd + 1;
-  for (const [name, length] of facts.state) {
+  let offset = jsonEnd + 1;
+  for (const [name, length] of fields.state) {
     state.set(name, Uint8Array.from(body.subarray(offset, offset + length)));
     offset += length;
   }
   if (offset !== body.length) {
     throw new StoreCorruptError(path, `${offset} bytes with its state`, `${body.length}`);
   }
-  const { index, term, revision, floor, keys, collected, generation, emptyRevisions } = facts;
+  const { index, term, revision, floor, keys, collected, generation, emptyRevisions } = fields;
   const checkpoint = { index, term, revision, floor, keys, collected, generation, state };
   return emptyRevisions === undefined ? checkpoint : { ...checkpoint, emptyRevisions };
 }
 
 const COUNTS = ["index", "term", "revision", "floor", "keys", "collected", "generation"] as const;
 
-type Facts = { [Name in (typeof COUNTS)[number]]: number } & {
+type JsonFields = { [Name in (typeof COUNTS)[number]]: number } & {
   state: [string, number][];
   emptyRevisions?: RevisionSpan[];
 };
 
-function isFacts(value: unknown): value is Facts {
+function isJsonFields(value: unknown): value is JsonFields {
   if (typeof value !== "object" || value === null) return false;
-  const facts = value as Record<string, unknown>;
-  const spans = facts["emptyRevisions"] ?? [];
+  const fields = value as Record<string, unknown>;
+  const spans = fields["emptyRevisions"] ?? [];
   return (
     Array.isArray(spans) &&
     spans.every((span) => Array.isArray(span) && isCount(span[0]) && isCount(span[1])) &&
-    COUNTS.every((name) => isCount(facts[name])) &&
-    Array.isArray(facts["state"]) &&
-    facts["state"].every((pair) => Array.isArray(pair) && typeof pair[0] === "string" && isCount(pair[1]))
+    COUNTS.every((name) => isCount(fields[name])) &&
+    Array.isArray(fields["state"]) &&
+    fields["state"].every((pair) => Array.isArray(pair) && typeof pair[0] === "string" && isCount(pair[1]))
   );
 }
 

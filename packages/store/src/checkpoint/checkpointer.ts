@@ -24,13 +24,17 @@ export interface CheckpointSource {
   readonly onFailure: (error: Error) => void;
 }
 
-/** Writes checkpoints, one at a time, without blocking writes (S2). */
+/**
+ * Writes checkpoints, one at a time, without blocking writes (S2). A checkpoint takes four steps: sample the store's
+ * position and small state, flush the data up to that position, wait until the log is durable up to it, and replace the
+ * file.
+ */
 export class Checkpointer {
   readonly #source: CheckpointSource;
   #recorded: Checkpoint | null;
-  /** True once the checkpoint on disk, if there is one, has the format that allows stamps. */
+  /** True once the checkpoint on disk, if there is one, has the format that allows stamps (times and authors). */
   isStamped: boolean;
-  #last: Promise<unknown> = Promise.resolve();
+  #lastTask: Promise<unknown> = Promise.resolve();
 
   constructor(source: CheckpointSource, recorded: Checkpoint | null) {
     this.#source = source;
@@ -47,26 +51,26 @@ export class Checkpointer {
   async sample(): Promise<Checkpoint> {
     const { generation, sample, state } = this.#source;
     const position = sample();
-    const sampled = { ...position, generation, state: await collectState(state()) };
-    return this.isStamped ? { ...sampled, isStamped: true } : sampled;
+    const checkpoint = { ...position, generation, state: await collectState(state()) };
+    return this.isStamped ? { ...checkpoint, isStamped: true } : checkpoint;
   }
 
   /** Queues a checkpoint that covers at least all entries applied before the call. */
   make(whenDurable: WhenDurable): Promise<Checkpoint> {
-    const made = this.#last.then(() => this.#make(whenDurable));
-    this.#last = made.catch(() => undefined);
-    return made;
+    const task = this.#lastTask.then(() => this.#make(whenDurable));
+    this.#lastTask = task.catch(() => undefined);
+    return task;
   }
 
   /** Rewrites the checkpoint in the format that allows stamps, so that older versions refuse the store (S16). */
   allowStamps(): Promise<void> {
-    const done = this.#last.then(() => this.#allowStamps());
-    this.#last = done.catch(() => undefined);
-    return done;
+    const task = this.#lastTask.then(() => this.#allowStamps());
+    this.#lastTask = task.catch(() => undefined);
+    return task;
   }
 
   async idle(): Promise<void> {
-    await this.#last;
+    await this.#lastTask;
   }
 
   async #allowStamps(): Promise<void> {
@@ -79,29 +83,29 @@ export class Checkpointer {
 
   async #make(whenDurable: WhenDurable): Promise<Checkpoint> {
     const { fileSystem, directory, marks, flusher } = this.#source;
-    let sample: Checkpoint;
+    let checkpoint: Checkpoint;
     try {
-      const sampled = await flusher.flush(() => {
+      const flushResult = await flusher.flush(() => {
         const position = this.#source.sample();
         if (this.#recorded !== null && isSame(this.#recorded, position)) return null;
         // A crash may now roll back to the old or the new checkpoint, so writes must store undo data for both (S3).
         marks.pending = position.revision;
         return this.#orFail(() => this.sample());
       });
-      if (sampled === null) {
+      if (flushResult === null) {
         invariant(this.#recorded !== null, "a checkpoint is skipped only if an earlier one exists");
         return this.#recorded;
       }
-      sample = sampled;
+      checkpoint = flushResult;
       // A power loss can drop unsynced log entries, and the checkpoint must never be ahead of the log (S2).
-      await whenDurable(sample.index);
-      await this.#orFail(() => writeCheckpoint(fileSystem, directory, sample));
+      await whenDurable(checkpoint.index);
+      await this.#orFail(() => writeCheckpoint(fileSystem, directory, checkpoint));
     } finally {
       marks.pending = null;
     }
-    marks.recorded = sample.revision;
-    this.#recorded = sample;
-    return sample;
+    marks.recorded = checkpoint.revision;
+    this.#recorded = checkpoint;
+    return checkpoint;
   }
 
   /** Fails the store if `step` fails. It is then unknown whether the old or the new checkpoint is on disk (S9). */

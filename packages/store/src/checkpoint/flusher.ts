@@ -5,7 +5,7 @@ import type { DurabilityTarget } from "../disk/make-durable.js";
 import type { LatestVersions } from "../memory/latest-versions.js";
 import type { Memtables } from "../memory/memtable.js";
 
-const NOTHING_ELSE = Promise.resolve();
+const NO_CALLER_WORK = Promise.resolve();
 
 export interface FlusherSource extends FlushSource {
   readonly memtableBytesMax: number;
@@ -15,9 +15,9 @@ export interface FlusherSource extends FlushSource {
 /** Flushes the memtable at each checkpoint and when it is full. Flushes run one at a time, alongside writes. */
 export class Flusher {
   readonly #source: FlusherSource;
-  #last: Promise<unknown> = Promise.resolve();
+  #lastTask: Promise<unknown> = Promise.resolve();
   /** The flush in progress that `start` began, if any. */
-  #relief: Promise<void> | null = null;
+  #earlyFlush: Promise<void> | null = null;
 
   constructor(source: FlusherSource) {
     this.#source = source;
@@ -29,9 +29,9 @@ export class Flusher {
    * the disk is then unknown (S9).
    */
   flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
-    const flushed = this.#last.then(() => this.#flush(begin));
-    this.#last = flushed.catch(() => undefined);
-    return flushed;
+    const task = this.#lastTask.then(() => this.#flush(begin));
+    this.#lastTask = task.catch(() => undefined);
+    return task;
   }
 
   /**
@@ -42,42 +42,46 @@ export class Flusher {
     const { memtables, memtableBytesMax } = this.#source;
     if (memtables.activeBytes <= memtableBytesMax) return null;
     this.start();
-    return memtables.bytes > 2 * memtableBytesMax ? this.#relief : null;
+    // Writes wait only if the active memtable and the one being flushed together exceed two full memtables.
+    return memtables.bytes > 2 * memtableBytesMax ? this.#earlyFlush : null;
   }
 
   /** Starts a flush ahead of the next checkpoint, unless one is running. */
   start(): void {
-    if (this.#relief === null) {
-      this.#relief = this.flush(() => NOTHING_ELSE).then(
-        () => void (this.#relief = null),
+    if (this.#earlyFlush === null) {
+      this.#earlyFlush = this.flush(() => NO_CALLER_WORK).then(
+        () => void (this.#earlyFlush = null),
         (error: unknown) => {
-          this.#relief = null;
+          this.#earlyFlush = null;
           throw error;
         },
       );
       // Prevent an unhandled rejection if the caller ignores this promise. `onFailure` already reports the error.
-      this.#relief.catch(() => undefined);
+      this.#earlyFlush.catch(() => undefined);
     }
   }
 
   async idle(): Promise<void> {
-    await this.#last;
+    await this.#lastTask;
   }
 
   async #flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
     const { queue } = this.#source;
     // Wait while an entry is only partly queued, because a flush or checkpoint must not see half an entry (S5).
     while (queue.isOpen) await queue.handedOver();
-    const begun = begin();
-    if (begun === null) return null;
+    const callerWork = begin();
+    if (callerWork === null) return null;
     this.#source.memtables.rotate();
     queue.cut();
     try {
       // Both operations must settle before this method returns, even if one of them fails.
-      const [sampled, flushed] = await Promise.allSettled([begun, flushMemtable(this.#source)]);
-      if (flushed.status === "rejected") throw flushed.reason;
-      if (sampled.status === "rejected") throw sampled.reason;
-      return sampled.value;
+      const [callerOutcome, flushOutcome] = await Promise.allSettled([
+        callerWork,
+        flushMemtable(this.#source),
+      ]);
+      if (flushOutcome.status === "rejected") throw flushOutcome.reason;
+      if (callerOutcome.status === "rejected") throw callerOutcome.reason;
+      return callerOutcome.value;
     } catch (error) {
       const failure = asError(error);
       this.#source.onFailure(failure);

@@ -61,13 +61,13 @@ export async function returnToCheckpoint(source: ReturnSource): Promise<number> 
     reverse: false,
     highWaterMarkBytes: READ_AHEAD_BYTES,
   });
-  let undone = 0;
+  let undoneCount = 0;
   try {
     for (;;) {
       const batch = database.batch();
       const changes = await undoChanges(iterator, batch, source);
-      if (changes === null) return undone;
-      undone += changes.count;
+      if (changes === null) return undoneCount;
+      undoneCount += changes.count;
       const onBase = (base: Version, key: Buffer): void => {
         if (base.lease !== 0) batch.put(attachedKey(base.lease, key), MARK);
         latest.keep(base);
@@ -105,6 +105,7 @@ async function undoChanges(
     const change = decodeRecord(name, bytes, database.location, from, to);
     if (change.lease !== 0) batch.del(attachedKey(change.lease, userKeyOf(recordKey)));
     if (!undone.bases.has(name)) undone.bases.set(name, baseAt(change, checkpoint.revision));
+    // Unless it is version 1, a change replaced a live version. `previous` is the revision of that version.
     if (change.version !== 1 && change.previous <= checkpoint.revision) undone.alive.add(name);
     undone.count += 1;
     undone.keyBytes += name.length;
@@ -158,24 +159,25 @@ async function restoreBases(
   { database, checkpoint, inlineValueBytesMax, onOpening }: ReturnSource,
   onBase: OnBase,
 ): Promise<void> {
-  const latest = database.batch();
-  let looked = 0;
+  const latestBatch = database.batch();
+  let lookUps = 0;
   for (const [name, revision] of bases) {
     const key = Buffer.from(name, "latin1");
     const base = baseOf(database, name, key, revision, checkpoint);
+    // A missing base is corruption if there is evidence that the key was live at the checkpoint.
     if (base === null && revision !== 0 && (alive.has(name) || isLatestAlive(database, key, revision)))
       throw missingChange(database.location, key, revision, "none");
-    if (base === null) latest.del(latestKey(key));
+    if (base === null) latestBatch.del(latestKey(key));
     else {
-      latest.put(latestKey(key), encodeLatest(base, inlineValueBytesMax));
+      latestBatch.put(latestKey(key), encodeLatest(base, inlineValueBytesMax));
       onBase(base, key);
     }
-    looked += 1;
-    if (looked % LOOK_UPS_PER_TURN !== 0) continue;
+    lookUps += 1;
+    if (lookUps % LOOK_UPS_PER_TURN !== 0) continue;
     onOpening(LOOK_UPS_PER_TURN);
     await nextTurn();
   }
-  await latest.write({ sync: true });
+  await latestBatch.write({ sync: true });
 }
 
 /** Returns true if the key's latest version is a put at `revision`. Such a put must have a change record (S13). */

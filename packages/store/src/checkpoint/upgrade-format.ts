@@ -48,34 +48,34 @@ interface OldRecords {
 export async function upgradeFormat(upgrade: Upgrade): Promise<Checkpoint> {
   const { directory, checkpoint, format, options, disk } = upgrade;
   const location = databasePath(directory, checkpoint.generation);
-  const existing = { ...options, create: false };
+  const openOptions = { ...options, create: false };
   // Verify first, or corrupt data would be copied with valid new checksums.
   await verifyLevelFiles(location, options.onOpening);
-  const changes = await openLevel(location, existing);
+  const changes = await openLevel(location, openOptions);
   let latest: Records = changes;
-  let upgraded: Checkpoint;
+  let newCheckpoint: Checkpoint;
   try {
     // Format 1 kept the latest versions in the same LevelDB as the changes. Format 2 kept them in a second LevelDB.
-    if (format === 2) latest = await openLevel(levelOfLatestPath(location), existing);
-    if (format > 2) latest = await SortedTables.open(latestPath(location), existing, disk.fileSystem);
-    upgraded = await copyToNextGeneration(upgrade, { changes, latest });
+    if (format === 2) latest = await openLevel(levelOfLatestPath(location), openOptions);
+    if (format > 2) latest = await SortedTables.open(latestPath(location), openOptions, disk.fileSystem);
+    newCheckpoint = await copyToNextGeneration(upgrade, { changes, latest });
   } catch (error) {
     throw levelFailure(location, error);
   } finally {
     if (latest !== changes) await latest.close();
     await changes.close();
   }
-  await writeCheckpoint(disk.fileSystem, directory, upgraded);
-  return upgraded;
+  await writeCheckpoint(disk.fileSystem, directory, newCheckpoint);
+  return newCheckpoint;
 }
 
-async function copyToNextGeneration(upgrade: Upgrade, old: OldRecords): Promise<Checkpoint> {
+async function copyToNextGeneration(upgrade: Upgrade, oldStore: OldRecords): Promise<Checkpoint> {
   const { directory, checkpoint, options, disk } = upgrade;
   const { database, generation } = await createNextGeneration(directory, options, disk);
-  const copied = new CopiedChanges(checkpoint);
+  const changeCopier = new CopiedChanges(checkpoint);
   try {
-    await expectRoom(upgrade, old);
-    await copyRecords(old, database, copied, options.onOpening);
+    await requireRoom(upgrade, oldStore);
+    await copyRecords(oldStore, database, changeCopier, options.onOpening);
     await makeAllDurable(database, disk.fileSystem);
   } catch (error) {
     await database.close();
@@ -87,31 +87,32 @@ async function copyToNextGeneration(upgrade: Upgrade, old: OldRecords): Promise<
   return {
     ...checkpoint,
     generation,
-    ...copied.emptyUpTo(checkpoint.revision).ofCheckpoint(checkpoint.floor),
+    // This sets `emptyRevisions` to the revisions for which the copy met no change, if there are any (S13).
+    ...changeCopier.emptyUpTo(checkpoint.revision).ofCheckpoint(checkpoint.floor),
   };
 }
 
-async function expectRoom(
+async function requireRoom(
   { directory, format, disk }: Upgrade,
   { changes, latest }: OldRecords,
 ): Promise<void> {
-  const needed =
+  const neededBytes =
     (await changes.approximateSize(ALL_ATTACHED.gte, ALL_CHANGES.lt)) +
     (await latest.approximateSize(ALL_LATEST.gte, ALL_LATEST.lt));
-  const free = await disk.fileSystem.freeBytes(directory);
-  if (needed <= free) return;
+  const freeBytes = await disk.fileSystem.freeBytes(directory);
+  if (neededBytes <= freeBytes) return;
   throw new StoreOpenError(
     directory,
-    `converting it from format ${format} takes ${needed} bytes for a copy, and ${free} are free; ` +
+    `converting it from format ${format} takes ${neededBytes} bytes for a copy, and ${freeBytes} are free; ` +
       "make room, or start the earlier version, which can still open it",
   );
 }
 
 /** The changes after the checkpoint are copied too, because the rollback needs them to restore keys (S3). */
 async function copyRecords(
-  old: OldRecords,
+  oldStore: OldRecords,
   database: Database,
-  copied: CopiedChanges,
+  changeCopier: CopiedChanges,
   onOpening: (records: number) => void,
 ): Promise<void> {
   const copy = async (
@@ -126,7 +127,7 @@ async function copyRecords(
         hasMore = records.length > 0;
         const batch = database.batch();
         for (const [key, record] of records) put(batch, key, record);
-        if (!hasMore) copied.end(batch);
+        if (!hasMore) changeCopier.end(batch);
         await batch.write({ sync: false });
         onOpening(records.length);
       }
@@ -134,14 +135,19 @@ async function copyRecords(
       await iterator.close();
     }
   };
-  await copy(old.changes, ALL_ATTACHED, (batch, key) => batch.put(key, MARK));
-  await copy(old.changes, ALL_CHANGES, (batch, key, record) => {
+  // The lease index comes first, then the history, then the latest versions. In the history, placeholders (marks),
+  // records of several changes (packs) and their summaries (notes) are copied directly. Single changes go through
+  // `changeCopier`, which adds a flag that the old formats lack.
+  await copy(oldStore.changes, ALL_ATTACHED, (batch, key) => batch.put(key, MARK));
+  await copy(oldStore.changes, ALL_CHANGES, (batch, key, record) => {
     if (isMark(record)) batch.put(key, MARK);
     else if (isNote(key, record)) batch.put(key, record);
     else if (isPack(key, record)) {
-      eachChange(key, record, old.changes.location, (packed) => copied.passed(revisionOfChange(packed)));
+      eachChange(key, record, oldStore.changes.location, (packed) =>
+        changeCopier.passed(revisionOfChange(packed)),
+      );
       batch.put(key, record);
-    } else copied.add(batch, key, record);
+    } else changeCopier.add(batch, key, record);
   });
-  await copy(old.latest, ALL_LATEST, (batch, key, record) => batch.put(key, record));
+  await copy(oldStore.latest, ALL_LATEST, (batch, key, record) => batch.put(key, record));
 }

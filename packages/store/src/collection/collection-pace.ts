@@ -37,19 +37,22 @@ export interface PaceOptions {
  * Throttles garbage collection. Collecting N revisions should finish just before N new revisions have been written.
  * Without throttling, a collection raises CPU use by a fifth and doubles the p99 latency of puts. A collector that is
  * behind schedule takes only the minimum pauses.
+ *
+ * The schedule's clock is the store's revision. Each piece of work moves `#scheduledRevision` forward, and the
+ * collector pauses for about as long as clients need to reach that revision.
  */
 export class CollectionPace {
   /** While this is true, the collector only yields to the event loop. */
   isUrgent = false;
   readonly #options: PaceOptions;
-  #done = 0;
+  #changesSinceRest = 0;
   /** The collector is ahead of schedule until the store reaches this revision. */
-  #dueRevision = 0;
+  #scheduledRevision = 0;
   /** The store revision by which the whole collection should be finished. */
-  #lastRevision = 0;
+  #deadlineRevision = 0;
   /** The number of new revisions that may be written while one old revision is collected. */
-  #allowed = 0;
-  #sinceMs = 0;
+  #newPerOldRevision = 0;
+  #workBeganMs = 0;
 
   constructor(options: PaceOptions) {
     this.#options = options;
@@ -59,28 +62,28 @@ export class CollectionPace {
   begin(revisions: number): void {
     const { position, writtenPerMs } = this.#options;
     // Convert the time limit to a number of new revisions. An idle store would get 0, so it has no time limit.
-    const allowed = Math.min(revisions, TIME_MS_MAX * (writtenPerMs() || Infinity));
-    this.#dueRevision = position.revision;
-    this.#lastRevision = position.revision + allowed * SHARE_OF_TIME;
-    this.#allowed = allowed / revisions;
-    this.#sinceMs = performance.now();
+    const newRevisions = Math.min(revisions, TIME_MS_MAX * (writtenPerMs() || Infinity));
+    this.#scheduledRevision = position.revision;
+    this.#deadlineRevision = position.revision + newRevisions * SHARE_OF_TIME;
+    this.#newPerOldRevision = newRevisions / revisions;
+    this.#workBeganMs = performance.now();
   }
 
   /** Counts changes that the collector has processed since its last pause. */
   passed(changes: number): void {
-    this.#done += changes;
+    this.#changesSinceRest += changes;
   }
 
   /** True if it is time to call `rest`. */
   get isDue(): boolean {
-    return this.#done >= CHANGES_PER_TURN;
+    return this.#changesSinceRest >= CHANGES_PER_TURN;
   }
 
   async rest(): Promise<void> {
     if (!this.isDue) return;
-    const done = this.#done;
-    this.#done = 0;
-    await this.#rest(done / SCAN_SPEED, performance.now() - this.#sinceMs, REST_MS);
+    const changeCount = this.#changesSinceRest;
+    this.#changesSinceRest = 0;
+    await this.#rest(changeCount / SCAN_SPEED, performance.now() - this.#workBeganMs, REST_MS);
   }
 
   async restAfterMerge(changes: number, tookMs: number): Promise<void> {
@@ -93,13 +96,13 @@ export class CollectionPace {
    */
   async #rest(changes: number, tookMs: number, leastMs: number): Promise<void> {
     const { changesPerRevision, isStopped, position, sleep = briefPause, writtenPerMs } = this.#options;
-    const revisions = (changes * this.#allowed) / Math.max(1, changesPerRevision());
-    this.#dueRevision = Math.min(this.#dueRevision + revisions, this.#lastRevision);
-    const aheadMs = Math.max(0, this.#dueRevision - position.revision) / (writtenPerMs() || Infinity);
+    const revisions = (changes * this.#newPerOldRevision) / Math.max(1, changesPerRevision());
+    this.#scheduledRevision = Math.min(this.#scheduledRevision + revisions, this.#deadlineRevision);
+    const aheadMs = Math.max(0, this.#scheduledRevision - position.revision) / (writtenPerMs() || Infinity);
     if (this.isUrgent) await nextTurn();
     const restMs = this.isUrgent ? 0 : Math.max(leastMs, Math.min(aheadMs, REST_RATIO_MAX * tookMs));
     for (let leftMs = restMs; leftMs >= 1 && !isStopped(); leftMs -= REST_PIECE_MS)
       await sleep(Math.min(leftMs, REST_PIECE_MS));
-    this.#sinceMs = performance.now();
+    this.#workBeganMs = performance.now();
   }
 }

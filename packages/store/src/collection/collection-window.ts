@@ -49,32 +49,35 @@ export interface WindowOptions {
  * small record that summarizes a series of packs by listing the revisions that their changes replace. The window reads
  * a note instead of its packs where possible, and marks the obsolete changes in a bitmap. `DeadChanges` then deletes or
  * rewrites whole packs. Removing each change separately would cost 20 µs of CPU, as much as a put.
+ *
+ * The caller repeats `scan` until the window ends or is full, and then writes the `removals`. The scan alternates
+ * between two modes: it reads records through `#iterator`, or follows `#currentNote` while that is set.
  */
 export class CollectionWindow {
   readonly #database: Database;
   readonly #garbage: Garbage;
-  readonly #collected: number;
+  readonly #collectedBefore: number;
   readonly #floor: number;
-  readonly #first: number;
-  readonly #last: number;
+  readonly #firstRevision: number;
+  readonly #lastRevision: number;
   /** The last revision of the whole collection run, which may be beyond this window. */
-  readonly #to: number;
+  readonly #runLastRevision: number;
   readonly #dead: DeadChanges;
   readonly #pace: CollectionPace;
-  /** True if the last pack extends beyond `#last`, in which case the next window reads it again. */
-  #isAtEnd = false;
+  /** True if the last pack extends beyond `#lastRevision`, in which case the next window reads it again. */
+  #endsInsidePack = false;
   /** The iterator over raw LevelDB records, or null while a note is being scanned. */
-  #stored: DatabaseIterator | null = null;
+  #iterator: DatabaseIterator | null = null;
   #recordsPerRead = RECORDS_PER_READ;
-  /** The note being scanned. Its packs in [#notedAt, #notedEnd) remain to be processed. */
-  #noted: NotedPacks | null = null;
-  #notedAt = 0;
-  #notedEnd = 0;
-  readonly #notedMin: number;
-  readonly #notes: Buffer[] = [];
+  /** The note being scanned. Its packs in [#nextPack, #packsEnd) remain to be processed. */
+  #currentNote: NotedPacks | null = null;
+  #nextPack = 0;
+  #packsEnd = 0;
+  readonly #notedPacksMin: number;
+  readonly #noteKeys: Buffer[] = [];
   readonly #ref = new ChangeRef();
   readonly #header = new RecordHeader();
-  /** The key at which the next window starts if this one stops now. If null, it starts after revision `#last`. */
+  /** The key at which the next window starts if this one stops now. If null, it starts after `#lastRevision`. */
   next: Buffer | null = null;
 
   constructor(
@@ -85,28 +88,30 @@ export class CollectionWindow {
     this.#database = database;
     this.#garbage = garbage;
     this.#pace = pace;
-    this.#collected = collected;
+    this.#collectedBefore = collected;
     this.#floor = floor;
-    const behind = next === null ? collected + 1 : revisionOfChange(next);
-    this.#first = next === null ? Math.max(collected, 1) : behind;
-    this.#to = to;
-    this.#last = Math.min(to, behind + REVISIONS_PER_REMOVAL * removalsMax - 1);
+    const firstUncollected = next === null ? collected + 1 : revisionOfChange(next);
+    this.#firstRevision = next === null ? Math.max(collected, 1) : firstUncollected;
+    this.#runLastRevision = to;
+    this.#lastRevision = Math.min(to, firstUncollected + REVISIONS_PER_REMOVAL * removalsMax - 1);
     this.#dead = new DeadChanges({
       database,
       garbage,
       pace,
-      first: this.#first,
-      last: this.#last,
+      first: this.#firstRevision,
+      last: this.#lastRevision,
       removalsMax,
       isStopped,
     });
     this.next = next;
-    this.#notedMin = Math.min(NOTED_PACKS_MIN, Math.ceil(removalsMax / REMOVALS_PER_NOTED_PACK));
+    this.#notedPacksMin = Math.min(NOTED_PACKS_MIN, Math.ceil(removalsMax / REMOVALS_PER_NOTED_PACK));
   }
 
   /** The revision up to which collection is complete once all `removals` are written. */
   get collected(): number {
-    return this.next === null ? this.#last : Math.max(this.#collected, revisionOfChange(this.next) - 1);
+    return this.next === null
+      ? this.#lastRevision
+      : Math.max(this.#collectedBefore, revisionOfChange(this.next) - 1);
   }
 
   get isFull(): boolean {
@@ -120,8 +125,8 @@ export class CollectionWindow {
    */
   async scan(count: number): Promise<Map<string, number> | null> {
     const deletions = new Map<string, number>();
-    if (this.#noted !== null) await this.#scanNoted(this.#noted, deletions);
-    else if (!(await this.#scanStored(count, deletions))) return null;
+    if (this.#currentNote !== null) await this.#scanNote(this.#currentNote, deletions);
+    else if (!(await this.#scanRecords(count, deletions))) return null;
     await this.#pace.rest();
     return deletions;
   }
@@ -131,23 +136,23 @@ export class CollectionWindow {
   }
 
   removals(): AsyncGenerator<DatabaseBatch, void, void> {
-    return this.#dead.removals(this.#notes);
+    return this.#dead.removals(this.#noteKeys);
   }
 
   async close(): Promise<void> {
-    await this.#stored?.close();
+    await this.#iterator?.close();
     await this.#dead.close();
   }
 
   /** Returns false at the end of the window. */
-  async #scanStored(count: number, deletions: Map<string, number>): Promise<boolean> {
-    this.#stored ??= this.#database.storedChanges({
-      gte: this.next ?? packKey(this.#first),
-      lt: changesIn(this.#last, this.#last + 1).lt,
+  async #scanRecords(count: number, deletions: Map<string, number>): Promise<boolean> {
+    this.#iterator ??= this.#database.storedChanges({
+      gte: this.next ?? packKey(this.#firstRevision),
+      lt: changesIn(this.#lastRevision, this.#lastRevision + 1).lt,
       reverse: false,
       highWaterMarkBytes: READ_AHEAD_BYTES,
     });
-    const records = await this.#stored.nextv(Math.min(count, this.#recordsPerRead));
+    const records = await this.#iterator.nextv(Math.min(count, this.#recordsPerRead));
     this.#recordsPerRead = RECORDS_PER_READ;
     const last = records.at(-1);
     if (last === undefined) {
@@ -156,12 +161,18 @@ export class CollectionWindow {
     }
     for (const [key, record] of records) {
       if (isNote(key, record)) {
-        if (await this.#beginNoted(key, record)) return true;
+        if (await this.#beginNote(key, record)) return true;
       } else if (isPack(key, record)) this.#scanPack(record, deletions);
-      else if (!isMark(record) && revisionOfChange(key) >= this.#first)
-        this.#pass(record, { headerFrom: 0, to: record.length, key: userKeyOf(key) }, key.length, deletions);
+      else if (!isMark(record) && revisionOfChange(key) >= this.#firstRevision)
+        this.#visitChange(
+          record,
+          { headerFrom: 0, to: record.length, key: userKeyOf(key) },
+          key.length,
+          deletions,
+        );
     }
-    this.next = this.#isAtEnd ? null : Buffer.concat([last[0], Buffer.alloc(1)]);
+    // Appending a zero byte gives the smallest key after the last one read.
+    this.next = this.#endsInsidePack ? null : Buffer.concat([last[0], Buffer.alloc(1)]);
     return true;
   }
 
@@ -170,8 +181,8 @@ export class CollectionWindow {
    * in the revisions. A restore can create a gap of any size, and crossing it window by window could take years.
    */
   async #keyAfterWindow(): Promise<Buffer | null> {
-    if (this.#isAtEnd || this.#last === this.#to) return null;
-    const range = changesIn(this.#last + 1, this.#to + 1);
+    if (this.#endsInsidePack || this.#lastRevision === this.#runLastRevision) return null;
+    const range = changesIn(this.#lastRevision + 1, this.#runLastRevision + 1);
     const iterator = this.#database.storedChanges({ ...range, reverse: false, highWaterMarkBytes: 1 });
     try {
       const [next] = await iterator.nextv(1);
@@ -185,47 +196,47 @@ export class CollectionWindow {
    * Switches to scanning a note, unless it covers too few packs. Returns true if it switched. The scan skips the note's
    * first pack, which sorts before the note in LevelDB and has therefore been scanned already.
    */
-  async #beginNoted(key: Buffer, note: Buffer): Promise<boolean> {
-    this.#notes.push(key);
+  async #beginNote(key: Buffer, note: Buffer): Promise<boolean> {
+    this.#noteKeys.push(key);
     const noted = new NotedPacks(key, note, this.#database.location);
-    const within = Math.floor((this.#last + 1 - noted.first) / PACK_REVISIONS);
-    this.#notedEnd = Math.min(noted.length, within);
-    this.#notedAt = 1;
-    if (this.#notedEnd - 1 < this.#notedMin) return false;
-    this.#noted = noted;
+    const packsInWindow = Math.floor((this.#lastRevision + 1 - noted.first) / PACK_REVISIONS);
+    this.#packsEnd = Math.min(noted.length, packsInWindow);
+    this.#nextPack = 1;
+    if (this.#packsEnd - 1 < this.#notedPacksMin) return false;
+    this.#currentNote = noted;
     this.next = packKey(noted.first + PACK_REVISIONS);
-    await this.#stored?.close();
-    this.#stored = null;
+    await this.#iterator?.close();
+    this.#iterator = null;
     return true;
   }
 
-  /** Processes the next packs of a note. A pack itself is read only if `#isWithin` returns false for it. */
-  async #scanNoted(noted: NotedPacks, deletions: Map<string, number>): Promise<void> {
-    const from = this.#notedAt;
-    const to = Math.min(this.#notedEnd, from + NOTED_PACKS_PER_READ);
-    const unsure: Buffer[] = [];
+  /** Processes the next packs of a note. A pack itself is read only if `#isNoteEnough` returns false for it. */
+  async #scanNote(noted: NotedPacks, deletions: Map<string, number>): Promise<void> {
+    const from = this.#nextPack;
+    const to = Math.min(this.#packsEnd, from + NOTED_PACKS_PER_READ);
+    const keysToRead: Buffer[] = [];
     for (let i = from; i < to; i++) {
       const first = noted.first + i * PACK_REVISIONS;
       this.#dead.addPack(first);
-      if (!this.#isWithin(noted, i)) unsure.push(packKey(first));
+      if (!this.#isNoteEnough(noted, i)) keysToRead.push(packKey(first));
     }
-    const packs = unsure.length === 0 ? [] : await this.#database.getMany(unsure);
-    let looked = 0;
+    const packs = keysToRead.length === 0 ? [] : await this.#database.getMany(keysToRead);
+    let packsUsed = 0;
     for (let i = from; i < to; i++) {
       const first = noted.first + i * PACK_REVISIONS;
-      if (looked === unsure.length || revisionOfChange(unsure[looked] as Buffer) !== first) {
-        this.#passNoted(noted, i);
+      if (packsUsed === keysToRead.length || revisionOfChange(keysToRead[packsUsed] as Buffer) !== first) {
+        this.#visitNotedPack(noted, i);
         continue;
       }
-      const pack = packs[looked++];
+      const pack = packs[packsUsed++];
       // A pack can be missing if an earlier, interrupted run deleted it. That run removed the versions that the pack's
       // changes replaced before it deleted the pack, so there is nothing left to do.
       if (pack !== undefined) this.#scanPack(pack, deletions);
     }
-    this.#notedAt = to;
+    this.#nextPack = to;
     this.next = packKey(noted.first + to * PACK_REVISIONS);
-    if (to < this.#notedEnd) return;
-    this.#noted = null;
+    if (to < this.#packsEnd) return;
+    this.#currentNote = null;
     this.#recordsPerRead = RECORDS_BETWEEN_NOTES;
   }
 
@@ -234,7 +245,7 @@ export class CollectionWindow {
    * pack's changes replace, but not the keys. A revision is enough if it is in a pack of this window, because a packed
    * revision has exactly one change.
    */
-  #isWithin(noted: NotedPacks, index: number): boolean {
+  #isNoteEnough(noted: NotedPacks, index: number): boolean {
     if (noted.packBytes(index) === 0) return false;
     for (let i = 0; i < PACK_REVISIONS; i++) {
       const superseded = noted.superseded(index, i);
@@ -243,7 +254,7 @@ export class CollectionWindow {
     return true;
   }
 
-  #passNoted(noted: NotedPacks, index: number): void {
+  #visitNotedPack(noted: NotedPacks, index: number): void {
     const bytes = noted.packBytes(index) / PACK_REVISIONS;
     for (let i = 0; i < PACK_REVISIONS; i++) {
       this.#garbage.passed(noted.first + index * PACK_REVISIONS + i, bytes);
@@ -258,15 +269,15 @@ export class CollectionWindow {
     for (let at = 0; at < pack.length; at = ref.to) {
       readPacked(pack, at, ref, this.#database.location);
       const revision = ref.modRevision;
-      if (revision > this.#last) this.#isAtEnd = true;
-      if (revision < this.#first || revision > this.#last) continue;
+      if (revision > this.#lastRevision) this.#endsInsidePack = true;
+      if (revision < this.#firstRevision || revision > this.#lastRevision) continue;
       this.#dead.addPacked(revision);
-      this.#pass(pack, ref, ref.headerFrom - ref.from, deletions);
+      this.#visitChange(pack, ref, ref.headerFrom - ref.from, deletions);
     }
   }
 
   /** Records the versions that a change makes obsolete. `change.key` allocates, so it is read only when needed. */
-  #pass(
+  #visitChange(
     bytes: Buffer,
     change: Pick<ChangeRef, "headerFrom" | "to" | "key">,
     keyBytes: number,
@@ -277,7 +288,8 @@ export class CollectionWindow {
     const fault = header.read(bytes, change.headerFrom, change.to);
     if (fault !== null) throw damaged(this.#database.location, change.key.toString("latin1"), fault);
     const { modRevision, previous, version } = header;
-    if (modRevision <= this.#collected) {
+    // An earlier window has handled this revision, but may have kept its deletions (version 0) as the floor's.
+    if (modRevision <= this.#collectedBefore) {
       if (version === 0) this.#dead.add(modRevision, change);
       return;
     }

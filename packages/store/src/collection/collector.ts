@@ -21,7 +21,7 @@ import { performance } from "../bytes/timers.js";
 const TOMBSTONES_PER_STEP = 4_096;
 /** With less free space than this, a node may be refusing writes until the collector has made room (W15). */
 const URGENT_BYTES = 128 * 1024 * 1024;
-const UNSEEN: HistorySample = { changes: 0, bytes: 0, diskBytes: 0 };
+const EMPTY_SAMPLE: HistorySample = { changes: 0, bytes: 0, diskBytes: 0 };
 
 export interface CollectorSource extends DurabilityTarget {
   readonly latest: LatestVersions;
@@ -46,19 +46,22 @@ export interface CollectorSource extends DurabilityTarget {
  * Changes are processed oldest first, one `CollectionWindow` at a time. Repeating a window is harmless. A deletion is
  * never removed before the version that it hides (S4). Afterwards the collector frees the disk space with a "merge",
  * which is a manual LevelDB compaction (see `Garbage`).
+ *
+ * `#running` is the background loop, or null while the collector is idle. The loop works in runs: when `#trigger` finds
+ * the garbage worth collecting, the loop sets `#goal`, and the run lasts until `#collected` has reached it.
  */
 export class Collector {
   readonly #source: CollectorSource;
   readonly #garbage: Garbage;
   /** The next range to merge. It may be waiting for disk space or for a LevelDB snapshot to close. */
-  #due: MergeRange | null = null;
-  #surveyed = false;
+  #pendingMerge: MergeRange | null = null;
+  #hasSurveyed = false;
   #collected: number;
   /** The key at which the next window starts, if the last window stopped early. */
-  #next: Buffer | null = null;
+  #nextWindowKey: Buffer | null = null;
   #running: Promise<void> | null = null;
   #stopped = false;
-  readonly #when: CollectionDue;
+  readonly #trigger: CollectionDue;
   readonly #pace: CollectionPace;
   /** The revision up to which the current run collects. */
   #goal = 0;
@@ -66,6 +69,7 @@ export class Collector {
   #isDeferred = false;
   /** True if the pending merge lacked disk space. `#recheck` clears it. */
   #lacksRoom = false;
+  /** True if `wake` was called during the loop's current iteration, so that the loop must look for work again. */
   #isWoken = false;
 
   constructor(source: CollectorSource) {
@@ -73,10 +77,10 @@ export class Collector {
     this.#garbage = new Garbage(source);
     this.#collected = source.recorded()?.collected ?? 0;
     source.pins.onRelease = () => this.wake();
-    this.#when = new CollectionDue({ ...source, onQuiet: () => this.#recheck() });
+    this.#trigger = new CollectionDue({ ...source, onQuiet: () => this.#recheck() });
     this.#pace = new CollectionPace({
       position: source.position,
-      writtenPerMs: () => this.#when.writtenPerMs,
+      writtenPerMs: () => this.#trigger.writtenPerMs,
       changesPerRevision: () => this.#garbage.recordsPerRevision,
       isStopped: () => this.#stopped,
     });
@@ -89,7 +93,7 @@ export class Collector {
 
   checkpointed(): void {
     if (this.#stopped) return;
-    this.#when.checkpointed();
+    this.#trigger.checkpointed();
     this.#recheck();
   }
 
@@ -98,7 +102,7 @@ export class Collector {
     this.#lacksRoom = false;
     this.wake();
     // The survey and the upkeep wait for a checkpoint or a quiet moment, so that they do not slow down startup.
-    if (!this.#stopped && !this.#surveyed) this.#running ??= this.#run();
+    if (!this.#stopped && !this.#hasSurveyed) this.#running ??= this.#run();
   }
 
   get #isUpkeepDue(): boolean {
@@ -109,18 +113,18 @@ export class Collector {
   wake(): void {
     this.#isWoken = true;
     if (this.#stopped || this.#running !== null) return;
-    const hasWork = this.#limit() > this.#collected || this.#nextMerge() !== null;
-    if (hasWork || (this.#surveyed && this.#isUpkeepDue)) this.#running = this.#run();
+    const hasWork = this.#collectableUpTo() > this.#collected || this.#nextMerge() !== null;
+    if (hasWork || (this.#hasSurveyed && this.#isUpkeepDue)) this.#running = this.#run();
   }
 
   /** Resolves when the collector has stopped, possibly in the middle of a window. */
   async stop(): Promise<void> {
     this.#stopped = true;
-    this.#when.stop();
+    this.#trigger.stop();
     await this.#running;
   }
 
-  #limit(): number {
+  #collectableUpTo(): number {
     const { pins, recorded } = this.#source;
     return Math.min(recorded()?.floor ?? 0, pins.lowest, this.#isDeferred ? this.#goal : Infinity);
   }
@@ -132,7 +136,7 @@ export class Collector {
    */
   async #run(): Promise<void> {
     try {
-      if (!this.#surveyed) await this.#survey();
+      if (!this.#hasSurveyed) await this.#survey();
       while (!this.#stopped) {
         // A call to `wake` after this point causes another iteration.
         this.#isWoken = false;
@@ -144,16 +148,17 @@ export class Collector {
           await this.#probe(unprobed);
           continue;
         }
-        if (this.#isUpkeepDue && !this.#stopped) await this.#keepUp();
+        if (this.#isUpkeepDue && !this.#stopped) await this.#runUpkeep();
         if (this.#stopped) break;
-        const limit = this.#limit();
+        const limit = this.#collectableUpTo();
+        // Between runs, decide whether to start the next one.
         if (this.#collected >= this.#goal && limit > this.#collected)
-          if (await this.#when.isDue(this.#collected, limit)) {
+          if (await this.#trigger.isDue(this.#collected, limit)) {
             this.#goal = limit;
             this.#pace.begin(limit - this.#collected);
           } else this.#isDeferred = true;
         const to = Math.min(limit, this.#goal);
-        if (to > this.#collected) await this.#step(to);
+        if (to > this.#collected) await this.#collectWindow(to);
         else if (!(await this.#mergeNext()) && !this.#isWoken && !this.#isUpkeepDue) break;
       }
     } catch (error) {
@@ -166,7 +171,7 @@ export class Collector {
 
   /** Estimates the disk space still used by records that were removed before the store was opened. */
   async #survey(): Promise<void> {
-    this.#surveyed = true;
+    this.#hasSurveyed = true;
     const { database } = this.#source;
     await this.#garbage.survey(this.#collected + 1, {
       sizeOf: (from, to) => {
@@ -174,11 +179,11 @@ export class Collector {
         return database.approximateSize(gte, lt);
       },
       sample: async (from, to) => {
-        if (this.#stopped) return UNSEEN;
-        const found = await sampleHistory(database, from, to);
-        this.#pace.passed(found.changes);
+        if (this.#stopped) return EMPTY_SAMPLE;
+        const historySample = await sampleHistory(database, from, to);
+        this.#pace.passed(historySample.changes);
         await this.#pace.rest();
-        return found;
+        return historySample;
       },
     });
   }
@@ -196,7 +201,7 @@ export class Collector {
   }
 
   /** Runs one step of `LevelUpkeep`, which merges small LevelDB tables or reopens LevelDB (S20). */
-  async #keepUp(): Promise<void> {
+  async #runUpkeep(): Promise<void> {
     const { database, fileSystem } = this.#source;
     const beginMs = performance.now();
     await database.upkeep?.step(() => fileSystem.freeBytes(database.location));
@@ -205,13 +210,13 @@ export class Collector {
 
   /** Returns false if there is nothing to merge or not enough disk space. */
   async #mergeNext(): Promise<boolean> {
-    const due = this.#nextMerge();
-    if (due === null) return false;
-    this.#lacksRoom = !(await this.#hasRoomFor(due));
+    const range = this.#nextMerge();
+    if (range === null) return false;
+    this.#lacksRoom = !(await this.#hasRoomFor(range));
     if (this.#lacksRoom) return false;
     const beginMs = performance.now();
-    await this.#merge(due);
-    await this.#pace.restAfterMerge(due.records, performance.now() - beginMs);
+    await this.#merge(range);
+    await this.#pace.restAfterMerge(range.records, performance.now() - beginMs);
     return true;
   }
 
@@ -222,8 +227,8 @@ export class Collector {
   #nextMerge(): MergeRange | null {
     if (this.#source.pins.hasSnapshot) return null;
     if (this.#lacksRoom) return null;
-    this.#due ??= this.#garbage.takeDue();
-    return this.#due;
+    this.#pendingMerge ??= this.#garbage.takeDue();
+    return this.#pendingMerge;
   }
 
   /** A merge temporarily needs free disk space of twice what it keeps, with the tables at its edges (W12). */
@@ -240,20 +245,20 @@ export class Collector {
     const { gte, lt } = changesIn(from, to);
     for await (const batch of database.repackedChanges(gte, lt, () => database.batch())) {
       await this.#remove(batch);
-      // `#due` stays set, so the merge is retried later.
+      // `#pendingMerge` stays set, so the merge is retried later.
       if (this.#stopped || pins.hasSnapshot) return;
     }
-    this.#due = null;
+    this.#pendingMerge = null;
     await (database.upkeep?.rewrite({ smallest: gte, largest: lt }) ?? database.mergeChanges(gte, lt));
   }
 
   /** Collects one window of revisions, which ends at `to` at the latest. */
-  async #step(to: number): Promise<void> {
+  async #collectWindow(to: number): Promise<void> {
     const { database, collectable, collectedPerStep, recorded } = this.#source;
     this.#pace.isUrgent = (await this.#source.fileSystem.freeBytes(database.location)) < URGENT_BYTES;
     const window = new CollectionWindow(database, this.#garbage, {
       collected: this.#collected,
-      next: this.#next,
+      next: this.#nextWindowKey,
       to,
       floor: recorded()?.floor ?? 0,
       removalsMax: collectedPerStep,
@@ -275,7 +280,7 @@ export class Collector {
       }
       // `removals` may have returned early because of the stop, so the window must not count as complete.
       if (this.#stopped) return;
-      this.#next = window.collected < to ? window.next : null;
+      this.#nextWindowKey = window.collected < to ? window.next : null;
       this.#collected = window.collected;
     } finally {
       await window.close();
@@ -308,21 +313,23 @@ export class Collector {
   /** Adds to `collectable` the keys whose tombstone is still their latest version. */
   async #addCollectable(tombstones: ReadonlyMap<string, number>): Promise<void> {
     const { database, latest, collectable } = this.#source;
-    const unknown: string[] = [];
+    const uncachedNames: string[] = [];
     for (const [name, revision] of tombstones) {
       const cached = latest.peek(Buffer.from(name, "latin1"));
-      if (cached === null) unknown.push(name);
+      if (cached === null) uncachedNames.push(name);
       if (cached === null || cached.modRevision === revision) collectable.add(name);
       else collectable.delete(name);
     }
-    if (unknown.length === 0) return;
-    // The keys in `unknown` are not in memory, so their records on disk are current. If such a key is written during
+    if (uncachedNames.length === 0) return;
+    // The `uncachedNames` are not in memory, so their records on disk are current. If such a key is written during
     // the lookup, the write removes the key from `collectable`.
-    const records = await database.getMany(unknown.map((name) => latestKey(Buffer.from(name, "latin1"))));
-    for (const [i, name] of unknown.entries()) {
+    const records = await database.getMany(
+      uncachedNames.map((name) => latestKey(Buffer.from(name, "latin1"))),
+    );
+    for (const [i, name] of uncachedNames.entries()) {
       const record = records[i];
-      const found = record === undefined ? null : decodeRecord(name, record, database.location);
-      if (found?.modRevision !== tombstones.get(name)) collectable.delete(name);
+      const storedVersion = record === undefined ? null : decodeRecord(name, record, database.location);
+      if (storedVersion?.modRevision !== tombstones.get(name)) collectable.delete(name);
     }
   }
 }

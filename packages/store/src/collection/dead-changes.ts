@@ -7,7 +7,7 @@ import { MARK, changeKey, revisionOfChange } from "../record/record-keys.js";
 import { Removals } from "./removals.js";
 
 /** Limits the memory used by the keys of unpacked changes that await removal (C7). */
-const SINGLE_BYTES_MAX = 16 * 1024 * 1024;
+const UNPACKED_BYTES_MAX = 16 * 1024 * 1024;
 const PACKS_PER_READ = 64;
 
 export interface DeadChangesOptions {
@@ -31,62 +31,63 @@ export interface DeadChangesOptions {
  */
 export class DeadChanges {
   readonly #options: DeadChangesOptions;
-  readonly #packed: RevisionBits;
-  readonly #dead: RevisionBits;
+  /** The window's revisions that are stored in packs, and the obsolete ones among those. */
+  readonly #packedRevisions: RevisionBits;
+  readonly #deadRevisions: RevisionBits;
   /** The removals of changes that precede the window. */
-  readonly #before: Removals;
+  readonly #removalsBefore: Removals;
   /** The record keys of the window's obsolete unpacked changes, by revision. */
-  readonly #single = new Map<number, Buffer[]>();
-  #singles = 0;
-  #singleBytes = 0;
+  readonly #unpackedKeys = new Map<number, Buffer[]>();
+  #unpackedCount = 0;
+  #unpackedBytes = 0;
 
   constructor(options: DeadChangesOptions) {
     const { database, first, last, removalsMax } = options;
     this.#options = options;
-    this.#packed = new RevisionBits(firstOfPack(first), last + 1);
-    this.#dead = new RevisionBits(firstOfPack(first), last + 1);
-    this.#before = new Removals(database, removalsMax);
+    this.#packedRevisions = new RevisionBits(firstOfPack(first), last + 1);
+    this.#deadRevisions = new RevisionBits(firstOfPack(first), last + 1);
+    this.#removalsBefore = new Removals(database, removalsMax);
   }
 
   get isFull(): boolean {
-    return this.#singles >= this.#options.removalsMax || this.#singleBytes >= SINGLE_BYTES_MAX;
+    return this.#unpackedCount >= this.#options.removalsMax || this.#unpackedBytes >= UNPACKED_BYTES_MAX;
   }
 
   addPacked(revision: number): void {
-    this.#packed.add(revision);
+    this.#packedRevisions.add(revision);
   }
 
   addPack(first: number): void {
-    this.#packed.addPack(first);
+    this.#packedRevisions.addPack(first);
   }
 
   isPacked(revision: number): boolean {
-    return this.#packed.has(revision);
+    return this.#packedRevisions.has(revision);
   }
 
   /** Marks a change as obsolete. `change.key` is read only if the change is not in one of the window's packs. */
   add(revision: number, change: Pick<ChangeRef, "key">): void {
     this.#options.garbage.removed(revision, change);
     const { first } = this.#options;
-    if (revision >= first && this.#packed.has(revision)) {
-      this.#dead.add(revision);
+    if (revision >= first && this.#packedRevisions.has(revision)) {
+      this.#deadRevisions.add(revision);
       return;
     }
     const key = changeKey(revision, change.key);
     if (revision < first) {
-      this.#before.put(key, MARK);
+      this.#removalsBefore.put(key, MARK);
       return;
     }
-    const others = this.#single.get(revision);
-    if (others === undefined) this.#single.set(revision, [key]);
+    const others = this.#unpackedKeys.get(revision);
+    if (others === undefined) this.#unpackedKeys.set(revision, [key]);
     else others.push(key);
-    this.#singles += 1;
-    this.#singleBytes += key.length;
+    this.#unpackedCount += 1;
+    this.#unpackedBytes += key.length;
   }
 
   /** Yields the full batches of removals below the window's first revision. They may be written during the scan. */
   removalsBefore(): Iterable<DatabaseBatch> {
-    return this.#before.takeFull();
+    return this.#removalsBefore.takeFull();
   }
 
   /**
@@ -97,31 +98,32 @@ export class DeadChanges {
    * `notes` also point to obsolete versions (see `PackNotes`), so they are deleted last.
    */
   async *removals(notes: readonly Buffer[]): AsyncGenerator<DatabaseBatch, void, void> {
-    yield* this.#before.takeAll();
-    const { database, first: begin, pace, removalsMax } = this.#options;
+    yield* this.#removalsBefore.takeAll();
+    const { database, first: windowFirst, pace, removalsMax } = this.#options;
     const removals = new Removals(database, removalsMax);
-    const single = this.#singlesInOrder();
+    const unpackedKeys = this.#unpackedInOrder();
     let at = 0;
     try {
       let hasMore = true;
-      for (let from = firstOfPack(begin); hasMore;) {
+      // The loop merges two lists by revision: the packs, each named by its first revision, and the unpacked changes.
+      for (let from = firstOfPack(windowFirst); hasMore;) {
         const packs = this.#packsWithDead(from, PACKS_PER_READ);
         hasMore = packs.length === PACKS_PER_READ;
         from = (packs.at(-1) ?? 0) + PACK_REVISIONS;
-        const partly = packs.filter((first) => !this.#isAllDead(first)).map(packKey);
-        const found = partly.length === 0 ? [] : await database.getMany(partly);
-        let read = 0;
+        const partlyDeadKeys = packs.filter((first) => !this.#isAllDead(first)).map(packKey);
+        const partlyDeadPacks = partlyDeadKeys.length === 0 ? [] : await database.getMany(partlyDeadKeys);
+        let packsUsed = 0;
         // The sentinel `Infinity` flushes the unpacked changes that follow the last pack.
         for (const first of hasMore ? packs : [...packs, Infinity]) {
-          for (; at < single.length && revisionOfChange(single[at] as Buffer) < first; at += 1) {
-            removals.put(single[at] as Buffer, MARK);
+          for (; at < unpackedKeys.length && revisionOfChange(unpackedKeys[at] as Buffer) < first; at += 1) {
+            removals.put(unpackedKeys[at] as Buffer, MARK);
             pace.passed(1);
             if (pace.isDue && (yield* this.#pause(removals))) return;
           }
           if (first === Infinity) break;
           pace.passed(PACK_REVISIONS);
           if (this.#isAllDead(first)) removals.del(packKey(first));
-          else this.#removeFrom(packKey(first), found[read++], removals);
+          else this.#removeFrom(packKey(first), partlyDeadPacks[packsUsed++], removals);
         }
         if (yield* this.#pause(removals)) return;
       }
@@ -137,13 +139,13 @@ export class DeadChanges {
   }
 
   async close(): Promise<void> {
-    await this.#before.close();
+    await this.#removalsBefore.close();
   }
 
-  #singlesInOrder(): Buffer[] {
+  #unpackedInOrder(): Buffer[] {
     // Only the revisions are sorted, because sorting the keys would block the event loop for about 100 ms.
-    const revisions = Float64Array.from(this.#single.keys()).sort();
-    return Array.from(revisions, (revision) => this.#single.get(revision) ?? []).flat();
+    const revisions = Float64Array.from(this.#unpackedKeys.keys()).sort();
+    return Array.from(revisions, (revision) => this.#unpackedKeys.get(revision) ?? []).flat();
   }
 
   /** Yields the full batches and pauses if necessary. Returns true if the window must stop. */
@@ -158,30 +160,31 @@ export class DeadChanges {
     const { last } = this.#options;
     const packs: number[] = [];
     for (let first = from; first <= last && packs.length < count; first += PACK_REVISIONS)
-      if (this.#dead.ofPack(first) !== 0) packs.push(first);
+      if (this.#deadRevisions.ofPack(first) !== 0) packs.push(first);
     return packs;
   }
 
   #isAllDead(first: number): boolean {
-    const { first: begin, last } = this.#options;
-    const isWithin = first >= begin && first + PACK_REVISIONS - 1 <= last;
-    return isWithin && this.#dead.ofPack(first) === this.#packed.ofPack(first);
+    const { first: windowFirst, last } = this.#options;
+    const isWithin = first >= windowFirst && first + PACK_REVISIONS - 1 <= last;
+    return isWithin && this.#deadRevisions.ofPack(first) === this.#packedRevisions.ofPack(first);
   }
 
   #removeFrom(key: Buffer, pack: Buffer | undefined, removals: Removals): void {
     if (pack === undefined) return;
     const ref = new ChangeRef();
-    const left: Buffer[] = [];
-    const dead: Buffer[] = [];
+    const liveChanges: Buffer[] = [];
+    const deadKeys: Buffer[] = [];
     for (let at = 0; at < pack.length; at = ref.to) {
       ref.read(pack, at);
-      if (this.#dead.has(ref.modRevision)) dead.push(pack.subarray(ref.recordKeyFrom, ref.headerFrom));
-      else left.push(pack.subarray(at, ref.to));
+      if (this.#deadRevisions.has(ref.modRevision))
+        deadKeys.push(pack.subarray(ref.recordKeyFrom, ref.headerFrom));
+      else liveChanges.push(pack.subarray(at, ref.to));
     }
-    if (dead.length === 0) return;
-    if (left.length === 0) removals.del(key);
-    else if (left.length <= dead.length) removals.put(key, Buffer.concat(left));
-    else for (const each of dead) removals.put(each, MARK);
+    if (deadKeys.length === 0) return;
+    if (liveChanges.length === 0) removals.del(key);
+    else if (liveChanges.length <= deadKeys.length) removals.put(key, Buffer.concat(liveChanges));
+    else for (const deadKey of deadKeys) removals.put(deadKey, MARK);
   }
 }
 

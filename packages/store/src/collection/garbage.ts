@@ -56,7 +56,7 @@ export class Garbage {
   /** The number of changes that the collector has scanned, and the number of distinct revisions among them. */
   #records = 0;
   #revisions = 0;
-  #last = 0;
+  #lastRevision = 0;
   /**
    * True if `takeDue` found nothing and no block has changed since. `takeDue` runs after every read of the store, so
    * this flag saves it from searching the blocks each time.
@@ -74,17 +74,18 @@ export class Garbage {
    */
   async survey(to: number, { sample, sizeOf }: HistorySampler): Promise<void> {
     if (to <= 1) return;
-    this.#last = to - 1;
-    const open = [{ from: 1, to, bytes: await sizeOf(1, to) }];
-    for (let piece = open.pop(); piece !== undefined; piece = open.pop()) {
+    this.#lastRevision = to - 1;
+    // The range is halved until each piece fits in a block. The lower half is pushed last, so blocks come in order.
+    const pendingPieces = [{ from: 1, to, bytes: await sizeOf(1, to) }];
+    for (let piece = pendingPieces.pop(); piece !== undefined; piece = pendingPieces.pop()) {
       const { from, to: end, bytes } = piece;
       const middle = from + Math.floor((end - from) / 2);
       if (bytes <= this.#blockBytes || middle === from) {
-        if (bytes > 0) this.#append(surveyed(from, bytes, await sample(from, end)));
+        if (bytes > 0) this.#append(blockFromSample(from, bytes, await sample(from, end)));
         continue;
       }
-      open.push({ from: middle, to: end, bytes: await sizeOf(middle, end) });
-      open.push({ from, to: middle, bytes: await sizeOf(from, middle) });
+      pendingPieces.push({ from: middle, to: end, bytes: await sizeOf(middle, end) });
+      pendingPieces.push({ from, to: middle, bytes: await sizeOf(from, middle) });
     }
     this.#isNothingDue = false;
   }
@@ -93,9 +94,10 @@ export class Garbage {
   passed(revision: number, bytes: number, change?: Keyed): void {
     this.#isNothingDue = false;
     let block = this.#blocks.at(-1);
+    // A new block starts only between revisions, when the last block is full or has not been sampled.
     if (
       block === undefined ||
-      (revision > this.#last && (block.bytes >= this.#blockBytes || block.probes !== "set"))
+      (revision > this.#lastRevision && (block.bytes >= this.#blockBytes || block.probes !== "set"))
     ) {
       block = { from: revision, records: 0, bytes: 0, dead: 0, probes: "set" };
       this.#blocks.push(block);
@@ -103,8 +105,8 @@ export class Garbage {
     block.records += 1;
     block.bytes += this.#probes.add(revision, bytes, change);
     this.#records += 1;
-    if (revision === this.#last) return;
-    this.#last = revision;
+    if (revision === this.#lastRevision) return;
+    this.#lastRevision = revision;
     this.#revisions += 1;
   }
 
@@ -143,10 +145,11 @@ export class Garbage {
     if (this.#isNothingDue) return null;
     const blocks = this.#blocks;
     // The last block is still being filled, unless it is overfull. It then counts, as no further block may ever come.
-    const full = blocks.length - ((blocks.at(-1)?.bytes ?? 0) > this.#blockBytes ? 0 : 1);
-    for (let begin = 0; begin < full; begin++) {
+    const fullBlocks = blocks.length - ((blocks.at(-1)?.bytes ?? 0) > this.#blockBytes ? 0 : 1);
+    // Find consecutive blocks that are each at least half dead, and together have half a block of dead bytes.
+    for (let begin = 0; begin < fullBlocks; begin++) {
       let [end, bytes, dead] = [begin, 0, 0];
-      for (; end < full && bytes < BLOCKS_PER_MERGE * this.#blockBytes; end++) {
+      for (; end < fullBlocks && bytes < BLOCKS_PER_MERGE * this.#blockBytes; end++) {
         const block = blocks[end] as Block;
         if (2 * block.dead < block.bytes) break;
         bytes += block.bytes;
@@ -162,13 +165,14 @@ export class Garbage {
     const blocks = this.#blocks.slice(begin, end);
     return {
       from: (blocks[0] as Block).from,
-      to: this.#blocks[end]?.from ?? this.#last + 1,
+      to: this.#blocks[end]?.from ?? this.#lastRevision + 1,
       bytes: blocks.reduce((sum, { bytes }) => sum + bytes, 0),
       deadBytes: blocks.reduce((sum, { dead }) => sum + dead, 0),
       records: blocks.reduce((sum, { records }) => sum + records, 0),
     };
   }
 
+  /** Returns the range of the blocks [begin, end), and shrinks those blocks to what the merge will leave of them. */
   #take(begin: number, end: number): MergeRange {
     const range = this.#rangeOf(begin, end);
     for (const block of this.#blocks.slice(begin, end)) {
@@ -176,22 +180,22 @@ export class Garbage {
       block.bytes -= block.dead;
       block.dead = 0;
     }
-    const later = this.#blocks.splice(end);
+    const laterBlocks = this.#blocks.splice(end);
     for (const block of this.#blocks.splice(begin)) this.#append(block);
-    for (const block of later) this.#blocks.push(block);
+    for (const block of laterBlocks) this.#blocks.push(block);
     return range;
   }
 
   /** Appends a block, or joins it to the last one if both are small. This keeps the number of blocks low. */
   #append(block: Block): void {
-    const before = this.#blocks.at(-1);
-    if (before?.probes !== block.probes || before.bytes + block.bytes > this.#blockBytes) {
+    const lastBlock = this.#blocks.at(-1);
+    if (lastBlock?.probes !== block.probes || lastBlock.bytes + block.bytes > this.#blockBytes) {
       this.#blocks.push(block);
       return;
     }
-    before.records += block.records;
-    before.bytes += block.bytes;
-    before.dead += block.dead;
+    lastBlock.records += block.records;
+    lastBlock.bytes += block.bytes;
+    lastBlock.dead += block.dead;
   }
 
   /** Returns the index of the block that contains `revision`, or -1 if the revision precedes all blocks. */
@@ -208,8 +212,12 @@ export class Garbage {
 }
 
 /** Extrapolates the statistics of a block of `bytes` from a sample. */
-function surveyed(from: number, bytes: number, { bytes: found, changes, diskBytes }: HistorySample): Block {
-  const records = Math.ceil(changes === 0 ? bytes / CHANGE_BYTES : (bytes * changes) / found);
-  const part = found >= diskBytes ? 1 : found / diskBytes;
-  return { from, bytes, records, dead: Math.floor(bytes * (1 - part)), probes: "none" };
+function blockFromSample(
+  from: number,
+  bytes: number,
+  { bytes: liveBytes, changes, diskBytes }: HistorySample,
+): Block {
+  const records = Math.ceil(changes === 0 ? bytes / CHANGE_BYTES : (bytes * changes) / liveBytes);
+  const liveShare = liveBytes >= diskBytes ? 1 : liveBytes / diskBytes;
+  return { from, bytes, records, dead: Math.floor(bytes * (1 - liveShare)), probes: "none" };
 }

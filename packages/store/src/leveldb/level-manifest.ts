@@ -1,6 +1,10 @@
 import { readUint32 } from "../bytes/uint32.js";
 import { VarintReader } from "../bytes/varint.js";
 
+/**
+ * The manifest consists of blocks, and a record is split into fragments so that none crosses a block's end. A
+ * fragment's header has a checksum (4 bytes), a length (2) and a type (1). The types FULL and LAST end a record.
+ */
 const BLOCK_BYTES = 32 * 1024;
 const HEADER_BYTES = 7;
 const [FULL, LAST] = [1, 4];
@@ -11,15 +15,15 @@ const MASK_DELTA = 0xa282ead8;
 const [COMPARATOR, LAST_SEQUENCE, COMPACT_POINTER, DELETED_FILE, NEW_FILE] = [1, 4, 5, 6, 7];
 
 /** Four CRC lookup tables of 256 entries each, for processing four bytes per step. */
-const TABLES = new Int32Array(1024);
+const CRC_TABLES = new Int32Array(1024);
 for (let byte = 0; byte < 256; byte++) {
   let crc = byte;
   for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ ((crc & 1) === 0 ? 0 : CASTAGNOLI);
-  TABLES[byte] = crc;
+  CRC_TABLES[byte] = crc;
 }
-for (let i = 256; i < TABLES.length; i++) {
-  const before = TABLES[i - 256] ?? 0;
-  TABLES[i] = (before >>> 8) ^ (TABLES[before & 0xff] ?? 0);
+for (let i = 256; i < CRC_TABLES.length; i++) {
+  const before = CRC_TABLES[i - 256] ?? 0;
+  CRC_TABLES[i] = (before >>> 8) ^ (CRC_TABLES[before & 0xff] ?? 0);
 }
 
 /** Returns the checksum that LevelDB stores for these bytes: CRC-32C, rotated and offset (util/crc32c.h). */
@@ -29,12 +33,12 @@ export function levelChecksum(bytes: Buffer): number {
   for (; at + 4 <= bytes.length; at += 4) {
     crc ^= view.getInt32(at, true);
     crc =
-      (TABLES[768 + (crc & 0xff)] ?? 0) ^
-      (TABLES[512 + ((crc >>> 8) & 0xff)] ?? 0) ^
-      (TABLES[256 + ((crc >>> 16) & 0xff)] ?? 0) ^
-      (TABLES[crc >>> 24] ?? 0);
+      (CRC_TABLES[768 + (crc & 0xff)] ?? 0) ^
+      (CRC_TABLES[512 + ((crc >>> 8) & 0xff)] ?? 0) ^
+      (CRC_TABLES[256 + ((crc >>> 16) & 0xff)] ?? 0) ^
+      (CRC_TABLES[crc >>> 24] ?? 0);
   }
-  for (; at < bytes.length; at++) crc = (crc >>> 8) ^ (TABLES[(crc ^ view.getUint8(at)) & 0xff] ?? 0);
+  for (; at < bytes.length; at++) crc = (crc >>> 8) ^ (CRC_TABLES[(crc ^ view.getUint8(at)) & 0xff] ?? 0);
   crc = ~crc;
   return (((crc >>> 15) | (crc << 17)) + MASK_DELTA) >>> 0;
 }
@@ -76,20 +80,21 @@ export class LevelManifest {
   lastSequence = 0;
 
   /**
-   * Reads on in `log`, which holds the manifest from `readBytes` on. Parsing stops silently at a torn or corrupt record,
-   * because LevelDB verifies its manifest itself.
+   * Continues parsing with `log`, which holds the manifest from `readBytes` on. Parsing stops silently at a torn or
+   * corrupt record, because LevelDB verifies its manifest itself.
    */
   add(log: Buffer): void {
     const start = this.readBytes;
     const fragments: Buffer[] = [];
     for (let at = 0; at + HEADER_BYTES <= log.length;) {
       const end = at + HEADER_BYTES + log.readUInt16LE(at + 4);
-      const typed = log.subarray(at + HEADER_BYTES - 1, end);
-      if (end > log.length || levelChecksum(typed) !== log.readUInt32LE(at)) return;
-      fragments.push(typed.subarray(1));
-      const left = BLOCK_BYTES - ((start + end) % BLOCK_BYTES);
-      at = left < HEADER_BYTES ? end + left : end;
-      if (typed[0] !== FULL && typed[0] !== LAST) continue;
+      const typeAndData = log.subarray(at + HEADER_BYTES - 1, end);
+      if (end > log.length || levelChecksum(typeAndData) !== log.readUInt32LE(at)) return;
+      fragments.push(typeAndData.subarray(1));
+      // If the rest of the block is too short for a header, it is padding.
+      const blockBytesLeft = BLOCK_BYTES - ((start + end) % BLOCK_BYTES);
+      at = blockBytesLeft < HEADER_BYTES ? end + blockBytesLeft : end;
+      if (typeAndData[0] !== FULL && typeAndData[0] !== LAST) continue;
       this.#apply(Buffer.concat(fragments.splice(0)));
       this.readBytes = start + at;
     }
@@ -102,19 +107,26 @@ export class LevelManifest {
       return edit.subarray(reader.at, (reader.at += length));
     };
     // A key gets memory of its own, since a view would keep a whole pool of buffers alive.
-    const key = (): Buffer => Buffer.from(new Uint8Array(string().subarray(0, -KEY_SUFFIX_BYTES)).buffer);
+    const readKey = (): Buffer => Buffer.from(new Uint8Array(string().subarray(0, -KEY_SUFFIX_BYTES)).buffer);
     for (reader.open(edit, 0); reader.at < edit.length;) {
       const tag = reader.next();
       // Every field but the comparator's name begins with a number.
-      const first = tag === COMPARATOR ? 0 : reader.next();
-      if (tag === LAST_SEQUENCE) this.lastSequence = first;
+      const firstNumber = tag === COMPARATOR ? 0 : reader.next();
+      if (tag === LAST_SEQUENCE) this.lastSequence = firstNumber;
       if (tag === COMPARATOR || tag === COMPACT_POINTER) string();
       if (tag === DELETED_FILE) this.tables.delete(reader.next());
       if (tag !== NEW_FILE) continue;
       const number = reader.next();
-      const [bytes, smallest] = [reader.next(), key()];
+      const [bytes, smallest] = [reader.next(), readKey()];
       const firstSequence = sequenceAt(edit, reader.at - KEY_SUFFIX_BYTES);
-      this.tables.set(number, { number, level: first, bytes, smallest, largest: key(), firstSequence });
+      this.tables.set(number, {
+        number,
+        level: firstNumber,
+        bytes,
+        smallest,
+        largest: readKey(),
+        firstSequence,
+      });
     }
   }
 }

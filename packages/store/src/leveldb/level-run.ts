@@ -9,15 +9,18 @@ const READ_BYTES = 1024 * 1024;
 /** Each run holds a read in memory, so larger blocks are left to LevelDB, which maps them. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
-/** A cursor over LevelDB tables that do not overlap. It throws at anything that it does not expect. */
+/**
+ * A cursor over a *run*: LevelDB table files that do not overlap. It parses the files itself, and throws at anything
+ * that it does not expect, such as a compressed block.
+ */
 export class LevelRun {
   readonly entry = new BlockEntry();
   /** The block of `entry`. Its memory is never reused. */
   block: Buffer = Buffer.alloc(0);
   readonly #reads: AsyncGenerator<Buffer[], void, void>;
-  #blocks: Buffer[] = [];
-  #at = 0;
-  #end = 0;
+  #nextBlocks: Buffer[] = [];
+  #nextEntryAt = 0;
+  #entriesEnd = 0;
 
   /** @param paths the tables in key order. */
   constructor(paths: readonly string[]) {
@@ -26,22 +29,22 @@ export class LevelRun {
 
   /** Moves to the next entry. If it returns false, the caller must await `load` instead. */
   advance(): boolean {
-    if (this.#at === this.#end) {
-      const block = this.#blocks.shift();
+    if (this.#nextEntryAt === this.#entriesEnd) {
+      const block = this.#nextBlocks.shift();
       if (block === undefined) return false;
       this.block = block;
-      this.#at = 0;
-      this.#end = entriesEnd(block);
+      this.#nextEntryAt = 0;
+      this.#entriesEnd = entriesEnd(block);
     }
-    this.entry.read(this.block, this.#at);
-    this.#at = this.entry.valueTo;
-    if (this.#at > this.#end) throw new RangeError("an entry ends after its block");
+    this.entry.read(this.block, this.#nextEntryAt);
+    this.#nextEntryAt = this.entry.valueTo;
+    if (this.#nextEntryAt > this.#entriesEnd) throw new RangeError("an entry ends after its block");
     return true;
   }
 
   /** Reads on and moves to the next entry. Returns false at the end of the run. */
   async load(): Promise<boolean> {
-    this.#blocks = (await this.#reads.next()).value ?? [];
+    this.#nextBlocks = (await this.#reads.next()).value ?? [];
     return this.advance();
   }
 }
@@ -50,11 +53,12 @@ export class LevelRun {
 async function* blocksOf(paths: readonly string[]): AsyncGenerator<Buffer[], void, void> {
   for (const path of paths) {
     const handles = await withFile(path, readIndex);
+    // The blocks [first, next) are read once block `next` would exceed READ_BYTES, or there is no such block.
     for (let first = 0, next = 1; first < handles.length; next += 1) {
       const bytes = (handles[next]?.to ?? Infinity) - (handles[first]?.from ?? 0);
       if (bytes <= READ_BYTES) continue;
-      const together = handles.slice(first, next);
-      yield await withFile(path, (file) => readBlocks(file, together));
+      const handlesOfRead = handles.slice(first, next);
+      yield await withFile(path, (file) => readBlocks(file, handlesOfRead));
       first = next;
     }
   }

@@ -1,4 +1,5 @@
-// LevelDB's binding takes three microseconds to hand over a record, which was two thirds of a snapshot's cost.
+// Reads LevelDB's records straight from its table files, for snapshots. LevelDB's binding takes three microseconds to
+// hand over a record, which would be two thirds of a snapshot's cost.
 import { stat } from "node:fs/promises";
 import { join } from "node:path";
 import { LevelManifest, levelTableName } from "./level-manifest.js";
@@ -53,8 +54,8 @@ async function flushAll(level: LevelDatabase, { gte, lt }: IteratorOptions): Pro
   if ((await nodeFileSystem.freeBytes(location)) < FREE_BYTES_MIN) return null;
   const path = await manifestPath(location);
   // Long keys make the manifest large, and parsing it must cost less than the scan saves.
-  const worthBytes = Math.min(MANIFEST_BYTES_MAX, MIB + (await level.approximateSize(gte, lt)) / 8);
-  if ((await sizeOf(path)) > worthBytes) return null;
+  const manifestBytesMax = Math.min(MANIFEST_BYTES_MAX, MIB + (await level.approximateSize(gte, lt)) / 8);
+  if ((await sizeOf(path)) > manifestBytesMax) return null;
   await level.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
   // LevelDB does not report a failed flush, but its logs show one.
   const [log, ...others] = (await nodeFileSystem.list(location)).filter((name) => name.endsWith(".log"));
@@ -66,23 +67,24 @@ async function sizeOf(path: string): Promise<number> {
 }
 
 /**
- * Merges the runs, and yields the newest entry of each key unless it is a deletion. LevelDB's iterator of the same
- * moment keeps the files alive. It takes over for good once a table cannot be read, so it judges every such damage.
+ * Merges LevelDB's runs (series of tables that do not overlap), and yields the newest entry of each key unless it is a
+ * deletion. `#fallback` is LevelDB's own iterator of the same moment, which keeps the files from being deleted. If a
+ * table cannot be parsed, that iterator takes over for good, so LevelDB decides whether the table is damaged.
  */
 class LevelScan implements DatabaseIterator {
   readonly #level: SeekingLevel;
   readonly #prefix: ManifestPrefix;
-  readonly #iterator: SeekingIterator;
+  readonly #fallback: SeekingIterator;
   readonly #options: IteratorOptions;
   /** Each run that has not ended is in one of these two lists. */
-  readonly #unloaded: LevelRun[] = [];
-  readonly #loaded: LevelRun[] = [];
-  /** Is negative until the manifest has been read. */
+  readonly #unloadedRuns: LevelRun[] = [];
+  readonly #loadedRuns: LevelRun[] = [];
+  /** The manifest's highest sequence number, or -1 until the manifest has been read. */
   #lastSequence = -1;
   /** The key of the last entry, which hides the older entries of that key. */
-  #passed: Buffer | null = null;
-  #returned: Buffer | null = null;
-  #hasGivenUp = false;
+  #lastVisitedKey: Buffer | null = null;
+  #lastReturnedKey: Buffer | null = null;
+  #usesFallback = false;
 
   constructor(
     level: SeekingLevel,
@@ -92,26 +94,27 @@ class LevelScan implements DatabaseIterator {
   ) {
     this.#level = level;
     this.#prefix = prefix;
-    this.#iterator = iterator;
+    this.#fallback = iterator;
     this.#options = options;
   }
 
   async nextv(count: number): Promise<Entry[]> {
-    if (this.#hasGivenUp || this.#level.status !== "open") return this.#iterator.nextv(count);
+    if (this.#usesFallback || this.#level.status !== "open") return this.#fallback.nextv(count);
     try {
-      const found = await this.#read(count);
-      this.#returned = found.at(-1)?.[0] ?? this.#returned;
-      return found;
+      const entries = await this.#read(count);
+      this.#lastReturnedKey = entries.at(-1)?.[0] ?? this.#lastReturnedKey;
+      return entries;
     } catch {
-      this.#hasGivenUp = true;
-      if (this.#returned !== null) this.#iterator.seek(Buffer.concat([this.#returned, Buffer.alloc(1)]));
-      return this.#iterator.nextv(count);
+      this.#usesFallback = true;
+      if (this.#lastReturnedKey !== null)
+        this.#fallback.seek(Buffer.concat([this.#lastReturnedKey, Buffer.alloc(1)]));
+      return this.#fallback.nextv(count);
     }
   }
 
   async close(): Promise<void> {
-    this.#hasGivenUp = true;
-    await this.#iterator.close();
+    this.#usesFallback = true;
+    await this.#fallback.close();
   }
 
   async #listRuns(): Promise<void> {
@@ -119,7 +122,7 @@ class LevelScan implements DatabaseIterator {
     await readManifest(manifest, this.#prefix.path, this.#prefix.bytes);
     this.#lastSequence = manifest.lastSequence;
     for (const run of runsOf(manifest))
-      this.#unloaded.push(
+      this.#unloadedRuns.push(
         new LevelRun(run.map(({ number }) => join(this.#level.location, levelTableName(number)))),
       );
   }
@@ -127,40 +130,45 @@ class LevelScan implements DatabaseIterator {
   async #read(count: number): Promise<Entry[]> {
     if (this.#lastSequence < 0) await this.#listRuns();
     for (;;) {
-      for (const run of this.#unloaded.splice(0)) if (await run.load()) this.#loaded.push(run);
-      if (this.#loaded.length === 0) return [];
-      const found = this.#take(count);
-      if (found.length > 0) return found;
+      for (const run of this.#unloadedRuns.splice(0)) if (await run.load()) this.#loadedRuns.push(run);
+      if (this.#loadedRuns.length === 0) return [];
+      const entries = this.#take(count);
+      if (entries.length > 0) return entries;
     }
   }
 
   /** Takes entries until there are enough, or a run must be loaded. */
   #take(count: number): Entry[] {
-    const found: Entry[] = [];
-    const runs = this.#loaded;
-    for (let bytes = 0; found.length < count && bytes <= this.#options.highWaterMarkBytes;) {
-      let first = runs[0] as LevelRun;
-      for (const run of runs) if (run !== first && run.entry.isBefore(first.entry)) first = run;
-      const entry = this.#visible(first);
+    const entries: Entry[] = [];
+    const runs = this.#loadedRuns;
+    for (let bytes = 0; entries.length < count && bytes <= this.#options.highWaterMarkBytes;) {
+      let lowestRun = runs[0] as LevelRun;
+      for (const run of runs) if (run !== lowestRun && run.entry.isBefore(lowestRun.entry)) lowestRun = run;
+      const entry = this.#visit(lowestRun);
       if (entry !== null) {
-        found.push(entry);
+        entries.push(entry);
         bytes += entry[0].length + entry[1].length;
       }
-      if (first.advance()) continue;
-      this.#unloaded.push(...runs.splice(runs.indexOf(first), 1));
+      if (lowestRun.advance()) continue;
+      this.#unloadedRuns.push(...runs.splice(runs.indexOf(lowestRun), 1));
       break;
     }
-    return found;
+    return entries;
   }
 
-  #visible({ block, entry }: LevelRun): Entry | null {
+  /** Returns the run's current entry, or null if it is hidden by a newer one, a deletion, or outside the range. */
+  #visit({ block, entry }: LevelRun): Entry | null {
     const { keyBytes } = entry;
     if (entry.sequence > this.#lastSequence) throw new RangeError("an entry that LevelDB has not written");
-    const passed = this.#passed;
-    if (passed !== null && compareKeys(entry.key, 0, keyBytes, passed, 0, passed.length) === 0) return null;
+    const lastVisitedKey = this.#lastVisitedKey;
+    if (
+      lastVisitedKey !== null &&
+      compareKeys(entry.key, 0, keyBytes, lastVisitedKey, 0, lastVisitedKey.length) === 0
+    )
+      return null;
     const key = Buffer.allocUnsafe(keyBytes);
     copyBytes(entry.key, 0, keyBytes, key, 0);
-    this.#passed = key;
+    this.#lastVisitedKey = key;
     const { gte, lt } = this.#options;
     if (!entry.isValue || compareKeys(key, 0, keyBytes, gte, 0, gte.length) < 0) return null;
     if (compareKeys(key, 0, keyBytes, lt, 0, lt.length) >= 0) return null;

@@ -1,4 +1,5 @@
-// Learns from LevelDB's manifest which tables it has. LevelDB's own list is made in one turn, which long keys stretch to seconds.
+// Learns from LevelDB's manifest which tables it has. Asking LevelDB for the list would block the event loop, for
+// seconds if the keys are long.
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { nextTurn } from "../bytes/turns.js";
@@ -19,7 +20,7 @@ export type KeySpan = Pick<LevelTable, "smallest" | "largest">;
 /** Follows the list of tables of a running LevelDB, also into the new manifest that each opening writes. */
 export class LevelTables {
   readonly #location: string;
-  #name: string | null = null;
+  #manifestName: string | null = null;
   #manifest = new LevelManifest();
 
   constructor(location: string) {
@@ -30,6 +31,7 @@ export class LevelTables {
     return runsOf(this.#manifest);
   }
 
+  /** Reads what has been added to the manifest since the last call, so that `runs` is up to date. */
   async follow(): Promise<void> {
     for (const steps = this.#steps(); steps.next().done !== true;) await nextTurn();
   }
@@ -41,12 +43,12 @@ export class LevelTables {
   *#steps(): Generator<void, void, void> {
     for (let length = STEP_BYTES; ; yield) {
       const name = manifestName(readFileSync(join(this.#location, "CURRENT")));
-      if (name !== this.#name) [this.#name, this.#manifest] = [name, new LevelManifest()];
+      if (name !== this.#manifestName) [this.#manifestName, this.#manifest] = [name, new LevelManifest()];
       const from = this.#manifest.readBytes;
       const log = readAt(join(this.#location, name ?? ""), from, length);
       this.#manifest.add(log);
       if (log.length < length) return;
-      // A record may be longer than a step.
+      // If no record was completed, the record is longer than this step, so the next step reads twice as much.
       length = this.#manifest.readBytes === from ? 2 * length : STEP_BYTES;
     }
   }
@@ -93,13 +95,13 @@ export async function readManifest(
 export function runsOf(manifest: LevelManifest): Runs {
   const tables = [...manifest.tables.values()];
   // The tables of level 0 may overlap, and a higher number is newer. Each other level is one run.
-  const newest = tables.filter(({ level }) => level === 0).sort((one, other) => other.number - one.number);
+  const levelZero = tables.filter(({ level }) => level === 0).sort((a, b) => b.number - a.number);
   const levels: LevelTable[][] = [];
   for (const table of tables) if (table.level > 0) (levels[table.level] ??= []).push(table);
   // A key's entries may span tables. The newer entries are in the earlier table.
-  const order = (one: LevelTable, other: LevelTable): number =>
-    compare(one.smallest, other.smallest) || other.firstSequence - one.firstSequence;
-  return [...newest.map((table) => [table]), ...Object.values(levels).map((run) => run.sort(order))];
+  const order = (a: LevelTable, b: LevelTable): number =>
+    compare(a.smallest, b.smallest) || b.firstSequence - a.firstSequence;
+  return [...levelZero.map((table) => [table]), ...Object.values(levels).map((run) => run.sort(order))];
 }
 
 /** Returns the tables of a run whose ranges meet the span. */
@@ -114,6 +116,6 @@ export function overlapping(run: readonly LevelTable[], { largest, smallest }: K
   return run.slice(low, high);
 }
 
-function compare(one: Buffer, other: Buffer): number {
-  return compareKeys(one, 0, one.length, other, 0, other.length);
+function compare(a: Buffer, b: Buffer): number {
+  return compareKeys(a, 0, a.length, b, 0, b.length);
 }

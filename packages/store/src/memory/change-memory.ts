@@ -37,6 +37,7 @@ export class ChangeMemory {
   readonly #location: string;
   readonly #slabs: Slab[] = [];
   #isLent = false;
+  /** The address of each change, in the order of appending, which is revision order. */
   #addresses = new Float64Array(ADDRESSES_MIN);
   #count = 0;
   /** The location of the change that was appended last, and the number of its slab in the value cache. */
@@ -67,7 +68,7 @@ export class ChangeMemory {
     copyBytes(valueSource, valueFrom, valueTo, bytes, last.valueFrom);
     last.writeLengths(bytes, at);
     this.lastSlab = this.#values.take(slab, last.to);
-    return this.#note(slab, at);
+    return this.#register(slab, at);
   }
 
   /** Points `ref` at the change with this address. The bytes are valid until `drop`, unless `lend` was called. */
@@ -113,7 +114,7 @@ export class ChangeMemory {
   /** Yields the versions from `revision` on, in order. Nothing may be appended during the iteration. */
   *since(revision: number): Generator<Version, void, void> {
     const ref = new ChangeRef();
-    for (let i = this.#firstFrom(revision, ref); i < this.#count; i++) {
+    for (let i = this.#lowerBound(revision, ref); i < this.#count; i++) {
       yield this.#versionAt(this.#addresses[i] ?? 0, ref);
     }
   }
@@ -121,7 +122,7 @@ export class ChangeMemory {
   /** Returns the version of `key` written at `revision`, or null if it is not stored here. */
   find(key: Buffer, revision: number): Version | null {
     const ref = new ChangeRef();
-    for (let i = this.#firstFrom(revision, ref); i < this.#count; i++) {
+    for (let i = this.#lowerBound(revision, ref); i < this.#count; i++) {
       const address = this.#addresses[i] ?? 0;
       this.locate(address, ref);
       if (ref.modRevision !== revision) return null;
@@ -141,7 +142,7 @@ export class ChangeMemory {
   }
 
   /** Registers the change at offset `at` of `slab`, and returns its address. */
-  #note(slab: Slab, at: number): number {
+  #register(slab: Slab, at: number): number {
     if (this.#slabs.at(-1) !== slab) {
       this.#slabs.push(slab);
       this.#values.hold(slab);
@@ -158,7 +159,7 @@ export class ChangeMemory {
   }
 
   /** Returns the index of the first change at or above `revision`. */
-  #firstFrom(revision: number, ref: ChangeRef): number {
+  #lowerBound(revision: number, ref: ChangeRef): number {
     let low = 0;
     let high = this.#count;
     while (low < high) {

@@ -38,8 +38,8 @@ const BUCKET_BITS_FROM = 9;
 const WORD_SHIFT = 2;
 /** Entries are word-aligned, so the lowest bit of a position can mark its cell as occupied. */
 const TAKEN = 1;
-const HALF = 16;
-const LOWER = 0xffff;
+const HALF_BITS = 16;
+const LOW_HALF = 0xffff;
 const TWO_POW_32 = 2 ** 32;
 
 /** Every call of `value` returns this one object, so that a scan allocates nothing. */
@@ -52,6 +52,9 @@ const VALUE: MutableValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEn
  * Entries are appended to a ring buffer, overwriting the oldest entries, and are found through a hash table. A lookup
  * examines only one bucket, so colliding keys cannot make it slow. The ring and the table are typed arrays, which the
  * garbage collector does not traverse.
+ *
+ * A *position* keeps growing from lap to lap of the ring, whereas `at` is an offset within the ring. header-entry.ts
+ * describes the words of an entry, two of which hold a pair of 16-bit numbers.
  */
 export class HeaderCache {
   /** The size of the ring and the table together. */
@@ -68,7 +71,7 @@ export class HeaderCache {
   readonly #cells: Uint32Array;
   readonly #buckets: number;
   readonly #directory: string;
-  /** The position of the next entry. */
+  /** The position of the next entry. It starts at the ring's size, so the first lap ends at twice that size. */
   #head: number;
   /** The position at which the ring last wrapped. */
   #lapStart: number;
@@ -78,8 +81,8 @@ export class HeaderCache {
   #deletionBytes = 0;
   #lostRevision = 0;
   /** The result of the last `find`: its index in `#cells` (-1 for a miss) and its offset in the ring. */
-  #cell = -1;
-  #at = 0;
+  #foundCell = -1;
+  #foundAt = 0;
 
   /** `bytes` is at most CACHE_BYTES_MAX. `directory` is used in error messages. */
   constructor(bytes: number, directory: string) {
@@ -102,7 +105,7 @@ export class HeaderCache {
     this.#valueBytes = 0;
     this.#deletionBytes = 0;
     this.#lostRevision = 0;
-    this.#cell = -1;
+    this.#foundCell = -1;
   }
 
   /** No evicted or rejected entry had a higher revision. Every latest version above this revision is still cached. */
@@ -139,9 +142,9 @@ export class HeaderCache {
     this.#valueBytes = 0;
     this.#deletionBytes = 0;
     for (let cell = 0; cell < cells.length; cell += CELL_WORDS) {
-      const start = cells[cell + 1] ?? 0;
-      if (!this.#isLive(start)) continue;
-      const at = this.#atOf(start);
+      const position = cells[cell + 1] ?? 0;
+      if (!this.#isLive(position)) continue;
+      const at = this.#offsetOf(position);
       const headerFrom = this.#headerAt(at);
       if (isDeletionAt(ring, headerFrom)) {
         if (modRevisionOf(ring, headerFrom) <= flushedRevision) {
@@ -150,7 +153,7 @@ export class HeaderCache {
         }
         this.#deletionBytes += this.#entryBytes(at);
       }
-      this.#count(at, 1);
+      this.#adjustTotals(at, 1);
     }
     return true;
   }
@@ -162,14 +165,14 @@ export class HeaderCache {
     const ring = this.#ring;
     const cells = this.#cells;
     for (let cell = 0; cell < cells.length; cell += CELL_WORDS) {
-      const start = cells[cell + 1] ?? 0;
-      if (!this.#isLive(start)) continue;
-      const at = this.#atOf(start);
+      const position = cells[cell + 1] ?? 0;
+      if (!this.#isLive(position)) continue;
+      const at = this.#offsetOf(position);
       const entryBytes = this.#entryBytes(at);
-      const to = other.#take(entryBytes, newest);
-      ring.copy(other.#ring, other.#atOf(to), at, at + entryBytes);
-      other.#claim((cells[cell] ?? 0) | 0, to);
-      other.#count(other.#atOf(to), 1);
+      const to = other.#allocate(entryBytes, newest);
+      ring.copy(other.#ring, other.#offsetOf(to), at, at + entryBytes);
+      other.#claimCell((cells[cell] ?? 0) | 0, to);
+      other.#adjustTotals(other.#offsetOf(to), 1);
     }
   }
 
@@ -184,7 +187,7 @@ export class HeaderCache {
     const cells = this.#cells;
     for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
       if (((cells[cell] ?? 0) | 0) !== hash) continue;
-      const at = this.#atOf(cells[cell + 1] ?? 0);
+      const at = this.#offsetOf(cells[cell + 1] ?? 0);
       PREFETCHED[0] = (this.#ring[at] ?? 0) | (this.#ring[at + 2 * PREFIX_BYTES] ?? 0);
       return;
     }
@@ -196,15 +199,15 @@ export class HeaderCache {
     const cells = this.#cells;
     for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
       if (((cells[cell] ?? 0) | 0) !== hash) continue;
-      const start = cells[cell + 1] ?? 0;
-      if (!this.#isLive(start)) continue;
-      const at = this.#atOf(start);
+      const position = cells[cell + 1] ?? 0;
+      if (!this.#isLive(position)) continue;
+      const at = this.#offsetOf(position);
       if (!this.#hasKey(at, source, from, to)) continue;
-      this.#cell = cell;
-      this.#at = at;
+      this.#foundCell = cell;
+      this.#foundAt = at;
       return true;
     }
-    this.#cell = -1;
+    this.#foundCell = -1;
     return false;
   }
 
@@ -214,7 +217,7 @@ export class HeaderCache {
   }
 
   get headerFrom(): number {
-    return this.#headerAt(this.#at);
+    return this.#headerAt(this.#foundAt);
   }
 
   get modRevision(): number {
@@ -222,19 +225,19 @@ export class HeaderCache {
   }
 
   get slot(): number {
-    return this.#word(this.#at, SLOT_AT);
+    return this.#word(this.#foundAt, SLOT_AT);
   }
 
   get slab(): number {
-    const high = this.#word(this.#at, SLAB_AT + 1);
-    const low = this.#word(this.#at, SLAB_AT);
+    const high = this.#word(this.#foundAt, SLAB_AT + 1);
+    const low = this.#word(this.#foundAt, SLAB_AT);
     return high === 0 ? low : high * TWO_POW_32 + low;
   }
 
   /** Decodes the found entry. The result includes the value only if the value is still in memory. */
   version(name: string, slabs: ValueSlabs): Version {
     const from = this.headerFrom;
-    const to = from + (this.#word(this.#at, 0) >>> HALF);
+    const to = from + (this.#word(this.#foundAt, 0) >>> HALF_BITS);
     const version = decodeRecord(name, this.#ring, this.#directory, from, to);
     const value = this.value(slabs);
     if (value === null) return version;
@@ -249,8 +252,8 @@ export class HeaderCache {
     const source = slabs.get(this.slab);
     if (source === undefined) return null;
     VALUE.source = source;
-    VALUE.valueStart = this.#word(this.#at, ROOM_AT) >>> HALF;
-    VALUE.valueEnd = VALUE.valueStart + this.#word(this.#at, VALUE_BYTES_AT);
+    VALUE.valueStart = this.#word(this.#foundAt, ROOM_AT) >>> HALF_BITS;
+    VALUE.valueEnd = VALUE.valueStart + this.#word(this.#foundAt, VALUE_BYTES_AT);
     return VALUE;
   }
 
@@ -258,37 +261,38 @@ export class HeaderCache {
   set(entry: Entry, hash: number, newest: number): void {
     const { keyFrom, headerFrom, headerTo } = entry;
     const isDeletion = isDeletionAt(entry.source, headerFrom);
-    if (this.#cell >= 0) {
-      if (headerTo - keyFrom <= (this.#word(this.#at, ROOM_AT) & LOWER)) {
-        if (isDeletion) this.#deletionBytes += this.#entryBytes(this.#at);
-        this.#valueBytes += entry.valueBytes - this.#word(this.#at, VALUE_BYTES_AT);
-        this.#fill(this.#at, entry, headerFrom);
+    // The key's entry is updated in place if the new header fits. Otherwise the entry is dropped and appended anew.
+    if (this.#foundCell >= 0) {
+      if (headerTo - keyFrom <= (this.#word(this.#foundAt, ROOM_AT) & LOW_HALF)) {
+        if (isDeletion) this.#deletionBytes += this.#entryBytes(this.#foundAt);
+        this.#valueBytes += entry.valueBytes - this.#word(this.#foundAt, VALUE_BYTES_AT);
+        this.#fill(this.#foundAt, entry, headerFrom);
         return;
       }
-      this.#count(this.#at, -1);
-      this.#cells[this.#cell + 1] = 0;
+      this.#adjustTotals(this.#foundAt, -1);
+      this.#cells[this.#foundCell + 1] = 0;
     }
     const entryBytes = bytesOf(entry);
     if (headerFrom - keyFrom > KEY_BYTES_MAX || entryBytes > this.#ring.length) {
-      this.#lost(entry.modRevision);
+      this.#raiseLostRevision(entry.modRevision);
       return;
     }
-    const start = this.#take(entryBytes, newest);
-    this.#claim(hash, start);
-    const at = this.#atOf(start);
+    const position = this.#allocate(entryBytes, newest);
+    this.#claimCell(hash, position);
+    const at = this.#offsetOf(position);
     this.#words[(at >>> WORD_SHIFT) + ROOM_AT] = entryBytes - PREFIX_BYTES;
     this.#fill(at, entry, keyFrom);
-    this.#count(at, 1);
+    this.#adjustTotals(at, 1);
     if (isDeletion) this.#deletionBytes += entryBytes;
   }
 
-  #count(at: number, sign: 1 | -1): void {
+  #adjustTotals(at: number, sign: 1 | -1): void {
     this.#liveBytes += sign * this.#entryBytes(at);
     this.#valueBytes += sign * this.#word(at, VALUE_BYTES_AT);
   }
 
   #headerAt(at: number): number {
-    return at + PREFIX_BYTES + (this.#word(at, 0) & LOWER);
+    return at + PREFIX_BYTES + (this.#word(at, 0) & LOW_HALF);
   }
 
   /** Writes the entry at `at`. The bytes are copied starting at `from`, which lets an update skip the key. */
@@ -297,24 +301,24 @@ export class HeaderCache {
     const ring = this.#ring;
     const words = this.#words;
     const word = at >>> WORD_SHIFT;
-    words[word] = (headerFrom - keyFrom) | ((headerTo - headerFrom) << HALF);
-    const room = (words[word + ROOM_AT] ?? 0) & LOWER;
-    words[word + ROOM_AT] = room | ((valueBytes === 0 ? 0 : valueStart) << HALF);
+    words[word] = (headerFrom - keyFrom) | ((headerTo - headerFrom) << HALF_BITS);
+    const room = (words[word + ROOM_AT] ?? 0) & LOW_HALF;
+    words[word + ROOM_AT] = room | ((valueBytes === 0 ? 0 : valueStart) << HALF_BITS);
     words[word + VALUE_BYTES_AT] = valueBytes;
     words[word + SLOT_AT] = slot;
     words[word + SLAB_AT] = slab;
     words[word + SLAB_AT + 1] = slab < TWO_POW_32 ? 0 : slab / TWO_POW_32;
-    const moved = at + PREFIX_BYTES - keyFrom;
-    for (let i = from; i < headerTo; i++) ring[moved + i] = source[i] ?? 0;
-    markUnstamped(ring, moved + headerFrom);
-    if (!entry.isEmpty) markValueElsewhere(ring, moved + headerFrom);
+    const shift = at + PREFIX_BYTES - keyFrom;
+    for (let i = from; i < headerTo; i++) ring[shift + i] = source[i] ?? 0;
+    markUnstamped(ring, shift + headerFrom);
+    if (!entry.isEmpty) markValueElsewhere(ring, shift + headerFrom);
   }
 
   #hasKey(at: number, source: Uint8Array, from: number, to: number): boolean {
     const ring = this.#ring;
-    if ((this.#word(at, 0) & LOWER) !== to - from) return false;
-    const moved = at + PREFIX_BYTES - from;
-    for (let i = from; i < to; i++) if (ring[moved + i] !== source[i]) return false;
+    if ((this.#word(at, 0) & LOW_HALF) !== to - from) return false;
+    const shift = at + PREFIX_BYTES - from;
+    for (let i = from; i < to; i++) if (ring[shift + i] !== source[i]) return false;
     return true;
   }
 
@@ -322,23 +326,23 @@ export class HeaderCache {
     return this.#words[(at >>> WORD_SHIFT) + number] ?? 0;
   }
 
-  /** Points a cell of the hash's bucket to `start`. A full bucket evicts its oldest entry. */
-  #claim(hash: number, start: number): void {
+  /** Points a cell of the hash's bucket to `position`. A full bucket evicts its oldest entry. */
+  #claimCell(hash: number, position: number): void {
     const first = this.#firstCell(hash);
     const cells = this.#cells;
     let [oldest, oldestAge] = [first, -1];
     for (let cell = first; cell < first + BUCKET_WORDS; cell += CELL_WORDS) {
-      const before = cells[cell + 1] ?? 0;
-      const age = this.#isLive(before) ? this.#ageOf(before) : Infinity;
+      const occupant = cells[cell + 1] ?? 0;
+      const age = this.#isLive(occupant) ? this.#ageOf(occupant) : Infinity;
       if (age > oldestAge) [oldest, oldestAge] = [cell, age];
     }
     if (oldestAge < Infinity) {
-      const at = this.#atOf(cells[oldest + 1] ?? 0);
-      this.#count(at, -1);
-      this.#lost(modRevisionOf(this.#ring, this.#headerAt(at)));
+      const at = this.#offsetOf(cells[oldest + 1] ?? 0);
+      this.#adjustTotals(at, -1);
+      this.#raiseLostRevision(modRevisionOf(this.#ring, this.#headerAt(at)));
     }
     cells[oldest] = hash;
-    cells[oldest + 1] = start | TAKEN;
+    cells[oldest + 1] = position | TAKEN;
   }
 
   #firstCell(hash: number): number {
@@ -346,40 +350,40 @@ export class HeaderCache {
   }
 
   /** Whether the position belongs to an entry that has not been overwritten. */
-  #isLive(start: number): boolean {
-    return start !== 0 && this.#ageOf(start) < this.#ring.length;
+  #isLive(position: number): boolean {
+    return position !== 0 && this.#ageOf(position) < this.#ring.length;
   }
 
   /** The distance in bytes from the position to the head. */
-  #ageOf(start: number): number {
-    return (this.#head - (start & ~TAKEN)) >>> 0;
+  #ageOf(position: number): number {
+    return (this.#head - (position & ~TAKEN)) >>> 0;
   }
 
   /** Converts the position of a live entry into its offset in the ring. */
-  #atOf(start: number): number {
-    const at = ((start & ~TAKEN) - this.#lapStart) | 0;
+  #offsetOf(position: number): number {
+    const at = ((position & ~TAKEN) - this.#lapStart) | 0;
     return at < 0 ? at + this.#ring.length : at;
   }
 
   #entryBytes(at: number): number {
-    return PREFIX_BYTES + (this.#word(at, ROOM_AT) & LOWER);
+    return PREFIX_BYTES + (this.#word(at, ROOM_AT) & LOW_HALF);
   }
 
   /** Allocates contiguous space in the ring, and returns its position. */
-  #take(bytes: number, newest: number): number {
+  #allocate(bytes: number, newest: number): number {
     const ringBytes = this.#ring.length;
-    const left = this.#lapStart + ringBytes - this.#head;
-    if (left < bytes) {
-      this.#head += left;
+    const bytesLeft = this.#lapStart + ringBytes - this.#head;
+    if (bytesLeft < bytes) {
+      this.#head += bytesLeft;
       this.#lapStart = this.#head;
       this.#forgetOverwritten();
     }
-    const start = this.#head;
-    this.#head = start + bytes;
+    const position = this.#head;
+    this.#head = position + bytes;
     // Once the ring has wrapped, each new entry overwrites old ones. This method does not read their revisions, so it
     // raises `lostRevision` to `newest`, the highest revision that they could have.
-    if (this.#head >= 2 * ringBytes) this.#lost(newest);
-    return start;
+    if (this.#head >= 2 * ringBytes) this.#raiseLostRevision(newest);
+    return position;
   }
 
   #forgetOverwritten(): void {
@@ -388,7 +392,7 @@ export class HeaderCache {
       if (!this.#isLive(cells[cell + 1] ?? 0)) cells[cell + 1] = 0;
   }
 
-  #lost(revision: number): void {
+  #raiseLostRevision(revision: number): void {
     if (revision > this.#lostRevision) this.#lostRevision = revision;
   }
 }

@@ -36,27 +36,28 @@ const SPARES_MAX = 3;
 export class HeaderIndex {
   readonly #parts: HeaderCache[];
   readonly #partBytesMax: number;
-  readonly #firstBytes: number;
+  readonly #initialPartBytes: number;
   /** The tables on disk have every version at or below this revision. */
   #flushedRevision: number;
   readonly #seed = randomBytes(4).readUInt32LE(0);
   #bytes: number;
   /** The hash and the partition of the key of the last `find`. */
   #hash = 0;
-  #part: HeaderCache;
+  #currentPart: HeaderCache;
   readonly #spares = new Map<number, HeaderCache>();
   readonly #directory: string;
 
   constructor(bytesMax: number, directory: string, flushedRevision = 0) {
     this.#directory = directory;
     this.#flushedRevision = flushedRevision;
+    // The number of partitions is a power of two, so that the low bits of a hash can choose one.
     let parts = 1;
     while (parts < PARTS_MAX && bytesMax / (2 * parts) >= PART_BYTES_MIN) parts *= 2;
     this.#partBytesMax = Math.min(Math.floor(bytesMax / parts), CACHE_BYTES_MAX);
     const bytes = Math.min(this.#partBytesMax, PART_BYTES_FIRST);
-    this.#firstBytes = bytes;
-    this.#part = new HeaderCache(bytes, directory);
-    this.#parts = [this.#part];
+    this.#initialPartBytes = bytes;
+    this.#currentPart = new HeaderCache(bytes, directory);
+    this.#parts = [this.#currentPart];
     while (this.#parts.length < parts) this.#parts.push(new HeaderCache(bytes, directory));
     this.#bytes = parts * bytes;
   }
@@ -84,46 +85,46 @@ export class HeaderIndex {
   findHashed(source: Uint8Array, from: number, to: number, hash: number): boolean {
     const part = this.#partOf(hash);
     this.#hash = hash;
-    this.#part = part;
+    this.#currentPart = part;
     return part.find(source, from, to, hash);
   }
 
   /** After `find` misses, the missing key's latest version (if any) is at or below this revision. */
   get lostRevision(): number {
-    return this.#part.lostRevision;
+    return this.#currentPart.lostRevision;
   }
 
   get modRevision(): number {
-    return this.#part.modRevision;
+    return this.#currentPart.modRevision;
   }
 
   get slot(): number {
-    return this.#part.slot;
+    return this.#currentPart.slot;
   }
 
   get slab(): number {
-    return this.#part.slab;
+    return this.#currentPart.slab;
   }
 
   /** Reads the header of the found key. It must be called before the next `set`. */
   readInto(predecessor: Predecessor): void {
-    predecessor.read(this.#part.ring, this.#part.headerFrom);
+    predecessor.read(this.#currentPart.ring, this.#currentPart.headerFrom);
   }
 
   /** Decodes the found key's version. The result includes the value only if `slabs` still holds it. */
   version(name: string, slabs: ValueSlabs): Version {
-    return this.#part.version(name, slabs);
+    return this.#currentPart.version(name, slabs);
   }
 
   /** Returns the found key's value, or null if it was evicted. The result is valid until the next `find`. */
   value(slabs: ValueSlabs): ValueRef | null {
-    return this.#part.value(slabs);
+    return this.#currentPart.value(slabs);
   }
 
   /** Stores the latest version for the key of the last `find`. `newest` is the newest revision of any key. */
   set(entry: Entry, newest: number): void {
-    if (this.#part.isAboutToWrap(entry)) this.#makeRoom(entry, newest);
-    this.#part.set(entry, this.#hash, newest);
+    if (this.#currentPart.isAboutToWrap(entry)) this.#makeRoom(entry, newest);
+    this.#currentPart.set(entry, this.#hash, newest);
   }
 
   /**
@@ -135,7 +136,7 @@ export class HeaderIndex {
     // `entries()` is lazy, so it sees a partition that a `set` replaced during a `yield`.
     for (const [number, part] of this.#parts.entries()) {
       if (!part.dropDeletions(flushedRevision)) continue;
-      const bytes = this.#grownFor(GROWTH * part.liveBytes, this.#firstBytes);
+      const bytes = this.#sizeFor(GROWTH * part.liveBytes, this.#initialPartBytes);
       // Pass a dummy for `newest`. It matters only for evictions, and the new partition has room for all entries.
       if (bytes < part.bytes) this.#rebuild(number, bytes, Infinity);
       yield;
@@ -144,40 +145,40 @@ export class HeaderIndex {
 
   /** Rebuilds the current partition if it can drop many dead entries or is still allowed to grow. */
   #makeRoom(entry: Entry, newest: number): void {
-    const part = this.#part;
+    const part = this.#currentPart;
     part.dropDeletions(this.#flushedRevision);
     const isHalfDead = 2 * part.liveBytes <= part.ring.length;
-    const bytes = this.#grownFor(
+    const bytes = this.#sizeFor(
       part.liveBytes + bytesOf(entry),
-      isHalfDead ? part.bytes : this.#grown(part.bytes),
+      isHalfDead ? part.bytes : this.#nextSize(part.bytes),
     );
     if (bytes > part.bytes || isHalfDead)
-      this.#part = this.#rebuild(this.#hash & (this.#parts.length - 1), bytes, newest);
+      this.#currentPart = this.#rebuild(this.#hash & (this.#parts.length - 1), bytes, newest);
     // Look up the key again, because its existing entry may have been moved or dropped.
-    this.#part.find(entry.source, entry.keyFrom, entry.headerFrom, this.#hash);
+    this.#currentPart.find(entry.source, entry.keyFrom, entry.headerFrom, this.#hash);
   }
 
   /** Grows the partition size `bytes` in steps until its ring can hold `ringBytes` or the limit is reached. */
-  #grownFor(ringBytes: number, bytes: number): number {
+  #sizeFor(ringBytes: number, bytes: number): number {
     const fits = RING_SHARE * bytes > ringBytes + ROUNDING_BYTES;
-    return fits || bytes === this.#partBytesMax ? bytes : this.#grownFor(ringBytes, this.#grown(bytes));
+    return fits || bytes === this.#partBytesMax ? bytes : this.#sizeFor(ringBytes, this.#nextSize(bytes));
   }
 
-  #grown(bytes: number): number {
+  #nextSize(bytes: number): number {
     return Math.min(Math.ceil((bytes < PART_BYTES_MIN ? SMALL_GROWTH : GROWTH) * bytes), this.#partBytesMax);
   }
 
   #rebuild(number: number, bytes: number, newest: number): HeaderCache {
     const part = this.#parts[number] as HeaderCache;
-    const rebuilt = this.#empty(bytes);
-    part.copyTo(rebuilt, newest);
+    const newPart = this.#emptyPart(bytes);
+    part.copyTo(newPart, newest);
     this.#keepSpare(part);
-    this.#parts[number] = rebuilt;
+    this.#parts[number] = newPart;
     this.#bytes += bytes - part.bytes;
-    return rebuilt;
+    return newPart;
   }
 
-  #empty(bytes: number): HeaderCache {
+  #emptyPart(bytes: number): HeaderCache {
     const spare = this.#spares.get(bytes);
     if (spare === undefined) return new HeaderCache(bytes, this.#directory);
     this.#spares.delete(bytes);
@@ -197,6 +198,7 @@ export class HeaderIndex {
     return this.#parts[hash & (this.#parts.length - 1)] as HeaderCache;
   }
 
+  /** Computes a seeded FNV-1a hash, and then mixes its bits. */
   hashOf(source: Uint8Array, from: number, to: number): number {
     let hash = this.#seed;
     for (let i = from; i < to; i++) hash = Math.imul(hash ^ (source[i] ?? 0), 0x01000193);

@@ -55,10 +55,10 @@ export class KeyValueList {
   numbers = new Float64Array(ENTRIES_MIN * NUMBERS);
   /** Small keys and values are copied here, so that they do not keep large read buffers alive (C7). */
   #copies = Buffer.alloc(0);
-  #copied = 0;
+  #copiesUsed = 0;
   /** The current read buffer, the total size of all retained read buffers, and how much of that total is in use. */
-  #read: Buffer | null = null;
-  #readBytes = 0;
+  #readBuffer: Buffer | null = null;
+  #retainedBytes = 0;
   #usedBytes = 0;
   readonly #takesAll: boolean;
 
@@ -68,9 +68,9 @@ export class KeyValueList {
   }
 
   /** Adds an entry without its value. Call `setValue` to complete it. */
-  add(scanned: ScannedKey, facts: KeyMetadata): void {
+  add(scanned: ScannedKey, metadata: KeyMetadata): void {
     let { bytes, keyFrom, keyTo } = scanned;
-    if (!scanned.isHeld && !this.#holds(scanned)) {
+    if (!scanned.isHeld && !this.#tryRetain(scanned)) {
       keyFrom = this.#copy(bytes, keyFrom, keyTo);
       keyTo += keyFrom - scanned.keyFrom;
       bytes = this.#copies;
@@ -84,16 +84,16 @@ export class KeyValueList {
     numbers[at] = keyFrom;
     numbers[at + 1] = keyTo;
     numbers[at + 2] = NO_VALUE;
-    numbers[at + 4] = facts.createRevision;
-    numbers[at + 5] = facts.modRevision;
-    numbers[at + 6] = facts.version;
-    numbers[at + 7] = facts.lease;
+    numbers[at + 4] = metadata.createRevision;
+    numbers[at + 5] = metadata.modRevision;
+    numbers[at + 6] = metadata.version;
+    numbers[at + 7] = metadata.lease;
     this.length = length + 1;
   }
 
   setValue(entry: number, value: ValueRef): void {
     let { source, valueStart, valueEnd } = value;
-    if (value.isHeld !== true && source !== this.#read && valueEnd - valueStart <= COPIED_BYTES_MAX) {
+    if (value.isHeld !== true && source !== this.#readBuffer && valueEnd - valueStart <= COPIED_BYTES_MAX) {
       valueStart = this.#copy(source, valueStart, valueEnd);
       valueEnd += valueStart - value.valueStart;
       source = this.#copies;
@@ -145,12 +145,12 @@ export class KeyValueList {
    * Returns true if the entry may point into its read buffer instead of being copied. The read buffers that the list
    * keeps alive may total at most READ_BYTES_FREE plus twice the bytes that its entries use (C7).
    */
-  #holds({ bytes, header, keyFrom, to }: ScannedKey): boolean {
+  #tryRetain({ bytes, header, keyFrom, to }: ScannedKey): boolean {
     if (!this.#takesAll || header.valueFrom < 0) return false;
-    if (bytes !== this.#read) {
-      if (this.#readBytes + bytes.length > 2 * this.#usedBytes + READ_BYTES_FREE) return false;
-      this.#read = bytes;
-      this.#readBytes += bytes.length;
+    if (bytes !== this.#readBuffer) {
+      if (this.#retainedBytes + bytes.length > 2 * this.#usedBytes + READ_BYTES_FREE) return false;
+      this.#readBuffer = bytes;
+      this.#retainedBytes += bytes.length;
     }
     this.#usedBytes += to - keyFrom;
     return true;
@@ -162,15 +162,16 @@ export class KeyValueList {
     this.numbers = larger;
   }
 
+  /** Appends the bytes to `#copies`, which is replaced by a new buffer when full. Returns their offset there. */
   #copy(source: Buffer, from: number, to: number): number {
-    const at = this.#copied;
+    const at = this.#copiesUsed;
     if (at + to - from > this.#copies.length) {
       this.#copies = Buffer.allocUnsafeSlow(Math.max(COPIES_BYTES, to - from));
-      this.#copied = 0;
+      this.#copiesUsed = 0;
       return this.#copy(source, from, to);
     }
     copyBytes(source, from, to, this.#copies, at);
-    this.#copied = at + to - from;
+    this.#copiesUsed = at + to - from;
     return at;
   }
 
@@ -191,8 +192,8 @@ export class KeyValueList {
     for (let at = 0; entries.length < this.length; at += NUMBERS) {
       const [keySource, valueSource] = [sources[2 * entries.length], sources[2 * entries.length + 1]];
       entries.push({
-        key: copied(keySource, numbers[at], numbers[at + 1]),
-        value: copied(valueSource, numbers[at + 2], numbers[at + 3]),
+        key: copyOf(keySource, numbers[at], numbers[at + 1]),
+        value: copyOf(valueSource, numbers[at + 2], numbers[at + 3]),
         createRevision: numbers[at + 4] ?? 0,
         modRevision: numbers[at + 5] ?? 0,
         version: numbers[at + 6] ?? 0,
@@ -203,7 +204,7 @@ export class KeyValueList {
   }
 }
 
-function copied(source: Buffer | undefined, from = 0, to = 0): Buffer {
+function copyOf(source: Buffer | undefined, from = 0, to = 0): Buffer {
   const copy = Buffer.allocUnsafe(to - from);
   source?.copy(copy, 0, from, to);
   return copy;

@@ -87,17 +87,19 @@ export class LatestScan {
   readonly at: ScannedKey;
   /** True if `at` holds the next key. Otherwise the caller must await `nextStep`. */
   isAtKey = false;
-  readonly #records: LatestRecords;
+  readonly #tableRecords: LatestRecords;
   readonly #sign: 1 | -1;
-  readonly #memtables: MemtableScan;
+  readonly #memtableScan: MemtableScan;
   readonly #isForEntry: boolean;
   /** The number of keys that this step may still visit, including removed ones. */
-  #left = 0;
-  /** The scan checks the clock when `#left` falls to this value. */
+  #keysLeft = 0;
+  /** The scan checks the clock when `#keysLeft` falls to this value. */
   #checkClockAt = 0;
+  /** The total time that the scan has waited for its turns. */
   waitedMs = 0;
   #hasEnded = false;
   readonly #source: ScanSource;
+  /** The number of deletions visited in the memtables. `close` reports it, since many of them call for a flush. */
   #deletionsInMemory = 0;
 
   constructor(source: ScanSource, range: KeyRange, options: ScanOptions = {}) {
@@ -107,14 +109,14 @@ export class LatestScan {
     const reverse = order === "descending";
     this.at = new ScannedKey(database.location);
     this.#sign = reverse ? -1 : 1;
-    this.#records = database.latest({
+    this.#tableRecords = database.latest({
       ...latestIn(range),
       reverse,
       isLong: keysWanted > KEYS_PER_STEP,
       liveAt,
     });
     this.#source = source;
-    this.#memtables = memtables.scan(range, order);
+    this.#memtableScan = memtables.scan(range, order);
   }
 
   /**
@@ -123,26 +125,26 @@ export class LatestScan {
    */
   async nextStep(keysMax = KEYS_PER_STEP): Promise<boolean> {
     while (!this.#hasEnded) {
-      if (!this.#records.isLoaded) await this.#records.load();
+      if (!this.#tableRecords.isLoaded) await this.#tableRecords.load();
       // Without this check, a loop over small in-memory ranges would never yield to the event loop (C5).
       if (!isTimeLeft()) await this.#wait();
-      this.#left = keysMax;
+      this.#keysLeft = keysMax;
       this.#checkClockAt = keysMax - KEYS_PER_CLOCK_CHECK;
-      this.#step();
+      this.#moveToNextKey();
       if (this.isAtKey) return true;
     }
     return false;
   }
 
   advance(): void {
-    this.#left -= 1;
+    this.#keysLeft -= 1;
     this.isAtKey = false;
-    if (this.#left <= 0) return;
-    if (this.#left <= this.#checkClockAt) {
-      this.#checkClockAt = this.#left - KEYS_PER_CLOCK_CHECK;
+    if (this.#keysLeft <= 0) return;
+    if (this.#keysLeft <= this.#checkClockAt) {
+      this.#checkClockAt = this.#keysLeft - KEYS_PER_CLOCK_CHECK;
       if (!isTimeLeft()) return;
     }
-    this.#step();
+    this.#moveToNextKey();
   }
 
   async #wait(): Promise<void> {
@@ -153,21 +155,21 @@ export class LatestScan {
 
   /** See `LatestRecords.lookedUp`. */
   lookedUp(values: number, filler: EntryFiller): void {
-    this.#records.lookedUp?.(values, filler);
+    this.#tableRecords.lookedUp?.(values, filler);
   }
 
   async close(): Promise<void> {
     this.#source.memtables.passedDeletions(this.#deletionsInMemory);
-    await this.#records.close();
+    await this.#tableRecords.close();
   }
 
   /** Moves to the next key in the tables or the memtables. If both have the key, the memtable's version wins. */
-  #step(): void {
-    const records = this.#records;
+  #moveToNextKey(): void {
+    const records = this.#tableRecords;
     this.isAtKey = false;
-    for (; records.isLoaded && this.#left > 0; records.advance()) {
+    for (; records.isLoaded && this.#keysLeft > 0; records.advance()) {
       const record = records.current;
-      const inMemory = this.#memtables.head();
+      const inMemory = this.#memtableScan.head();
       this.#hasEnded = record === null && inMemory === null;
       if (this.#hasEnded) return;
       const order = this.#orderOf(record, inMemory);
@@ -177,12 +179,12 @@ export class LatestScan {
         this.at.isHeld = true;
         if (this.at.header.version === 0) this.#deletionsInMemory += 1;
         if (order === 0) records.advance();
-        this.#memtables.pass();
+        this.#memtableScan.pass();
         this.isAtKey = true;
         return;
       }
       if (record === null || record.offsets.isRemoval) {
-        this.#left -= 1;
+        this.#keysLeft -= 1;
         continue;
       }
       const { keyFrom, keyTo, to } = record.offsets;

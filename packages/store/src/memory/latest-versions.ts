@@ -55,13 +55,14 @@ export class LatestVersions {
   readonly #database: Database;
   readonly #memtables: Memtables;
   /** Versions that were preloaded for the next log entry. They are kept until `release`. */
-  readonly #held = new Map<string, Version>();
+  readonly #preloaded = new Map<string, Version>();
   readonly #index: HeaderIndex;
   readonly #slabs: ValueSlabs;
   readonly #entry = new Entry();
   /** The result of `lookUpBefore`. */
   readonly before = new Predecessor();
   readonly #header = new Predecessor();
+  /** The key's slot in the active memtable, for the next `add` to reuse. Null if the key has none. */
   #slotBefore: number | null = null;
   /** The kind of version that the next call to `add` leaves out of the index. */
   #leavesOut: "none" | "deletion" | "any" = "none";
@@ -90,17 +91,20 @@ export class LatestVersions {
 
   /** Returns the key's latest version, which may be a deletion, or null if it has none. */
   get(key: Buffer): Version | null {
-    const found = this.peek(key);
-    if (found !== null && found.valueStart >= 0) {
-      if (found.modRevision <= this.#memtables.flushedRevision && this.#isOld()) this.keep(found);
-      return found;
+    const cachedVersion = this.peek(key);
+    // A negative `valueStart` means that only the header is cached.
+    if (cachedVersion !== null && cachedVersion.valueStart >= 0) {
+      // A value that is still being read is copied to a new slab before its old slab is evicted.
+      if (cachedVersion.modRevision <= this.#memtables.flushedRevision && this.#isValueAgeing())
+        this.keep(cachedVersion);
+      return cachedVersion;
     }
-    const held = this.#heldOf(key);
-    if (held !== null) return held;
-    if (found !== null) return found;
-    const read = this.#lookUp(key, 0, key.length);
-    if (read !== null) this.keep(read);
-    return read;
+    const preloadedVersion = this.#preloadedOf(key);
+    if (preloadedVersion !== null) return preloadedVersion;
+    if (cachedVersion !== null) return cachedVersion;
+    const storedVersion = this.#readFromTables(key, 0, key.length);
+    if (storedVersion !== null) this.keep(storedVersion);
+    return storedVersion;
   }
 
   /** Loads the version that a change would replace into `before`. To make the change, call `add` next. */
@@ -117,14 +121,14 @@ export class LatestVersions {
       if (before.version > 0 || !this.#mayBeOutdated(keySource, keyFrom, keyTo)) return;
     }
     if (isNumbered(keySource, keyFrom, keyTo)) this.#leavesOut = "deletion";
-    const found = this.#findUnindexed(put);
-    if (found === null) {
+    const version = this.#findUnindexed(put);
+    if (version === null) {
       before.clear();
       return;
     }
-    encodeHeader(found, SCRATCH, 0);
+    encodeHeader(version, SCRATCH, 0);
     before.read(SCRATCH, 0);
-    if (memtables.keepsSlot(found.modRevision)) this.#slotBefore = memtables.slotOf(keyOf(put));
+    if (memtables.keepsSlot(version.modRevision)) this.#slotBefore = memtables.slotOf(keyOf(put));
   }
 
   /** Like `lookUpBefore`, for a key that is known to be in no memtable or table. */
@@ -148,13 +152,13 @@ export class LatestVersions {
     const { keySource, keyFrom, keyTo } = put;
     const index = this.#index;
     const memtables = this.#memtables;
-    const isLost = index.lostRevision > memtables.flushedRevision;
+    const hasEvictedUnflushed = index.lostRevision > memtables.flushedRevision;
     return (
-      (isLost ? memtables.find(keyOf(put)) : null) ??
-      // A held version is still current, because a deletion that skips the index also removes the key from `#held`.
-      (this.#held.size === 0 ? null : this.#heldOf(keyOf(put))) ??
+      (hasEvictedUnflushed ? memtables.find(keyOf(put)) : null) ??
+      // A preloaded version is still current, because a deletion that skips the index also removes it.
+      (this.#preloaded.size === 0 ? null : this.#preloadedOf(keyOf(put))) ??
       (this.#mayBeLeftOut(keySource, keyFrom, keyTo) ? memtables.find(keyOf(put)) : null) ??
-      this.#lookUp(keySource, keyFrom, keyTo)
+      this.#readFromTables(keySource, keyFrom, keyTo)
     );
   }
 
@@ -167,7 +171,7 @@ export class LatestVersions {
     const memtables = this.#memtables;
     const slot = memtables.add(put, this.before, next, marks, this.#slotBefore);
     if (this.#leavesOut === "any" || (this.#leavesOut === "deletion" && !next.isPut)) {
-      if (!next.isPut && this.#held.size > 0) this.#held.delete(keyOf(put).toString("latin1"));
+      if (!next.isPut && this.#preloaded.size > 0) this.#preloaded.delete(keyOf(put).toString("latin1"));
       this.#leftOutRevision = next.modRevision;
       return;
     }
@@ -203,12 +207,12 @@ export class LatestVersions {
 
   /**
    * Keeps a key's latest version in memory until `release`, so that applying the next log entry does not read the disk.
-   * The entry may then change the key. Lookups still return the new version, because they check held versions only
+   * The entry may then change the key. Lookups still return the new version, because they check `#preloaded` only
    * after the index.
    */
   hold(version: Version): void {
-    this.#expectUpTo(version, this.#memtables.newest);
-    this.#held.set(version.key, version);
+    this.#requireUpTo(version, this.#memtables.newest);
+    this.#preloaded.set(version.key, version);
   }
 
   /** Calls `hold` for a scanned key, unless its header (and its value, if `withValue`) is in memory already. */
@@ -218,7 +222,7 @@ export class LatestVersions {
   }
 
   release(): void {
-    if (this.#held.size > 0) this.#held.clear();
+    if (this.#preloaded.size > 0) this.#preloaded.clear();
   }
 
   /** Like `get`, but searches only memory, where all unflushed versions are. The result may lack its value. */
@@ -226,9 +230,9 @@ export class LatestVersions {
     const index = this.#index;
     const memtables = this.#memtables;
     if (index.find(key, 0, key.length)) {
-      const found =
+      const version =
         memtables.at(index.modRevision, index.slot) ?? index.version(key.toString("latin1"), this.#slabs);
-      if (!isDeletion(found) || !this.#mayBeOutdated(key, 0, key.length)) return found;
+      if (!isDeletion(version) || !this.#mayBeOutdated(key, 0, key.length)) return version;
     }
     if (this.#mayBeLeftOut(key, 0, key.length)) return memtables.find(key);
     return index.lostRevision > memtables.flushedRevision ? memtables.find(key) : null;
@@ -261,8 +265,8 @@ export class LatestVersions {
   keepValue(version: Version): void {
     if (version.key.length > KEY_BYTES_MAX) return;
     SCRATCH.write(version.key, 0, "latin1");
-    const isKnown = this.#index.find(SCRATCH, 0, version.key.length);
-    if (isKnown && this.#index.modRevision === version.modRevision) this.keep(version);
+    const isIndexed = this.#index.find(SCRATCH, 0, version.key.length);
+    if (isIndexed && this.#index.modRevision === version.modRevision) this.keep(version);
   }
 
   /** Like `keep`, but skips numbered keys, so that reading a long stream does not flood the index. */
@@ -294,16 +298,16 @@ export class LatestVersions {
   }
 
   /** Returns true if the value last found by `peek` will be evicted soon. */
-  #isOld(): boolean {
+  #isValueAgeing(): boolean {
     const { slab } = this.#index;
     return slab !== 0 && this.#slabs.isOld(slab);
   }
 
-  #heldOf(key: Buffer): Version | null {
-    return this.#held.size === 0 ? null : (this.#held.get(key.toString("latin1")) ?? null);
+  #preloadedOf(key: Buffer): Version | null {
+    return this.#preloaded.size === 0 ? null : (this.#preloaded.get(key.toString("latin1")) ?? null);
   }
 
-  #lookUp(source: Uint8Array, from: number, to: number): Version | null {
+  #readFromTables(source: Uint8Array, from: number, to: number): Version | null {
     const recordKey = RECORD_KEY.take(LATEST_PREFIX_BYTES + to - from);
     recordKey[0] = LATEST;
     copyBytes(source, from, to, recordKey, LATEST_PREFIX_BYTES);
@@ -311,12 +315,12 @@ export class LatestVersions {
     if (bytes === undefined) return null;
     const name = recordKey.toString("latin1", LATEST_PREFIX_BYTES);
     const version = decodeRecord(name, bytes, this.#database.location);
-    this.#expectUpTo(version, this.#memtables.flushedRevision);
+    this.#requireUpTo(version, this.#memtables.flushedRevision);
     return version;
   }
 
   /** Throws if the version is newer than `revision`, which means that the rollback missed it (S13). */
-  #expectUpTo({ key, modRevision }: Version, revision: number): void {
+  #requireUpTo({ key, modRevision }: Version, revision: number): void {
     if (modRevision > revision)
       throw undoneVersion(this.#database.location, Buffer.from(key, "latin1"), modRevision);
   }

@@ -23,7 +23,8 @@ export class MemtableScan {
   /** The scans that are not exhausted yet. */
   readonly #scans: SingleScan[];
   readonly #sign: 1 | -1;
-  #first: SingleScan | null = null;
+  /** The scan whose key comes next, or null at the end. Among scans at the same key, it is the earliest in `#scans`. */
+  #current: SingleScan | null = null;
 
   constructor(memtables: readonly Memtable[], keys: Keys, order: Order) {
     for (const { changes } of memtables) changes.lend();
@@ -31,36 +32,37 @@ export class MemtableScan {
       .map((memtable) => new SingleScan(memtable, keys, order))
       .filter((scan) => scan.next());
     this.#sign = order === "ascending" ? 1 : -1;
-    this.#choose();
+    this.#chooseCurrent();
   }
 
   /** Returns the location of the current version, or null at the end. The result is valid until `pass`. */
   head(): ChangeRef | null {
-    return this.#first === null ? null : this.#first.ref;
+    return this.#current === null ? null : this.#current.ref;
   }
 
+  /** Moves past the current key. */
   pass(): void {
-    const first = this.#first;
-    if (first === null) return;
+    const current = this.#current;
+    if (current === null) return;
     const scans = this.#scans;
     for (let i = scans.length - 1; i >= 0; i--) {
       const scan = scans[i] as SingleScan;
-      // Advance every scan that is at the current key. `first` goes last, because its key is needed for comparing.
-      if (scan !== first && compare(scan.ref, first.ref) !== 0) continue;
+      // Advance every scan that is at the current key. `current` goes last, because its key is needed for comparing.
+      if (scan !== current && compare(scan.ref, current.ref) !== 0) continue;
       if (!scan.next()) scans.splice(i, 1);
-      if (scan === first) break;
+      if (scan === current) break;
     }
-    this.#choose();
+    this.#chooseCurrent();
   }
 
-  #choose(): void {
+  #chooseCurrent(): void {
     const scans = this.#scans;
-    let first = scans.length === 0 ? null : (scans[0] as SingleScan);
-    for (let i = 1; first !== null && i < scans.length; i++) {
+    let current = scans.length === 0 ? null : (scans[0] as SingleScan);
+    for (let i = 1; current !== null && i < scans.length; i++) {
       const scan = scans[i] as SingleScan;
-      if (this.#sign * compare(scan.ref, first.ref) < 0) first = scan;
+      if (this.#sign * compare(scan.ref, current.ref) < 0) current = scan;
     }
-    this.#first = first;
+    this.#current = current;
   }
 }
 

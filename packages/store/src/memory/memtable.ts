@@ -49,10 +49,11 @@ export class Memtables {
   readonly #values: ValueSlabs;
   readonly #location: string;
   #active: Memtable;
-  #newest: number;
+  #newestRevision: number;
   #flushedRevision: number;
   /** The active memtable holds the revisions above this one. */
-  #activeFrom: number;
+  #rotatedAtRevision: number;
+  /** The memtable being flushed, if any. It holds the revisions in (#flushedRevision, #rotatedAtRevision]. */
   #immutable: Memtable | null = null;
   /** A flushed memtable is kept for reuse. Otherwise its arrays would pile up in V8's old space until a full GC. */
   #spare: Memtable | null = null;
@@ -66,8 +67,8 @@ export class Memtables {
     this.#location = location;
     this.#active = new Memtable(values, location);
     this.#flushedRevision = revision;
-    this.#activeFrom = revision;
-    this.#newest = revision;
+    this.#rotatedAtRevision = revision;
+    this.#newestRevision = revision;
   }
 
   /** Every latest version at or below this revision is in the tables. */
@@ -76,7 +77,7 @@ export class Memtables {
   }
 
   get newest(): number {
-    return this.#newest;
+    return this.#newestRevision;
   }
 
   /** The size of both memtables. A superseded version counts until its memtable is flushed. */
@@ -91,7 +92,7 @@ export class Memtables {
   /** Returns a key's latest version, given its revision and slot. Returns null if it was flushed. */
   at(modRevision: number, slot: number): Version | null {
     if (modRevision <= this.#flushedRevision) return null;
-    const memtable = modRevision > this.#activeFrom ? this.#active : this.#immutable;
+    const memtable = modRevision > this.#rotatedAtRevision ? this.#active : this.#immutable;
     const version = memtable?.changes.version(memtable.slots.address(slot));
     invariant(version?.modRevision === modRevision, "a version in a memtable is in its key's slot (S3)");
     return version;
@@ -107,7 +108,7 @@ export class Memtables {
 
   /** Returns true if a latest version with this revision is in the active memtable, so its slot can be reused. */
   keepsSlot(modRevision: number): boolean {
-    return modRevision > this.#activeFrom;
+    return modRevision > this.#rotatedAtRevision;
   }
 
   slotOf(key: Buffer): number | null {
@@ -126,7 +127,7 @@ export class Memtables {
     const address = memtable.changes.append(put, before, next, marks);
     const { bytes, recordKeyFrom, keyFrom, headerFrom, to } = memtable.changes.last;
     memtable.bytes += to - recordKeyFrom + CHANGE_OVERHEAD_BYTES;
-    this.#newest = next.modRevision;
+    this.#newestRevision = next.modRevision;
     if (slot !== null) {
       memtable.slots.move(slot, address);
       return slot;
@@ -154,7 +155,7 @@ export class Memtables {
     this.#immutable = this.#active;
     this.#active = this.#spare ?? new Memtable(this.#values, this.#location);
     this.#spare = null;
-    this.#activeFrom = this.#newest;
+    this.#rotatedAtRevision = this.#newestRevision;
   }
 
   get immutable(): Memtable {
@@ -163,16 +164,16 @@ export class Memtables {
   }
 
   get immutableRevision(): number {
-    return this.#activeFrom;
+    return this.#rotatedAtRevision;
   }
 
   /** Drops the immutable memtable, once the tables have its records. */
   dropImmutable(): void {
-    this.#flushedRevision = this.#activeFrom;
-    const flushed = this.#immutable;
+    this.#flushedRevision = this.#rotatedAtRevision;
+    const flushedMemtable = this.#immutable;
     this.#immutable = null;
-    flushed?.changes.drop();
-    if (flushed?.reuse() === true) this.#spare = flushed;
+    flushedMemtable?.changes.drop();
+    if (flushedMemtable?.reuse() === true) this.#spare = flushedMemtable;
   }
 
   /** Yields the versions in memory from `revision` on, oldest first. No write may happen during the iteration. */
@@ -183,7 +184,7 @@ export class Memtables {
 
   /** Returns the version that a key got at `revision`, or null if that version is not in memory. */
   change(key: Buffer, revision: number): Version | null {
-    const memtable = revision > this.#activeFrom ? this.#active : this.#immutable;
+    const memtable = revision > this.#rotatedAtRevision ? this.#active : this.#immutable;
     return memtable?.changes.find(key, revision) ?? null;
   }
 

@@ -26,8 +26,8 @@ export class SortedSlots {
   #addresses = new Float64Array(SLOTS_MIN);
   #size = 0;
   /** The first slot that is not sorted yet, and the total key size of the unsorted slots. */
-  #openFrom = 0;
-  #openKeyBytes = 0;
+  #unsortedFrom = 0;
+  #unsortedKeyBytes = 0;
   /** Each run lists slots in the order of their keys. Larger runs come first. */
   #runs: Uint32Array[] = [];
 
@@ -37,21 +37,21 @@ export class SortedSlots {
 
   /** Returns a copy that later additions and changes do not affect. */
   immutableCopy(): SortedSlots {
-    this.#close();
-    const other = new SortedSlots(this.#keys);
-    other.#addresses = this.#addresses.slice(0, this.#size);
-    other.#size = this.#size;
-    other.#openFrom = this.#size;
-    other.#runs = [...this.#runs];
-    return other;
+    this.#sortNewSlots();
+    const copy = new SortedSlots(this.#keys);
+    copy.#addresses = this.#addresses.slice(0, this.#size);
+    copy.#size = this.#size;
+    copy.#unsortedFrom = this.#size;
+    copy.#runs = [...this.#runs];
+    return copy;
   }
 
   /** Removes all slots, and keeps the memory. No result of `immutableCopy` may be in use. */
   clear(): void {
     this.#keys.clear();
     this.#size = 0;
-    this.#openFrom = 0;
-    this.#openKeyBytes = 0;
+    this.#unsortedFrom = 0;
+    this.#unsortedKeyBytes = 0;
     this.#runs = [];
   }
 
@@ -74,9 +74,9 @@ export class SortedSlots {
     this.#addresses[slot] = address;
     this.#size += 1;
     this.#keys.add(source, from, to);
-    this.#openKeyBytes += to - from;
-    if (this.#size - this.#openFrom >= RUN_SLOTS_MAX || this.#openKeyBytes >= RUN_KEY_BYTES_MAX)
-      this.#close();
+    this.#unsortedKeyBytes += to - from;
+    if (this.#size - this.#unsortedFrom >= RUN_SLOTS_MAX || this.#unsortedKeyBytes >= RUN_KEY_BYTES_MAX)
+      this.#sortNewSlots();
     return slot;
   }
 
@@ -85,7 +85,7 @@ export class SortedSlots {
   }
 
   find(key: Buffer): number | null {
-    this.#close();
+    this.#sortNewSlots();
     for (const run of this.#runs) {
       const slot = run[this.#lowerBound(run, key)];
       if (slot === undefined) continue;
@@ -111,7 +111,7 @@ export class SortedSlots {
   }
 
   #cursor(start: Buffer, end: Buffer | null, sign: 1 | -1): SlotCursor {
-    this.#close();
+    this.#sortNewSlots();
     const parts = this.#runs.map((run) => {
       const to = end === null ? run.length : this.#lowerBound(run, end);
       return { run, from: Math.min(to, this.#lowerBound(run, start)), to };
@@ -121,23 +121,23 @@ export class SortedSlots {
   }
 
   /** Sorts the new slots into a run. */
-  #close(): void {
-    if (this.#openFrom === this.#size) return;
-    const run = new Uint32Array(this.#size - this.#openFrom);
-    for (let i = 0; i < run.length; i++) run[i] = this.#openFrom + i;
+  #sortNewSlots(): void {
+    if (this.#unsortedFrom === this.#size) return;
+    const run = new Uint32Array(this.#size - this.#unsortedFrom);
+    for (let i = 0; i < run.length; i++) run[i] = this.#unsortedFrom + i;
     if (!this.#isAscending(run))
       sortByKey(run, (slot, keyRef: MutableKeyRef) => this.#keys.locate(slot, keyRef), [A, B]);
-    this.#openFrom = this.#size;
-    this.#openKeyBytes = 0;
-    let last: Uint32Array = run;
+    this.#unsortedFrom = this.#size;
+    this.#unsortedKeyBytes = 0;
+    let newRun: Uint32Array = run;
     for (;;) {
-      const before = this.#runs.at(-1);
-      if (before === undefined || before.length >= 2 * last.length) break;
-      if (before.length + last.length > MERGED_SLOTS_MAX) break;
+      const previousRun = this.#runs.at(-1);
+      if (previousRun === undefined || previousRun.length >= 2 * newRun.length) break;
+      if (previousRun.length + newRun.length > MERGED_SLOTS_MAX) break;
       this.#runs.pop();
-      last = this.#merged(before, last);
+      newRun = this.#merged(previousRun, newRun);
     }
-    this.#runs.push(last);
+    this.#runs.push(newRun);
   }
 
   /** Returns true if the run needs no sorting. That is common, for example when a range of keys is deleted. */
@@ -147,27 +147,27 @@ export class SortedSlots {
   }
 
   #merged(a: Uint32Array, b: Uint32Array): Uint32Array {
-    const both = new Uint32Array(a.length + b.length);
+    const mergedRun = new Uint32Array(a.length + b.length);
     if (this.#compare(a.at(-1) ?? 0, b[0] ?? 0) < 0) {
-      both.set(a);
-      both.set(b, a.length);
-      return both;
+      mergedRun.set(a);
+      mergedRun.set(b, a.length);
+      return mergedRun;
     }
     let [fromA, fromB, to] = [0, 0, 0];
     this.#keys.locate(a[0] ?? 0, A);
     this.#keys.locate(b[0] ?? 0, B);
     while (fromA < a.length && fromB < b.length) {
       if (compareKeyRefs(A, B) < 0) {
-        both[to++] = a[fromA++] ?? 0;
+        mergedRun[to++] = a[fromA++] ?? 0;
         if (fromA < a.length) this.#keys.locate(a[fromA] ?? 0, A);
       } else {
-        both[to++] = b[fromB++] ?? 0;
+        mergedRun[to++] = b[fromB++] ?? 0;
         if (fromB < b.length) this.#keys.locate(b[fromB] ?? 0, B);
       }
     }
-    both.set(a.subarray(fromA), to);
-    both.set(b.subarray(fromB), to + a.length - fromA);
-    return both;
+    mergedRun.set(a.subarray(fromA), to);
+    mergedRun.set(b.subarray(fromB), to + a.length - fromA);
+    return mergedRun;
   }
 
   #lowerBound(run: Uint32Array, key: Buffer): number {

@@ -7,6 +7,7 @@ const SPARE_SHARE = 1 / 4;
 /** A larger value gets its own slab. This limits the space wasted at the end of a shared slab. */
 const SHARED_BYTES_MAX = SLAB_BYTES / 8;
 
+/** A shared slab that is being filled, with its number in the cache and the bytes used so far. */
 class OpenSlab {
   slab: Slab;
   number = 0;
@@ -35,18 +36,19 @@ export interface SlabPosition {
 export class ValueSlabs {
   readonly #bytesMax: number;
   readonly #pool: SlabPool;
+  /** The cached slabs by number. They are numbered by age, and [#oldestNumber, #nextNumber) are present. */
   readonly #slabs = new Map<number, Slab>();
-  #first = 1;
-  #next = 1;
+  #oldestNumber = 1;
+  #nextNumber = 1;
   #bytes = 0;
-  readonly #written: OpenSlab;
-  readonly #read: OpenSlab;
+  readonly #forWrites: OpenSlab;
+  readonly #forReads: OpenSlab;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
     this.#pool = new SlabPool({ spareBytesMax: SPARE_SHARE * bytesMax });
-    this.#written = new OpenSlab(this.#pool.take(0));
-    this.#read = new OpenSlab(this.#pool.take(0));
+    this.#forWrites = new OpenSlab(this.#pool.take(0));
+    this.#forReads = new OpenSlab(this.#pool.take(0));
   }
 
   get bytes(): number {
@@ -56,14 +58,14 @@ export class ValueSlabs {
   /** Reserves up to `bytes` at `slab.bytes[used]`. The caller writes there, and then calls `take`. */
   reserve(bytes: number): { readonly slab: Slab; readonly used: number } {
     if (bytes > SHARED_BYTES_MAX) return { slab: this.#pool.take(bytes), used: 0 };
-    return this.#withRoom(this.#written, bytes);
+    return this.#withRoom(this.#forWrites, bytes);
   }
 
   /** Commits the last reservation up to offset `end`. Returns the slab's number, which is at least 1. */
   take(slab: Slab, end: number): number {
-    if (slab !== this.#written.slab) return this.#addOwn(slab);
-    this.#written.used = end;
-    return this.#written.number;
+    if (slab !== this.#forWrites.slab) return this.#addDedicated(slab);
+    this.#forWrites.used = end;
+    return this.#forWrites.number;
   }
 
   /** Copies a value that was read from disk into the cache, so that its read buffer can be freed. */
@@ -72,12 +74,12 @@ export class ValueSlabs {
     if (bytes > SHARED_BYTES_MAX) {
       const slab = this.#pool.take(bytes);
       source.copy(slab.bytes, 0, start, end);
-      return { slab: this.#addOwn(slab), start: 0 };
+      return { slab: this.#addDedicated(slab), start: 0 };
     }
-    const open = this.#withRoom(this.#read, bytes);
-    const position = { slab: open.number, start: open.used };
-    source.copy(open.slab.bytes, open.used, start, end);
-    open.used += bytes;
+    const openSlab = this.#withRoom(this.#forReads, bytes);
+    const position = { slab: openSlab.number, start: openSlab.used };
+    source.copy(openSlab.slab.bytes, openSlab.used, start, end);
+    openSlab.used += bytes;
     return position;
   }
 
@@ -100,42 +102,43 @@ export class ValueSlabs {
 
   /** Returns true if the slab is in the older half of the cache. */
   isOld(number: number): boolean {
-    return 2 * number < this.#first + this.#next - 1;
+    return 2 * number < this.#oldestNumber + this.#nextNumber - 1;
   }
 
   /** Evicts the oldest slabs until the rest fit in `bytes`. The newest slab always stays. */
   evictDownTo(bytes: number): void {
-    while (this.#bytes > bytes && this.#first < this.#next - 1) {
-      const oldest = this.#slabs.get(this.#first) as Slab;
+    while (this.#bytes > bytes && this.#oldestNumber < this.#nextNumber - 1) {
+      const oldest = this.#slabs.get(this.#oldestNumber) as Slab;
       this.#bytes -= oldest.bytes.length;
-      this.#slabs.delete(this.#first);
-      this.#first += 1;
+      this.#slabs.delete(this.#oldestNumber);
+      this.#oldestNumber += 1;
       this.release(oldest);
     }
   }
 
-  #withRoom(open: OpenSlab, bytes: number): OpenSlab {
-    if (open.used + bytes > open.slab.bytes.length) {
-      this.release(open.slab);
-      open.slab = this.#pool.take(SLAB_BYTES);
-      open.used = 0;
-      open.number = this.#add(open.slab);
-    } else if (open.number < this.#first) {
+  #withRoom(openSlab: OpenSlab, bytes: number): OpenSlab {
+    if (openSlab.used + bytes > openSlab.slab.bytes.length) {
+      this.release(openSlab.slab);
+      openSlab.slab = this.#pool.take(SLAB_BYTES);
+      openSlab.used = 0;
+      openSlab.number = this.#add(openSlab.slab);
+    } else if (openSlab.number < this.#oldestNumber) {
       // The slab was evicted while it was being filled. Its free part is used under a new number.
-      open.number = this.#add(open.slab);
+      openSlab.number = this.#add(openSlab.slab);
     }
-    return open;
+    return openSlab;
   }
 
-  #addOwn(slab: Slab): number {
+  /** Adds a slab that holds one large value. The reference from `#pool.take` is released, so only the cache has one. */
+  #addDedicated(slab: Slab): number {
     const number = this.#add(slab);
     this.release(slab);
     return number;
   }
 
   #add(slab: Slab): number {
-    const number = this.#next;
-    this.#next += 1;
+    const number = this.#nextNumber;
+    this.#nextNumber += 1;
     this.#slabs.set(number, slab);
     this.hold(slab);
     this.#bytes += slab.bytes.length;

@@ -48,6 +48,7 @@ export async function listChanges(
   return writtenChanges(source, fromRevision, Math.min(revision, queue.writtenRevision), limit);
 }
 
+/** Lists the changes from memory. Returns null if a revision has too many changes for that. */
 function unwrittenChanges(
   source: ScanSource,
   fromRevision: number,
@@ -72,6 +73,7 @@ async function writtenChanges(
 ): Promise<ChangeList> {
   const { database } = source;
   const list = new WholeRevisions(limit);
+  // The tally throws if a change that must exist is missing from LevelDB (S13).
   const tally = new RevisionTally(fromRevision, source);
   const iterator = database.iterator({
     ...changesIn(fromRevision, revision + 1),
@@ -104,7 +106,7 @@ class WholeRevisions {
   readonly #limit: ChangesLimit;
   #bytes = 0;
   /** The index in `changes` at which the last revision starts. */
-  #begin = 0;
+  #lastRevisionFrom = 0;
 
   constructor(limit: ChangesLimit) {
     this.#limit = limit;
@@ -127,13 +129,14 @@ class WholeRevisions {
   /** Must be called after the last change of a revision. */
   end(): void {
     const { changes } = this;
-    if (changes.length - this.#begin > 1) {
-      const revision = changes.splice(this.#begin).sort((a, b) => a.sub - b.sub);
-      for (const change of revision) changes.push(change);
+    if (changes.length - this.#lastRevisionFrom > 1) {
+      const sortedChanges = changes.splice(this.#lastRevisionFrom).sort((a, b) => a.sub - b.sub);
+      for (const change of sortedChanges) changes.push(change);
     }
-    this.#begin = changes.length;
+    this.#lastRevisionFrom = changes.length;
   }
 
+  /** Returns the list after `add` has refused a change. */
   cut(): ChangeList {
     return { changes: this.changes, nextRevision: (this.changes.at(-1)?.revision ?? 0) + 1 };
   }

@@ -12,7 +12,7 @@ import { nextTurn } from "../bytes/turns.js";
 import type { Version } from "../record/version.js";
 import { performance } from "../bytes/timers.js";
 
-const FACTS_BYTES = 40;
+const METADATA_BYTES = 40;
 /** Lease ids in this range encode a key's own expiry time. Clients see them as lease 0, and so does the hash. */
 const DUE_TIMES = { from: 2 ** 51, to: 2 ** 52 } as const;
 /** The keys per step of a background hash. Steps are small because each value may need a disk read. */
@@ -45,11 +45,12 @@ export interface HashedPart {
 
 /**
  * Returns the hex SHA-256 of the part's live keys at `revision`, in key order. For each key, the input is:
- *   - the key length and the value length (4 bytes each, little-endian),
- *   - the create revision, modify revision, version and lease (8 bytes each, little-endian),
- *   - the key and the value.
- * A value that `values` leaves out counts as empty. The input ends with the first key after the part, if any. Replicas can compare the result, because it does not depend
- * on disk layout, garbage collection or concurrent writes.
+ * - the key length and the value length (4 bytes each, little-endian),
+ * - the create revision, modify revision, version and lease (8 bytes each, little-endian),
+ * - the key and the value.
+ *
+ * A value that `values` leaves out counts as empty. The input ends with the first key after the part, if any. Replicas
+ * can compare the result, because it does not depend on disk layout, garbage collection or concurrent writes.
  */
 export async function hashContents(
   source: MarkSource,
@@ -59,7 +60,7 @@ export async function hashContents(
 ): Promise<HashedPart> {
   const hash = createHash("sha256");
   let [keys, bytes] = [0, 0];
-  const unmarked: Version[] = [];
+  const marksToRecheck: Version[] = [];
   const scan = new LatestScan(source, { start, end: null });
   try {
     // Time spent waiting for other scans does not count as part of the step.
@@ -72,25 +73,25 @@ export async function hashContents(
         if (keys >= keysMax || bytes >= bytesMax) {
           // The next part starts at this key. Hashing it here detects a replica that lacks the key.
           hash.update(key);
-          for (const earlier of unmarked) await expectMark(source, earlier);
+          for (const earlier of marksToRecheck) await expectMark(source, earlier);
           return { hash: hash.digest("hex"), next: key };
         }
-        const isRead = values === undefined || version.modRevision % values.of === values.turn;
-        const valued = isRead
+        const readsValue = values === undefined || version.modRevision % values.of === values.turn;
+        const hashedVersion = readsValue
           ? source.history.withValue(version, key)
           : { ...version, valueStart: 0, valueEnd: 0 };
-        addKey(hash, key, valued);
+        addKey(hash, key, hashedVersion);
         // A key expires only if it has a record (a mark) in the lease index. No other check would notice a lost mark,
         // so the hash checks for it here (S13).
         if (
           isDueTime(version.lease) &&
           source.database.getSync(attachedKey(version.lease, key)) === undefined
         )
-          unmarked.push(version);
+          marksToRecheck.push(version);
         keys += 1;
-        bytes += key.length + valued.valueEnd - valued.valueStart;
+        bytes += key.length + hashedVersion.valueEnd - hashedVersion.valueStart;
       }
-      for (const version of unmarked.splice(0)) await expectMark(source, version);
+      for (const version of marksToRecheck.splice(0)) await expectMark(source, version);
       await pace?.(performance.now() - scan.waitedMs - startMs, keys);
       startMs = performance.now() - scan.waitedMs;
     }
@@ -139,15 +140,15 @@ export function hashWhole(
 /** Adds a live key to the hash. `version` must include its value. */
 export function addKey(hash: Hash, key: Buffer, version: Version): void {
   const { valueStart, valueEnd } = version;
-  const facts = Buffer.allocUnsafe(FACTS_BYTES + key.length);
-  facts.writeUInt32LE(key.length, 0);
-  facts.writeUInt32LE(valueEnd - valueStart, 4);
-  writeSafeInteger(facts, version.createRevision, 8);
-  writeSafeInteger(facts, version.modRevision, 16);
-  writeSafeInteger(facts, version.version, 24);
-  writeSafeInteger(facts, isDueTime(version.lease) ? 0 : version.lease, 32);
-  facts.set(key, FACTS_BYTES);
-  hash.update(facts);
+  const head = Buffer.allocUnsafe(METADATA_BYTES + key.length);
+  head.writeUInt32LE(key.length, 0);
+  head.writeUInt32LE(valueEnd - valueStart, 4);
+  writeSafeInteger(head, version.createRevision, 8);
+  writeSafeInteger(head, version.modRevision, 16);
+  writeSafeInteger(head, version.version, 24);
+  writeSafeInteger(head, isDueTime(version.lease) ? 0 : version.lease, 32);
+  head.set(key, METADATA_BYTES);
+  hash.update(head);
   hash.update(version.source.subarray(valueStart, valueEnd));
 }
 

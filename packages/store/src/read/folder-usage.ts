@@ -10,9 +10,9 @@ const SLASH = 0x2f;
 const CHANGES_PER_READ = 256;
 const READ_AHEAD_BYTES = 256 * 1024;
 /** These two limits bound the memory of a count. A folder with a longer name counts only in the total. */
-const COUNTED_MAX = 8_192;
+const TRACKED_FOLDERS_MAX = 8_192;
 const NAME_BYTES_MAX = 256;
-const LISTED_MAX = 1_000;
+const LISTED_FOLDERS_MAX = 1_000;
 
 export interface UsageQuery {
   readonly prefix: Uint8Array;
@@ -51,7 +51,8 @@ export async function folderUsage(
   if (queue.writtenRevision < revision) await queue.drained();
   const spans = await sampleSpans(database, revision, query.sampleBytes);
   const [total, folders] = [noFigures(), new LargestFolders()];
-  const count = (key: Buffer, record: Buffer, weight: number): void => {
+  // `weight` is the number of changes for which a sampled change stands. It is 1 if all changes are read.
+  const countChange = (key: Buffer, record: Buffer, weight: number): void => {
     if (!prefix.equals(key.subarray(0, prefix.length))) return;
     const change = decodeRecord("", record, database.location);
     // Unlike `get`, `peek` does not move the key's value to the front of the cache.
@@ -59,9 +60,10 @@ export async function folderUsage(
     const isLive = newest !== null && history.at(newest, key, revision)?.modRevision === change.modRevision;
     const bytes = weight * (key.length + change.valueEnd - change.valueStart);
     add(total, isLive, weight, bytes);
-    const end = Math.max(key.indexOf(SLASH, prefix.length) + 1, prefix.length);
-    if (end - prefix.length <= NAME_BYTES_MAX)
-      add(folders.of(key.toString("latin1", prefix.length, end)), isLive, weight, bytes);
+    // Without a slash after the prefix, the folder's name is empty.
+    const nameEnd = Math.max(key.indexOf(SLASH, prefix.length) + 1, prefix.length);
+    if (nameEnd - prefix.length <= NAME_BYTES_MAX)
+      add(folders.of(key.toString("latin1", prefix.length, nameEnd)), isLive, weight, bytes);
   };
   for (const { from, to, weight } of spans) {
     if (!query.isWanted()) break;
@@ -73,24 +75,24 @@ export async function folderUsage(
         if (changes.length === 0) break;
         for (const [recordKey, record] of changes) {
           if (!isTimeLeft()) await scanTurn(false);
-          count(userKeyOf(recordKey), record, weight);
+          countChange(userKeyOf(recordKey), record, weight);
         }
       }
     } finally {
       await iterator.close();
     }
   }
-  const listed = folders.largest();
+  const largestFolders = folders.largest();
   return {
     revision,
-    isEstimate: spans.length > 1 || listed.some(([, { missedMax }]) => missedMax > 0),
+    isEstimate: spans.length > 1 || largestFolders.some(([, { missedMax }]) => missedMax > 0),
     total: rounded(total),
-    folders: listed.map(([name, figures]) => ({ name, ...rounded(figures) })),
+    folders: largestFolders.map(([name, figures]) => ({ name, ...rounded(figures) })),
   };
 }
 
 /** `missedMax` is an upper bound on the folder's bytes that were lost because `LargestFolders` evicted it earlier. */
-type Counted = Figures & { readonly missedMax: number };
+type TrackedFolder = Figures & { readonly missedMax: number };
 
 /**
  * Finds the largest of any number of folders in bounded memory, by evicting the smaller half when it is full. A folder
@@ -98,27 +100,27 @@ type Counted = Figures & { readonly missedMax: number };
  * folder therefore stays even if its changes come late and one by one (lossy counting: Manku and Motwani, 2002).
  */
 class LargestFolders {
-  readonly #folders = new Map<string, Counted>();
+  readonly #folders = new Map<string, TrackedFolder>();
   #missedMax = 0;
 
   of(name: string): Figures {
     let folder = this.#folders.get(name);
     if (folder !== undefined) return folder;
-    if (this.#folders.size >= COUNTED_MAX) this.#halve();
+    if (this.#folders.size >= TRACKED_FOLDERS_MAX) this.#evictSmallerHalf();
     folder = { keys: 0, liveBytes: 0, oldVersions: 0, oldBytes: 0, missedMax: this.#missedMax };
     this.#folders.set(name, folder);
     return folder;
   }
 
-  largest(): [string, Counted][] {
+  largest(): [string, TrackedFolder][] {
     return [...this.#folders]
       .sort(([, one], [, other]) => bytesOf(other) - bytesOf(one))
-      .slice(0, LISTED_MAX);
+      .slice(0, LISTED_FOLDERS_MAX);
   }
 
-  #halve(): void {
-    const boundOf = (folder: Counted): number => bytesOf(folder) + folder.missedMax;
-    this.#missedMax = Float64Array.from(this.#folders.values(), boundOf).sort()[COUNTED_MAX / 2] ?? 0;
+  #evictSmallerHalf(): void {
+    const boundOf = (folder: TrackedFolder): number => bytesOf(folder) + folder.missedMax;
+    this.#missedMax = Float64Array.from(this.#folders.values(), boundOf).sort()[TRACKED_FOLDERS_MAX / 2] ?? 0;
     for (const [name, folder] of this.#folders)
       if (boundOf(folder) <= this.#missedMax) this.#folders.delete(name);
   }

@@ -34,16 +34,16 @@ export interface LeaseKeys {
 
 /** Loads all live keys of a range at `revision`, which must be the current revision. */
 export async function loadRange(source: ScanSource, range: KeyRange, revision: number): Promise<LoadedRange> {
-  const loaded: LoadedKey[] = [];
+  const loadedKeys: LoadedKey[] = [];
   const scan = new LatestScan(source, range, { isForEntry: true, liveAt: revision });
   try {
     while (await scan.nextStep()) {
       for (; scan.isAtKey; scan.advance()) {
         const version = aliveAt(source, scan.at, revision);
-        if (version !== null) loaded.push(loadedKey(source, version, scan.at.key));
+        if (version !== null) loadedKeys.push(loadedKey(source, version, scan.at.key));
       }
     }
-    return loaded;
+    return loadedKeys;
   } finally {
     await scan.close();
   }
@@ -60,14 +60,15 @@ export async function loadLease(
     reverse: false,
     highWaterMarkBytes: READ_AHEAD_BYTES,
   });
-  const attached = new Map<string, Version>();
+  const versionsByKey = new Map<string, Version>();
   const add = (key: Buffer): void => {
     const version = latest.get(key);
     // Skip a stale index record. The key may have been detached, or LevelDB may have revived a deleted record.
     if (version?.lease !== lease) return;
     latest.hold(version);
-    attached.set(version.key, version);
+    versionsByKey.set(version.key, version);
   };
+  // The lease index is in LevelDB, except for its newest records, which are still in the write queue.
   for (const recordKey of queue.attachedTo(lease)) add(userKeyOf(recordKey));
   try {
     for (;;) {
@@ -79,13 +80,13 @@ export async function loadLease(
   } finally {
     await iterator.close();
   }
-  const inOrder = [...attached.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
-  const loaded: LoadedKey[] = [];
+  const inOrder = [...versionsByKey.values()].sort((a, b) => (a.key < b.key ? -1 : 1));
+  const loadedKeys: LoadedKey[] = [];
   for (const version of inOrder) {
     if (!isTimeLeft()) await scanTurn(true);
-    loaded.push(loadedKey(source, version, Buffer.from(version.key, "latin1")));
+    loadedKeys.push(loadedKey(source, version, Buffer.from(version.key, "latin1")));
   }
-  return loaded;
+  return loadedKeys;
 }
 
 /** Lists the keys attached to a lease at `source.position`, in key order. Entries may be applied concurrently. */
@@ -97,7 +98,8 @@ export async function keysOfLease(
   const { database, position, queue } = source;
   const names = new Set<string>();
   let bytes = 0;
-  const add = (key: Buffer): boolean => {
+  // Adds the key unless it is a duplicate or no longer has this lease. Returns false if it would exceed a limit.
+  const tryAdd = (key: Buffer): boolean => {
     const name = key.toString("latin1");
     if (names.has(name) || peekKey(source, key, position.revision)?.lease !== lease) return true;
     bytes += name.length;
@@ -106,7 +108,7 @@ export async function keysOfLease(
     return true;
   };
   for (const recordKey of queue.attachedTo(lease))
-    if (!add(userKeyOf(recordKey))) return { keys: toKeys(names), more: true };
+    if (!tryAdd(userKeyOf(recordKey))) return { keys: toKeys(names), more: true };
   const iterator = database.iterator({
     ...attachedTo(lease),
     reverse: false,
@@ -117,7 +119,7 @@ export async function keysOfLease(
       const records = await iterator.nextv(KEYS_PER_TURN);
       if (records.length === 0) return { keys: toKeys(names), more: false };
       for (const [recordKey] of records)
-        if (!add(userKeyOf(recordKey))) return { keys: toKeys(names), more: true };
+        if (!tryAdd(userKeyOf(recordKey))) return { keys: toKeys(names), more: true };
       await nextTurn();
     }
   } finally {

@@ -27,24 +27,24 @@ interface Source {
  */
 export async function oldVersionsShare(source: Source, revision: number): Promise<number> {
   const index = new SizeIndex(source.database, revision);
-  const total = await index.bytesUpTo(revision);
-  if (total === 0) return 0;
+  const totalBytes = await index.bytesUpTo(revision);
+  if (totalBytes === 0) return 0;
   // The searches run together, because every step waits for a turn of the event loop, which is long on a busy node.
   const spans = await Promise.all(
     Array.from({ length: SAMPLES }, (_, sample) => {
-      const offset = (total * (sample + 0.5)) / SAMPLES;
+      const offset = (totalBytes * (sample + 0.5)) / SAMPLES;
       return Promise.all([index.revisionAt(offset), index.revisionAt(offset + BYTES_PER_SAMPLE)]);
     }),
   );
-  let [found, sum] = [0, 0];
+  let [sampleCount, shareSum] = [0, 0];
   for (const [from, last] of spans) {
     const share = await shareAt(source, from, last);
     // A span without changes has been collected, and its space is about to be freed.
     if (share === null) continue;
-    found += 1;
-    sum += share;
+    sampleCount += 1;
+    shareSum += share;
   }
-  return found === 0 ? 0 : sum / found;
+  return sampleCount === 0 ? 0 : shareSum / sampleCount;
 }
 
 /** Each change of the revisions [from, to) stands for `weight` changes. */
@@ -64,9 +64,9 @@ export async function sampleSpans(
   sampleBytes: number,
 ): Promise<Span[]> {
   const index = new SizeIndex(database, revision);
-  const total = await index.bytesUpTo(revision);
-  if (total <= sampleBytes) return [{ from: 0, to: revision + 1, weight: 1 }];
-  const [stride, width, weight] = [total / WINDOWS, sampleBytes / WINDOWS, total / sampleBytes];
+  const totalBytes = await index.bytesUpTo(revision);
+  if (totalBytes <= sampleBytes) return [{ from: 0, to: revision + 1, weight: 1 }];
+  const [stride, width, weight] = [totalBytes / WINDOWS, sampleBytes / WINDOWS, totalBytes / sampleBytes];
   const windows = Array.from({ length: WINDOWS }, async (_, window) => {
     // Windows at equal distances could fall into step with a periodic workload.
     const start = window * stride + ((window * GOLDEN_RATIO) % 1) * (stride - width);
@@ -74,23 +74,23 @@ export async function sampleSpans(
     const [first, last] = await Promise.all([index.revisionAt(start), index.revisionAt(end)]);
     // A revision at the window's edge is weighted by the fraction of its bytes inside the window. A huge revision that
     // spans many windows is thus counted only once in total.
-    const edge = async (from: number): Promise<Span> => {
+    const edgeSpan = async (from: number): Promise<Span> => {
       const [low, high] = [await index.bytesUpTo(from - 1), await index.bytesUpTo(from)];
-      const part = Math.max(0, Math.min(high, end) - Math.max(low, start)) / Math.max(1, high - low);
-      return { from, to: from + 1, weight: weight * part };
+      const shareInWindow = Math.max(0, Math.min(high, end) - Math.max(low, start)) / Math.max(1, high - low);
+      return { from, to: from + 1, weight: weight * shareInWindow };
     };
     return first >= last
-      ? [await edge(first)]
-      : [await edge(first), { from: first + 1, to: last, weight }, await edge(last)];
+      ? [await edgeSpan(first)]
+      : [await edgeSpan(first), { from: first + 1, to: last, weight }, await edgeSpan(last)];
   });
   const spans: Span[] = [];
   for (const span of (await Promise.all(windows)).flat()) {
-    const before = spans.at(-1);
-    if (before?.from === span.from && before.to === span.to) before.weight += span.weight;
+    const previousSpan = spans.at(-1);
+    if (previousSpan?.from === span.from && previousSpan.to === span.to) previousSpan.weight += span.weight;
     else spans.push(span);
   }
   // The newest changes are in LevelDB's small write buffer, which has no size on disk.
-  return [...spans, { from: (await index.revisionAt(total - 1)) + 1, to: revision + 1, weight: 1 }];
+  return [...spans, { from: (await index.revisionAt(totalBytes - 1)) + 1, to: revision + 1, weight: 1 }];
 }
 
 /** Maps offsets in the changes on disk to revisions. The searches share the sizes that they have asked LevelDB for. */

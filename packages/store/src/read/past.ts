@@ -58,10 +58,10 @@ export class Past {
     if (revision < this.floor) return null;
     let version = from;
     while (version.modRevision > revision) {
-      const older = stepBack(version, revision);
+      const olderRevision = stepBack(version, revision);
       // The deletion before a key's first version may have been collected (S4).
-      if (older === 0 || (older <= this.floor && version.version === 1)) return null;
-      version = this.#parts.history.change(version.key, this.keyOf(version), older);
+      if (olderRevision === 0 || (olderRevision <= this.floor && version.version === 1)) return null;
+      version = this.#parts.history.change(version.key, this.keyOf(version), olderRevision);
     }
     return isDeletion(version) && version.modRevision <= this.floor ? null : version;
   }
@@ -77,6 +77,7 @@ export class Past {
   withoutValue(version: Version): Version {
     const { source, stampFrom, valueStart } = version;
     const stamp = stampFrom < 0 ? Buffer.alloc(0) : Buffer.from(source.subarray(stampFrom, valueStart));
+    // The stamp is now at offset 0, or `stampFrom` stays -1 if there is none. A `valueStart` of -1 means no value.
     return { ...version, source: stamp, stampFrom: Math.min(stampFrom, 0), valueStart: -1, valueEnd: 0 };
   }
 
@@ -110,6 +111,7 @@ export class Past {
           bytes += at.keyTo - at.keyFrom;
           if (at.header.modRevision < fromRevision) continue;
           versions.push(at.latest);
+          // A value counts only if `at.latest` has copied it, which it does for a record from a table.
           if (!at.isHeld && at.header.valueFrom >= 0) bytes += at.to - at.header.valueFrom;
         }
       }
@@ -144,8 +146,12 @@ export class Past {
     if (queue.writtenRevision < this.revision) await queue.drained();
     const iterator = database.iterator({ ...range, reverse: false, highWaterMarkBytes: READ_AHEAD_BYTES });
     try {
-      for (let read = await iterator.nextv(perRead); read.length > 0; read = await iterator.nextv(perRead)) {
-        for (const [recordKey, record] of read)
+      for (
+        let records = await iterator.nextv(perRead);
+        records.length > 0;
+        records = await iterator.nextv(perRead)
+      ) {
+        for (const [recordKey, record] of records)
           yield decodeRecord(userKeyOf(recordKey).toString("latin1"), record, database.location);
       }
     } finally {

@@ -94,7 +94,7 @@ class RangeReader {
   readonly #source: RangeSource;
   readonly #revision: number;
   readonly #onFound: ((found: ScannedKey) => void) | null;
-  readonly #matches: ((facts: KeyMetadata) => boolean) | null;
+  readonly #matches: ((metadata: KeyMetadata) => boolean) | null;
   readonly #countOnly: boolean;
   readonly #keysOnly: boolean;
   readonly #maxBytes: number;
@@ -103,9 +103,9 @@ class RangeReader {
    * The number of keys per group. `maxBytes` is checked once per group, so the reader may take keys that it then drops.
    * Dropped keys must not reach `onFound` or count against `skips` (F1). With either option, a group is one key.
    */
-  readonly #aheadMax: number;
+  readonly #groupKeysMax: number;
   /** The number of entries whose values have been fetched, and the total size of those entries. */
-  #complete = 0;
+  #completeCount = 0;
   #bytes = 0;
   #lacksValues = false;
 
@@ -126,7 +126,7 @@ class RangeReader {
     this.#keysOnly = query.keysOnly === true;
     this.#maxBytes = query.maxBytes ?? Number.POSITIVE_INFINITY;
     this.#skips = query.skips ?? null;
-    this.#aheadMax = onFound === null && query.skips === undefined ? VALUES_AT_ONCE : 1;
+    this.#groupKeysMax = onFound === null && query.skips === undefined ? VALUES_AT_ONCE : 1;
   }
 
   /** Takes the keys of one scan step. Returns false if a limit was reached. */
@@ -135,23 +135,25 @@ class RangeReader {
     return this.#completeEntries() && !scan.isAtKey;
   }
 
+  /** Adds the key to the result if it existed at the revision and matches. Returns false if the read must stop. */
   #take(at: ScannedKey): boolean {
     const revision = this.#revision;
-    const older = at.header.modRevision > revision ? aliveAt(this.#source, at, revision) : null;
-    const facts: KeyMetadata = older ?? at.header;
-    if (facts.modRevision > revision || facts.version === 0) return true;
-    const isMatch = this.#matches === null || this.#matches(facts);
+    const pastVersion = at.header.modRevision > revision ? aliveAt(this.#source, at, revision) : null;
+    const metadata: KeyMetadata = pastVersion ?? at.header;
+    // The key was absent at the revision if it changed later and had no live version then, or is a deletion.
+    if (metadata.modRevision > revision || metadata.version === 0) return true;
+    const isMatch = this.#matches === null || this.#matches(metadata);
     if (isMatch) this.count += 1;
     if (this.#countOnly || !isMatch) return this.#skip();
     const { entries } = this;
     if (entries.length === this.limit) return false;
-    entries.add(at, facts);
-    const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, older);
+    entries.add(at, metadata);
+    const value = this.#keysOnly ? NO_VALUE : availableValue(this.#source, at, pastVersion);
     if (value === null) this.#lacksValues = true;
     else entries.setValue(entries.length - 1, value);
-    // Sizes are normally checked against `maxBytes` once per group. A value from the history (`older`) is checked at
+    // Sizes are normally checked against `maxBytes` once per group. The value of a `pastVersion` is checked at
     // once, so that a group cannot pile up many large values in memory.
-    if (older === null && entries.length - this.#complete < this.#aheadMax) return true;
+    if (pastVersion === null && entries.length - this.#completeCount < this.#groupKeysMax) return true;
     if (!this.#completeEntries()) return false;
     this.#onFound?.(at);
     return true;
@@ -167,18 +169,18 @@ class RangeReader {
   /** Fetches the missing values. Returns false if entries were dropped to stay within `maxBytes`. */
   #completeEntries(): boolean {
     const { entries } = this;
-    if (this.#lacksValues) this.values.prepare(this.#complete);
+    if (this.#lacksValues) this.values.prepare(this.#completeCount);
     this.#lacksValues = false;
-    for (let at = this.#complete; at < entries.length; at++) {
+    for (let at = this.#completeCount; at < entries.length; at++) {
       if (!entries.hasValue(at)) this.values.fill(at);
       this.#bytes += entries.bytesOf(at);
       if (this.#bytes > this.#maxBytes && at > 0) {
         entries.truncate(at);
-        this.#complete = at;
+        this.#completeCount = at;
         return false;
       }
     }
-    this.#complete = entries.length;
+    this.#completeCount = entries.length;
     return true;
   }
 }
@@ -193,13 +195,13 @@ const NO_VALUE: ValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0
 /** The reused result for a value that is stored inside its record. */
 const INLINE: MutableValueRef = { ...NO_VALUE };
 
-/** Returns the value of `older` if given, and otherwise the value in the scanned record (null if it has none). */
+/** Returns the value of `pastVersion` if given, and otherwise the value in the scanned record (null if it has none). */
 function availableValue(
   { history }: ScanSource,
   scanned: ScannedKey,
-  older: Version | null,
+  pastVersion: Version | null,
 ): ValueRef | null {
-  if (older !== null) return history.withValue(older, scanned.key);
+  if (pastVersion !== null) return history.withValue(pastVersion, scanned.key);
   if (scanned.header.valueFrom < 0) return null;
   INLINE.source = scanned.bytes;
   INLINE.isHeld = scanned.isHeld;
@@ -217,7 +219,7 @@ export function keyValueOf(found: KeyMetadata, key: Uint8Array, value: Uint8Arra
   return { key, value, createRevision, modRevision, version, lease };
 }
 
-function matcherOf(query: RangeQuery): ((facts: KeyMetadata) => boolean) | null {
+function matcherOf(query: RangeQuery): ((metadata: KeyMetadata) => boolean) | null {
   const { minModRevision = 0, minCreateRevision = 0 } = query;
   const { maxModRevision = Number.MAX_SAFE_INTEGER, maxCreateRevision = Number.MAX_SAFE_INTEGER } = query;
   const isOpenAbove = Math.min(maxModRevision, maxCreateRevision) >= Number.MAX_SAFE_INTEGER;

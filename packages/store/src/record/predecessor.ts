@@ -36,14 +36,14 @@ export class Predecessor {
   lease = 0;
   #previous = 0;
   #rank = 0;
-  #roots = 0;
+  #rootCount = 0;
   #firstRootRank = 0;
   /** The encoded roots are #bytes[#rootsFrom, #rootsTo). The second root starts at `#otherRootsFrom`. */
   #bytes: Buffer = Buffer.alloc(0);
   #rootsFrom = 0;
   #otherRootsFrom = 0;
   #rootsTo = 0;
-  /** Up to two pairs of (checkpoint revision, base), see `#basesFor`. Unused pairs are -1. */
+  /** Up to two pairs of (checkpoint revision, base), see `#baseCountFor`. Unused pairs are -1. */
   readonly #bases = [-1, -1, -1, -1];
 
   clear(): void {
@@ -51,7 +51,7 @@ export class Predecessor {
     this.createRevision = 0;
     this.version = 0;
     this.lease = 0;
-    this.#roots = 0;
+    this.#rootCount = 0;
     this.#rootsFrom = 0;
     this.#rootsTo = 0;
   }
@@ -61,26 +61,28 @@ export class Predecessor {
     const flags = bytes[from] ?? 0;
     READER.open(bytes, from + 1);
     this.modRevision = READER.next();
+    // The next version does not depend on `sub`, so it is skipped.
     READER.next();
     this.createRevision = READER.next();
     this.version = READER.next();
     this.lease = (flags & LEASED) === 0 ? 0 : READER.next();
     this.#previous = READER.next();
     this.#rank = bytes[READER.at] ?? 0;
-    const roots = bytes[READER.at + 1] ?? 0;
+    const rootCount = bytes[READER.at + 1] ?? 0;
     READER.at += 2;
     this.#bytes = bytes;
-    this.#roots = roots;
+    this.#rootCount = rootCount;
     this.#rootsFrom = READER.at;
-    if (roots > 0) {
+    // Each root is two varints: its rank and its revision.
+    if (rootCount > 0) {
       this.#firstRootRank = READER.next();
       READER.skip(1);
       this.#otherRootsFrom = READER.at;
-      READER.skip(2 * (roots - 1));
+      READER.skip(2 * (rootCount - 1));
     }
     this.#rootsTo = READER.at;
-    const bases = basesIn(flags);
-    for (let i = 0; i < this.#bases.length; i++) this.#bases[i] = i < 2 * bases ? READER.next() : -1;
+    const baseCount = basesIn(flags);
+    for (let i = 0; i < this.#bases.length; i++) this.#bases[i] = i < 2 * baseCount ? READER.next() : -1;
   }
 
   /** The maximum size of the next version's header. */
@@ -91,21 +93,22 @@ export class Predecessor {
   /** Writes the next version's header at `offset`, and returns the offset after it. */
   writeNext(target: Buffer, offset: number, next: NextVersion, marks: CheckpointMarks): number {
     const { modRevision, sub, isPut, lease, stamp } = next;
-    const bases = this.#basesFor(marks);
-    target[offset] = (isPut ? 0 : DELETED) | (lease === 0 ? 0 : LEASED) | (bases << BASES_SHIFT);
+    const baseCount = this.#baseCountFor(marks);
+    target[offset] = (isPut ? 0 : DELETED) | (lease === 0 ? 0 : LEASED) | (baseCount << BASES_SHIFT);
     let at = writeVarint(target, offset + 1, modRevision);
     at = writeVarint(target, at, sub);
+    // The create revision is 0 for a deletion, inherited from a live version, and otherwise this revision.
     at = writeVarint(target, at, !isPut ? 0 : this.version > 0 ? this.createRevision : modRevision);
     at = writeVarint(target, at, isPut ? this.version + 1 : 0);
     if (lease !== 0) at = writeVarint(target, at, lease);
     at = writeVarint(target, at, this.modRevision);
     at = this.#writeAncestry(target, at);
-    if (bases > 0) at = this.#writeBase(target, at, marks.recorded);
-    if (bases > 1 && marks.pending !== null) at = this.#writeBase(target, at, marks.pending);
+    if (baseCount > 0) at = this.#writeBase(target, at, marks.recorded);
+    if (baseCount > 1 && marks.pending !== null) at = this.#writeBase(target, at, marks.pending);
     return stamp === null ? at : addStamp(target, offset, at, stamp);
   }
 
-  /** Writes the next version's rank and the roots of the older trees. */
+  /** Writes the next version's rank (one byte), its number of roots (one byte) and the roots of the older trees. */
   #writeAncestry(target: Buffer, offset: number): number {
     let at = offset + 2;
     let from = this.#rootsFrom;
@@ -114,13 +117,15 @@ export class Predecessor {
       target[offset + 1] = 0;
       return at;
     }
-    if (this.#roots > 0 && this.#firstRootRank === this.#rank) {
+    if (this.#rootCount > 0 && this.#firstRootRank === this.#rank) {
+      // The next version joins the two newest trees, so the first root leaves the list.
       target[offset] = this.#rank + 1;
-      target[offset + 1] = this.#roots - 1;
+      target[offset + 1] = this.#rootCount - 1;
       from = this.#otherRootsFrom;
     } else {
+      // The next version starts a tree, and the current version becomes the first root in the list.
       target[offset] = 0;
-      target[offset + 1] = this.#roots + 1;
+      target[offset + 1] = this.#rootCount + 1;
       at = writeVarint(target, at, this.#rank);
       at = writeVarint(target, at, this.modRevision);
     }
@@ -138,7 +143,7 @@ export class Predecessor {
    *
    * The key's first version after a checkpoint stores no base for it, because its `previous` field has the same value.
    */
-  #basesFor({ recorded, pending }: CheckpointMarks): number {
+  #baseCountFor({ recorded, pending }: CheckpointMarks): number {
     if (this.modRevision <= recorded) return 0;
     return pending === null || this.modRevision <= pending ? 1 : 2;
   }

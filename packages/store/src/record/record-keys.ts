@@ -10,6 +10,7 @@ export const CHANGE = 0x48; // "H": the history of changes
 export const LATEST = 0x4c; // "L": the latest version of each key
 
 const TWO_POW_32 = 2 ** 32;
+/** The prefix of an `H` or `A` key: that letter, then the revision or the lease id in 8 bytes, big-endian. */
 const NUMBERED_PREFIX_BYTES = 9;
 export const CHANGE_PREFIX_BYTES = NUMBERED_PREFIX_BYTES;
 

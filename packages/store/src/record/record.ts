@@ -28,6 +28,7 @@ export const ROOT_NUMBERS_MAX = 2 * 255;
 const READER = new VarintReader();
 
 export function headerBytesMax(rootNumbers: number): number {
+  // The six other varints are modRevision, sub, createRevision, version, lease and previous.
   return FIXED_BYTES + (6 + rootNumbers + 2 * BASES_MAX) * VARINT_BYTES_MAX;
 }
 

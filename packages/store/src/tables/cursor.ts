@@ -28,11 +28,12 @@ export abstract class EntryCursor {
   /** Cursors with a lower rank have newer entries. */
   readonly rank: number;
   protected span: Span;
+  /** The offsets of the loaded entries. `#index` selects the current one, and `#entriesLeft` includes it. */
   #starts: readonly number[] = [];
   #count = 0;
-  #at = 0;
-  #step = 1;
-  #left = 0;
+  #index = 0;
+  #direction = 1;
+  #entriesLeft = 0;
 
   constructor(span: Span, rank: number) {
     this.span = span;
@@ -40,10 +41,10 @@ export abstract class EntryCursor {
   }
 
   advance(): void {
-    this.#left -= 1;
-    this.isAtEntry = this.#left > 0;
+    this.#entriesLeft -= 1;
+    this.isAtEntry = this.#entriesLeft > 0;
     if (!this.isAtEntry) return;
-    this.#at += this.#step;
+    this.#index += this.#direction;
     this.#read();
   }
 
@@ -52,12 +53,13 @@ export abstract class EntryCursor {
     this.span = rest;
     if (!this.isAtEntry) return;
     const view = { bytes: this.bytes, starts: this.#starts, count: this.#count };
-    const passed = rest.reverse
-      ? this.#at + 1 - lowerBound(view, rest.to)
-      : lowerBound(view, rest.from) - this.#at;
-    if (passed <= 0) return;
-    this.#left -= passed - 1;
-    this.#at += this.#step * (passed - 1);
+    const skipCount = rest.reverse
+      ? this.#index + 1 - lowerBound(view, rest.to)
+      : lowerBound(view, rest.from) - this.#index;
+    if (skipCount <= 0) return;
+    // `advance` skips the last of these entries, and handles the end of the loaded ones.
+    this.#entriesLeft -= skipCount - 1;
+    this.#index += this.#direction * (skipCount - 1);
     this.advance();
   }
 
@@ -69,15 +71,15 @@ export abstract class EntryCursor {
     this.bytes = bytes;
     this.#starts = starts;
     this.#count = count;
-    this.#step = reverse ? -1 : 1;
-    this.#at = reverse ? end - 1 : first;
-    this.#left = end - first;
-    this.isAtEntry = this.#left > 0;
+    this.#direction = reverse ? -1 : 1;
+    this.#index = reverse ? end - 1 : first;
+    this.#entriesLeft = end - first;
+    this.isAtEntry = this.#entriesLeft > 0;
     if (this.isAtEntry) this.#read();
   }
 
   #read(): void {
-    this.from = this.#starts[this.#at] ?? 0;
+    this.from = this.#starts[this.#index] ?? 0;
     this.offsets.read(this.bytes, this.from, this.bytes.length);
   }
 }
@@ -92,6 +94,7 @@ export class MemoryCursor extends EntryCursor {
 
   override load(): Promise<void> {
     const view = this.#view;
+    // The first call loads the whole span. `bytes` is empty until then.
     if (this.bytes.length === 0 && view.count > 0) {
       const { from, to, reverse } = this.span;
       const first = lowerBound(view, from);
@@ -108,27 +111,28 @@ export class TableCursor extends EntryCursor {
   /** The blocks in [#blockFrom, #blockTo) have not been read yet. */
   #blockFrom: number;
   #blockTo: number;
-  #readBytes: number;
+  /** The size limit of the next read. A read takes at least one block, so 1 means a single block. */
+  #nextReadBytes: number;
 
   constructor(table: Table, span: Span, options: { readonly rank: number; readonly isLong: boolean }) {
     super(span, options.rank);
     this.#table = table;
-    this.#readBytes = options.isLong ? READ_BYTES_MAX : 1;
+    this.#nextReadBytes = options.isLong ? READ_BYTES_MAX : 1;
     this.#blockFrom = Math.max(0, table.blockOf(span.from));
     this.#blockTo = table.blockOf(span.to) + 1;
     const bytes = table.blockStart(this.#blockTo) - table.blockStart(this.#blockFrom);
-    if (options.isLong && bytes <= WHOLE_BYTES_MAX) this.#readBytes = WHOLE_BYTES_MAX;
+    if (options.isLong && bytes <= WHOLE_BYTES_MAX) this.#nextReadBytes = WHOLE_BYTES_MAX;
   }
 
   override seek(rest: Span): void {
     super.seek(rest);
     const table = this.#table;
-    const unread = (): number => table.blockStart(this.#blockTo) - table.blockStart(this.#blockFrom);
-    const before = unread();
+    const unreadBytes = (): number => table.blockStart(this.#blockTo) - table.blockStart(this.#blockFrom);
+    const unreadBefore = unreadBytes();
     if (rest.reverse) this.#blockTo = Math.min(this.#blockTo, table.blockOf(rest.to) + 1);
     else this.#blockFrom = Math.max(this.#blockFrom, table.blockOf(rest.from));
     // A long jump is often followed by another, which would waste a large read.
-    if (before > unread()) this.#readBytes = 1;
+    if (unreadBefore > unreadBytes()) this.#nextReadBytes = 1;
   }
 
   override async load(): Promise<void> {
@@ -139,7 +143,7 @@ export class TableCursor extends EntryCursor {
   async #loadBlocks(): Promise<void> {
     const table = this.#table;
     const { from, to, reverse } = this.span;
-    const [first, end] = this.#next();
+    const [first, end] = this.#planRead();
     if (reverse) this.#blockTo = first;
     else this.#blockFrom = end;
     const bytes = await table.readBlocks(first, end);
@@ -158,10 +162,10 @@ export class TableCursor extends EntryCursor {
   }
 
   /** Chooses the blocks [first, end) of the next read. Each read is four times larger, up to READ_BYTES_MAX. */
-  #next(): readonly [number, number] {
+  #planRead(): readonly [number, number] {
     const table = this.#table;
-    const bytesMax = this.#readBytes;
-    this.#readBytes = Math.min(4 * Math.max(bytesMax, table.blockStart(1)), READ_BYTES_MAX);
+    const bytesMax = this.#nextReadBytes;
+    this.#nextReadBytes = Math.min(4 * Math.max(bytesMax, table.blockStart(1)), READ_BYTES_MAX);
     let [first, end] = [this.#blockFrom, this.#blockTo];
     if (this.span.reverse) {
       first = end - 1;

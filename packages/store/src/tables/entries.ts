@@ -26,9 +26,9 @@ export class EntryOffsets {
   /** Decodes the lengths of the entry at `from`. Returns false if the entry would extend beyond `end`. */
   read(bytes: Buffer, from: number, end: number): boolean {
     let at = from;
-    let length = bytes[at++] ?? 0;
-    if (length >= 0x80) {
-      length = readRest(bytes, at, length);
+    let keyLength = bytes[at++] ?? 0;
+    if (keyLength >= 0x80) {
+      keyLength = readRest(bytes, at, keyLength);
       at = restEnd;
     }
     let valueLength = bytes[at++] ?? 0;
@@ -37,7 +37,7 @@ export class EntryOffsets {
       at = restEnd;
     }
     this.keyFrom = at;
-    this.keyTo = at + length;
+    this.keyTo = at + keyLength;
     this.isRemoval = valueLength === 0;
     this.to = this.keyTo + (valueLength === 0 ? 0 : valueLength - 1);
     return this.to <= end;
@@ -163,7 +163,7 @@ export class EntryList {
   /** True once `put` has been given a value, and not only removals. */
   hasValues = false;
   #bytes: Buffer = Buffer.alloc(0);
-  #used = 0;
+  #usedBytes = 0;
   #starts: number[] = [];
   #isAscending = true;
   /** True if the entries are stored contiguously in list order. */
@@ -172,7 +172,7 @@ export class EntryList {
   #lastKeyTo = 0;
 
   get byteLength(): number {
-    return this.#used;
+    return this.#usedBytes;
   }
 
   get count(): number {
@@ -182,15 +182,15 @@ export class EntryList {
   put(key: Buffer, value: Buffer | null): void {
     this.hasValues ||= value !== null;
     const valueBytes = value?.length ?? 0;
-    const bytes = withRoom(this.#bytes, this.#used, LENGTHS_BYTES_MAX + key.length + valueBytes);
+    const bytes = withRoom(this.#bytes, this.#usedBytes, LENGTHS_BYTES_MAX + key.length + valueBytes);
     this.#bytes = bytes;
-    let at = writeVarint(bytes, this.#used, key.length);
+    let at = writeVarint(bytes, this.#usedBytes, key.length);
     at = writeVarint(bytes, at, value === null ? 0 : valueBytes + 1);
     copyBytes(key, 0, key.length, bytes, at);
     if (value !== null) copyBytes(value, 0, valueBytes, bytes, at + key.length);
     this.#noteKey(at, at + key.length);
-    this.#starts.push(this.#used);
-    this.#used = at + key.length + valueBytes;
+    this.#starts.push(this.#usedBytes);
+    this.#usedBytes = at + key.length + valueBytes;
   }
 
   /** Sorts the entries by key. If a key was added more than once, the last entry wins. */
@@ -200,8 +200,8 @@ export class EntryList {
     const bytes = this.#bytes;
     const [a, b] = [new EntryOffsets(), new EntryOffsets()];
     const compare = (startA: number, startB: number): number => {
-      a.read(bytes, startA, this.#used);
-      b.read(bytes, startB, this.#used);
+      a.read(bytes, startA, this.#usedBytes);
+      b.read(bytes, startB, this.#usedBytes);
       return compareKeys(bytes, a.keyFrom, a.keyTo, bytes, b.keyFrom, b.keyTo);
     };
     const sorted = this.#starts.slice().sort((x, y) => compare(x, y) || x - y);
@@ -210,48 +210,48 @@ export class EntryList {
       return next === undefined || compare(start, next) !== 0;
     });
     this.#isAscending = true;
-    a.read(bytes, this.#starts.at(-1) ?? 0, this.#used);
+    a.read(bytes, this.#starts.at(-1) ?? 0, this.#usedBytes);
     this.#lastKeyFrom = a.keyFrom;
     this.#lastKeyTo = a.keyTo;
   }
 
   /** Merges the sorted list `other` into this sorted list. If both have a key, the entry from `other` wins. */
   addAll(other: EntryList): void {
-    if (this.#isBefore(other)) {
+    if (this.#canAppend(other)) {
       this.#append(other);
       return;
     }
     const offsets = new EntryOffsets();
     for (const start of other.#starts) {
-      offsets.read(other.#bytes, start, other.#used);
-      const bytes = withRoom(this.#bytes, this.#used, offsets.to - start);
+      offsets.read(other.#bytes, start, other.#usedBytes);
+      const bytes = withRoom(this.#bytes, this.#usedBytes, offsets.to - start);
       this.#bytes = bytes;
-      copyBytes(other.#bytes, start, offsets.to, bytes, this.#used);
-      const moved = this.#used - start;
-      this.#noteKey(offsets.keyFrom + moved, offsets.keyTo + moved);
-      this.#starts.push(this.#used);
-      this.#used += offsets.to - start;
+      copyBytes(other.#bytes, start, offsets.to, bytes, this.#usedBytes);
+      const shift = this.#usedBytes - start;
+      this.#noteKey(offsets.keyFrom + shift, offsets.keyTo + shift);
+      this.#starts.push(this.#usedBytes);
+      this.#usedBytes += offsets.to - start;
     }
     this.sort();
   }
 
   /** Returns true if `other` can simply be appended, because it is contiguous and its keys all sort after ours. */
-  #isBefore(other: EntryList): boolean {
+  #canAppend(other: EntryList): boolean {
     if (!other.#isDense || other.count === 0) return false;
     if (this.count === 0) return true;
     const [offsets, bytes] = [new EntryOffsets(), other.#bytes];
-    offsets.read(bytes, other.#starts[0] ?? 0, other.#used);
+    offsets.read(bytes, other.#starts[0] ?? 0, other.#usedBytes);
     return (
       compareKeys(this.#bytes, this.#lastKeyFrom, this.#lastKeyTo, bytes, offsets.keyFrom, offsets.keyTo) < 0
     );
   }
 
   #append(other: EntryList): void {
-    const from = this.#used;
-    this.#bytes = withRoom(this.#bytes, from, other.#used);
-    other.#bytes.copy(this.#bytes, from, 0, other.#used);
+    const from = this.#usedBytes;
+    this.#bytes = withRoom(this.#bytes, from, other.#usedBytes);
+    other.#bytes.copy(this.#bytes, from, 0, other.#usedBytes);
     for (const start of other.#starts) this.#starts.push(from + start);
-    this.#used += other.#used;
+    this.#usedBytes += other.#usedBytes;
     this.#lastKeyFrom = from + other.#lastKeyFrom;
     this.#lastKeyTo = from + other.#lastKeyTo;
   }
@@ -260,6 +260,7 @@ export class EntryList {
     return { bytes: this.#bytes, starts: this.#starts, count: this.#starts.length };
   }
 
+  /** Remembers the key that is being added, and whether the list is still in order. */
   #noteKey(from: number, to: number): void {
     const bytes = this.#bytes;
     if (this.#starts.length > 0 && this.#isAscending)

@@ -9,16 +9,16 @@ export class MergedCursor {
   /** The cursors, sorted by current key. The first cursor usually stays first, so an array is faster than a heap. */
   readonly #heads: EntryCursor[] = [];
   /** The cursors that must be loaded before the next key is known. */
-  #empty: EntryCursor[];
+  #unloaded: EntryCursor[];
 
   constructor(cursors: readonly EntryCursor[], reverse: boolean) {
     this.#sign = reverse ? -1 : 1;
-    this.#empty = [...cursors];
+    this.#unloaded = [...cursors];
   }
 
   /** True if `current` is valid. Otherwise the caller must await `load`. At the end, `current` is null. */
   get isLoaded(): boolean {
-    return this.#empty.length === 0;
+    return this.#unloaded.length === 0;
   }
 
   get current(): EntryCursor | null {
@@ -26,9 +26,9 @@ export class MergedCursor {
   }
 
   async load(): Promise<void> {
-    while (this.#empty.length > 0) {
-      const loading = this.#empty;
-      this.#empty = [];
+    while (this.#unloaded.length > 0) {
+      const loading = this.#unloaded;
+      this.#unloaded = [];
       await Promise.all(loading.map((cursor) => cursor.load()));
       for (const cursor of loading) this.#insert(cursor);
     }
@@ -39,7 +39,9 @@ export class MergedCursor {
     let cursor = heads[0];
     if (cursor === undefined) return;
     cursor.advance();
-    // Move the cursor to its new position in `heads`. If two cursors are at the same key, the older entry is skipped.
+    // Move the cursor to its new position in `heads`, as in an insertion sort: `heads[at - 1]` is the vacant place. If
+    // two cursors are at the same key, the one with the newer entry (the lower rank) takes that place. The other skips
+    // its entry and moves on as `cursor`.
     let at = 1;
     for (; cursor.isAtEntry && at < heads.length; at += 1) {
       const other = heads[at] as EntryCursor;
@@ -57,12 +59,12 @@ export class MergedCursor {
       return;
     }
     heads.splice(at - 1, 1);
-    if (!cursor.hasEnded) this.#empty.push(cursor);
+    if (!cursor.hasEnded) this.#unloaded.push(cursor);
   }
 
   /** Skips ahead to the start of `rest`, which is the part of the cursors' span that is still wanted. */
   protected seek(rest: Span): void {
-    const cursors = [...this.#heads.splice(0), ...this.#empty.splice(0)];
+    const cursors = [...this.#heads.splice(0), ...this.#unloaded.splice(0)];
     if (rest.from.compare(rest.to) >= 0) return;
     for (const cursor of cursors) {
       cursor.seek(rest);
@@ -90,7 +92,7 @@ export class MergedCursor {
       }
       i += 1;
     }
-    if (!cursor.hasEnded) this.#empty.push(cursor);
+    if (!cursor.hasEnded) this.#unloaded.push(cursor);
   }
 
   #compare(a: EntryCursor, b: EntryCursor): number {

@@ -31,20 +31,20 @@ interface Pruning {
  * Counts the table's entries that are not hidden, and adds them to `writer` if there is one. Returns null if they
  * exceed `bytesMax`, or if the pruning was stopped.
  */
-async function survivorsOf(pruning: Pruning, writer: TableWriter | null): Promise<number | null> {
+async function countSurvivors(pruning: Pruning, writer: TableWriter | null): Promise<number | null> {
   const { bytesMax, hidesNothing, isStopped, newer, table } = pruning;
-  const own = new TableCursor(table, ALL, { rank: newer.length, isLong: true });
+  const tableCursor = new TableCursor(table, ALL, { rank: newer.length, isLong: true });
   const span = { ...ALL, from: await firstKeyOf(table) };
-  const cursors = newer.map((other, rank) => new TableCursor(other, span, { rank, isLong: true }));
-  const merged = new MergedCursor([...cursors, own], false);
+  const newerCursors = newer.map((other, rank) => new TableCursor(other, span, { rank, isLong: true }));
+  const merged = new MergedCursor([...newerCursors, tableCursor], false);
   let [survivors, bytes] = [0, 0];
   for (let entries = 1; bytes <= bytesMax && !isStopped(); entries++) {
     if (!merged.isLoaded) await merged.load();
-    if (!own.isAtEntry) return survivors;
-    if (merged.current === own && !(hidesNothing && own.offsets.isRemoval)) {
-      writer?.add(own.bytes, own.from, own.offsets);
+    if (!tableCursor.isAtEntry) return survivors;
+    if (merged.current === tableCursor && !(hidesNothing && tableCursor.offsets.isRemoval)) {
+      writer?.add(tableCursor.bytes, tableCursor.from, tableCursor.offsets);
       survivors += 1;
-      bytes += own.offsets.to - own.from + FILTER_BYTES;
+      bytes += tableCursor.offsets.to - tableCursor.from + FILTER_BYTES;
     }
     merged.advance();
     if (writer?.isFull === true) await writer.writeOut();
@@ -79,10 +79,10 @@ export class Pruner {
    * The hidden entries that the last pass left for lack of room, and the free space at that time. They count towards
    * another pass only once the free space has grown.
    */
-  #left = { hidden: 0, freeBytes: 0 };
+  #leftover = { hidden: 0, freeBytes: 0 };
 
-  constructor(of: PrunerHost) {
-    this.#host = of;
+  constructor(host: PrunerHost) {
+    this.#host = host;
   }
 
   /** If a pass is due, prunes the tables, oldest first, and returns true. No merge may run meanwhile. */
@@ -90,29 +90,34 @@ export class Pruner {
     const { fileSystem, isStopped, location } = this.#host;
     if (this.hidden === 0 || isStopped()) return false;
     const sum = (field: "bytes" | "entries"): number =>
-      tables.reduce((all, { size }) => all + size[field], 0);
+      tables.reduce((total, { size }) => total + size[field], 0);
     const freeBytes = await fileSystem.freeBytes(location);
     const { hidden } = this;
-    const hasGrown = freeBytes > (1 + WORTHWHILE_PART) * this.#left.freeBytes;
-    const hiddenBytes = ((hidden - (hasGrown ? 0 : this.#left.hidden)) * sum("bytes")) / sum("entries");
+    const hasMoreRoom = freeBytes > (1 + WORTHWHILE_PART) * this.#leftover.freeBytes;
+    // The hidden entries are assumed to be of average size.
+    const hiddenBytes =
+      ((hidden - (hasMoreRoom ? 0 : this.#leftover.hidden)) * sum("bytes")) / sum("entries");
     // No pass is needed if a merge of all tables fits on the disk, or if pruning would free too little.
     if (2 * sum("bytes") <= freeBytes || !(hiddenBytes > WORTHWHILE_PART * freeBytes)) return false;
+    // A pruned table shares no key with newer ones. So a table hides nothing if all older ones could be pruned.
     let hidesNothing = true;
     for (const [at, table] of [...tables.entries()].reverse()) {
+      // Like a merge, a copy may use only half of the free space (W12).
       const bytesMax = (await fileSystem.freeBytes(location)) / 2;
       if (isStopped()) break;
       const pruning: Pruning = { table, newer: tables.slice(0, at), hidesNothing, bytesMax, isStopped };
       if (!(await this.#prune(pruning))) hidesNothing = false;
     }
     if (hidesNothing) this.hidden -= hidden;
-    this.#left = { hidden: hidesNothing ? 0 : hidden, freeBytes };
+    this.#leftover = { hidden: hidesNothing ? 0 : hidden, freeBytes };
     return true;
   }
 
   /** Replaces a table by a copy of its survivors (W15). Returns false if there is no room for those. */
   async #prune(pruning: Pruning): Promise<boolean> {
     const { fileSystem, location, replace, takeNumber } = this.#host;
-    const survivors = await survivorsOf(pruning, null);
+    // A dry run comes first. No copy is written if it would not fit, or would drop nothing.
+    const survivors = await countSurvivors(pruning, null);
     if (survivors === null || survivors === pruning.table.size.entries) return survivors !== null;
     const number = takeNumber();
     const path = tablePath(location, number);
@@ -120,7 +125,7 @@ export class Pruner {
     let size: TableSize | null = null;
     try {
       writer = await TableWriter.create(fileSystem, path, Math.max(1, survivors));
-      if ((await survivorsOf(pruning, writer)) !== null) size = await writer.finish();
+      if ((await countSurvivors(pruning, writer)) !== null) size = await writer.finish();
     } catch (error) {
       // The collector and checkpoints use the same free space, and nothing refers to the copy yet.
       if (!["ENOSPC", "EDQUOT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;

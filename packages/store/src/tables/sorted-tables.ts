@@ -54,19 +54,22 @@ export class SortedTables implements Records {
   readonly #fileSystem: FileSystem;
   readonly #writeBufferBytes: number;
   readonly #betweenTurns: () => Promise<void>;
-  #memory = new EntryList();
+  #writeBuffer = new EntryList();
   /** The previous write buffer, while it is being flushed. */
   #flushing: EntryList | null = null;
   /** The live tables, newest first. */
   #tables: readonly Table[];
-  #next: number;
+  #nextTableNumber: number;
   #revision: number | null;
   /** Changes to the table list and the manifest run one at a time, as steps. This promise is the last queued step. */
   #lastStep: Promise<unknown> = Promise.resolve();
   #merging: Promise<void> | null = null;
+  /** Counts the work that scans would save if all tables were merged. */
   readonly #waste: ScanWaste;
+  /** The key ranges with only deleted keys, which scans jump over (S21). `#sweep` finds them in the background. */
   #gaps = new Gaps();
   readonly #sweep: GapSweep;
+  /** Frees the space of deleted keys when the disk has no room for a merge of all tables (W15). */
   readonly #pruner: Pruner;
   #isClosed = false;
   /** Set when a step fails. The state of the disk is then unknown, so all further writes are rejected (S9). */
@@ -79,7 +82,7 @@ export class SortedTables implements Records {
     this.#betweenTurns = options.betweenTurns ?? briefPause;
     this.#waste = new ScanWaste(options.scanStepsPerEntry);
     this.#tables = opened.tables;
-    this.#next = opened.next;
+    this.#nextTableNumber = opened.next;
     this.#revision = opened.revision;
     this.#sweep = new GapSweep(this, (error) => (this.#failure ??= error));
     const entries = opened.tables.reduce((sum, { size }) => sum + size.entries, 0);
@@ -112,22 +115,22 @@ export class SortedTables implements Records {
     // Sync the directory, because the previous process may have been killed after renaming the manifest but before
     // making the rename durable (W11).
     await fileSystem.syncDirectory(location);
-    const kept = manifest?.tables ?? [];
-    const names = new Set(kept.map(({ number }) => tablePath(location, number)));
+    const listedTables = manifest?.tables ?? [];
+    const livePaths = new Set(listedTables.map(({ number }) => tablePath(location, number)));
     for (const name of await fileSystem.list(location)) {
       const number = Number.parseInt(name, 10);
-      if (isTableName(name) && !names.has(tablePath(location, number)))
+      if (isTableName(name) && !livePaths.has(tablePath(location, number)))
         await fileSystem.remove(tablePath(location, number));
     }
     const tables: Table[] = [];
     try {
-      for (const table of kept)
+      for (const table of listedTables)
         tables.unshift(await Table.open(fileSystem, tablePath(location, table.number), table));
       const opened = { tables, next: manifest?.next ?? 1, revision: manifest?.revision ?? null };
-      const sorted = new SortedTables(location, fileSystem, options, opened);
-      if (manifest === null) await sorted.#writeManifest(tables);
-      sorted.#mergeWhatIsDue();
-      return sorted;
+      const instance = new SortedTables(location, fileSystem, options, opened);
+      if (manifest === null) await instance.#writeManifest(tables);
+      instance.#mergeWhatIsDue();
+      return instance;
     } catch (error) {
       for (const table of tables) await table.release();
       throw error;
@@ -206,7 +209,7 @@ export class SortedTables implements Records {
       this.#assertWritable();
       await this.#flush();
       this.#revision = revision;
-      await this.#take({ number, ...size }, (table) => [table, ...this.#tables], cutter);
+      await this.#installTable({ number, ...size }, (table) => [table, ...this.#tables], cutter);
     });
     this.#sweep.added({ entries: size.entries, deletions: cutter.deletions });
     this.#pruner.hidden += cutter.deletions;
@@ -237,15 +240,15 @@ export class SortedTables implements Records {
   async #write(list: EntryList, sync: boolean): Promise<void> {
     this.#assertWritable();
     list.sort();
-    this.#memory.addAll(list);
+    this.#writeBuffer.addAll(list);
     // Only a rollback and a snapshot write values this way, and neither has readers to serve.
     if (list.hasValues) this.#gaps = new Gaps();
-    if (sync || this.#memory.byteLength > this.#writeBufferBytes) await this.flush();
+    if (sync || this.#writeBuffer.byteLength > this.#writeBufferBytes) await this.flush();
   }
 
   /** Runs `step` after all earlier steps. Once a step has failed, all later steps are rejected. */
   #step<Result>(step: () => Promise<Result>): Promise<Result> {
-    const done = this.#lastStep.then(async () => {
+    const outcome = this.#lastStep.then(async () => {
       if (this.#failure !== null) throw this.#failure;
       try {
         return await step();
@@ -254,15 +257,15 @@ export class SortedTables implements Records {
         throw this.#failure;
       }
     });
-    this.#lastStep = done.catch(() => undefined);
-    return done;
+    this.#lastStep = outcome.catch(() => undefined);
+    return outcome;
   }
 
   async #flush(): Promise<void> {
-    if (this.#memory.count === 0) return;
-    const list = this.#memory;
+    if (this.#writeBuffer.count === 0) return;
+    const list = this.#writeBuffer;
     this.#flushing = list;
-    this.#memory = new EntryList();
+    this.#writeBuffer = new EntryList();
     const number = this.#takeNumber();
     const size = await writeTable(
       this.#fileSystem,
@@ -270,7 +273,7 @@ export class SortedTables implements Records {
       new ListedEntries(list.view()),
       this.#betweenTurns,
     );
-    await this.#take({ number, ...size }, (table) => [table, ...this.#tables]);
+    await this.#installTable({ number, ...size }, (table) => [table, ...this.#tables]);
     this.#flushing = null;
     // Each removal makes two entries prunable: itself, and the deletion record that it hides.
     this.#pruner.hidden += 2 * (size.removals ?? 0);
@@ -284,31 +287,37 @@ export class SortedTables implements Records {
       .finally(() => void (this.#merging = null));
   }
 
-  /** Runs merges until none is due. If `oldest` is given, only tables newer than it are considered. */
-  async #merge(oldest: Table | null): Promise<void> {
+  /**
+   * Runs merges until none is due. `newerThan` is null in the outermost call, which alone may prune or merge all
+   * tables. A nested call from `#pause` considers only the tables newer than `newerThan`.
+   */
+  async #merge(newerThan: Table | null): Promise<void> {
     for (;;) {
-      const hasPruned = oldest === null && this.#pruner.hidden > 0 && (await this.#pruner.pass(this.#tables));
-      const tables = oldest === null ? this.#tables : this.#tables.slice(0, this.#tables.indexOf(oldest));
+      const hasPruned =
+        newerThan === null && this.#pruner.hidden > 0 && (await this.#pruner.pass(this.#tables));
+      const tables =
+        newerThan === null ? this.#tables : this.#tables.slice(0, this.#tables.indexOf(newerThan));
       const sizes = tables.map(({ size }) => size);
-      const isForScans = oldest === null && this.#waste.isWorthMerging(sizes);
-      const all =
-        oldest === null && (isForScans || isMergeOfAllDue(sizes)) ? { from: 0, to: tables.length } : null;
-      const plan = isForScans ? all : (planMerge(sizes) ?? all);
+      const isForScans = newerThan === null && this.#waste.isWorthMerging(sizes);
+      const planOfAll =
+        newerThan === null && (isForScans || isMergeOfAllDue(sizes)) ? { from: 0, to: tables.length } : null;
+      // A merge for the sake of scans comes first, then one of tables of similar size, then any other merge of all.
+      const plan = isForScans ? planOfAll : (planMerge(sizes) ?? planOfAll);
       if (plan === null && hasPruned) continue;
       if (plan === null || this.#isStopped) return;
-      const merged = tables.slice(plan.from, plan.to);
-      const isLast = oldest === null && plan.to === tables.length;
-      const wanted = isForScans ? this.#waste.take() : null;
-      const spareBytes = await this.#spareBytes(merged);
+      const inputs = tables.slice(plan.from, plan.to);
+      const isLast = newerThan === null && plan.to === tables.length;
+      const fillRequest = isForScans ? this.#waste.take() : null;
+      const spareBytes = await this.#spareBytes(inputs);
       if (spareBytes < 0 && hasPruned) continue;
       if (spareBytes < 0) return;
-      const filling = wanted === null ? null : { ...wanted, bytesMax: spareBytes * FILLING_SHARE };
+      const filling = fillRequest === null ? null : { ...fillRequest, bytesMax: spareBytes * FILLING_SHARE };
       const number = this.#takeNumber();
       const path = tablePath(this.location, number);
-      const pause = (): Promise<boolean> => this.#pause(merged[0] ?? null);
-      const size = await mergeTables(this.#fileSystem, { tables: merged, path, isLast, filling, pause });
+      const pause = (): Promise<boolean> => this.#pause(inputs[0] ?? null);
+      const size = await mergeTables(this.#fileSystem, { tables: inputs, path, isLast, filling, pause });
       if (size === null) await this.#fileSystem.remove(path);
-      else await this.#step(() => this.#replace(merged, { number, ...size }));
+      else await this.#step(() => this.#replace(inputs, { number, ...size }));
     }
   }
 
@@ -338,23 +347,23 @@ export class SortedTables implements Records {
     return this.#isClosed || this.#failure !== null;
   }
 
-  async #replace(merged: readonly Table[], by: TableSize & { readonly number: number }): Promise<void> {
-    const from = this.#tables.findIndex((found) => found === merged[0]);
-    await this.#take(by, (table) => this.#tables.toSpliced(from, merged.length, table));
-    for (const old of merged) await old.release();
-    for (const old of merged) await this.#fileSystem.remove(old.path);
+  async #replace(inputs: readonly Table[], by: TableSize & { readonly number: number }): Promise<void> {
+    const from = this.#tables.findIndex((table) => table === inputs[0]);
+    await this.#installTable(by, (table) => this.#tables.toSpliced(from, inputs.length, table));
+    for (const input of inputs) await input.release();
+    for (const input of inputs) await this.#fileSystem.remove(input.path);
   }
 
   /** Makes a newly written table live: syncs its directory entry, opens it and adds it to the manifest. */
-  async #take(
-    written: TableSize & { readonly number: number },
-    placed: (table: Table) => readonly Table[],
+  async #installTable(
+    newTable: TableSize & { readonly number: number },
+    listWith: (table: Table) => readonly Table[],
     cutter?: GapCutter,
   ): Promise<void> {
     await this.#fileSystem.syncDirectory(this.location);
-    const table = await Table.open(this.#fileSystem, tablePath(this.location, written.number), written);
+    const table = await Table.open(this.#fileSystem, tablePath(this.location, newTable.number), newTable);
     try {
-      const tables = placed(table);
+      const tables = listWith(table);
       await this.#writeManifest(tables);
       this.#tables = tables;
       this.#gaps = cutter?.remainderOf(this.#gaps) ?? this.#gaps;
@@ -365,19 +374,19 @@ export class SortedTables implements Records {
   }
 
   #takeNumber(): number {
-    this.#next += 1;
-    return this.#next - 1;
+    this.#nextTableNumber += 1;
+    return this.#nextTableNumber - 1;
   }
 
   async #writeManifest(tables: readonly Table[]): Promise<void> {
     const listed = tables.map(({ number, size }) => ({ number, ...size }));
-    const [next, revision] = [this.#next, this.#revision];
+    const [next, revision] = [this.#nextTableNumber, this.#revision];
     await writeManifest(this.#fileSystem, this.location, { next, revision, tables: listed.reverse() });
   }
 
   #view(): TablesView {
     if (this.#isClosed) throw new StoreClosedError();
-    const memory = [this.#memory.view()];
+    const memory = [this.#writeBuffer.view()];
     if (this.#flushing !== null) memory.push(this.#flushing.view());
     return { memory, tables: this.#tables, gaps: this.#gaps };
   }

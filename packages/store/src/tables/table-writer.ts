@@ -30,11 +30,11 @@ export class TableWriter {
   readonly #file: WritableFile;
   readonly #filter: BloomFilter;
   #out: Buffer = Buffer.allocUnsafeSlow(WRITE_BYTES + 2 * BLOCK_BYTES);
-  #used = 0;
-  #written = 0;
+  #outUsed = 0;
+  #fileBytes = 0;
   /** The offset of the current block in `#out`. */
   #blockFrom = 0;
-  #blockBytes = BLOCK_BYTES;
+  #blockBytesMax = BLOCK_BYTES;
   /**
    * The current block's key in the index, called its separator. It is the shortest prefix of the block's first key that
    * sorts after every key of the previous block.
@@ -59,49 +59,54 @@ export class TableWriter {
     return new TableWriter(await fileSystem.createFile(path), entriesMax);
   }
 
+  /** True if the caller should await `writeOut`. */
   get isFull(): boolean {
     return this.#blockFrom >= WRITE_BYTES;
   }
 
   add(bytes: Buffer, from: number, offsets: EntryOffsets): void {
     const length = offsets.to - from;
-    // A block normally ends at BLOCK_BYTES, but may grow larger if its separator is long (see `#separate`). End such a
+    // A block normally ends at BLOCK_BYTES, but may be larger if its separator is long (see `#beginBlock`). End such a
     // block early if this key would make a short separator for the next block: under 1/16 of the current block's size.
-    const open = this.#used - this.#blockFrom;
-    if (open >= BLOCK_BYTES && BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < open)
+    const blockBytes = this.#outUsed - this.#blockFrom;
+    if (
+      blockBytes >= BLOCK_BYTES &&
+      BYTES_PER_INDEX_BYTE * this.#separatorLength(bytes, offsets) < blockBytes
+    )
       this.#endBlock();
-    if (this.#used === this.#blockFrom) this.#separate(bytes, offsets);
-    const out = withRoom(this.#out, this.#used, length + CRC_BYTES);
+    if (this.#outUsed === this.#blockFrom) this.#beginBlock(bytes, offsets);
+    const out = withRoom(this.#out, this.#outUsed, length + CRC_BYTES);
     this.#out = out;
-    copyBytes(bytes, from, offsets.to, out, this.#used);
-    this.#lastKeyFrom = this.#used + offsets.keyFrom - from;
-    this.#lastKeyTo = this.#used + offsets.keyTo - from;
-    this.#used += length;
+    copyBytes(bytes, from, offsets.to, out, this.#outUsed);
+    this.#lastKeyFrom = this.#outUsed + offsets.keyFrom - from;
+    this.#lastKeyTo = this.#outUsed + offsets.keyTo - from;
+    this.#outUsed += length;
     this.#entries += 1;
     if (offsets.isRemoval) this.#removals += 1;
     this.#filter.add(hashKey(bytes, offsets.keyFrom, offsets.keyTo));
-    if (this.#used - this.#blockFrom >= this.#blockBytes) this.#endBlock();
+    if (this.#outUsed - this.#blockFrom >= this.#blockBytesMax) this.#endBlock();
   }
 
+  /** Writes the complete blocks to the file, and moves any unfinished block to the start of `#out`. */
   async writeOut(): Promise<void> {
-    const complete = this.#out.subarray(0, this.#blockFrom);
-    await this.#file.write(complete);
-    this.#written += this.#blockFrom;
-    this.#out.copyWithin(0, this.#blockFrom, this.#used);
-    const moved = this.#blockFrom;
-    this.#used -= moved;
+    const completeBlocks = this.#out.subarray(0, this.#blockFrom);
+    await this.#file.write(completeBlocks);
+    this.#fileBytes += this.#blockFrom;
+    this.#out.copyWithin(0, this.#blockFrom, this.#outUsed);
+    const writtenBytes = this.#blockFrom;
+    this.#outUsed -= writtenBytes;
     this.#blockFrom = 0;
   }
 
   /** Finishes, syncs and closes the file. The caller must sync the directory. */
   async finish(): Promise<TableSize> {
-    if (this.#used > this.#blockFrom) this.#endBlock();
+    if (this.#outUsed > this.#blockFrom) this.#endBlock();
     await this.writeOut();
     const index = this.#index.subarray(0, this.#indexUsed);
     const { bytes: filter } = await this.#filter.folded(this.#entries);
     const footer = encodeFooter({
       entries: this.#entries,
-      indexAt: this.#written,
+      indexAt: this.#fileBytes,
       indexBytes: index.length,
       blocks: this.#blocks,
       filterBytes: filter.length,
@@ -112,7 +117,7 @@ export class TableWriter {
     await this.#file.sync();
     await this.close();
     return {
-      bytes: this.#written + index.length + filter.length + footer.length,
+      bytes: this.#fileBytes + index.length + filter.length + footer.length,
       entries: this.#entries,
       removals: this.#removals,
     };
@@ -129,13 +134,13 @@ export class TableWriter {
    * Computes the separator for a new block. This needs the previous block's last key, which is still in `#out`. Call
    * this method before copying the new block's first entry, because the copy may overwrite that key.
    */
-  #separate(bytes: Buffer, { keyFrom, keyTo }: EntryOffsets): void {
+  #beginBlock(bytes: Buffer, { keyFrom, keyTo }: EntryOffsets): void {
     this.#separator = Buffer.from(
       bytes.subarray(keyFrom, keyFrom + this.#separatorLength(bytes, { keyFrom, keyTo })),
     );
     // The index holds every separator and stays in memory. Long separators would make it large, so a block with a long
     // separator may grow to 16 times the separator's length.
-    this.#blockBytes = Math.max(
+    this.#blockBytesMax = Math.max(
       BLOCK_BYTES,
       Math.min(BYTES_PER_INDEX_BYTE * this.#separator.length, BLOCK_BYTES_MAX),
     );
@@ -147,19 +152,19 @@ export class TableWriter {
   }
 
   #endBlock(): void {
-    const out = withRoom(this.#out, this.#used, CRC_BYTES);
+    const out = withRoom(this.#out, this.#outUsed, CRC_BYTES);
     this.#out = out;
-    out.writeUInt32LE(crc32(out.subarray(this.#blockFrom, this.#used)), this.#used);
-    this.#used += CRC_BYTES;
+    out.writeUInt32LE(crc32(out.subarray(this.#blockFrom, this.#outUsed)), this.#outUsed);
+    this.#outUsed += CRC_BYTES;
     const keyBytes = this.#separator.length;
     const index = withRoom(this.#index, this.#indexUsed, NUMBERS_BYTES_MAX + keyBytes);
     this.#index = index;
     let at = writeVarint(index, this.#indexUsed, keyBytes);
-    at = writeVarint(index, at, this.#used - this.#blockFrom);
+    at = writeVarint(index, at, this.#outUsed - this.#blockFrom);
     this.#separator.copy(index, at);
     this.#indexUsed = at + keyBytes;
     this.#blocks += 1;
-    this.#blockFrom = this.#used;
+    this.#blockFrom = this.#outUsed;
   }
 }
 

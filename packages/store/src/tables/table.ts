@@ -53,7 +53,7 @@ export class Table {
   /** The file offset of each block, followed by the end offset of the last block. */
   readonly #blockStarts: Float64Array;
   readonly #filter: BloomFilter;
-  #users = 1;
+  #references = 1;
 
   private constructor(number: number, size: TableSize, path: string, file: ReadableFile, parts: TableParts) {
     this.number = number;
@@ -99,7 +99,10 @@ export class Table {
     return low - 1;
   }
 
-  /** Returns the end of the first whole block after `key`, or null if that is the last one or there is none. */
+  /**
+   * Returns the index key that bounds the first whole block after `key`, which is that of the block after next. Returns
+   * null if there is no such block.
+   */
   blockEndAfter(key: Buffer): Buffer | null {
     const block = this.blockOf(key) + 2;
     if (block >= this.blocks) return null;
@@ -150,12 +153,12 @@ export class Table {
 
   /** Adds a reference. The file stays readable until `release`, even if it is deleted. */
   retain(): void {
-    this.#users += 1;
+    this.#references += 1;
   }
 
   async release(): Promise<void> {
-    this.#users -= 1;
-    if (this.#users === 0) await this.#file.close();
+    this.#references -= 1;
+    if (this.#references === 0) await this.#file.close();
   }
 }
 
@@ -178,9 +181,9 @@ interface TableParts {
 async function readParts(file: ReadableFile, path: string, size: TableSize): Promise<TableParts> {
   if (file.bytes !== size.bytes || size.bytes < FOOTER_BYTES)
     throw new StoreCorruptError(path, `${size.bytes} bytes`, String(file.bytes));
-  const last = Buffer.alloc(FOOTER_BYTES);
-  await file.read(last, size.bytes - FOOTER_BYTES);
-  const footer = decodeFooter(last, size.bytes, path);
+  const footerBytes = Buffer.alloc(FOOTER_BYTES);
+  await file.read(footerBytes, size.bytes - FOOTER_BYTES);
+  const footer = decodeFooter(footerBytes, size.bytes, path);
   if (footer.entries !== size.entries)
     throw new StoreCorruptError(path, `${size.entries} entries`, String(footer.entries));
   const index = await readChecked(file, path, footer.indexAt, footer.indexBytes, footer.indexCrc);
@@ -213,7 +216,8 @@ async function readIndex(index: Buffer, footer: Footer, path: string): Promise<O
   let keysEnd = 0;
   const read = (from: number, to: number): void => {
     for (let block = from; block < to; block++) {
-      // An index entry starts with two varints like a table entry, so `EntryOffsets` can decode it.
+      // An index entry starts with two varints like a table entry, so `EntryOffsets` can decode it. That class
+      // subtracts 1 from the second varint, which is added back here.
       offsets.read(index, at, index.length);
       const blockBytes = offsets.to - offsets.keyTo + 1;
       index.copyWithin(keysEnd, offsets.keyFrom, offsets.keyTo);

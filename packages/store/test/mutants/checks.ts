@@ -21,16 +21,16 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       "this.sequence <",
     ]),
     mutant("S18", "a scan takes level 0 for one run", "leveldb/level-tables.ts", [
-      "...newest.map((table) => [table]),",
-      "newest,",
+      "...levelZero.map((table) => [table]),",
+      "levelZero,",
     ]),
     mutant("S18", "a scan reads tables that were made after its moment", "leveldb/level-tables.ts", [
       "Math.min(file.bytes, bytesMax)",
       "Math.max(file.bytes, Math.min(0, bytesMax))",
     ]),
     mutant("S18", "a scan reads the tables of one key in the wrong order", "leveldb/level-tables.ts", [
-      "other.firstSequence - one.firstSequence",
-      "one.firstSequence - other.firstSequence",
+      "b.firstSequence - a.firstSequence",
+      "a.firstSequence - b.firstSequence",
     ]),
     mutant("S18", "LevelDB repeats the last record of a scan that has given up", "leveldb/level-scan.ts", [
       "Buffer.alloc(1)",
@@ -88,7 +88,7 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       "if (lease >= 0 || this.#marks",
     ]),
     mutant("S13", "damage passes for a lease with fewer keys", "readable-store.ts", [
-      "found >= counted) return;",
+      "found >= expectedKeys) return;",
       "found >= 0) return;",
     ]),
     mutant(
@@ -98,7 +98,7 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       ["revision !== 0 && (alive", "revision < 0 && (alive"],
     ),
     mutant("S13", "damage passes as a latest version that was not undone", "memory/latest-versions.ts", [
-      "    this.#expectUpTo(version, this.#memtables.flushedRevision);\n",
+      "    this.#requireUpTo(version, this.#memtables.flushedRevision);\n",
       "",
     ]),
     mutant("S13", "damage is seen in the empty revisions of a checkpoint", "store.ts", [
@@ -106,7 +106,7 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       "",
     ]),
     mutant("S14", "damage that a read found is told to that reader alone", "store.ts", [
-      "    this.fail(classified);\n",
+      "    this.fail(diagnosis);\n",
       "",
     ]),
   ),

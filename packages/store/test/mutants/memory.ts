@@ -13,7 +13,7 @@ export const MUTANTS_OF_MEMORY: readonly Mutant[] = [
     "modRevisionOf(ring, headerFrom) <= flushedRevision + 1",
   ]),
   cache("S15", "a deletion that overwrites an entry in place is not counted", [
-    "if (isDeletion) this.#deletionBytes += this.#entryBytes(this.#at);",
+    "if (isDeletion) this.#deletionBytes += this.#entryBytes(this.#foundAt);",
     "",
   ]),
   cache("S15", "a deletion that was read from the tables is not counted", [
@@ -34,8 +34,8 @@ export const MUTANTS_OF_MEMORY: readonly Mutant[] = [
     "",
   ]),
   latest("S15", "a loaded chunk is still found after its deletion", [
-    "!next.isPut && this.#held.size > 0",
-    "next.isPut && this.#held.size > 0",
+    "!next.isPut && this.#preloaded.size > 0",
+    "next.isPut && this.#preloaded.size > 0",
   ]),
   latest("S15", "overwritten values stay cached", ["+ 2 * flushedBytes", "+ 2 ** 30 * flushedBytes"]),
   latest("S15", "a busy store gives up its slabs at each flush", [

@@ -33,7 +33,7 @@ export const MUTANTS: readonly Mutant[] = [
     "  await source.queue.drained();\n",
   ]),
   mutant("S1", "what is put while latest versions are written counts as written", "memory/memtable.ts", [
-    "return modRevision > this.#activeFrom;",
+    "return modRevision > this.#rotatedAtRevision;",
     "return modRevision > 0;",
   ]),
   mutant("S3", "changes behind a checkpoint share a record with those before it", "checkpoint/flusher.ts", [
@@ -70,8 +70,8 @@ export const MUTANTS: readonly Mutant[] = [
     "    return null;\n",
   ]),
   mutant("S3", "a change does not know of a version that is in memory only", "memory/latest-versions.ts", [
-    "const isLost = index.lostRevision > memtables.flushedRevision;",
-    "const isLost = index.lostRevision > Infinity;",
+    "const hasEvictedUnflushed = index.lostRevision > memtables.flushedRevision;",
+    "const hasEvictedUnflushed = index.lostRevision > Infinity;",
   ]),
   mutant("S3", "a new key that the index left out is not read", "memory/latest-versions.ts", [
     "    if (this.#mayBeLeftOut(key, 0, key.length)) return memtables.find(key);\n",
@@ -106,19 +106,19 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S3", "nobody is told of a header that was written over", "memory/header-cache.ts", [
-    "    if (this.#head >= 2 * ringBytes) this.#lost(newest);\n",
+    "    if (this.#head >= 2 * ringBytes) this.#raiseLostRevision(newest);\n",
     "",
   ]),
   mutant("S3", "nobody is told of a header that the ring came up to", "memory/header-cache.ts", [
-    "    if (this.#head >= 2 * ringBytes) this.#lost(newest);\n",
-    "    if (this.#head > 2 * ringBytes) this.#lost(newest);\n",
+    "    if (this.#head >= 2 * ringBytes) this.#raiseLostRevision(newest);\n",
+    "    if (this.#head > 2 * ringBytes) this.#raiseLostRevision(newest);\n",
   ]),
   mutant("S3", "nobody is told of a header whose place was taken", "memory/header-cache.ts", [
-    "      this.#lost(modRevisionOf(",
+    "      this.#raiseLostRevision(modRevisionOf(",
     "      void (modRevisionOf(",
   ]),
   mutant("S3", "nobody is told of a header that found no room", "memory/header-cache.ts", [
-    "      this.#lost(entry.modRevision);\n",
+    "      this.#raiseLostRevision(entry.modRevision);\n",
     "",
   ]),
   mutant("S3", "runs of a memtable's keys are put together out of order", "memory/sorted-slots.ts", [
@@ -126,18 +126,18 @@ export const MUTANTS: readonly Mutant[] = [
     "      if ((a[fromA] ?? 0) < (b[fromB] ?? 0)) {",
   ]),
   mutant("S7", "keys that are alike for some bytes stay as they came", "memory/sort-by-key.ts", [
-    "    if (i > alikeFrom) open.push(",
-    "    if (i < alikeFrom) open.push(",
+    "    if (i > tieFrom)",
+    "    if (i < tieFrom)",
   ]),
   ...noticedBy(
     "memory/header-index",
     mutant("S3", "a header is found where later ones were written over it", "memory/header-cache.ts", [
-      "    return start !== 0 && this.#ageOf(start) < this.#ring.length;\n",
-      "    return start !== 0;\n",
+      "    return position !== 0 && this.#ageOf(position) < this.#ring.length;\n",
+      "    return position !== 0;\n",
     ]),
   ),
   mutant("S3", "a header stays that a later one had no room to take the place of", "memory/header-cache.ts", [
-    "      this.#cells[this.#cell + 1] = 0;\n",
+    "      this.#cells[this.#foundCell + 1] = 0;\n",
     "",
   ]),
   mutant("S2", "a checkpoint does not flush LevelDB", "disk/make-durable.ts", [
@@ -161,16 +161,16 @@ export const MUTANTS: readonly Mutant[] = [
     "[checkpointPath(directory), checkpointPath(directory)]",
   ]),
   mutant("S2", "a checkpoint does not wait for the node's own log", "checkpoint/checkpointer.ts", [
-    "      await whenDurable(sample.index);\n",
-    "      void whenDurable(sample.index).catch(() => undefined);\n",
+    "      await whenDurable(checkpoint.index);\n",
+    "      void whenDurable(checkpoint.index).catch(() => undefined);\n",
   ]),
   mutant(
     "S2",
     "a checkpoint is of the moment at which it is written, not at which it was sampled",
     "checkpoint/checkpointer.ts",
     [
-      "writeCheckpoint(fileSystem, directory, sample)",
-      "writeCheckpoint(fileSystem, directory, { ...sample, ...this.#source.sample() })",
+      "writeCheckpoint(fileSystem, directory, checkpoint)",
+      "writeCheckpoint(fileSystem, directory, { ...checkpoint, ...this.#source.sample() })",
     ],
   ),
   mutant("S3", "an opening does not return to D", "open.ts", [
@@ -181,7 +181,7 @@ export const MUTANTS: readonly Mutant[] = [
     "S1",
     "a return takes a change away before its key's latest version is restored for good",
     "checkpoint/return-to-checkpoint.ts",
-    ["await latest.write({ sync: true });", "await latest.write({ sync: false });"],
+    ["await latestBatch.write({ sync: true });", "await latestBatch.write({ sync: false });"],
   ),
   mutant(
     "S4",
@@ -230,15 +230,15 @@ export const MUTANTS: readonly Mutant[] = [
     "collected: position.floor,",
   ]),
   mutant("S8", "what was removed keeps its room", "collection/collector.ts", [
-    "    await this.#merge(due);\n",
+    "    await this.#merge(range);\n",
     "",
   ]),
   mutant("S8", "what was there at the opening keeps its room", "collection/collector.ts", [
-    "      if (!this.#surveyed) await this.#survey();\n",
+    "      if (!this.#hasSurveyed) await this.#survey();\n",
     "",
   ]),
   mutant("S8", "what a life removed and did not merge keeps its room", "collection/collector.ts", [
-    "    if (!this.#stopped && !this.#surveyed) this.#running ??= this.#run();\n",
+    "    if (!this.#stopped && !this.#hasSurveyed) this.#running ??= this.#run();\n",
     "",
   ]),
   mutant("S8", "who takes in a snapshot removes what was removed", "store.ts", [
@@ -259,8 +259,8 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S8", "a pack goes as a whole when something of it is needed", "collection/dead-changes.ts", [
-    "return isWithin && this.#dead.ofPack(first) === this.#packed.ofPack(first);",
-    "return isWithin && this.#dead.ofPack(first) !== 0;",
+    "return isWithin && this.#deadRevisions.ofPack(first) === this.#packedRevisions.ofPack(first);",
+    "return isWithin && this.#deadRevisions.ofPack(first) !== 0;",
   ]),
   mutant("S8", "notes say nothing of deletions", "mutation-batch.ts", [
     "isPut ? superseded : UNNOTED",
@@ -296,7 +296,7 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S4", "a deletion is collected although a later version is the latest", "collection/collector.ts", [
-    "      if (found?.modRevision !== tombstones.get(name)) collectable.delete(name);\n",
+    "      if (storedVersion?.modRevision !== tombstones.get(name)) collectable.delete(name);\n",
     "",
   ]),
   mutant("S4", "deletions are never collected", "collection/collection-window.ts", [
@@ -347,20 +347,20 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S6", "a direct write is not synced", "store.ts", [
-    "    await this.#apply(true);\n    await this.checkpoint(ALREADY_DURABLE);\n    return { revision };",
-    "    await this.#apply(false);\n    await this.checkpoint(ALREADY_DURABLE);\n    return { revision };",
+    "    await this.#endBatch(true);\n    await this.checkpoint(ALREADY_DURABLE);\n    return { revision };",
+    "    await this.#endBatch(false);\n    await this.checkpoint(ALREADY_DURABLE);\n    return { revision };",
   ]),
   mutant("S6", "a direct write does not end in a checkpoint", "store.ts", [
-    "    await this.#apply(true);\n    await this.checkpoint(ALREADY_DURABLE);\n",
-    "    await this.#apply(true);\n",
+    "    await this.#endBatch(true);\n    await this.checkpoint(ALREADY_DURABLE);\n",
+    "    await this.#endBatch(true);\n",
   ]),
   mutant("S6", "entries are not synced in the mode sync", "store.ts", [
-    'await this.#apply(this.#options.mode === "sync");',
-    "await this.#apply(false);",
+    'await this.#endBatch(this.#options.mode === "sync");',
+    "await this.#endBatch(false);",
   ]),
   mutant("S6", "entries are synced in the mode nosync", "store.ts", [
-    'await this.#apply(this.#options.mode === "sync");',
-    "await this.#apply(true);",
+    'await this.#endBatch(this.#options.mode === "sync");',
+    "await this.#endBatch(true);",
   ]),
   mutant("S6", "a direct write is taken although a group is attached", "store.ts", [
     "    if (this.#group !== null) throw new GroupAttachedError();\n",
@@ -379,11 +379,11 @@ export const MUTANTS: readonly Mutant[] = [
     "target.writeUInt32LE(number % TWO_POW_32, at + 5);",
   ]),
   mutant("S8", "a read below the floor is answered", "readable-store.ts", [
-    "if (asked < floor) throw new CompactedError(asked, floor);",
-    "if (asked < 0) throw new CompactedError(asked, floor);",
+    "if (requestedRevision < floor) throw new CompactedError(requestedRevision, floor);",
+    "if (requestedRevision < 0) throw new CompactedError(requestedRevision, floor);",
   ]),
   mutant("S8", "a read of a future revision is answered", "readable-store.ts", [
-    "    if (asked > revision) throw new FutureRevisionError(asked, revision);\n",
+    "    if (requestedRevision > revision) throw new FutureRevisionError(requestedRevision, revision);\n",
     "",
   ]),
   mutant("S8", "the list of changes begins at the floor", "readable-store.ts", [
@@ -407,7 +407,7 @@ export const MUTANTS: readonly Mutant[] = [
     "aliveAt(source, scan.at, Infinity)",
   ]),
   mutant("C5", "what was loaded for an entry is looked up again", "memory/latest-versions.ts", [
-    "    this.#held.set(version.key, version);\n",
+    "    this.#preloaded.set(version.key, version);\n",
     "",
   ]),
   mutant("C5", "what was loaded for an entry is believed behind it", "store.ts", [
@@ -435,7 +435,7 @@ export const MUTANTS: readonly Mutant[] = [
     "a value that a range read is kept as the latest, whatever came since",
     "memory/latest-versions.ts",
     [
-      "if (isKnown && this.#index.modRevision === version.modRevision) this.keep(version);",
+      "if (isIndexed && this.#index.modRevision === version.modRevision) this.keep(version);",
       "this.keep(version);",
     ],
   ),

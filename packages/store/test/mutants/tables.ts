@@ -27,15 +27,15 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
   ]),
   mutant("S2", "a table is not synced", "tables/table-writer.ts", ["    await this.#file.sync();\n", ""]),
   mutant("S2", "tables go before the manifest has what takes their place", "tables/sorted-tables.ts", [
-    "    await this.#take(by, (table) => this.#tables.toSpliced",
-    "    for (const old of merged) await this.#fileSystem.remove(old.path);\n    await this.#take(by, (table) => this.#tables.toSpliced",
+    "    await this.#installTable(by, (table) => this.#tables.toSpliced",
+    "    for (const input of inputs) await this.#fileSystem.remove(input.path);\n    await this.#installTable(by, (table) => this.#tables.toSpliced",
   ]),
   mutant("S3", "a merge forgets removals although there are older tables", "tables/sorted-tables.ts", [
-    "const isLast = oldest === null && plan.to === tables.length;",
+    "const isLast = newerThan === null && plan.to === tables.length;",
     "const isLast = true;",
   ]),
   mutant("S4", "a merge never forgets a removal", "tables/sorted-tables.ts", [
-    "const isLast = oldest === null && plan.to === tables.length;",
+    "const isLast = newerThan === null && plan.to === tables.length;",
     "const isLast = false;",
   ]),
   mutant("S3", "of two tables the older one has a key", "tables/merged-cursor.ts", [
@@ -47,7 +47,7 @@ export const MUTANTS_OF_TABLES: readonly Mutant[] = [
     "(table) => [...this.#tables, table]);\n    this.#flushing",
   ]),
   mutant("S3", "a merge takes the place of what was flushed meanwhile", "tables/sorted-tables.ts", [
-    "const from = this.#tables.findIndex((found) => found === merged[0]);",
+    "const from = this.#tables.findIndex((table) => table === inputs[0]);",
     "const from = 0;",
   ]),
   mutant("S3", "what is being flushed is not read", "tables/sorted-tables.ts", [

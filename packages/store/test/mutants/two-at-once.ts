@@ -20,7 +20,7 @@ export const MUTANTS_OF_TWO: readonly Mutant[] = [
       "      for (const other of this.#pins) if (other.revision === revision) this.#pins.delete(other);\n",
     ]),
     mutant("S8", "a page that is being read has no hold of its own", "readable-store.ts", [
-      "      this.assertServing();\n      return this.#reading(revision, () => readRange(this.parts, query, revision));",
+      "      this.assertServing();\n      return this.#readPinned(revision, () => readRange(this.parts, query, revision));",
       "      this.assertServing();\n      return readRange(this.parts, query, revision);",
     ]),
     mutant(

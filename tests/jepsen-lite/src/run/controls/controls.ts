@@ -76,7 +76,7 @@ export const BROKEN_BUILDS: readonly BrokenBuild[] = [
       patches: [
         {
           url: at("raft-ts", "core/read-index.js"),
-          original: "if (confirmed < round.number)",
+          original: "if (confirmedRound < round.number)",
           replacement: "if (false)",
         },
         {

@@ -50,17 +50,17 @@ export const DISK_MARKS: readonly Mark[] = [
   {
     name: "a checkpoint waits for the log",
     file: "store/src/checkpoint/checkpointer.ts",
-    before: "await whenDurable(sample.index);",
+    before: "await whenDurable(checkpoint.index);",
   },
   {
     name: "a return to the checkpoint undoes changes",
     file: "store/src/checkpoint/return-to-checkpoint.ts",
-    before: "undone += changes.count;",
+    before: "undoneCount += changes.count;",
   },
   {
     name: "a return to the checkpoint overwrites newer tables",
     file: "store/src/checkpoint/return-to-checkpoint.ts",
-    before: "await latest.write({ sync: true });",
+    before: "await latestBatch.write({ sync: true });",
   },
   {
     name: "a return to the checkpoint restores a key of a lease",
@@ -93,8 +93,8 @@ export const DISK_MARKS: readonly Mark[] = [
   {
     name: "the collector rewrites a pack",
     file: "store/src/collection/dead-changes.ts",
-    before: "if (left.length === 0) removals",
-    when: "left.length > 0 && left.length <= dead.length",
+    before: "if (liveChanges.length === 0) removals",
+    when: "liveChanges.length > 0 && liveChanges.length <= deadKeys.length",
   },
   {
     name: "a merge of tables leaves out the oldest table",
@@ -105,7 +105,7 @@ export const DISK_MARKS: readonly Mark[] = [
   {
     name: "a merge of tables drops removals",
     file: "store/src/tables/sorted-tables.ts",
-    before: "const filling = wanted === null",
+    before: "const filling = fillRequest === null",
     when: "isLast && sizes.some(({ removals }) => removals > 0)",
   },
   {
@@ -117,7 +117,7 @@ export const DISK_MARKS: readonly Mark[] = [
     name: "a start removes a table that the manifest does not list",
     file: "store/src/tables/sorted-tables.ts",
     before: "if (isTableName(name) &&",
-    when: "isTableName(name) && !names.has(tablePath(location, number))",
+    when: "isTableName(name) && !livePaths.has(tablePath(location, number))",
   },
   {
     name: "a full disk makes a follower drop entries",

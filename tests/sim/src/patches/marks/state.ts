@@ -83,7 +83,7 @@ export const STATE_MARKS: readonly Mark[] = [
   ]),
   ...marksIn("store/src/checkpoint/return-to-checkpoint.ts", [
     "a rollback rewrites the tables",
-    "const latest = database.batch();",
+    "const latestBatch = database.batch();",
   ]),
   ...marksIn("client/src/consumer/position-key.ts", [
     "a consumer finds a new stream",

@@ -61,8 +61,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "applied.index, configurationIndex",
   ]),
   mutant("R18", "a read is confirmed by the answers to the round before", READ_INDEX, [
-    "if (confirmed < round.number) return;",
-    "if (confirmed < round.number - 1) return;",
+    "if (confirmedRound < round.number) return;",
+    "if (confirmedRound < round.number - 1) return;",
   ]),
   {
     ...mutant("R18", "the answer to one round confirms those that overlap it", READ_INDEX, [

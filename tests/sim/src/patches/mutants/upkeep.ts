@@ -69,8 +69,8 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     rule: "S4",
     says: "a merge of the newer tables drops their removals",
     file: "store/src/tables/sorted-tables.ts",
-    original: "oldest === null && plan.to === tables.length",
-    replacement: "oldest === null",
+    original: "newerThan === null && plan.to === tables.length",
+    replacement: "newerThan === null",
   },
   {
     rule: "F10",
