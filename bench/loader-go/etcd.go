@@ -1,6 +1,3 @@
-//go:build etcd
-// +build etcd
-
 package main
 
 import (

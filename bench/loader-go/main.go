@@ -1,5 +1,5 @@
-// This program loads a peer of raftkv through the peer's own client. It is compiled with `-tags etcd` or `-tags nats`,
-// and exchanges the JSON lines of bench/src/loader/protocol.ts on standard input and output.
+// This program loads a cluster through etcd's own client. It exchanges the JSON lines of bench/src/loader/protocol.ts on
+// standard input and output.
 package main
 
 import (
@@ -26,7 +26,6 @@ type Job struct {
 	TimeoutMs        int     `json:"timeoutMs"`
 	AfterMarkSeconds float64 `json:"afterMarkSeconds"`
 	OpsPerBatch      int     `json:"opsPerBatch"`
-	Stream           string  `json:"stream"`
 
 	Mark float64 `json:"mark"`
 	Stop bool    `json:"stop"`

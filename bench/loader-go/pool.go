@@ -2,7 +2,7 @@ package main
 
 import "context"
 
-// connection is a peer's client. Every call blocks until it is answered.
+// connection is etcd's client. Every call blocks until it is answered.
 type connection interface {
 	put(ctx context.Context, key string, value []byte) error
 	get(ctx context.Context, key string, serializable bool) error
@@ -38,7 +38,7 @@ func (p *pool) close() {
 
 const mixedWritesPerTen = 1
 
-// operations holds the requests that a loop can repeat. A peer's own file may add more.
+// operations holds the requests that a loop can repeat. Other files add more.
 var operations = map[string]operation{
 	"put": func(ctx context.Context, w *worker) error { return w.conn.put(ctx, w.randomKey(), w.nextValue()) },
 	"get": func(ctx context.Context, w *worker) error { return w.conn.get(ctx, w.randomKey(), false) },

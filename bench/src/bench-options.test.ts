@@ -27,12 +27,11 @@ describe("Options of the benchmark", () => {
     expect(parseBenchOptions([]).connections).to.deep.equal({
       raftkv: 2,
       etcd: 2,
-      nats: 2,
       echo: 2,
       before: 2,
     });
-    expect(of("4")).to.deep.equal({ raftkv: 4, etcd: 4, nats: 4, echo: 4, before: 4 });
-    expect(of("16,etcd=8")).to.deep.equal({ raftkv: 16, etcd: 8, nats: 16, echo: 16, before: 16 });
+    expect(of("4")).to.deep.equal({ raftkv: 4, etcd: 4, echo: 4, before: 4 });
+    expect(of("16,etcd=8")).to.deep.equal({ raftkv: 16, etcd: 8, echo: 16, before: 16 });
     expect(of("etcd=8,16")).to.deep.equal(of("16,etcd=8"));
     for (const list of ["0", "zookeeper=2", "etcd=", "etcd=x", "etcd=1=2"])
       expect(() => of(list), list).to.throw(UsageError);

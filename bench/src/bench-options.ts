@@ -1,14 +1,13 @@
 import { UsageError, among, numberIn, option } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
 import { DIRECTORY, OUT, PROFILE, someOf } from "./command.js";
-import { PEERS } from "./sides/index.js";
 import type { SideName } from "./sides/side.js";
 import { WORKLOADS } from "./workloads/index.js";
 import type { Workload } from "./workloads/workload.js";
 
 const CONNECTIONS_MAX = 1_024;
 /** Two connections were close to the best choice between 1 and 32 for every side. */
-const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, nats: 2, echo: 2, before: 2 };
+const CONNECTIONS: Readonly<Record<SideName, number>> = { raftkv: 2, etcd: 2, echo: 2, before: 2 };
 const SIDE_NAMES = Object.keys(CONNECTIONS) as SideName[];
 
 /** The range workload reads 1,000 keys at a time. */
@@ -23,7 +22,7 @@ Workloads: ${WORKLOADS.map(({ name }) => name).join(", ")}`;
 export const QUICK = "--rounds 1 --seconds 1 --warmup 0.3 --warmup-fresh 0.5 --keys 5000";
 
 export const OPTIONS = {
-  peers: someOf("the other sides (echo is bare sockets without a log)", [...PEERS, "echo"]),
+  peers: someOf("the other sides (echo is bare sockets without a log)", ["etcd", "echo"]),
   before: option.text("a built checkout to compare with", null),
   etcdApi: option.flag("etcd's Go client loads raftkv and etcd, over all endpoints"),
   workloads: option.parsed("names or prefixes, such as put or put-64", "all", workloadsOf),

@@ -30,7 +30,7 @@ const AGAIN_SECONDS = 1;
 
 async function main(options: BenchOptions, signal: AbortSignal): Promise<number> {
   // etcd runs first, because the open loop's rate is half of etcd's best rate.
-  const wanted = (["etcd", "raftkv", "nats", "echo"] as const).filter(
+  const wanted = (["etcd", "raftkv", "echo"] as const).filter(
     (name) => name === "raftkv" || options.peers.includes(name),
   );
   const named = wanted.map((name) => SIDES[name]);

@@ -17,7 +17,6 @@ const use = (fsyncs: readonly number[] | null) => ({
   writtenBytes: 0,
   fsyncs,
   lagMicros: null,
-  usualLagMicros: null,
 });
 
 describe("Whether a side synced what it acknowledged", () => {

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { connect } from "@raftkv/client";
-import { folderBytes } from "../growth-load.js";
+import { folderBytes } from "../meters/disks.js";
 import type { Job } from "../loader/protocol.js";
 import { ownBytes } from "../meters/processes.js";
 import { mebibytes, rate } from "../report/format.js";

@@ -1,12 +1,10 @@
-// `npm run bench streams`: compares appends with puts and JetStream, and measures long, many and trimmed streams.
+// `npm run bench streams`: compares appends with puts, and measures long, many and trimmed streams.
 import type { Job } from "../loader/protocol.js";
-import { installedSides } from "../running.js";
-import { nats } from "../sides/nats.js";
 import { raftkv } from "../sides/raftkv.js";
 import { runParts } from "./command.js";
 import type { Part } from "./command.js";
 import { BATCHES, longStream, singleRecords, trimmedRoom } from "./long-stream.js";
-import type { Cluster, Line } from "./turns.js";
+import type { Line } from "./turns.js";
 
 const APPEND = { operation: "stream-append" } as const;
 const MANY_STREAMS = 10_000;
@@ -20,23 +18,17 @@ interface Comparison {
   readonly puts?: Partial<Job>;
 }
 
-function besideNats(about: string, comparisons: readonly Comparison[]): Part {
-  const run: Part["run"] = async (turns, show) => {
-    const compareAll = async (own: Cluster, other: Cluster | null): Promise<void> => {
+function besidePuts(about: string, comparisons: readonly Comparison[]): Part {
+  const run: Part["run"] = (turns, show) =>
+    turns.withCluster(raftkv, async (own) => {
       for (const [index, { job: shape, puts, title }] of comparisons.entries()) {
         const job = { ...shape, stream: `stream${index}` };
         const lines: Line[] = [{ title: "raftkv", cluster: own, job }];
         if (puts !== undefined)
           lines.unshift({ title: `raftkv, puts of ${puts.clients}`, cluster: own, job: puts });
-        if (other !== null) lines.push({ title: "JetStream R3 (no fsync)", cluster: other, job });
         show(await turns.compare(title, lines));
       }
-    };
-    const [peer] = await installedSides([nats]);
-    await turns.withCluster(raftkv, (own) =>
-      peer === undefined ? compareAll(own, null) : turns.withCluster(peer, (other) => compareAll(own, other)),
-    );
-  };
+    });
   return { about, run };
 }
 
@@ -62,7 +54,7 @@ await runParts({
   name: "bench streams",
   count: { about: "records of a long stream", usual: 10_000_000 },
   parts: {
-    appends: besideNats(
+    appends: besidePuts(
       "single appends of 64 and 256 writers, beside puts",
       [64, 256].map((clients) => ({
         title: `Single appends of ${clients} writers`,
@@ -70,7 +62,7 @@ await runParts({
         puts: { clients },
       })),
     ),
-    writer: besideNats(
+    writer: besidePuts(
       "one pipelined writer, beside a lone put",
       [1, 8].map((clients) => ({
         title: `One writer with ${clients} under way`,
@@ -78,10 +70,10 @@ await runParts({
         puts: { clients: 1 },
       })),
     ),
-    batches: besideNats("batches of 100 records", [
+    batches: besidePuts("batches of 100 records", [
       { title: "Records in batches of 100, 16 writers", job: BATCHES },
     ]),
-    followers: besideNats("100 followers of one stream", [
+    followers: besidePuts("100 followers of one stream", [
       { title: "Deliveries to 100 followers", job: { ...APPEND, mode: "stream-follow", clients: 100 } },
     ]),
     many,

@@ -6,7 +6,7 @@ import type { Run } from "./run.js";
 import { clientOf } from "./target.js";
 import type { Target } from "./target.js";
 
-/** The writer stays at most this many records ahead of the slowest follower. The NATS loader uses the same limit. */
+/** The writer stays at most this many records ahead of the slowest follower. */
 const FOLLOW_WINDOW = 1_000;
 
 /** Records are counted in groups, because reading the clock costs as much as reading a record. */

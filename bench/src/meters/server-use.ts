@@ -17,8 +17,6 @@ export interface ServerUse {
   readonly fsyncs: readonly number[] | null;
   /** The longest event-loop delay of any server, or null if the servers do not report it. */
   readonly lagMicros: number | null;
-  /** The highest 99th percentile of event-loop delay among the servers. */
-  readonly usualLagMicros: number | null;
 }
 
 /** Reads the servers' counters at the start and the end of a measurement, and samples their memory in between. */
@@ -62,7 +60,6 @@ export class ServerMeter {
           ? null
           : countersAfter.fsyncs.map((count, index) => count - (countersBefore.fsyncs[index] ?? 0)),
       lagMicros: countersAfter?.lagMicros ?? null,
-      usualLagMicros: countersAfter?.usualLagMicros ?? null,
     };
   }
 

@@ -25,7 +25,6 @@ const measurement = (round: number, side: "raftkv" | "etcd", perSecond: number):
     writtenBytes: 0,
     fsyncs: [1, 1, 1],
     lagMicros: null,
-    usualLagMicros: null,
   },
   synced: side === "raftkv",
 });

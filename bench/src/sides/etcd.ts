@@ -9,7 +9,7 @@ import { SideError } from "./side.js";
 import type { RunningSide, Side, StartOptions } from "./side.js";
 
 const START_LIMIT_MS = 30_000;
-/** The growth benchmark would exceed the default quota of 2 GiB. The quota does not affect speed. */
+/** A long run would exceed the default quota of 2 GiB. The quota does not affect speed. */
 const QUOTA_BYTES = 8 * 1024 ** 3;
 /** Only the log's syncs are counted. The backend's syncs are left out, as are LevelDB's for raftkv. */
 const FSYNCS = ["etcd_disk_wal_fsync_duration_seconds_count"];
@@ -33,7 +33,7 @@ export function etcdAt(program: string, { needsLoader }: { readonly needsLoader:
       return needsLoader ? missingForEtcdLoader() : null;
     },
     prepare: async () => {
-      if (needsLoader) loaderProgram = await compileLoader("etcd");
+      if (needsLoader) loaderProgram = await compileLoader();
     },
     version: () => (version ??= versionOf(program, "--version")?.replace(" Version:", "") ?? ""),
     start: (options) => startEtcd(program, options),
@@ -90,7 +90,7 @@ async function startEtcd(program: string, { directory, nodes, signal }: StartOpt
     pids: () => servers.pids(),
     counters: async () => {
       const found = await Promise.all(all.map((address) => scrape(address, FSYNCS)));
-      return { fsyncs: found.map(([count = 0]) => count), lagMicros: null, usualLagMicros: null };
+      return { fsyncs: found.map(([count = 0]) => count), lagMicros: null };
     },
     leader,
     signal: (name, kind) => servers.signal(name, kind),

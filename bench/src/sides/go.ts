@@ -30,10 +30,10 @@ export function missingForLoader(library: string, debianPackage: string): string
   return wanted.length === 0 ? null : `its loader is written in Go: apt-get install ${wanted.join(" ")}`;
 }
 
-/** Compiles bench/loader-go for one peer and returns the program's path. Go's cache makes later builds fast. */
-export async function compileLoader(tag: "etcd" | "nats"): Promise<string> {
-  const program = join(OUTPUT, `loader-${tag}`);
+/** Compiles bench/loader-go and returns the program's path. Go's cache makes later builds fast. */
+export async function compileLoader(): Promise<string> {
+  const program = join(OUTPUT, "loader-etcd");
   const env = { ...process.env, GO111MODULE: "off", GOPATH: GO_PATH, GOFLAGS: "", GOPROXY: "off" };
-  await promisify(execFile)("go", ["build", "-tags", tag, "-o", program, "."], { cwd: SOURCES, env });
+  await promisify(execFile)("go", ["build", "-o", program, "."], { cwd: SOURCES, env });
   return program;
 }

@@ -1,12 +1,9 @@
 import { echo } from "./echo.js";
 import { etcd } from "./etcd.js";
-import { nats } from "./nats.js";
 import { raftkv } from "./raftkv.js";
 import type { Side, SideName } from "./side.js";
 
 /** The sides that can be selected by name alone. `before` also needs the path of a checkout. */
 export type NamedSide = Exclude<SideName, "before">;
 
-export const SIDES: Readonly<Record<NamedSide, Side>> = { raftkv, etcd, nats, echo };
-/** The stores that --peers accepts. */
-export const PEERS: readonly NamedSide[] = ["etcd", "nats"];
+export const SIDES: Readonly<Record<NamedSide, Side>> = { raftkv, etcd, echo };

@@ -22,11 +22,7 @@ const START_LIMIT_MS = 60_000;
 const STOP_LIMIT_MS = 30_000;
 const PROBE_TIMEOUT_MS = 1_000;
 /** Each scrape resets the statistics of event-loop delay. */
-const COUNTERS = [
-  "raftkv_wal_fsyncs_total",
-  "nodejs_eventloop_lag_max_seconds",
-  "nodejs_eventloop_lag_p99_seconds",
-];
+const COUNTERS = ["raftkv_wal_fsyncs_total", "nodejs_eventloop_lag_max_seconds"];
 /** Node.js samples the event loop at this interval, and includes the interval in the delay that it reports. */
 const LOOK_MICROS = 10_000;
 const LOADER = fileURLToPath(new URL("../loader/main.js", import.meta.url));
@@ -155,7 +151,6 @@ async function countersOf(addresses: readonly string[]): Promise<ServerCounters>
   return {
     fsyncs: found.map(([fsyncs = 0]) => fsyncs),
     lagMicros: lateMicros(found.map(([, most = 0]) => most)),
-    usualLagMicros: lateMicros(found.map(([, , usual = 0]) => usual)),
   };
 }
 

@@ -1,7 +1,7 @@
 import type { Job } from "../loader/protocol.js";
 import type { LoaderCommand } from "../loader/process.js";
 
-export type SideName = "raftkv" | "etcd" | "nats" | "echo" | "before";
+export type SideName = "raftkv" | "etcd" | "echo" | "before";
 
 export interface StartOptions {
   /** An existing, empty directory for everything that the servers write. */
@@ -34,8 +34,6 @@ export interface ServerCounters {
   readonly fsyncs: readonly number[];
   /** The longest event-loop delay of any server since the previous reading, or null if the servers do not report it. */
   readonly lagMicros: number | null;
-  /** The highest 99th percentile of event-loop delay among the servers. */
-  readonly usualLagMicros: number | null;
 }
 
 export interface RunningSide {
