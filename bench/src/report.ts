@@ -18,21 +18,24 @@ import {
   largeSection,
   lightSection,
   machineSection,
+  queueSection,
   withSection,
 } from "./report/page.js";
+import type { PartResults } from "./report/page.js";
 import type { Results } from "./report/results.js";
 
 const HEAVY =
-  "--peers etcd --workloads put-1,put-256,get-1,get-256 --keys 20000 --rounds 3 --seconds 5 --warmup 4 --warmup-fresh 20";
+  "--workloads put-1,put-256,get-1,get-256 --keys 20000 --rounds 3 --seconds 5 --warmup 4 --warmup-fresh 20";
 
 /** The runs behind the page. `name` is the benchmark's name for `npm run bench`. */
 const RUNS = {
   light: { name: "light", script: "light/main.js", args: "--rounds 3" },
-  heavy: { name: "compare", script: "bench.js", args: HEAVY },
-  "etcd-api": { name: "compare", script: "bench.js", args: `${HEAVY} --etcd-api` },
+  heavy: { name: "compare", script: "bench.js", args: `${HEAVY} --peers etcd,echo` },
+  "etcd-api": { name: "compare", script: "bench.js", args: `${HEAVY} --peers etcd --etcd-api` },
   failover: { name: "failover", script: "failover.js", args: "--harms kill,stop --times 3 --after 4" },
   large: { name: "large", script: "large/main.js", args: "--rounds 3 --memory 512MiB" },
   distance: { name: "distance", script: "distance/main.js", args: "--rounds 3" },
+  queue: { name: "queue", script: "queue/main.js", args: "--parts bullmq --warmup 8" },
 };
 type RunName = keyof typeof RUNS;
 
@@ -85,7 +88,8 @@ function sectionsOf(directory: string): Map<string, string> {
   const failover = loadResults(directory, "failover") as FailoverResults | null;
   const large = loadResults(directory, "large") as LargeResults | null;
   const distance = loadResults(directory, "distance") as DistanceResults | null;
-  const runs = [light, heavy, etcdApi, failover, large, distance].filter((run) => run !== null);
+  const queue = loadResults(directory, "queue-bullmq") as PartResults | null;
+  const runs = [light, heavy, etcdApi, failover, large, distance, queue].filter((run) => run !== null);
   const [first] = runs;
   if (first === undefined) throw new UsageError(`${directory} holds no results; --measure all makes them`);
   const commits = new Set(runs.map(({ commit }) => commit));
@@ -101,6 +105,7 @@ function sectionsOf(directory: string): Map<string, string> {
   if (failover) sections.set("failover", failoverSection(failover));
   if (large) sections.set("large", largeSection(large));
   if (distance) sections.set("distance", distanceSection(distance));
+  if (queue) sections.set("queue", queueSection(queue));
   return sections;
 }
 

@@ -1,8 +1,11 @@
 import { option } from "@raftkv/kit";
 import type { Values } from "@raftkv/kit";
-import { DIRECTORY, runCommand, someOf } from "../command.js";
+import { DIRECTORY, OUT, runCommand, someOf } from "../command.js";
+import { describeThisRun } from "../machine.js";
 import { Progress } from "../progress.js";
+import { saveResults } from "../report/files.js";
 import { plainTable } from "../report/plain.js";
+import type { PartResults } from "../report/page.js";
 import type { Table } from "../report/tables.js";
 import { Turns } from "./turns.js";
 
@@ -31,10 +34,11 @@ function optionsOf({ count, parts }: PartsCommand) {
     ),
     count: option.integer(count.about, count.usual, 10_000, 1e9),
     directory: DIRECTORY,
+    outDirectory: OUT,
   };
 }
 
-/** Runs the parts that the command line names, and prints their tables. */
+/** Runs the parts that the command line names, and prints and saves their tables. */
 export function runParts(command: PartsCommand): Promise<void> {
   const run = async (options: TurnOptions, signal: AbortSignal): Promise<number> => {
     const progress = new Progress(options.parts.length);
@@ -42,7 +46,14 @@ export function runParts(command: PartsCommand): Promise<void> {
     try {
       for (const name of options.parts) {
         progress.begin(name);
-        await command.parts[name]?.run(turns, (table) => process.stdout.write(plainTable(table)));
+        const tables: Table[] = [];
+        const results: PartResults = { ...describeThisRun(), rounds: options.rounds, tables };
+        await command.parts[name]?.run(turns, (table) => {
+          tables.push(table);
+          process.stdout.write(plainTable(table));
+        });
+        if (tables.length > 0)
+          await saveResults(options.outDirectory, `${command.name.split(" ").at(-1)}-${name}`, results);
         progress.done();
       }
     } finally {

@@ -37,6 +37,8 @@ export interface ApiServerOptions {
   readonly endpoints: readonly string[];
   /** An empty directory for keys, certificates and the log. */
   readonly directory: string;
+  /** The prefix of its keys. A server with a new prefix finds nothing that earlier ones have left in the store. */
+  readonly prefix?: string;
   readonly signal: AbortSignal;
 }
 
@@ -72,7 +74,7 @@ export class ApiServer {
   }
 
   private constructor(options: ApiServerOptions, port: number) {
-    const { directory, endpoints, program } = options;
+    const { directory, endpoints, prefix = "/registry", program } = options;
     this.#options = options;
     this.#port = port;
     const signingKey = join(directory, "signing-key.pem");
@@ -83,6 +85,7 @@ export class ApiServer {
     const flags = {
       ...SHORT_INTERVALS,
       "etcd-servers": endpoints.map((address) => `http://${address}`).join(","),
+      "etcd-prefix": prefix,
       "bind-address": "127.0.0.1",
       "advertise-address": "127.0.0.1",
       "secure-port": String(port),

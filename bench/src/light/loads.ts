@@ -16,6 +16,8 @@ import type { RunningSide } from "../sides/side.js";
 import type { LightOptions, LoadName } from "./options.js";
 
 const MIB = 1024 * 1024;
+/** V8 has compiled most of what Kubernetes needs by this run on the same nodes. */
+const WARM_RUN = 5;
 const FULL = { configMaps: 1_000, settleSeconds: 5, idleSeconds: 30, mixedSeconds: 10, commands: 5 };
 const QUICK = { configMaps: 20, settleSeconds: 0, idleSeconds: 1, mixedSeconds: 1, commands: 1 };
 
@@ -25,6 +27,7 @@ export interface Turn {
   /** Null for etcd. */
   readonly build: Build | null;
   readonly options: LightOptions;
+  readonly round: number;
   readonly progress: Progress;
   readonly signal: AbortSignal;
 }
@@ -38,19 +41,25 @@ export const LOADS: Readonly<Record<LoadName, (turn: Turn) => Promise<Figures>>>
   start: () => Promise.resolve({}),
 };
 
-async function kubernetes({ options, progress, running, signal }: Turn): Promise<Figures> {
+async function kubernetes({ options, progress, round, running, signal }: Turn): Promise<Figures> {
   const server = { program: options.apiServer, endpoints: addressesOf(running), signal };
   const scenario = { size: sizesOf(options).configMaps, onStep: (title: string) => progress.detail(title) };
-  const [createSeconds, use] = await metered(running, () =>
-    withFolder(options.directory, (directory) =>
-      ApiServer.run({ ...server, directory }, (api) => runScenario(api, scenario)),
-    ),
-  );
-  return {
+  const run = (prefix: string) =>
+    metered(running, () =>
+      withFolder(options.directory, (directory) =>
+        ApiServer.run({ ...server, directory, prefix }, (api) => runScenario(api, scenario)),
+      ),
+    );
+  const [createSeconds, use] = await run("/registry");
+  const fresh = {
     kubernetesCpu: use.cpuSeconds,
     kubernetesCreate: createSeconds,
     kubernetesMemory: use.peakResidentBytes / MIB,
   };
+  if (round > options.warmRounds) return fresh;
+  for (let count = 2; count < WARM_RUN; count += 1) await run(`/registry${count}`);
+  const [warmCreate, warm] = await run(`/registry${WARM_RUN}`);
+  return { ...fresh, warmCpu: warm.cpuSeconds, warmCreate };
 }
 
 async function idle({ options, running, signal }: Turn): Promise<Figures> {

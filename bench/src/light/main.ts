@@ -139,7 +139,10 @@ class LightBench {
         await ready?.();
         if (profileDirectory !== null)
           for (const name of running.pids().keys()) running.signal(name, "SIGUSR2");
-        const figures = { ...(await LOADS[load]({ running, build, options, progress, signal })), ...start };
+        const figures = {
+          ...(await LOADS[load]({ running, build, options, round, progress, signal })),
+          ...start,
+        };
         this.#samples.push({ contestant: index, round, figures });
         const shown = Object.entries(figures).map(([name, value]) => `${name} ${value.toFixed(2)}`);
         progress.say(`    ${titleOf(side)}: ${shown.join(", ")}`);
@@ -161,6 +164,6 @@ await runCommand({
   name: "bench light",
   about: ABOUT,
   options: OPTIONS,
-  quick: "--rounds 1",
+  quick: "--rounds 1 --warm-rounds 0",
   run: (values, signal) => main(lightOptionsOf(values), signal),
 });

@@ -22,6 +22,7 @@ export type LoadName = (typeof LOAD_NAMES)[number];
 export const OPTIONS = {
   only: someOf("the loads to run", LOAD_NAMES),
   rounds: option.integer("rounds of each load", 3, 1, 100),
+  warmRounds: option.integer("rounds in which Kubernetes runs five times on the same nodes", 1, 0, 100),
   node: option.list("Node.js programs; raftkv runs on each (default: the one that runs this)", []),
   before: option.text("a built checkout to compare with, on the first Node.js", null),
   peers: someOf("the other side", ["etcd"]),

@@ -9,6 +9,8 @@ const TITLES = {
   kubernetesCpu: "Kubernetes: CPU, s",
   kubernetesCreate: "Kubernetes: create 1,000 ConfigMaps, s",
   kubernetesMemory: "Kubernetes: largest node, MiB",
+  warmCpu: "Kubernetes, fifth run: CPU, s",
+  warmCreate: "Kubernetes, fifth run: create 1,000 ConfigMaps, s",
   idleCpu: "idle for 30 s: CPU, s",
   idleMemory: "idle: largest node, MiB",
   mixedCpu: "mixed for 10 s: CPU, s",

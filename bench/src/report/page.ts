@@ -11,8 +11,15 @@ import { lightTable } from "./light-table.js";
 import type { LightResults } from "./light-table.js";
 import { markdownTable } from "./plain.js";
 import type { Origin, Results } from "./results.js";
-import { memoryOf, ratioTo, rowsOf } from "./summary.js";
+import { cellOf, memoryOf, ratioTo, rowsOf } from "./summary.js";
 import { ratioCell, speedOf } from "./tables.js";
+import type { Table } from "./tables.js";
+
+/** The tables of one part of a benchmark, as in `queue-bullmq.json`. */
+export interface PartResults extends Origin {
+  readonly rounds: number;
+  readonly tables: readonly Table[];
+}
 
 export function machineSection({ at, machine }: Origin, version: string): string {
   const { cores, cpu, kernel, memoryBytes } = machine;
@@ -23,10 +30,12 @@ export function machineSection({ at, machine }: Origin, version: string): string
 
 /** @throws {UsageError} the run is not fit for the page. */
 export function lightSection(results: LightResults): string {
-  const { failures, kubernetes, quick, rounds } = results;
+  const { failures, kubernetes, quick, rounds, samples } = results;
+  const warmRounds = new Set(samples.filter(({ figures }) => "warmCpu" in figures).map(({ round }) => round))
+    .size;
   if (quick) throw new UsageError("light.json comes from a run with --quick");
   if (failures.length > 0) throw new UsageError(`light.json records a failure: ${failures[0]}`);
-  const note = `Medians of ${rounds} rounds, with their range; the start is timed for every load${kubernetes === null ? "" : `. ${kubernetes}`}.`;
+  const note = `Medians of ${rounds} rounds, with their range. The fifth run was measured in ${warmRounds} of them${kubernetes === null ? "" : `. ${kubernetes}`}.`;
   return `${markdownTable(lightTable(results))}\n${note}`;
 }
 
@@ -50,7 +59,7 @@ export function heavySection(native: Results, etcdApi: Results | null): string {
   const [own, theirs] = [memoryOf(native, "raftkv"), memoryOf(native, "etcd")].map(mebibytes);
   return (
     `${table}\nEach load ran ${rounds} times for ${seconds} s. The figures are medians, and the parentheses show the lowest and highest ratio. ${versionsOf(native)}\n` +
-    `During the puts, raftkv's largest node used ${own} and etcd's ${theirs}.`
+    `During the puts, raftkv's largest node used ${own} and etcd's ${theirs}.${echoSentence(native)}`
   );
 }
 
@@ -59,15 +68,28 @@ export function failoverSection(results: FailoverResults): string {
 }
 
 export function largeSection(results: LargeResults): string {
-  return `${markdownTable(largeTable(results))}\nMedians, with their range. Each ratio is to the column before it. Node.js ${results.node}.`;
+  return `${markdownTable(largeTable(results))}\nMedians, with their range; a figure without one was measured once. Each ratio is to the column before it. Node.js ${results.node}.`;
 }
 
 export function distanceSection(results: DistanceResults): string {
   return `${markdownTable(distanceTable(results))}\nMedians of ${results.rounds} rounds, with their range. ${results.versions.join(", ")}.`;
 }
 
+export function queueSection({ machine, rounds, tables }: PartResults): string {
+  return `${tables.map(markdownTable).join("\n")}\nMedians of ${rounds} rounds. Node.js ${machine.node}.`;
+}
+
+function echoSentence(results: Results): string {
+  const [echo, share] = [cellOf(results, "put-256", "echo"), ratioTo(results, "put-256", "echo")];
+  if (echo === null || share === null) return "";
+  return `\nThree processes that only echo the puts of 256 clients answer ${speedOf(echo)} a second. raftkv reaches ${share.ofMedians.toFixed(2)} of that.`;
+}
+
 function versionsOf({ sides }: Results | FailoverResults): string {
-  return `${sides.map(({ version }) => version).join(", ")}.`;
+  return `${sides
+    .filter(({ name }) => name !== "echo")
+    .map(({ version }) => version)
+    .join(", ")}.`;
 }
 
 /** Replaces the text between `<!-- NAME:begin -->` and `<!-- NAME:end -->`. @throws {UsageError} a mark is missing. */
