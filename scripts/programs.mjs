@@ -62,7 +62,7 @@ export const PROGRAMS = {
   },
   bench: {
     compare: [40, "raftkv beside etcd and a bare echo server (the default)", bench("bench")],
-    light: [8, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
+    light: [11, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
     large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],
     distance: [4, "reads, locks, puts and catching up over links of 2 and 40 ms, beside etcd", bench("distance/main")],
     failover: [30, "how long writes stall when the leader fails", bench("failover")],
@@ -74,7 +74,7 @@ export const PROGRAMS = {
     store: [5, "the store alone", bench("store")],
     core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
     checker: [1, "the history checkers", bench("checker")],
-    report: [1, "writes the tables of docs/performance.md; --measure all first makes its runs (45 min)", bench("report")],
+    report: [1, "writes the tables of docs/performance.md; --measure all first makes its runs (1 h)", bench("report")],
   },
 };
 
