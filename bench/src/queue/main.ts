@@ -137,7 +137,7 @@ async function compare(
   const rates = ["added a second", "worked a second", "of the first", "added and worked", "of the first"];
   return {
     title: `${title}, ${rate(jobs)} jobs a round`,
-    head: ["queue", ...rates, "first job ms", "transactions an add", "a worked job"],
+    head: ["queue", ...rates, "first job ms", "transactions an add", "transactions a worked job"],
     rows,
   };
 }
