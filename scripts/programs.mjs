@@ -61,13 +61,12 @@ export const PROGRAMS = {
     whole: [20, "the node, the state machine and the client, against random seeds of the whole-node simulator", "tests/sim/dist/mutants-main.js"],
   },
   bench: {
-    compare: [40, "raftkv beside etcd, NATS and a bare echo server (the default)", bench("bench")],
-    light: [8, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
+    compare: [40, "raftkv beside etcd and a bare echo server (the default)", bench("bench")],
+    light: [11, "what fresh clusters cost under light loads, beside etcd", bench("light/main")],
     large: [25, "a million keys beside etcd, and ten million: replacement, backup, restart, memory", bench("large/main")],
     distance: [4, "reads, locks, puts and catching up over links of 2 and 40 ms, beside etcd", bench("distance/main")],
     failover: [30, "how long writes stall when the leader fails", bench("failover")],
-    growth: [60, "the effect of more keys, more nodes, restarts and long runs", bench("growth")],
-    streams: [30, "appends beside puts and JetStream; long streams, many streams, trimming", bench("by-turns/streams")],
+    streams: [30, "appends beside puts; long streams, many streams, trimming", bench("by-turns/streams")],
     counters: [5, "increments beside puts, and puts while a million keys expire", bench("by-turns/counters")],
     queue: [10, "the work queue beside BullMQ; long queues, many workers, idle workers", bench("queue/main")],
     console: [7, "browsing a million keys, and what open pages cost a node; --picture for the README", bench("console/main")],
@@ -75,7 +74,7 @@ export const PROGRAMS = {
     store: [5, "the store alone", bench("store")],
     core: [1, "the Raft core alone, without disk or network", "packages/raft/dist-test/bench/core.js"],
     checker: [1, "the history checkers", bench("checker")],
-    report: [1, "writes the tables of docs/performance.md; --measure all first makes its runs (45 min)", bench("report")],
+    report: [1, "writes the tables of docs/performance.md; --measure all first makes its runs (1 h)", bench("report")],
   },
 };
 
