@@ -1,0 +1,27 @@
+import { expect } from "chai";
+import { isForwardedUnauthenticated, isUnauthenticated } from "../../dist/auth/before-login.js";
+import { twoUsers } from "./two-users.js";
+import { standIn } from "../support/stand-in.js";
+
+describe("isUnauthenticated", () => {
+  it("holds for nobody and for a deleted user, but not for one who may just have been added", () => {
+    const [nobody, ann, deleted, next] = [0, 3, 4, 5];
+    expect([nobody, ann, deleted, next].filter((user) => isUnauthenticated(user, twoUsers()))).to.deep.equal([
+      nobody,
+      deleted,
+    ]);
+  });
+
+  it("never holds unless authentication is known to be on", () => {
+    for (const users of [null, twoUsers({ enabled: false })])
+      expect(isUnauthenticated(0, users)).to.equal(false);
+  });
+});
+
+describe("isForwardedUnauthenticated", () => {
+  it("lets a member open its session without a user, but not put a key", () => {
+    expect(isForwardedUnauthenticated(standIn({ kind: "sessionOpen" }), 0, twoUsers())).to.equal(false);
+    expect(isForwardedUnauthenticated(standIn({ kind: "put" }), 0, twoUsers())).to.equal(true);
+    expect(isForwardedUnauthenticated(standIn({ kind: "put" }), 3, twoUsers())).to.equal(false);
+  });
+});

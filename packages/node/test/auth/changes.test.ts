@@ -1,0 +1,76 @@
+import { expect } from "chai";
+import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
+import { checkSettings, validateChange } from "../../dist/auth/changes.js";
+import { standIn } from "../support/stand-in.js";
+
+describe("validateChange", () => {
+  const codeOf = (change: object) => validateChange(standIn({ name: "n", ...change }))?.code ?? "valid";
+
+  it("refuses an empty new name, and any name that is too long", () => {
+    expect(["userAdd", "roleAdd", "userDelete"].map((kind) => codeOf({ kind, name: "" }))).to.deep.equal([
+      "INVALID_ARGUMENT",
+      "INVALID_ARGUMENT",
+      "valid",
+    ]);
+    expect(codeOf({ kind: "roleAdd", name: "n".repeat(AUTH_NAME_BYTES_MAX) })).to.equal("valid");
+    expect(codeOf({ kind: "roleAdd", name: "n".repeat(AUTH_NAME_BYTES_MAX + 1) })).to.equal("TOO_LARGE");
+  });
+
+  it("accepts a user without a password, but no empty or overlong password", () => {
+    for (const [password, code] of [
+      [null, "valid"],
+      [Buffer.of(), "INVALID_ARGUMENT"],
+      [Buffer.of(0), "INVALID_ARGUMENT"],
+      [Buffer.alloc(PASSWORD_BYTES_MAX, 1), "valid"],
+      [Buffer.alloc(PASSWORD_BYTES_MAX + 1, 1), "TOO_LARGE"],
+    ])
+      expect(codeOf({ kind: "userAdd", password })).to.equal(code);
+  });
+
+  it("refuses a range without keys", () => {
+    for (const [end, code] of [
+      [Buffer.of(4), "INVALID_ARGUMENT"],
+      [Buffer.of(5), "INVALID_ARGUMENT"],
+      [Buffer.of(6), "valid"],
+      [null, "valid"],
+    ]) {
+      const range = { start: Buffer.of(5), end };
+      expect([codeOf({ range }), codeOf({ permission: { range } })]).to.deep.equal([code, code]);
+    }
+  });
+});
+
+describe("checkSettings", () => {
+  function codeOf(
+    change: object,
+    { options = {}, users = {}, peers = ["127.0.0.1:1", "far.example:1"] } = {},
+  ) {
+    const defaults = { peerCertificates: null, listenPeer: { host: "127.0.0.1" }, maxAuthItems: 5 };
+    return (
+      checkSettings(standIn(change), standIn({ options: { ...defaults, ...options }, users, peers }))?.code ??
+      "valid"
+    );
+  }
+
+  it("turns authentication on only if the peers are secured, or the operator insists", () => {
+    const enable = { kind: "enable" };
+    expect(codeOf(enable)).to.equal("PEERS_NOT_SECURED");
+    expect(codeOf(enable, { peers: [], options: { listenPeer: { host: "0.0.0.0" } } })).to.equal(
+      "PEERS_NOT_SECURED",
+    );
+    expect(codeOf({ ...enable, force: true })).to.equal("valid");
+    for (const context of [
+      { peers: ["127.0.0.1:1"] },
+      { users: { enabled: true } },
+      { options: { peerCertificates: {} } },
+      { options: { authWithoutPeerTls: true } },
+    ])
+      expect(codeOf(enable, context)).to.equal("valid");
+  });
+
+  it("refuses only additions once the limit of items is reached", () => {
+    expect(codeOf({ kind: "userAdd" }, { users: { items: 4 } })).to.equal("valid");
+    expect(codeOf({ kind: "userAdd" }, { users: { items: 5 } })).to.equal("TOO_LARGE");
+    expect(codeOf({ kind: "userDelete" }, { users: { items: 5 } })).to.equal("valid");
+  });
+});

@@ -1,0 +1,123 @@
+import { expect } from "chai";
+import { httpRefusal, httpStatusOf, httpUser } from "../../dist/auth/http-guard.js";
+import { authorize } from "../../dist/auth/authorize.js";
+import type { Authority } from "../../dist/auth/authority.js";
+import type { Login } from "../../dist/auth/login.js";
+import type { AccessLevel } from "../../dist/auth/needs.js";
+import {
+  BEHIND,
+  NOT_CURRENT,
+  NOT_ROOT,
+  NO_LOGIN,
+  WRONG_PASSWORD,
+  WRONG_TICKET,
+} from "../../dist/auth/refusals.js";
+import { ANN, NOBODY, ROOT, twoUsers } from "./two-users.js";
+import { standIn } from "../support/stand-in.js";
+
+/** The connection's certificate is ann's. Root has the ticket "good" and the password "a:b". */
+function authorityWith(more = {}): Authority {
+  const check = (login: Login, need: AccessLevel) => authorize(need, login, twoUsers());
+  return standIn({
+    enabled: true,
+    isConfirmed: true,
+    users: twoUsers,
+    noUsers: () => BEHIND,
+    authorize: check,
+    refusalOf: check,
+    catchUp: async () => null,
+    isAhead: () => false,
+    audit: { refused: () => undefined },
+    ofSocket: () => ANN,
+    ofTicket: (_base: Login, ticket: string) => (ticket === "good" ? ROOT : null),
+    ofPassword: (_base: Login, name: string, password: Buffer, isWanted: () => boolean) =>
+      isWanted() && name === "root" && password.toString() === "a:b" ? ROOT : WRONG_PASSWORD,
+    ...more,
+  });
+}
+
+describe("httpRefusal (A1)", () => {
+  const refusalOf = (path: string, authority = {}, options = {}) =>
+    httpRefusal(
+      standIn({ headers: {} }),
+      new URL(path, "http://localhost"),
+      authorityWith(authority),
+      standIn(options),
+    );
+
+  it("keeps hashes and unlisted paths for root", async () => {
+    for (const path of ["/v1/status?hash=true", "/unlisted"])
+      expect(await refusalOf(path)).to.equal(NOT_ROOT);
+    for (const path of ["/v1/status", "/health?hash=true"]) expect(await refusalOf(path)).to.equal(null);
+    expect(await refusalOf("/unlisted", { enabled: false })).to.equal(null);
+  });
+
+  it("follows --status-access, also on a node without a store", async () => {
+    const options = { statusAccess: "login" };
+    expect(await refusalOf("/metrics", {}, options)).to.equal(null);
+    expect(await refusalOf("/metrics", { ofSocket: () => NOBODY }, options)).to.equal(NO_LOGIN);
+    expect(await refusalOf("/metrics", { users: () => null }, options)).to.equal(BEHIND);
+    expect(await refusalOf("/health", { users: () => null }, options)).to.equal(null);
+    expect(await refusalOf("/v1/clients", { users: () => null })).to.equal(null);
+  });
+
+  it("denies nothing for good while the node is behind (A2)", async () => {
+    expect(await refusalOf("/v1/clients", { catchUp: async () => BEHIND })).to.equal(BEHIND);
+  });
+});
+
+describe("httpUser", () => {
+  const userOf = (authorization?: string, authority = {}, socket = {}) =>
+    httpUser(
+      standIn({ headers: { authorization }, socket }),
+      authorityWith(authority),
+      standIn({ requestTimeoutMs: 600_000 }),
+    );
+
+  it("prefers the header to the certificate, and never falls back (A5)", async () => {
+    expect(await userOf()).to.equal(ANN);
+    expect(await userOf("bEARER good")).to.equal(ROOT);
+    expect(await userOf(`Basic ${btoa("root:a:b")}`)).to.equal(ROOT);
+    expect(await userOf(`Basic ${btoa("root:x")}`)).to.equal(WRONG_PASSWORD);
+    expect(await userOf(`Basic ${btoa("root")}`)).to.equal(NO_LOGIN);
+  });
+
+  it("checks no password for a closed connection, and nothing without a store", async () => {
+    expect(await userOf(`Basic ${btoa("root:a:b")}`, {}, { destroyed: true })).to.equal(WRONG_PASSWORD);
+    expect(await userOf("Bearer good", { users: () => null })).to.equal(BEHIND);
+  });
+
+  it("calls an unknown ticket wrong, unless it is newer than a node without a leader", async () => {
+    const outdated = { isAhead: () => true, isConfirmed: false };
+    expect(await userOf("Bearer new", outdated)).to.equal(NOT_CURRENT);
+    expect(await userOf("Bearer good", outdated)).to.equal(ROOT);
+    expect(await userOf("Bearer new", { isAhead: () => true })).to.equal(WRONG_TICKET);
+    expect(await userOf("Bearer new", { isConfirmed: false })).to.equal(WRONG_TICKET);
+  });
+
+  it("ignores credentials while authentication is off, unless the leader has turned it on", async () => {
+    expect(await userOf("Bearer good", { enabled: false })).to.equal(ANN);
+    const lagging = {
+      enabled: false,
+      catchUp() {
+        this.enabled = true;
+      },
+    };
+    expect(await userOf("Bearer good", lagging)).to.equal(ROOT);
+  });
+});
+
+describe("httpStatusOf", () => {
+  it("gives each refusal its HTTP status", () => {
+    const statuses = {
+      INVALID_ARGUMENT: 400,
+      UNAUTHENTICATED: 401,
+      LOGIN_FAILED: 401,
+      PERMISSION_DENIED: 403,
+      NOT_UPGRADED: 409,
+      UNAVAILABLE: 503,
+    };
+    for (const [code, status] of Object.entries(statuses))
+      expect(httpStatusOf(standIn({ code })), code).to.equal(status);
+  });
+});

@@ -1,0 +1,38 @@
+import { expect } from "chai";
+import { snapshotRefusal } from "../../dist/auth/snapshot-guard.js";
+import { NOT_ROOT, WRONG_PASSWORD } from "../../dist/auth/refusals.js";
+import { ANN, NOBODY, ROOT, twoUsers } from "./two-users.js";
+import { standIn } from "../support/stand-in.js";
+
+/** By default, the node has users, believes that authentication is off, and learns nothing from a leader. */
+function refusalFor(login: typeof ROOT | typeof WRONG_PASSWORD, { state = {}, learns = {} } = {}) {
+  const authority: object = {
+    enabled: false,
+    isConfirmed: false,
+    users: twoUsers,
+    catchUp: async () => Object.assign(authority, learns),
+    refusalOf: () => (login === ROOT ? null : NOT_ROOT),
+    ...state,
+  };
+  return snapshotRefusal(standIn(authority), async () => login);
+}
+
+describe("snapshotRefusal (A2, A6)", () => {
+  it("allows anybody if there are no users, or a leader confirms that authentication is off", async () => {
+    expect(await refusalFor(NOBODY, { state: { users: () => ({ all: () => [] }) } })).to.equal(null);
+    expect(await refusalFor(NOBODY, { learns: { isConfirmed: true } })).to.equal(null);
+  });
+
+  it("allows only root without that confirmation", async () => {
+    expect(await refusalFor(ROOT)).to.equal(null);
+    for (const login of [ANN, NOBODY]) expect(await refusalFor(login)).to.include({ code: "UNAVAILABLE" });
+    expect(await refusalFor(WRONG_PASSWORD)).to.equal(WRONG_PASSWORD);
+  });
+
+  it("allows only root if authentication is on, or turns out to be", async () => {
+    for (const node of [{ state: { enabled: true } }, { learns: { enabled: true, isConfirmed: true } }]) {
+      expect(await refusalFor(ROOT, node)).to.equal(null);
+      expect(await refusalFor(ANN, node)).to.equal(NOT_ROOT);
+    }
+  });
+});

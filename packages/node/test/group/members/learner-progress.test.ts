@@ -1,0 +1,41 @@
+import { expect } from "chai";
+import { LearnerProgress } from "../../../dist/group/members/learner-progress.js";
+import { idOf, viewWith } from "./views.js";
+import { standIn } from "../../support/stand-in.js";
+
+describe("LearnerProgress (R22)", () => {
+  let progress: LearnerProgress;
+
+  beforeEach(() => {
+    progress = new LearnerProgress();
+  });
+
+  function keepsUpAfter(checks: number, { lag = 0, state = "replicate", learners = "d" } = {}): boolean {
+    const view = viewWith(
+      { learners },
+      { lagOf: () => lag, progressOf: () => standIn({ state, matchIndex: 100 - lag }) },
+    );
+    for (let done = 0; done < checks; done += 1) progress.check(view);
+    return progress.keepsUp(idOf("d"));
+  }
+
+  it("trusts a learner that has all entries of the previous check five times in a row", () => {
+    expect(keepsUpAfter(5)).to.equal(false);
+    expect(keepsUpAfter(1)).to.equal(true);
+    expect(keepsUpAfter(1, { lag: 1 })).to.equal(false);
+    expect(keepsUpAfter(4)).to.equal(false);
+  });
+
+  it("trusts a learner that replicates within the allowed lag fifty times in a row", () => {
+    expect(keepsUpAfter(49, { lag: 10 })).to.equal(false);
+    expect(keepsUpAfter(1, { lag: 10 })).to.equal(true);
+    expect(keepsUpAfter(50, { lag: 11 })).to.equal(false);
+    expect(keepsUpAfter(50, { lag: 1, state: "probe" })).to.equal(false);
+    expect(keepsUpAfter(49, { lag: 10 })).to.equal(false);
+  });
+
+  it("forgets a server that is no longer a learner", () => {
+    keepsUpAfter(6);
+    expect(keepsUpAfter(1, { learners: "" })).to.equal(false);
+  });
+});

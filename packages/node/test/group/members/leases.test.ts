@@ -1,0 +1,44 @@
+import { expect } from "chai";
+import { isSameLease, leasesOf, leasesRefusal } from "../../../dist/group/members/leases.js";
+import { standIn } from "../../support/stand-in.js";
+
+const LEASE = { electionTimeoutMicros: 500_000, marginPercent: 10 };
+
+describe("leasesRefusal (R8)", () => {
+  it("allows leases once format 3 is in force", () => {
+    expect(leasesRefusal({ inForce: 3, ofAll: null })).to.equal(null);
+  });
+
+  it("refuses for good only if a member is known to be too old", () => {
+    for (const inForce of [null, 2])
+      expect([2, 3, null].map((ofAll) => leasesRefusal({ inForce, ofAll })?.code)).to.deep.equal([
+        "LEASES_REFUSED",
+        "UNAVAILABLE",
+        "UNAVAILABLE",
+      ]);
+  });
+});
+
+describe("isSameLease", () => {
+  it("compares both settings", () => {
+    expect(isSameLease(LEASE, { ...LEASE })).to.equal(true);
+    expect(isSameLease(null, null)).to.equal(true);
+    for (const other of [null, { ...LEASE, marginPercent: 11 }, { ...LEASE, electionTimeoutMicros: 1 }])
+      expect(isSameLease(LEASE, other)).to.equal(false);
+  });
+});
+
+describe("leasesOf", () => {
+  it("reports the settings and the whole milliseconds that are left", () => {
+    const status = { configuration: { lease: LEASE }, leaseEndMicros: 9_900 };
+    expect(leasesOf(standIn(status), 2_000)).to.deep.equal({
+      settings: { electionTimeoutMs: 500, marginPercent: 10 },
+      remainingMs: 7,
+    });
+    expect(leasesOf(standIn(status), 20_000).remainingMs).to.equal(0);
+    expect(leasesOf(standIn({ configuration: {}, leaseEndMicros: null }), 0)).to.deep.equal({
+      settings: null,
+      remainingMs: 0,
+    });
+  });
+});

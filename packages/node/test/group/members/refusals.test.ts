@@ -1,0 +1,16 @@
+import { expect } from "chai";
+import { targetOf } from "../../../dist/group/members/refusals.js";
+import { viewWith } from "./views.js";
+
+describe("targetOf (R20)", () => {
+  const view = viewWith({ voters: "abcw", witnesses: "aw", down: "c", learners: "l", unstarted: "u" });
+
+  it("accepts the present leader, and a live voter with data", () => {
+    expect([targetOf("a", view), targetOf("b", view)]).to.deep.equal(["A", "B"]);
+  });
+
+  it("refuses a silent voter, a witness, a learner, an unstarted member and a stranger", () => {
+    for (const name of "cwlu") expect(targetOf(name, view), name).to.have.property("code", "TRANSFER_FAILED");
+    expect(targetOf("x", view)).to.have.property("code", "MEMBER_NOT_FOUND");
+  });
+});

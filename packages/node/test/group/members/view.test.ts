@@ -1,0 +1,51 @@
+import { expect } from "chai";
+import { membersOf, roleOf, viewOf } from "../../../dist/group/members/view.js";
+import { idOf, viewWith } from "./views.js";
+import { standIn } from "../../support/stand-in.js";
+
+describe("viewOf", () => {
+  it("takes liveness and lag from the core, and client addresses from handshakes", () => {
+    const progress = [{ id: "B", matchIndex: 7, recentlyActive: true }];
+    const known = {
+      entries: () => [
+        { id: "A", client: "old" },
+        { id: null, client: null },
+      ],
+      member: () => ({ client: "new" }),
+    };
+    const view = viewOf(
+      standIn({ id: "A", role: "leader", lastIndex: 9, configuration: {}, progress }),
+      standIn(known),
+      standIn({}),
+    );
+    const ids = ["a", "b", "c"].map(idOf);
+    expect(view.leads).to.equal(true);
+    expect(ids.map((id) => view.isAlive(id))).to.deep.equal([true, true, false]);
+    expect(ids.map((id) => view.lagOf(id))).to.deep.equal([0, 2, 9]);
+    expect(view.directory.members.map(({ client }) => client)).to.deep.equal(["new", null]);
+  });
+});
+
+describe("membersOf", () => {
+  const roles = { voters: "a", learners: "b", unstarted: "c", willVote: "ac", down: "b" };
+
+  it("describes each member as the leader sees it", () => {
+    const [a, b, c] = membersOf(viewWith(roles), "A");
+    expect(a).to.include({ role: "voter", willVote: false, leader: true, alive: true, lag: 0 });
+    expect(b).to.include({ role: "learner", willVote: false, leader: false, alive: false });
+    expect(c).to.include({ role: "unstarted", willVote: true, alive: null, lag: null });
+  });
+
+  it("claims nothing on a follower that knows no leader", () => {
+    for (const member of membersOf(viewWith(roles, { leads: false }), null))
+      expect(member).to.include({ leader: false, alive: null, lag: null });
+  });
+});
+
+describe("roleOf", () => {
+  it("counts an outgoing voter as a voter, and an unknown server as unstarted", () => {
+    const configuration = { voters: [], outgoing: ["A"], learners: [] };
+    expect(roleOf(standIn(configuration), idOf("a"))).to.equal("voter");
+    expect(roleOf(standIn(configuration), idOf("x"))).to.equal("unstarted");
+  });
+});

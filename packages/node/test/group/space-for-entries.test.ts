@@ -1,0 +1,26 @@
+import { expect } from "chai";
+import { entriesWithin, needsRoom } from "../../dist/group/space-for-entries.js";
+import { ENTRY_BYTES, entriesOf } from "./encoded-entries.js";
+
+describe("entriesWithin", () => {
+  const countWithin = (bytes: number) =>
+    entriesWithin(entriesOf("noop", "noop", "noop"), bytes).length / ENTRY_BYTES;
+
+  it("ends with the entry that reaches the limit", () => {
+    expect([1, ENTRY_BYTES, ENTRY_BYTES + 1, Infinity].map(countWithin)).to.deep.equal([1, 1, 2, 3]);
+  });
+
+  it("does not cut an append that a full disk accepts", () => {
+    expect([0, -1].map(countWithin)).to.deep.equal([3, 3]);
+  });
+});
+
+describe("needsRoom (W12)", () => {
+  it("holds for an empty append and for one with a command, but not for a no-op", () => {
+    expect([entriesOf(), entriesOf("noop", "command"), entriesOf("noop")].map(needsRoom)).to.deep.equal([
+      true,
+      true,
+      false,
+    ]);
+  });
+});

@@ -1,0 +1,36 @@
+import { expect } from "chai";
+import { Callers } from "../../../dist/peer/formation/callers.js";
+import { member } from "./records.js";
+import { standIn } from "../../support/stand-in.js";
+
+describe("Callers (R33)", () => {
+  const caller = { name: "c", members: [member("a"), member("b"), member("d", { serverId: null })] };
+  let callers: Callers;
+
+  afterEach(() => callers.close());
+
+  it("remembers a caller's started members, and forbids founding until all are empty", () => {
+    callers = new Callers(
+      () => undefined,
+      () => true,
+    );
+    callers.emptied(standIn(caller));
+    expect(callers).to.include({ isListening: false, forbidFounding: false });
+    callers.called(standIn(caller), "a");
+    expect(callers.names).to.deep.equal(["b", "c"]);
+    callers.emptied(standIn(caller));
+    expect(callers.forbidFounding).to.equal(true);
+    callers.emptied(standIn({ name: "b" }));
+    expect(callers.forbidFounding).to.equal(false);
+  });
+
+  it("only waits for the caller to fall silent if it is not to remember", () => {
+    callers = new Callers(
+      () => undefined,
+      () => false,
+    );
+    callers.called(standIn(caller), "a");
+    callers.emptied(standIn(caller));
+    expect(callers).to.deep.include({ names: ["c"], isListening: true, forbidFounding: false });
+  });
+});

@@ -1,0 +1,61 @@
+import { expect } from "chai";
+import {
+  hasMissedRemoval,
+  lists,
+  memberAddresses,
+  withUncommitted,
+} from "../../../dist/peer/formation/member-lists.js";
+import { member } from "./records.js";
+import { standIn } from "../../support/stand-in.js";
+
+const [a, b] = [member("a"), member("b")];
+
+describe("lists", () => {
+  it("needs both the name and the server id", () => {
+    const isListedAs = (entry: object) => lists(standIn({ members: [b, entry] }), standIn(a));
+    expect([a, { ...a, name: "x" }, { ...a, serverId: "X" }].map(isListedAs)).to.deep.equal([
+      true,
+      false,
+      false,
+    ]);
+  });
+});
+
+describe("hasMissedRemoval (R25)", () => {
+  it("believes only a newer list of the same cluster that lacks this server", () => {
+    const missed = (peer = {}, clusterId: string | null = "one") =>
+      hasMissedRemoval(
+        standIn({ ...a, clusterId, membersIndex: 5 }),
+        standIn({ clusterId, membersIndex: 6, members: [b], ...peer }),
+      );
+    expect(missed()).to.equal(true);
+    for (const peer of [{ clusterId: "two" }, { membersIndex: 5 }, { members: [a, b] }])
+      expect(missed(peer)).to.equal(false);
+    expect(missed({}, null)).to.equal(false);
+  });
+});
+
+describe("withUncommitted (R21)", () => {
+  const vacant = member("b", { serverId: null });
+
+  it("keeps a server whose removal or replacement is not committed", () => {
+    for (const newer of [[], [a], [a, vacant]]) expect(withUncommitted([a, b], newer)).to.deep.equal([a, b]);
+  });
+
+  it("takes new members and addresses at once", () => {
+    const newer = [{ ...a, peer: "x:1" }, { ...vacant, peer: "y:1" }, member("c")];
+    expect(withUncommitted([a, vacant], newer)).to.deep.equal(newer);
+  });
+});
+
+describe("memberAddresses", () => {
+  it("lists only members that can serve clients", () => {
+    const members = [
+      a,
+      member("b", { client: null }),
+      member("c", { serverId: null }),
+      member("d", { witness: true }),
+    ];
+    expect(memberAddresses({ members })).to.deep.equal([{ name: "a", client: "a:2" }]);
+  });
+});

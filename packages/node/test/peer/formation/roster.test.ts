@@ -1,0 +1,94 @@
+import { expect } from "chai";
+import { rmSync } from "node:fs";
+import { temporaryDirectory } from "@raftkv/kit";
+import { term } from "raft-ts";
+import { Roster } from "../../../dist/peer/formation/roster.js";
+import { entriesOf } from "../../../dist/peer/formation/member-records.js";
+import { member } from "./records.js";
+import { standIn } from "../../support/stand-in.js";
+
+const membersNamed = (names: string) => names.split("").map((name) => member(name));
+
+class MeetingRoster extends Roster {
+  learnFromPeer(names: string, membersIndex: number): void {
+    this.take(standIn({ clusterId: "one", members: membersNamed(names), membersIndex }), this.record.start);
+  }
+}
+
+describe("Roster (R21)", () => {
+  let dataDir: string;
+  let roster: MeetingRoster;
+  let events: string[];
+  const names = () => roster.members.map(({ name }) => name).join("");
+
+  function configure(
+    voters: string,
+    index: number,
+    state: "committed" | "appended",
+    removed: string[] = [],
+  ): void {
+    const members = entriesOf(membersNamed(voters));
+    roster.configured(
+      standIn({ voters: members.map(({ id }) => id), directory: { members, removed } }),
+      index,
+      state === "committed",
+    );
+  }
+
+  beforeEach(() => {
+    dataDir = temporaryDirectory({ disk: true });
+    events = [];
+    roster = new MeetingRoster(
+      standIn({ dataDir }),
+      standIn({ serverId: "A", clusterId: "one", members: membersNamed("ab"), membersIndex: 5 }),
+      { onMembers: () => events.push(names()), onRemoved: () => events.push("removed") },
+    );
+  });
+
+  afterEach(() => rmSync(dataDir, { recursive: true }));
+
+  it("finds a member by id and by name", () => {
+    expect(roster.hintOf("B", term(2))).to.deep.equal({ name: "b", address: "b:2", term: 2 });
+    expect([roster.hintOf("X", term(2)), roster.serverIdOf("b")]).to.deep.equal([null, "B"]);
+  });
+
+  it("uses a configuration at once, but stores it only when it is committed", () => {
+    configure("abc", 6, "appended");
+    expect([names(), roster.record.membersIndex, roster.isVoter]).to.deep.equal(["abc", 5, false]);
+    configure("abc", 6, "committed");
+    const { record } = roster;
+    expect([record.membersIndex, roster.isVoter]).to.deep.equal([6, true]);
+    configure("abc", 6, "committed");
+    expect(roster.record).to.equal(record);
+  });
+
+  it("falls back to the stored members when an entry is truncated, and never further", () => {
+    configure("abc", 6, "appended");
+    configure("a", 4, "committed");
+    configure("a", 4, "committed");
+    configure("abd", 5, "appended");
+    roster.configured(standIn({ voters: [] }), 0, true);
+    expect(events).to.deep.equal(["abc", "ab", "abd", "ab"]);
+  });
+
+  it("believes its own removal only when that is committed", () => {
+    configure("b", 6, "appended", ["A"]);
+    expect(roster.wasRemoved("A")).to.equal(false);
+    configure("b", 6, "committed", ["A"]);
+    expect(roster.wasRemoved("A")).to.equal(true);
+    expect(events).to.deep.equal(["ba", "removed"]);
+  });
+
+  it("drops uncommitted members for a peer's list that is at least as new", () => {
+    configure("abc", 7, "appended");
+    roster.learnFromPeer("ab", 6);
+    roster.learnFromPeer("abd", 7);
+    expect(events).to.deep.equal(["abc", "abc", "abd"]);
+  });
+
+  it("keeps the first evidence that it is an older copy (R27)", () => {
+    roster.foundOlder("first");
+    roster.foundOlder("second");
+    expect(roster.record.olderCopy).to.equal("first");
+  });
+});

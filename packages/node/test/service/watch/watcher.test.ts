@@ -1,0 +1,76 @@
+import { expect } from "chai";
+import type { Change } from "@raftkv/store";
+import { Watcher, keptBytesOf } from "../../../dist/service/watch/watcher.js";
+import { standIn } from "../../support/stand-in.js";
+
+const rangeTo = (end: string | null) => ({
+  start: Buffer.from("a"),
+  end: end === null ? null : Buffer.from(end),
+});
+const change = (revision: number, sub = 0, kind = "put"): Change => standIn({ revision, sub, kind });
+
+/** Builds a watch from revision 5, whose sink is one byte short of full. By default, two events fill a piece. */
+function newWatcher(request = {}, eventBytes = 128 * 1024) {
+  const sent: string[] = [];
+  const sink = { unsentBytes: 10 };
+  const form = {
+    eventOf: ({ revision }: Change) => revision,
+    bytesOf: () => eventBytes,
+    tell: (events: number[], more: boolean) => sent.push(events.join() + (more ? " and more" : "")),
+    progress: (revision: number) => sent.push(`mark ${revision}`),
+  };
+  const watcher = new Watcher(
+    standIn({ fromRevision: 5, range: rangeTo(null), ...request }),
+    sink,
+    standIn(form),
+    10,
+  );
+  const deliver = (revisions: number[], to?: number) =>
+    watcher.deliver(
+      revisions.map((revision) => change(revision)),
+      standIn({}),
+      0,
+      to,
+    );
+  return { deliver, sent, sink, watcher };
+}
+
+describe("Watcher (F6)", () => {
+  it("takes the wanted changes from its position on", () => {
+    const { watcher } = newWatcher({ noDelete: true });
+    watcher.seenBefore(6, 2);
+    for (const wanted of [change(6, 2), change(7)]) expect(watcher.takes(wanted)).to.equal(true);
+    for (const other of [change(5, 3), change(6, 1), change(7, 0, "delete")])
+      expect(watcher.takes(other)).to.equal(false);
+  });
+
+  it("sends pieces, and says when a transaction goes on in the next", () => {
+    const { deliver, sent } = newWatcher();
+    expect(deliver([5, 6, 6, 7, 8, 8], 5)).to.equal(5);
+    deliver([]);
+    expect(sent).to.deep.equal(["5,6 and more", "6,7", "8 and more"]);
+  });
+
+  it("sends a huge event alone, and nothing more while the sink is full", () => {
+    const { deliver, sent, sink, watcher } = newWatcher({}, 1_000_000);
+    sink.unsentBytes += 1;
+    expect(deliver([5, 6])).to.equal(1);
+    watcher.sendProgress(9);
+    expect(sent).to.deep.equal(["5"]);
+    expect([watcher.takeHasSent(), watcher.takeHasSent()]).to.deep.equal([true, false]);
+  });
+
+  it("marks only revisions that are new to the client", () => {
+    const { deliver, sent, watcher } = newWatcher();
+    for (const revision of [4, 5, 5]) watcher.sendProgress(revision);
+    deliver([6]);
+    watcher.sendProgress(6);
+    expect(sent).to.deep.equal(["mark 5", "6"]);
+  });
+
+  it("keeps its range, and counts a single key once", () => {
+    const ranges = ["a\0", "bcd", null].map(rangeTo);
+    for (const range of ranges) expect(newWatcher({ range }).watcher.range).to.deep.equal(range);
+    expect(ranges.map(keptBytesOf)).to.deep.equal([1, 4, 1]);
+  });
+});

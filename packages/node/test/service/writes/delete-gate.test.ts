@@ -1,0 +1,108 @@
+import { expect } from "chai";
+import { setImmediate } from "node:timers/promises";
+import { rangeOfKey } from "@raftkv/fsm";
+import { DeleteGate } from "../../../dist/service/writes/delete-gate.js";
+import { WAITING_BYTES_MAX } from "../../../dist/service/writes/calendar-gate.js";
+import { withSetClock } from "../../support/set-clock.js";
+import { standIn } from "../../support/stand-in.js";
+
+const KEYS = ["a", "b", "c", "d"].map((key) => Buffer.from(key));
+
+/** Each of the four keys costs two records of 17 bytes. */
+const ALL_BYTES = 136;
+const deleteFrom = (start: string) => ({
+  kind: "delete",
+  range: { start: Buffer.from(start), end: null },
+  wantPrevious: false,
+});
+const DELETE_ALL = deleteFrom("a");
+const DELETE_ONE = { ...DELETE_ALL, range: rangeOfKey(Buffer.from("a")) };
+
+/** Builds a gate over a store that returns two keys a page, and calls `onPage` for each page. */
+function gateWith(roomBytes: number, onPage = (): void => undefined) {
+  const disk = { roomBytes };
+  const outcomes: string[] = [];
+  const store = {
+    keys: KEYS.length,
+    async range({ range }: { range: { start: Uint8Array } }) {
+      onPage();
+      const rest = KEYS.filter((key) => key.compare(range.start) >= 0);
+      return { entries: rest.slice(0, 2).map((key) => ({ key })), more: rest.length > 2 };
+    },
+  };
+  const gate = new DeleteGate(
+    () => standIn(store),
+    () => disk.roomBytes,
+    ({ command }) => outcomes.push(command.kind),
+  );
+  const send = (command: object, bytes = 1) =>
+    gate.pass(standIn({ command, bytes, refused: ({ code }: { code: string }) => outcomes.push(code) }));
+
+  async function outcomeOf(command: object) {
+    send(command);
+    await setImmediate();
+    return outcomes.pop();
+  }
+  return { disk, outcomeOf, outcomes, send };
+}
+
+describe("DeleteGate (W12)", () => {
+  it("admits at once whatever needs no scan", () => {
+    for (const [roomBytes, command] of [
+      [4 * 8_192, DELETE_ALL],
+      [0, DELETE_ONE],
+      [0, { ...DELETE_ALL, isLarge: true }],
+      [0, { kind: "txn", then: [{ ...DELETE_ALL, kind: "get" }], else: [] }],
+      [0, { kind: "put" }],
+    ] as const) {
+      const { outcomes, send } = gateWith(roomBytes);
+      send(command);
+      expect(outcomes).to.deep.equal([command.kind]);
+    }
+  });
+
+  it("admits a range delete only if its history fits, also in a transaction", async () => {
+    for (const command of [DELETE_ALL, { kind: "txn", compares: [], then: [], else: [DELETE_ALL] }]) {
+      expect(await gateWith(ALL_BYTES).outcomeOf(command)).to.equal(command.kind);
+      expect(await gateWith(ALL_BYTES - 1).outcomeOf(command)).to.equal("NO_SPACE");
+    }
+  });
+
+  it("lets only renewals overtake a scan, and bounds the queue", async () => {
+    const { outcomes, send } = gateWith(1_000);
+    send(DELETE_ALL, WAITING_BYTES_MAX);
+    for (const kind of ["clock", "clock", "leaseKeepAlive"]) send({ kind });
+    await setImmediate();
+    send({ kind: "put" });
+    expect(outcomes).to.deep.equal(["OVERLOADED", "leaseKeepAlive", "delete", "clock", "put"]);
+  });
+
+  it("counts earlier deletions against the space, halved after two seconds", () =>
+    withSetClock(async (pass) => {
+      const { outcomeOf } = gateWith(1.5 * ALL_BYTES);
+      await outcomeOf(DELETE_ALL);
+      pass(1_999);
+      expect(await outcomeOf(DELETE_ALL)).to.equal("NO_SPACE");
+      pass(1);
+      expect(await outcomeOf(DELETE_ALL)).to.equal("delete");
+    }));
+
+  it("repeats the refusal of a range for ten times as long as its scan took", () =>
+    withSetClock(async (pass) => {
+      const { disk, outcomeOf } = gateWith(0, () => pass(10));
+      await outcomeOf(DELETE_ALL);
+      disk.roomBytes = 1_000;
+      expect(await outcomeOf(deleteFrom("d"))).to.equal("delete");
+      pass(79); // The two scans took 20 ms.
+      expect(await outcomeOf(DELETE_ALL)).to.equal("NO_SPACE");
+      pass(1);
+      expect(await outcomeOf(DELETE_ALL)).to.equal("delete");
+    }));
+
+  it("admits a delete if the store cannot be read", async () => {
+    const { outcomeOf } = gateWith(0, () => {
+      throw new Error("closed");
+    });
+    expect(await outcomeOf(DELETE_ALL)).to.equal("delete");
+  });
+});
