@@ -126,9 +126,11 @@ function firstSteps(request: SetupRequest, members: readonly Machine[]): string[
   if (request.isEmbedded)
     return members.filter((member) => !isLocal(member)).map((member) => copyCommand(request, member));
   const namespace = kubernetesNamespace(members);
-  // The manifests need a backup's location, and restore only from that one.
-  if (namespace !== null && request.backupTo !== null && request.restore === null)
-    return kubernetesInstall(request.shown, namespace, request.backupTo);
+  if (namespace !== null) {
+    // The manifests need a backup's location, and restore only from that one.
+    const { backupTo, restore, shown } = request;
+    return backupTo === null || restore !== null ? [] : kubernetesInstall(shown, namespace, backupTo);
+  }
   return [
     ...members.map((member) => startCommand(request, member)),
     `export RAFTKV_CLIENT_DIR=${shellWord(join(request.directory, "clients", "root"))}`,
@@ -149,6 +151,10 @@ async function setUpCluster(request: SetupRequest): Promise<Outcome> {
   const notes = request.isEmbedded
     ? ["pass each node's ca.pem, cert.pem and key.pem to embedNode as `tls`"]
     : backupNotes(request);
+  if (kubernetesNamespace(members) !== null && (next.length === 0 || request.extraHosts.length === 0))
+    notes.push(
+      "the pods need their names in --extra-hosts, and --backup-to, from which they also restore: see docs/kubernetes.md",
+    );
   if (request.backupTo !== null && request.keyFile === null && holdsBackup(request.backupTo))
     notes.push(
       `${request.backupTo} holds a backup, which this new key does not open. To restore it, run setup with --restore-from and --backup-key-file. To change its cluster's CA, run \`${request.raftkv} setup renew --new-ca\` in the old directory`,
@@ -158,8 +164,14 @@ async function setUpCluster(request: SetupRequest): Promise<Outcome> {
 
 async function setUpBackup(request: SetupRequest): Promise<Outcome> {
   if (request.backupTo === null) throw usageError("give one location: a directory, or s3://BUCKET/PREFIX");
+  if (request.isEmbedded)
+    throw usageError("these nodes are embedded: give embedNode the settings backupTo and backupKeyFile");
   const members = await readMembers(request.directory);
   setBackup(request.directory, members, request.backupTo, request.keyFile);
+  if (kubernetesNamespace(members) !== null) {
+    const notes = [...backupNotes(request), "if the pods exist, follow docs/reference/upgrading.md instead"];
+    return { issued: [], members, next: firstSteps(request, members), notes };
+  }
   const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(request, member));
   const notes = [...backupNotes(request), "nodes that are running need a restart afterwards, one at a time"];
   return { issued: [], members, next, notes };
@@ -211,6 +223,11 @@ async function renewCertificates(request: SetupRequest): Promise<Outcome> {
     `first append ${ca} to the ca.pem of every client, and give the clients their new folders at the end`,
     `the old CA is locked out once ${ca} has replaced the ca.pem of every node`,
   ];
+  if (request.isEmbedded || kubernetesNamespace(remoteMembers) !== null) {
+    // Only the user knows where these nodes keep their files.
+    const step = `append ${ca} to the ca.pem of every node too, and once all have loaded it, replace their cert.pem and key.pem`;
+    return { issued, members, next: [], notes: notes.toSpliced(1, 0, step) };
+  }
   return { issued, members, next: next.length === 0 ? [] : [...trustCommands, "sleep 30", ...next], notes };
 }
 

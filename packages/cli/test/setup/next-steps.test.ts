@@ -32,6 +32,15 @@ describe("the next steps of raftkv setup", () => {
     expect(await nextSteps("setup renew", cwd)).to.deep.equal(first);
   });
 
+  for (const [kind, ...lines] of [
+    ["pods", "setup members=raftkv.raftkv.svc", "setup backup backups", "setup renew --new-ca"],
+    ["embedded nodes", "setup --embed a=a.test", "setup member b=b.test", "setup renew --new-ca"],
+  ])
+    it(`are never those of systemd for ${kind}`, async () => {
+      const cwd = temporaryDirectory();
+      for (const line of lines) expect((await nextSteps(line, cwd)).join(), line).not.to.contain("root@");
+    });
+
   it("only copy the certificates with --embed", async () => {
     expect(await nextSteps("setup --embed a=a.test b=fd00::2 c=c.test", temporaryDirectory())).to.deep.equal([
       "scp raftkv-setup/nodes/a/{ca,cert,key}.pem a.test:",
