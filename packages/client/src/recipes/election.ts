@@ -183,7 +183,7 @@ export class Election {
     for await (const events of watch.transactions()) {
       for (const { key, kv } of events) {
         if (kv === null) queue.delete(key);
-        else if (this.#queue.isEntry(key)) queue.set(key, kv);
+        else if (this.#queue.isEntry(kv)) queue.set(key, kv);
       }
       const [leader] = queue.values();
       if (leader !== undefined) yield leader;

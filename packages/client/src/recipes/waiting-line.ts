@@ -1,4 +1,4 @@
-import { RaftKvError } from "@raftkv/protocol";
+import { RaftKvError, leaseOfId } from "@raftkv/protocol";
 import type { ErrorCode } from "@raftkv/protocol";
 import { delay } from "@raftkv/protocol/timers";
 import { backoffMs } from "../base/backoff.js";
@@ -12,6 +12,8 @@ import type { RangeOptions } from "../kv/range-query.js";
 /** The number of hex digits of the lease id in an entry's key, which is enough for any id up to 2^53. */
 const LEASE_DIGITS = 14;
 const ENTRY_SUFFIX = new RegExp(`^[0-9a-f]{${LEASE_DIGITS}}$`);
+/** etcd's clients write their signed 64-bit lease id without padding. */
+const ETCD_SUFFIX = /^(-?)([1-9a-f][0-9a-f]{0,15})$/;
 
 const BACKOFF_MS = { first: 10, last: 500 };
 
@@ -44,15 +46,19 @@ export class WaitingLine {
   }
 
   /** Returns whether a key under the prefix is an entry of this queue, and not of a queue named `name/other`. */
-  isEntry(key: string): boolean {
-    return ENTRY_SUFFIX.test(key.slice(this.prefix.length));
+  isEntry({ key, lease }: KeyValue<string>): boolean {
+    const suffix = key.slice(this.prefix.length);
+    if (ENTRY_SUFFIX.test(suffix)) return true;
+    // An ordinary key such as `name/42` looks like one of etcd's, so it counts only if it names its own lease (C22).
+    const [, sign, digits] = ETCD_SUFFIX.exec(suffix) ?? [];
+    return digits !== undefined && lease === leaseOfId(BigInt(`0x${digits}`) * (sign === "-" ? -1n : 1n));
   }
 
   async entries(
     options: RangeOptions,
   ): Promise<{ readonly entries: readonly KeyValue<string>[]; readonly revision: number }> {
     const { entries: all, revision } = await this.#client.getRange({ prefix: this.prefix }, options);
-    const entries = all.filter(({ key }) => this.isEntry(key));
+    const entries = all.filter((entry) => this.isEntry(entry));
     entries.sort((left, right) => left.createRevision - right.createRevision);
     return { entries, revision };
   }

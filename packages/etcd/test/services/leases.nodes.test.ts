@@ -29,6 +29,23 @@ describe("etcd's Lease, Lock and Election services", () => {
     }
   });
 
+  it("share a lock with raftkv's own client, whatever the id of the holder's lease (C22)", async () => {
+    const native = await served.cluster.connect();
+    for (const ID of [0, 7_654_321, 2 ** 51 + 5, 2n ** 63n - 2n, -2]) {
+      const { key } = await served.client.call(Lock.Lock, { name: bytes("shared"), lease: await grant(ID) });
+      expect(await native.lock("shared", { wait: false }), `beside ${String(key)}`).to.equal(null);
+      const waiter = native.lock("shared");
+      await until("the waiter has joined", async () => (await count("shared/")) === 2);
+      expect((await native.election("shared").leader())?.key).to.equal(String(key));
+      await served.client.call(Lock.Unlock, { key });
+      await (await waiter).release();
+    }
+    // These keys only look like entries of the lock.
+    await served.put("shared/42", "");
+    await served.put("shared/cafe", "", { lease: await grant() });
+    expect(await native.lock("shared", { wait: false })).not.to.equal(null);
+  });
+
   it("raise a short time to live, and refuse one of centuries", async () => {
     expect((await served.client.call(Lease.LeaseGrant, { TTL: -3 })).TTL).to.equal(2);
     const tooLong = served.client.call(Lease.LeaseGrant, { TTL: 9e9 + 1 });

@@ -22,16 +22,14 @@ export function viewWith(roles: Roles = {}, more: Partial<MembersView> = {}): Me
     removed = "",
   } = roles;
   const ids = (names: string) => names.split("").map(idOf);
-  const members = (voters + learners + unstarted)
-    .split("")
-    .map((name): MemberEntry => ({
-      name,
-      id: unstarted.includes(name) ? null : idOf(name),
-      peer: `${name}:1`,
-      client: null,
-      witness: witnesses.includes(name),
-      willVote: willVote.includes(name),
-    }));
+  const members = (voters + learners + unstarted).split("").map((name): MemberEntry => ({
+    name,
+    id: unstarted.includes(name) ? null : idOf(name),
+    peer: `${name}:1`,
+    client: null,
+    witness: witnesses.includes(name),
+    willVote: willVote.includes(name),
+  }));
   const isUp = (id: ServerId) => !ids(down).includes(id);
   return {
     own: idOf("a"),
