@@ -1,0 +1,27 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { expect } from "chai";
+import { Declarations } from "../../dist/queue/declarations.js";
+
+describe("Declarations (C19)", () => {
+  it("runs 64 at once, gives an aborted one no place, and admits all in an outage", async () => {
+    const [declarations, aborting] = [new Declarations(), new AbortController()];
+    const started: ((error: Error) => void)[] = [];
+    for (let at = 0; at < 70; at += 1)
+      declarations
+        .run(
+          () => new Promise((_, reject) => void started.push(reject)),
+          at === 64 ? { signal: aborting.signal } : {},
+        )
+        .catch(() => {});
+    aborting.abort();
+    await nextTurn();
+    expect(started).to.have.length(64);
+    started[0]?.(new RaftKvError("INVALID_ARGUMENT", ""));
+    await nextTurn();
+    expect(started).to.have.length(65);
+    started[1]?.(new RaftKvError("UNAVAILABLE", ""));
+    await nextTurn();
+    expect(started).to.have.length(69);
+  });
+});

@@ -1,0 +1,34 @@
+import { TTL_MS_MAX } from "@raftkv/protocol";
+import { expect } from "chai";
+import { entryName } from "../../dist/queue/layout.js";
+import { isNameInLine, nameAfter, nameInLine, readyAtMsOf } from "../../dist/queue/lines.js";
+
+const madeAt7Ms = (dueMs: number) => entryName(dueMs, 7_000, "0".repeat(16));
+
+describe("the name of an entry in a line (C17)", () => {
+  it("is plain only for a job that a worker of 0.3.0 can run", () => {
+    const plain = madeAt7Ms(5);
+    const names = ([{}, { keepMs: 1 }, { scheduledAtMs: 0 }, { priority: "low", keepMs: 1 }] as const).map(
+      (extras) => nameInLine(plain, extras),
+    );
+    expect(names).to.deep.equal([plain, `${plain}+`, `${plain}+`, `low/${plain}`]);
+    expect([...names, `other/${plain}`].filter(isNameInLine)).to.deep.equal(names);
+  });
+
+  it("has the time 0 only for an urgent job without a delay", () => {
+    const clock = { nameAt: (ms: number) => `at ${ms}`, nameAfter: (ms: number) => `after ${ms}` } as never;
+    expect([
+      nameAfter(clock, 0, { priority: "high" }),
+      nameAfter(clock, 1, { priority: "high" }),
+      nameAfter(clock, 0, undefined),
+    ]).to.deep.equal(["at 0", "after 1", "after 0"]);
+  });
+
+  it("counts from its maker's time if it holds only a delay", () => {
+    expect([0, TTL_MS_MAX, TTL_MS_MAX + 1].map((ms) => readyAtMsOf(`high/${madeAt7Ms(ms)}`))).to.deep.equal([
+      7,
+      TTL_MS_MAX + 7,
+      TTL_MS_MAX + 1,
+    ]);
+  });
+});

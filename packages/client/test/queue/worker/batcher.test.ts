@@ -1,0 +1,83 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { expect } from "chai";
+import { Batcher } from "../../../dist/queue/worker/batcher.js";
+
+const PUT = { kind: "put" };
+const step = (name: string, fields = {}, op: object = PUT) =>
+  ({ operation: { name, op }, ...fields }) as never;
+
+/** Commits steps in one turn, at most five operations to a transaction. Each step's result is its name. */
+async function commitAll(steps: never[], succeeds = (_names: string[]) => true) {
+  const sent: string[] = [];
+  const epoch = new AbortController();
+  const then = (...operations: { name: string }[]) => ({
+    async commit() {
+      const results = operations.map(({ name }) => name);
+      sent.push(results.join(""));
+      return { results, succeeded: succeeds(results) };
+    },
+  });
+  const context = {
+    limits: () => ({ operationsInTxn: 5 }),
+    client: { txn: () => ({ if: () => ({ then }) }) },
+  };
+  const batcher = new Batcher(context as never, {
+    key: "claimer",
+    signal: epoch.signal,
+    report() {},
+    abandon: (reason) => epoch.abort(reason),
+  });
+  return {
+    sent,
+    results: await Promise.all(
+      steps.map((one) => batcher.commit(one).catch(({ code }: RaftKvError) => code)),
+    ),
+  };
+}
+
+describe("Batcher", () => {
+  it("fills transactions to the limit, counting its own compare and all nested parts", async () => {
+    const nested = { kind: "txn", compares: [{}], then: [PUT], else: [PUT] };
+    expect(
+      (await commitAll([step("a", {}, nested), ..."bcdef".split("").map((name) => step(name))])).sent,
+    ).to.deep.equal(["a", "bcde", "f"]);
+  });
+
+  it("keeps a step apart from an earlier one that writes its key", async () => {
+    const [reads, writes] = [false, true].map((isWritten) => ({ keys: new Map([["k", isWritten]]) }));
+    expect(
+      (await commitAll([step("a", reads), step("b", writes), step("c", reads), step("d")])).sent,
+    ).to.deep.equal(["abd", "c"]);
+  });
+
+  it("rejects only the step that the cluster refuses", async () => {
+    const { results } = await commitAll([step("a"), step("b"), step("c")], (names) => {
+      if (names.includes("b")) throw new RaftKvError("TOO_LARGE", "");
+      return true;
+    });
+    expect(results).to.deep.equal(["a", "TOO_LARGE", "c"]);
+  });
+
+  it("ends the epoch when its key is gone (C15)", async () => {
+    expect(await commitAll([step("a"), step("b")], () => false)).to.deep.equal({
+      sent: ["ab"],
+      results: ["LEASE_NOT_FOUND", "LEASE_NOT_FOUND"],
+    });
+  });
+
+  it("tells a step whether it may have been applied, and does not resend a needless one", async () => {
+    for (const code of ["UNAVAILABLE", "OUTCOME_UNKNOWN"] as const) {
+      const told: boolean[] = [];
+      const isNeedless = (mayHaveBeenApplied: boolean) => {
+        told.push(mayHaveBeenApplied);
+        return true;
+      };
+      expect(
+        await commitAll([step("a", { isNeedless })], () => {
+          throw new RaftKvError(code, "");
+        }),
+      ).to.deep.equal({ sent: ["a"], results: [code] });
+      expect(told).to.deep.equal([code === "OUTCOME_UNKNOWN"]);
+    }
+  });
+});

@@ -1,0 +1,36 @@
+import { RaftKvError } from "@raftkv/protocol";
+import { expect } from "chai";
+import { Chain } from "../../dist/requests/chain.js";
+import type { PendingRequest } from "../../dist/requests/pending-request.js";
+
+describe("Chain (F3)", () => {
+  const error = new RaftKvError("TOO_LARGE", "");
+
+  it("reports failed batches only when all others have settled", () => {
+    for (const lastFails of [false, true]) {
+      const chain = new Chain();
+      const batches = [1, 2, 3, 4].map((id) => ({ id }) as PendingRequest);
+      for (const batch of batches) chain.add(batch);
+      expect(batches.map(({ after }) => after?.id)).to.deep.equal([undefined, 1, 2, 3]);
+      const outcomes = [null, error, null, lastFails ? new RaftKvError("CLOSED", "") : null];
+      const reported = batches.map((batch, at) =>
+        chain
+          .ended(batch, outcomes[at] ?? null)
+          .map(({ id }) => id)
+          .sort((a, b) => a - b),
+      );
+      expect(reported).to.deep.equal([[1], [], [3], [2, 4]]);
+      expect(chain.failure).to.equal(error);
+    }
+  });
+
+  it("fails every batch after an invalid one", () => {
+    const chain = new Chain();
+    expect([null, error, null, error].map((own) => chain.faultOf(own)?.code)).to.deep.equal([
+      undefined,
+      "TOO_LARGE",
+      "CLOSED",
+      "CLOSED",
+    ]);
+  });
+});

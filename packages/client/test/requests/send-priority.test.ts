@@ -1,0 +1,46 @@
+import { expect } from "chai";
+import { SendPriority } from "../../dist/requests/send-priority.js";
+
+const request = (name: string, call: object, fields = {}) => ({
+  name,
+  id: 0,
+  chain: null,
+  call: { isWrite: true, ...call },
+  ...fields,
+});
+const [READ, SMALL, BULK] = [
+  request("read", { isWrite: false }),
+  request("small", {}),
+  request("bulk", { isBulk: true }),
+];
+
+function orderOf(priority: SendPriority): string {
+  const waiting = [
+    BULK,
+    request("batch", {}, { chain: {} }),
+    request("resent", {}, { chain: {}, id: 1 }),
+    SMALL,
+    READ,
+  ];
+  priority.sort(waiting as never);
+  return waiting.map(({ name }) => name).join(" ");
+}
+
+describe("SendPriority (C5)", () => {
+  it("sorts only the flush that follows a congestion", () => {
+    const priority = new SendPriority();
+    expect(orderOf(priority)).to.equal("bulk batch resent small read");
+    priority.noteCongestion(null);
+    expect(orderOf(priority)).to.equal("read small resent bulk batch");
+    expect(orderOf(priority)).to.equal("bulk batch resent small read");
+  });
+
+  it("puts small writes last if they were the last writes to fill the socket", () => {
+    const priority = new SendPriority();
+    const areLast = [READ, SMALL, READ, BULK].map((last) => {
+      priority.noteCongestion(last as never);
+      return orderOf(priority).endsWith("small");
+    });
+    expect(areLast).to.deep.equal([false, true, true, false]);
+  });
+});

@@ -1,0 +1,45 @@
+import { expect } from "chai";
+import { LeaseGuard } from "../../dist/auth/lease-guard.js";
+
+const [EMPTY, USED, UNKNOWN] = [1, 2, 3];
+const writerOf = (...keys: string[]) =>
+  ({ isRoot: false, writable: { has: (key: Buffer) => keys.includes(key.toString()) } }) as never;
+
+describe("LeaseGuard (A4)", () => {
+  const users = [writerOf("a"), writerOf("a", "b"), writerOf("a", "b", "c")];
+  const store = { loadLease: async () => [{ key: Buffer.from("a") }, { key: Buffer.from("b") }] } as never;
+  let guard: LeaseGuard;
+  const checkAll = () =>
+    Promise.all(users.map(async (user) => [...(await guard.forbidden([USED], user, store))]));
+  const passing = () => users.map((user) => guard.isKnownToPass(USED, user));
+  beforeEach(() => {
+    guard = new LeaseGuard({
+      has: (lease: number) => lease !== UNKNOWN,
+      keysOf: (lease: number) => (lease === EMPTY ? 0 : 1),
+    } as never);
+  });
+
+  it("needs a check only for an ordinary user and a lease with keys", () => {
+    expect([EMPTY, USED, UNKNOWN].map((lease) => guard.isKnownToPass(lease, writerOf()))).to.deep.equal([
+      true,
+      false,
+      true,
+    ]);
+    expect(guard.isKnownToPass(USED, { isRoot: true } as never)).to.equal(true);
+  });
+
+  it("remembers who may write all keys, until a forbidden one is attached", async () => {
+    expect(await checkAll()).to.deep.equal([[USED], [], []]);
+    expect(passing()).to.deep.equal([false, true, true]);
+    guard.attaching(USED, Buffer.from("c"));
+    expect(passing()).to.deep.equal([false, false, true]);
+  });
+
+  it("forgets everybody when the lease ends or the users change", async () => {
+    for (const event of [() => guard.ended(USED), () => guard.usersChanged()]) {
+      await checkAll();
+      event();
+      expect(passing()).not.to.include(true);
+    }
+  });
+});

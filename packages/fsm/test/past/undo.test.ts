@@ -1,0 +1,97 @@
+import { expect } from "chai";
+import { judge, loadUndo } from "../../dist/past/undo.js";
+import { dueMark } from "../../dist/state/lease-numbers.js";
+import { keyHistory } from "../support/key-history.js";
+
+const STATE = {
+  streams: { ownerOf: (key: Buffer) => (key.includes("owned") ? {} : null) },
+  calendar: { skippedMs: 10 },
+  groupId: 1,
+  catalog: { routes: [{ groupId: 2, start: Buffer.from("x"), end: null }] },
+} as never;
+const LOG_TIME_MS = 90;
+const [EXPIRED, UNEXPIRED] = [dueMark(100), dueMark(101)];
+const SECOND = { key: Buffer.from("k"), revision: 2 };
+
+describe("judge, for a key's second change (F14, F15)", () => {
+  const judged = (script: string, change = {}, floor = 1) =>
+    judge({ ...SECOND, ...change }, keyHistory(script, { floor }).past, STATE, LOG_TIME_MS);
+
+  it("gives each history its verdict, as a single change and as a run", () => {
+    for (const [script, single, run = single] of [
+      ["ann=1", "changed"],
+      ["ann=1 ann=2", "restore"],
+      ["ann=1 ann=", "restore"],
+      ["ann=1 ann=2 bob=1", "done"],
+      ["ann= ann=2 bob=", "done"],
+      ["ann=1 ann=2 bob=", "changed"],
+      ["ann=1 ann=2 expiry=", "changed", "restore"],
+      ["ann=1 ann=2 bob=3 expiry=", "changed"],
+      ["ann=1@7 ann=2", "lease"],
+      ["ann=1 ann=1@7", "lease"],
+      [`ann=1@${UNEXPIRED} ann=1`, "restore"],
+      [`ann=1@${EXPIRED} ann=2`, "expired"],
+      [`ann=1@${EXPIRED} ann=`, "expired", "done"],
+    ] as [string, string, string?][])
+      expect([judged(script).verdict, judged(script, { last: 2 }).verdict], script).to.deep.equal([
+        single,
+        run,
+      ]);
+  });
+
+  it("wants the earlier value with its expiry, or no key if the change created it", () => {
+    expect(judged(`ann=1@${UNEXPIRED} ann=2`).wanted).to.deep.equal({
+      value: Buffer.from("1"),
+      lease: UNEXPIRED,
+    });
+    expect(judged("ann= ann=2")).to.include({ verdict: "restore", wanted: null });
+  });
+
+  it("restores neither compacted changes nor the keys of streams", () => {
+    expect(judged("ann=1 ann=2", {}, 2).verdict).to.equal("compacted");
+    for (const key of ["owned", `s\0${"0".repeat(16)}`])
+      expect(judged("ann=1 ann=2", { key: Buffer.from(key) }).verdict).to.equal("stream");
+  });
+});
+
+describe("loadUndo", () => {
+  const load = (past: object, changes: object[]) =>
+    loadUndo({ changes } as never, past as never, STATE, LOG_TIME_MS);
+
+  it("restores up to 4 MiB and reads up to 64 MiB, unless there is only one key", async () => {
+    const mib = 2 ** 20;
+    const bytes = Buffer.alloc(4 * mib + 1);
+    for (const [keys, before, now, fits] of [
+      [2, 2 * mib, 1, true],
+      [2, 2 * mib + 1, 1, false],
+      [1, 4 * mib + 1, 1, true],
+      [16, 1, 4 * mib - 1, true],
+      [16, 1, 4 * mib, false],
+    ] as const) {
+      const valueOf = ({ text }: { text: string }) => bytes.subarray(0, Number(text));
+      const loaded = await load(
+        { ...keyHistory(`ann=${before} ann=${now}`).past, valueOf },
+        Array<object>(keys).fill(SECOND),
+      );
+      expect(Array.isArray(loaded), `${keys} keys, from ${now} to ${before} bytes`).to.equal(fits);
+    }
+  });
+
+  it("deletes a key that would have expired without a run", async () => {
+    const loaded = await load(keyHistory(`ann=1@${EXPIRED} ann=2`).past, [
+      SECOND,
+      { ...SECOND, last: 2 },
+      { ...SECOND, last: 3 },
+    ]);
+    expect({ ...loaded }).to.nested.include({
+      "0.verdict": "expired",
+      "1.verdict": "restore",
+      "1.wanted": null,
+      "2.verdict": "changed",
+    });
+  });
+
+  it("refuses a key of another group", async () => {
+    expect(await load({}, [{ ...SECOND, key: Buffer.from("x") }])).to.include({ code: "WRONG_ROUTE" });
+  });
+});

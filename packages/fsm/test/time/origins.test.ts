@@ -1,0 +1,49 @@
+import { expect } from "chai";
+import { CLOCK_TOLERANCE_MS } from "../../dist/time/calendar.js";
+import { Origins } from "../../dist/time/origins.js";
+
+describe("Origins (F16)", () => {
+  it("applies a new origin from the start of the lapse, approximately before an interruption", () => {
+    const origins = new Origins();
+    origins.lapse(1);
+    origins.agree(100);
+    origins.interrupt(2);
+    origins.lapse(3);
+    origins.lapse(4);
+    origins.interrupt(5);
+    origins.agree(200);
+    origins.lapse(6);
+    const revisions = [1, 2, 3, 4, 5, 6, 7];
+    expect(revisions.map((revision) => origins.of(revision))).to.deep.equal([0, 100, 100, 200, 200, 200, 0]);
+    expect(revisions.filter((revision) => origins.isApproximate(revision))).to.deep.equal([1, 4, 5, 7]);
+  });
+
+  it("merges the two closest of 4,096 eras, which stay exact if both were exact and close", () => {
+    for (const [stepMs, wasApproximate, isApproximate] of [
+      [CLOCK_TOLERANCE_MS, false, false],
+      [CLOCK_TOLERANCE_MS + 1, false, true],
+      [1, true, true],
+    ] as const) {
+      const eras = Array.from({ length: 4_095 }, (_, first) => ({
+        first,
+        originMs: first * 10_000 + 1,
+        isApproximate: false,
+      }));
+      eras[6] = { first: 6, originMs: 50_001 + stepMs, isApproximate: wasApproximate };
+      const origins = new Origins();
+      origins.read({ list: () => eras } as never);
+      // The second lapse replaces an era without revisions.
+      for (const originMs of [1e9, 2e9]) {
+        origins.lapse(5_000);
+        origins.agree(originMs);
+      }
+      expect(origins.of(6)).to.equal(50_001 + stepMs);
+      origins.lapse(5_001);
+      expect([origins.of(6), origins.of(7), origins.isApproximate(6)]).to.deep.equal([
+        50_001,
+        70_001,
+        isApproximate,
+      ]);
+    }
+  });
+});

@@ -1,0 +1,29 @@
+import { expect } from "chai";
+import { SerialTask } from "../../../dist/backup/ship/serial-task.js";
+import { stoppedClock } from "../../support/stopped-clock.js";
+
+describe("SerialTask", () => {
+  const clock = stoppedClock();
+  const logger = { info() {}, error() {} } as never;
+
+  it("is busy while a task runs, and rests only after a failure", async () => {
+    const task = new SerialTask("shipping", logger, 100);
+    const running = task.run(async () => {});
+    expect(task.isFree(0)).to.equal(false);
+    await running;
+    expect(task.isFree(0)).to.equal(true);
+    await task.run(() => Promise.reject(new Error("broken")));
+    expect([task.isFree(99), task.isFree(100)]).to.deep.equal([false, true]);
+  });
+
+  it("remembers the last failure and the time of the first, until a task succeeds", async () => {
+    const task = new SerialTask("shipping", logger, 0);
+    for (const code of ["BACKUP_FULL", undefined]) {
+      clock.nowMs += 5;
+      await task.run(() => Promise.reject(Object.assign(new Error("broken"), { code })));
+      expect([task.failure?.code, task.failingSinceMs]).to.deep.equal([code ?? "INTERNAL", 5]);
+    }
+    await task.run(async () => {});
+    expect(task).to.include({ failure: null, failingSinceMs: null });
+  });
+});

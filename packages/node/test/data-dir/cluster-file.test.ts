@@ -1,0 +1,36 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { temporaryDirectory } from "@raftkv/kit";
+import { expect } from "chai";
+import { ClusterFile, hasHadCluster, readClusterFile } from "../../dist/data-dir/cluster-file.js";
+
+const RECORD = { clusterId: "id", members: [{ name: "a", peer: "localhost:1", witness: false }] } as never;
+
+describe("ClusterFile", () => {
+  it("is written once a leader has been seen, with a rounded revision that never falls (R31)", () => {
+    const options = { clusterFile: join(temporaryDirectory(), "new", "cluster.json") };
+    const file = new ClusterFile(options as never, (warning) => expect.fail(warning));
+    file.keep(RECORD, false, 1);
+    expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([false, null]);
+    for (const [hasLeader, revision, stored] of [
+      [true, 1e9 - 1, 0],
+      [false, 1e9 + 1, 1e9],
+      [true, 1, 1e9],
+    ] as const) {
+      file.keep(RECORD, hasLeader, revision);
+      expect(readClusterFile(options)).to.nested.include({
+        clusterId: "id",
+        revision: stored,
+        "members.0.name": "a",
+      });
+    }
+  });
+
+  it("proves an earlier cluster even if it is unusable (R33)", () => {
+    const options = { clusterFile: join(temporaryDirectory(), "cluster.json") };
+    for (const text of ["", '{"members":["=="]}']) {
+      writeFileSync(options.clusterFile, text);
+      expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([true, null]);
+    }
+  });
+});

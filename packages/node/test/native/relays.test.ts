@@ -1,0 +1,205 @@
+import { EventEmitter } from "node:events";
+import { expect } from "chai";
+import { Relays } from "../../dist/native/relays.js";
+import { stoppedClock } from "../support/stopped-clock.js";
+
+const UPGRADED = "HTTP/1.1 101 ";
+const [HANDSHAKE_MS, SILENCE_MS] = [10, 100];
+
+class FakeSocket extends EventEmitter {
+  sent = "";
+  bytesRead = 0;
+  writableLength = 0;
+  writable = true;
+  destroyed = false;
+  isPaused = false;
+
+  receive(text: string): void {
+    this.bytesRead += text.length;
+    this.emit("data", Buffer.from(text));
+  }
+
+  write(bytes: Buffer | string): boolean {
+    this.sent += bytes.toString();
+    return this.writableLength === 0;
+  }
+
+  end(bytes = ""): void {
+    this.write(bytes);
+    this.writable = false;
+  }
+
+  destroy(): void {
+    this.destroyed = true;
+  }
+
+  pause(): void {
+    this.isPaused = true;
+  }
+
+  resume(): void {
+    this.isPaused = false;
+  }
+}
+
+/** Returns the relays of the node "own", which can reach only the member "other". */
+function relaying(leader: string | null = "other") {
+  const upstreams: FakeSocket[] = [];
+  const monitored = new Set<{ look(nowMs: number, wasAsleep: boolean, silenceMs: number): void }>();
+  const address = {
+    monitored,
+    hasRoom: true,
+    admit: () => true,
+    turnAway() {},
+    gate: { admitted() {} },
+    limits: { handshakeMs: HANDSHAKE_MS },
+  };
+  const lane = {
+    relay() {
+      upstreams.push(new FakeSocket());
+      return upstreams.at(-1);
+    },
+  };
+  const relays = new Relays({
+    address,
+    name: "own",
+    leader: () => (leader === null ? null : { name: leader }),
+    laneTo: (member: string) => (member === "other" ? lane : null),
+  } as never);
+  const connect = ({ key = "key", pageOf = "" } = {}) => {
+    const client = new FakeSocket();
+    const isTaken =
+      pageOf === ""
+        ? relays.take(
+            { headers: { "sec-websocket-key": key } } as never,
+            client as never,
+            Buffer.from("head "),
+          )
+        : relays.takePage(pageOf, client as never);
+    return { client, isTaken, upstream: upstreams.at(-1) as FakeSocket };
+  };
+  const look = (nowMs: number, wasAsleep = false) => {
+    for (const relay of monitored) relay.look(nowMs, wasAsleep, SILENCE_MS);
+  };
+  return { address, connect, look, relays, upstreams };
+}
+
+describe("Relays (C13)", () => {
+  stoppedClock();
+
+  it("leaves the node its own clients, and tells others why it cannot relay them", () => {
+    expect([relaying("own").connect().isTaken, relaying().connect({ pageOf: "own" }).isTaken]).to.deep.equal([
+      false,
+      false,
+    ]);
+    expect(relaying(null).connect().client.sent).to.include("no leader");
+    expect(relaying("far").connect().client.sent).to.include("does not reach the leader far");
+    expect(relaying().connect({ key: "" }).client.sent).to.include("400");
+    expect(relaying().connect({ pageOf: "far" }).client.sent).to.include("no such member");
+  });
+
+  it("needs room for both sockets (C7)", () => {
+    const { address, connect, upstreams } = relaying();
+    address.hasRoom = false;
+    expect(connect().client.sent).to.include("503");
+    address.admit = () => false;
+    expect(connect().client.destroyed).to.equal(true);
+    expect(upstreams).to.deep.equal([]);
+  });
+
+  it("dials the leader for 16 clients at a time, and for pages apart from those", () => {
+    const { connect, upstreams } = relaying();
+    for (let count = 0; count < 20; count += 1) connect();
+    expect(upstreams).to.have.length(16);
+    upstreams[0]?.receive(UPGRADED);
+    expect(upstreams).to.have.length(17);
+    connect({ pageOf: "other" });
+    expect(upstreams).to.have.length(18);
+  });
+
+  it("passes a client's bytes on only after an upgrade", () => {
+    for (const [answer, passed] of [
+      [UPGRADED, "head more"],
+      ["HTTP/1.1 403", ""],
+    ] as const) {
+      const { client, upstream } = relaying().connect();
+      upstream.receive(answer);
+      client.receive("more");
+      expect([client.sent, upstream.sent, upstream.destroyed]).to.deep.equal([answer, passed, passed === ""]);
+    }
+  });
+
+  it("stops reading while the other socket is full, and writes nothing to an ended one", () => {
+    const { client, upstream } = relaying().connect();
+    upstream.receive(UPGRADED);
+    upstream.receive("a");
+    expect(upstream.isPaused).to.equal(false);
+    client.writableLength = 1;
+    upstream.receive("b");
+    expect(upstream.isPaused).to.equal(true);
+    client.emit("drain");
+    expect(upstream.isPaused).to.equal(false);
+    client.end();
+    upstream.receive("c");
+    expect(client.sent).to.equal(`${UPGRADED}ab`);
+  });
+
+  it("lets the last bytes out when one side closes, and forgets the relay when both have", () => {
+    for (const [first, second] of [
+      ["client", "upstream"],
+      ["upstream", "client"],
+    ] as const) {
+      const { address, connect } = relaying();
+      const sides = connect();
+      sides.upstream.receive(UPGRADED);
+      sides[first].emit("close");
+      expect(sides[second]).to.include({ writable: false, destroyed: false });
+      sides[second].emit("finish");
+      expect([sides[second].destroyed, address.monitored.size]).to.deep.equal([true, 1]);
+      sides[second].emit("close");
+      expect(address.monitored.size).to.equal(0);
+    }
+  });
+
+  it("refuses a client once if the handshake is late, and ignores a later answer", () => {
+    for (const pageOf of ["", "other"]) {
+      const { connect, look } = relaying();
+      const { client, upstream } = connect({ pageOf });
+      look(HANDSHAKE_MS - 1);
+      expect(client.sent).to.equal("");
+      look(HANDSHAKE_MS);
+      const refusal = client.sent;
+      expect(refusal).to.include("502");
+      look(HANDSHAKE_MS + 1);
+      upstream.receive(UPGRADED);
+      expect(client.sent).to.equal(refusal);
+    }
+  });
+
+  it("refuses only those that wait for the leader when it changes", () => {
+    const { connect, relays } = relaying();
+    connect().upstream.receive(UPGRADED);
+    const waiting = [connect(), connect({ pageOf: "other" })];
+    relays.leaderChanged();
+    expect(waiting.map(({ client }) => client.sent.includes("502"))).to.deep.equal([true, false]);
+  });
+
+  it("drops a silent relay, unless this process was stalled or a page is being computed", () => {
+    for (const [pageOf, unsent, wasAsleep, isDropped] of [
+      ["", 0, false, true],
+      ["", 0, true, false],
+      ["other", 0, false, false],
+      ["other", 1, false, true],
+    ] as const) {
+      const { connect, look } = relaying();
+      const { client, upstream } = connect({ pageOf });
+      upstream.receive(UPGRADED);
+      client.writableLength = unsent;
+      look(500);
+      look(499 + SILENCE_MS);
+      expect(client).to.include({ destroyed: false, sent: UPGRADED });
+      look(500 + SILENCE_MS, wasAsleep);
+      expect(client.destroyed).to.equal(isDropped);
+    }
+  });
+});
