@@ -16,6 +16,7 @@ export { Random } from "./random.js";
 export { givenSeed, seed, seeds } from "./seed.js";
 export { runSeedPool } from "./seed-pool.js";
 export type { SeedPoolOptions } from "./seed-pool.js";
+export { stoppedClock } from "./stopped-clock.js";
 export { byTier, itLong } from "./tier.js";
 export { PATIENCE_MS, PATIENT } from "./timings.js";
 export { until } from "./until.js";

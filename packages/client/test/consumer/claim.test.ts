@@ -1,8 +1,7 @@
-import { failure } from "@raftkv/kit";
+import { failure, stoppedClock } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Claim } from "../../dist/consumer/claim.js";
-import { stoppedClock } from "../support/stopped-clock.js";
 import { warningsOf } from "../support/warnings.js";
 
 describe("Claim (C12)", () => {

@@ -1,7 +1,7 @@
+import { stoppedClock } from "@raftkv/kit";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { Resumptions } from "../../dist/requests/resumptions.js";
-import { stoppedClock } from "../support/stopped-clock.js";
 
 describe("Resumptions (C15)", () => {
   const clock = stoppedClock();

@@ -1,6 +1,6 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { RelayPlanner } from "../../dist/transport/relay-planner.js";
-import { stoppedClock } from "../support/stopped-clock.js";
 
 const HINT = { name: "leader", address: "leader" } as never;
 const to = (address: string, { isRelayed = false, isOpen = true, nodeName = address } = {}) =>

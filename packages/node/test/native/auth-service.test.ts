@@ -1,10 +1,10 @@
+import { stoppedClock } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { Login } from "../../dist/auth/login.js";
 import { NOT_CURRENT, NO_LOGIN, WRONG_TICKET } from "../../dist/auth/refusals.js";
 import { AuthService } from "../../dist/native/auth-service.js";
-import { stoppedClock } from "../support/stopped-clock.js";
 
 const PASSWORD = { kind: "password", name: "bob" };
 

@@ -1,7 +1,7 @@
 import { EventEmitter } from "node:events";
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { Relays } from "../../dist/native/relays.js";
-import { stoppedClock } from "../support/stopped-clock.js";
 
 const UPGRADED = "HTTP/1.1 101 ";
 const [HANDSHAKE_MS, SILENCE_MS] = [10, 100];

@@ -1,6 +1,6 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { ConnectionMonitor } from "../../dist/net/connection-monitor.js";
-import { stoppedClock } from "../support/stopped-clock.js";
 
 /** Monitors connections that hold the given bytes. Both limits are 100. */
 function monitoring(kind: "unsentBytes" | "partialBytes", sizes: readonly number[]) {

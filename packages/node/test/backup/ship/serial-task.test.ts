@@ -1,6 +1,6 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { SerialTask } from "../../../dist/backup/ship/serial-task.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 describe("SerialTask", () => {
   const clock = stoppedClock();

@@ -1,10 +1,9 @@
-import { codeOf } from "@raftkv/kit";
+import { codeOf, stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { BackupError } from "../../../dist/backup/errors.js";
 import { Shipper } from "../../../dist/backup/ship/shipper.js";
 import { VERSION } from "../../../dist/base/version.js";
 import { encodedEntries, logInMemory } from "../../support/log-in-memory.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 const DAY_MS = 24 * 3_600_000;
 const LAST_LOG = { name: "log/last", first: 5, index: 7 };

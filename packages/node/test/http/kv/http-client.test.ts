@@ -1,6 +1,6 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { HttpClient } from "../../../dist/http/kv/http-client.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 /** Returns a client whose account has room for 10 bytes. */
 function connected() {

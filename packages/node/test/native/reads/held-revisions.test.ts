@@ -1,6 +1,6 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { HeldRevisions } from "../../../dist/native/reads/held-revisions.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 function newStore(rangeList = async (): Promise<unknown> => null) {
   const held: number[] = [];

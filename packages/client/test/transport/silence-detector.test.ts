@@ -1,0 +1,45 @@
+import { stoppedClock } from "@raftkv/kit";
+import { expect } from "chai";
+import { SilenceDetector } from "../../dist/transport/silence-detector.js";
+import { manualInterval } from "../support/manual-interval.js";
+
+describe("SilenceDetector", () => {
+  const clock = stoppedClock();
+
+  /** Returns a function that runs checks at the given times, with a timeout of 100 ms, and returns what they did. */
+  function watching(stream: object | null) {
+    const acts: string[] = [];
+    const peer = {
+      ping: () => acts.push(`ping ${clock.nowMs}`),
+      gone: () => acts.push(`gone ${clock.nowMs}`),
+    };
+    const check = manualInterval(() => new SilenceDetector(stream as never, 100, peer));
+    return (...times: number[]) => {
+      for (const ms of times) {
+        clock.nowMs = ms;
+        check();
+      }
+      return acts.splice(0);
+    };
+  }
+
+  it("pings from half of the timeout on, and gives up at the timeout", () => {
+    expect(watching(null)(49, 50, 99, 100)).to.deep.equal(["ping 50", "ping 99", "gone 100"]);
+  });
+
+  it("does not blame the peer if a check is late by more than its period", () => {
+    expect(watching(null)(50, 101, 151)).to.deep.equal(["ping 50", "ping 151"]);
+  });
+
+  it("takes newly read bytes as a sign of life", () => {
+    expect(watching({ bytesRead: 1 })(50, 100, 150)).to.deep.equal(["ping 100", "gone 150"]);
+  });
+
+  it("grants an extra timeout when waiting bytes have left", () => {
+    const stream = { bytesRead: 0, bytesWritten: 9, writableLength: 9 };
+    const checkAt = watching(stream);
+    checkAt(25);
+    stream.writableLength = 8;
+    expect(checkAt(50, 100, 150, 200, 250)).to.deep.equal(["ping 200", "gone 250"]);
+  });
+});

@@ -1,0 +1,23 @@
+import { codeOf } from "@raftkv/kit";
+import { expect } from "chai";
+import { RetryingLocation } from "../../../dist/backup/location/retrying.js";
+import { BackupError } from "../../../dist/backup/errors.js";
+
+describe("RetryingLocation", () => {
+  it("returns null for a missing object", async () => {
+    expect(await new RetryingLocation({ get: async () => null } as never).get("name")).to.equal(null);
+  });
+
+  it("retries neither a lasting error, nor an outage after it was closed", async () => {
+    for (const [code, isClosed] of [
+      ["BACKUP_DIVERGED", false],
+      ["BACKUP_UNAVAILABLE", true],
+    ] as const) {
+      const errors = [new BackupError(code, "once")];
+      const get = async () => (errors.length > 0 ? Promise.reject(errors.pop()) : null);
+      const location = new RetryingLocation({ get, close() {} } as never);
+      if (isClosed) location.close();
+      expect(await codeOf(location.get("name"))).to.equal(code);
+    }
+  });
+});

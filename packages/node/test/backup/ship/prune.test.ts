@@ -1,0 +1,50 @@
+import { expect } from "chai";
+import { oldestNeeded, prune } from "../../../dist/backup/ship/prune.js";
+import { sortable } from "../../../dist/backup/format/names.js";
+
+describe("oldestNeeded", () => {
+  it("finds the newest snapshot from before the retention period, but never the newest of all (B7)", () => {
+    const among = (...times: number[]) =>
+      oldestNeeded(times.map((timeMs) => ({ timeMs })) as never, 100, 10)?.timeMs;
+    expect([among(1), among(1, 2), among(1, 90, 99), among(1, 91, 99)]).to.deep.equal([undefined, 1, 90, 1]);
+    expect(
+      [among(1, 110, 2, 99), among(1, 111, 2, 99)],
+      "a date far in the future is passed over",
+    ).to.deep.equal([1, 2]);
+  });
+});
+
+describe("prune", () => {
+  const OURS = [`${sortable(1)}-1-1-1-1-0000000a`, `${sortable(1)}-0000000a-1`];
+  async function pruned(names: string[], isReleased: boolean) {
+    const steps: string[] = [];
+    const folder = {
+      location: { pages: () => [names.map((name) => ({ name }))] },
+      *snapshotFile() {
+        yield;
+        steps.push("verify");
+      },
+      remove: (removed: string[]) => steps.push(...removed.map((name) => name.replace(/\/.*/, ""))),
+    };
+    const count = await prune(folder as never, { index: 5 } as never, async () => {
+      steps.push("release");
+      return isReleased;
+    });
+    return { count, steps };
+  }
+
+  it("verifies the kept snapshot once, and then deletes manifests first (B7)", async () => {
+    expect(await pruned(OURS, true)).to.deep.equal({
+      count: 3,
+      steps: ["verify", "release", "snapshots", "parts", "log"],
+    });
+  });
+
+  it("deletes nothing that is not released", async () => {
+    expect(await pruned(OURS, false)).to.deep.equal({ count: null, steps: ["verify", "release"] });
+  });
+
+  it("leaves other files alone", async () => {
+    expect(await pruned(["notes.txt"], true)).to.deep.equal({ count: 0, steps: [] });
+  });
+});

@@ -1,0 +1,67 @@
+import { stoppedClock } from "@raftkv/kit";
+import { DEFAULT_LIMITS, ProtocolError, encodeRequests, watchCancelRequest } from "@raftkv/protocol";
+import { expect } from "chai";
+import { Inbox } from "../../dist/native/inbox.js";
+
+/** Returns an inbox whose client may have one request in progress. */
+function narrowInbox() {
+  const seen: string[] = [];
+  const window = {
+    hasRoom: true,
+    began() {
+      this.hasRoom = false;
+    },
+    ended() {
+      this.hasRoom = true;
+    },
+    frameReceived() {},
+    waitForThrottle() {},
+    noMore() {},
+    close() {},
+  };
+  const inbox = new Inbox({
+    limits: DEFAULT_LIMITS,
+    scheduler: { window: () => window } as never,
+    owner: {} as never,
+    serve: ({ requestId, deadlineMs }) => seen.push(`${requestId} within ${deadlineMs}`),
+    refuse: (id, { code }) => seen.push(`${id} ${code}`),
+    onFull: (isFull) => seen.push(isFull ? "full" : "free"),
+  });
+  return { inbox, seen };
+}
+
+const frameWith = (...deadlinesMs: number[]) =>
+  Buffer.from(encodeRequests(deadlinesMs.map((ms, at) => watchCancelRequest(at + 1, ms, 1))));
+
+describe("Inbox", () => {
+  const clock = stoppedClock();
+
+  it("starts requests in order with the time that they have left, and refuses those that are overdue", () => {
+    const { inbox, seen } = narrowInbox();
+    inbox.add(frameWith(10, 99, 100, 150, 0));
+    clock.nowMs = 100;
+    for (let i = 0; i < 4; i += 1) inbox.sent(1);
+    expect(seen).to.deep.equal([
+      "1 within 10",
+      "full",
+      "2 OVERLOADED",
+      "3 within 1",
+      "4 within 50",
+      "5 within 0",
+      "free",
+    ]);
+  });
+
+  it("is full while a frame waits, and starts nothing after the close", () => {
+    const { inbox, seen } = narrowInbox();
+    inbox.add(frameWith(0));
+    inbox.add(frameWith(0));
+    inbox.close();
+    inbox.sent(1);
+    expect(seen).to.deep.equal(["1 within 0", "full", "free"]);
+  });
+
+  it("rejects a frame without requests", () => {
+    expect(() => narrowInbox().inbox.add(frameWith())).to.throw(ProtocolError);
+  });
+});

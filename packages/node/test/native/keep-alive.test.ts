@@ -1,0 +1,50 @@
+import { stoppedClock } from "@raftkv/kit";
+import { expect } from "chai";
+import { KeepAlive } from "../../dist/native/keep-alive.js";
+
+function client() {
+  const sent: string[] = [];
+  const socket = { bytesRead: 0, bytesWritten: 0, writableLength: 0 };
+  const webSocket = { ping: () => sent.push("ping"), pong: () => sent.push("pong") };
+  return { keepAlive: new KeepAlive(webSocket as never, socket as never), sent, socket };
+}
+
+describe("KeepAlive", () => {
+  stoppedClock();
+  const DATA = Buffer.from("ab");
+
+  it("pings after half of the limit, and drops at the limit unless the node was asleep", () => {
+    const { keepAlive, sent } = client();
+    for (const ms of [49, 50, 99]) expect(keepAlive.silence(ms, false, 100)).to.equal(null);
+    expect(sent).to.deep.equal(["ping", "ping"]);
+    expect(keepAlive.silence(100, false, 100)?.kind).to.include("silent");
+    expect(keepAlive.silence(100, true, 100)).to.equal(null);
+  });
+
+  it("keeps a client that is still receiving data", () => {
+    const { keepAlive, socket } = client();
+    for (const ms of [50, 99, 150]) {
+      Object.assign(socket, { bytesWritten: 200, writableLength: 200 - ms });
+      expect(keepAlive.silence(ms, false, 100)).to.equal(null);
+    }
+  });
+
+  it("does not count a ping as part of an incomplete message, and answers it once", () => {
+    const { keepAlive, sent, socket } = client();
+    socket.bytesRead = 9;
+    keepAlive.heardPing(DATA);
+    expect(keepAlive.partialBytes).to.equal(1);
+    expect(keepAlive.silence(100, false, 100)?.kind).to.include("incomplete");
+    keepAlive.answerPing();
+    keepAlive.answerPing();
+    expect(sent).to.deep.equal(["pong"]);
+  });
+
+  it("allows 100 unsolicited frames between checks, besides the pongs that it asked for", () => {
+    const { keepAlive } = client();
+    keepAlive.silence(50, false, 100);
+    expect(Array.from({ length: 102 }, () => keepAlive.heardPong(DATA)).indexOf(false)).to.equal(101);
+    keepAlive.allowPings();
+    expect(keepAlive.heardPing(DATA)).to.equal(true);
+  });
+});

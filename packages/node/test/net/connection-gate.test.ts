@@ -1,0 +1,178 @@
+import { EventEmitter } from "node:events";
+import { stoppedClock } from "@raftkv/kit";
+import { expect } from "chai";
+import { ConnectionGate } from "../../dist/net/connection-gate.js";
+
+class FakeSocket extends EventEmitter {
+  destroyed = false;
+  writable = true;
+  writableLength = 0;
+
+  /** The HTTP status that was written, or 0. */
+  status = 0;
+
+  write(text: string): void {
+    this.status = Number(text.split(" ")[1]);
+  }
+
+  end(text: string): void {
+    this.write(text);
+  }
+
+  destroy(): void {
+    this.destroyed = true;
+    this.emit("close");
+  }
+}
+
+/** Returns a gate with room for two waiting connections and one page. Requests for "/call" belong to a protocol. */
+function guarded(change: object = {}) {
+  const server = new EventEmitter();
+  const served: string[] = [];
+  const serve = ({ url }: { url: string }) => served.push(url);
+  const gate = new ConnectionGate({
+    who: "clients",
+    waitingMax: 2,
+    requestsMax: 1,
+    unreadMs: 100,
+    lines: { warn() {} },
+    onTurnedAway() {},
+    onRequest: serve,
+    onUpgrade: serve,
+    ...change,
+  } as never);
+  const entrance = {
+    admit: () => true,
+    handler: { isCall: ({ url }: { url: string }) => url === "/call", call: serve },
+  };
+  gate.guard(server as never, entrance as never);
+  const connect = () => {
+    const socket = new FakeSocket();
+    server.emit("connection", socket);
+    return socket;
+  };
+  const request = (socket: FakeSocket, url: string, fields: object = {}) => {
+    const response = Object.assign(new EventEmitter(), {
+      end() {},
+      writeHead(status: number) {
+        socket.status = status;
+        return this;
+      },
+    });
+    server.emit("request", { socket, url, rawHeaders: [], ...fields }, response);
+    return response;
+  };
+  return { connect, entrance, gate, request, served, server };
+}
+
+describe("ConnectionGate", () => {
+  stoppedClock();
+
+  it("evicts the oldest waiting connection, and tells it why only if it is a writable client (C7)", () => {
+    for (const [who, writable, status] of [
+      ["clients", true, 503],
+      ["clients", false, 0],
+      ["members", true, 0],
+    ] as const) {
+      const { connect } = guarded({ who });
+      const oldest = Object.assign(connect(), { writable });
+      connect();
+      expect(oldest.destroyed).to.equal(false);
+      connect();
+      expect(oldest).to.include({ destroyed: true, status });
+    }
+  });
+
+  it("sends no HTTP to an upgraded connection that it evicts", () => {
+    const { gate } = guarded({ waitingMax: 0 });
+    const socket = new FakeSocket();
+    gate.adopt(socket as never);
+    expect(socket).to.include({ destroyed: true, status: 0 });
+  });
+
+  it("limits pages except liveness probes, and frees the places of a closed connection", () => {
+    const { connect, request, served } = guarded();
+    const socket = connect();
+    for (const url of ["/health", "/refused", "/livez", "/health"]) request(socket, url);
+    expect(socket.status).to.equal(503);
+    socket.destroy();
+    request(connect(), "/ready");
+    expect(served).to.deep.equal(["/health", "/livez", "/health", "/ready"]);
+  });
+
+  it("counts a connection as waiting again after its last page", () => {
+    const { connect, gate, request } = guarded();
+    const socket = connect();
+    const [first, second] = [request(socket, "/health"), request(socket, "/health")];
+    first.emit("close");
+    expect(gate.waiting).to.equal(0);
+    second.emit("close");
+    expect(gate.waiting).to.equal(1);
+  });
+
+  it("cuts a connection at its 17th unanswered request", () => {
+    const { connect, request, served } = guarded();
+    const socket = connect();
+    request(socket, "/call").emit("close");
+    for (let i = 0; i < 17; i += 1) request(socket, "/call");
+    expect([served.length, socket.destroyed]).to.deep.equal([1 + 16, true]);
+  });
+
+  it("refuses a call with 1,000 headers, or beyond the client limit", () => {
+    for (const [headers, hasRoom, status] of [
+      [999, true, 0],
+      [1_000, true, 431],
+      [0, false, 503],
+    ] as const) {
+      const { connect, entrance, request } = guarded();
+      entrance.admit = () => hasRoom;
+      const socket = connect();
+      request(socket, "/call", { rawHeaders: { length: 2 * headers } });
+      expect(socket.status).to.equal(status);
+    }
+  });
+
+  it("cuts a connection whose response has been unread for the whole limit", () => {
+    const { connect, gate, request } = guarded();
+    const socket = connect();
+    request(socket, "/health");
+    gate.look(500);
+    socket.writableLength = 1;
+    gate.look(599);
+    expect(socket.destroyed).to.equal(false);
+    gate.look(600);
+    expect(socket.destroyed).to.equal(true);
+  });
+
+  it("upgrades only a live connection without a body or an origin", () => {
+    for (const [headers, destroyed, status, upgrades] of [
+      [{}, false, 0, 1],
+      [{}, true, 0, 0],
+      [{ origin: "null" }, false, 403, 0],
+      [{ "content-length": "1" }, false, 400, 0],
+    ] as const) {
+      const { connect, served, server } = guarded();
+      const socket = Object.assign(connect(), { destroyed });
+      server.emit("upgrade", { socket, headers }, socket);
+      expect([socket.status, served.length]).to.deep.equal([status, upgrades]);
+    }
+  });
+
+  it("answers a client's error, unless the answer could be taken for that of a complete call (C1)", () => {
+    for (const [code, call, status, destroyed] of [
+      ["ERR_HTTP_REQUEST_TIMEOUT", "none", 408, false],
+      ["ERR_HTTP_REQUEST_TIMEOUT", "arriving", 0, false],
+      ["ECONNRESET", "none", 0, true],
+      ["HPE_INVALID_EOF_STATE", "none", 400, false],
+      ["HPE_INVALID_EOF_STATE", "arriving", 0, true],
+      ["HPE_HEADER_OVERFLOW", "arriving", 431, false],
+      ["HPE_HEADER_OVERFLOW", "complete", 0, true],
+    ] as const) {
+      const { connect, request, server } = guarded();
+      const socket = connect();
+      if (call !== "none") request(socket, "/call", { complete: call === "complete" });
+      server.emit("clientError", Object.assign(new Error(code), { code }), socket);
+      expect(socket, `${code}, ${call}`).to.include({ status, destroyed });
+    }
+  });
+});
