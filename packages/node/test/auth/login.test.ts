@@ -1,0 +1,40 @@
+import { expect } from "chai";
+import { TLSSocket } from "node:tls";
+import { MEMBER_USER } from "@raftkv/fsm";
+import { OwnLogin, loginOfSocket } from "../../dist/auth/login.js";
+import { ANN, twoUsers } from "./two-users.js";
+import { standIn } from "../support/stand-in.js";
+
+function loginWith(CN: unknown, authorized = true) {
+  const socket = {
+    authorized,
+    remoteAddress: "",
+    remotePort: 1,
+    getPeerCertificate: () => ({ subject: { CN } }),
+  };
+  Object.setPrototypeOf(socket, TLSSocket.prototype);
+  return loginOfSocket(standIn(socket));
+}
+
+describe("Login (A5)", () => {
+  it("is the user whom a verified certificate names", () => {
+    expect(loginWith("ann").numberIn(twoUsers())).to.equal(ANN.proven);
+  });
+
+  it("is nobody for an unverified, unknown or ambiguous name, and after a wrong password", () => {
+    for (const login of [
+      loginWith("ann", false),
+      loginWith("bob"),
+      loginWith(["ann", "root"]),
+      loginWith("ann").anonymous(),
+    ])
+      expect(login.numberIn(twoUsers())).to.equal(0);
+  });
+});
+
+describe("OwnLogin", () => {
+  it("is anonymous until a user has been created", () => {
+    const tables = [null, { ...twoUsers(), lastNumber: MEMBER_USER }, twoUsers()];
+    expect(tables.map((users) => new OwnLogin().numberIn(users))).to.deep.equal([0, 0, MEMBER_USER]);
+  });
+});

@@ -1,0 +1,118 @@
+import { expect } from "chai";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { serverId } from "raft-ts";
+import { CatchUp } from "../../dist/group/catch-up.js";
+import { manualTimers } from "../support/manual-timers.js";
+import { standIn } from "../support/stand-in.js";
+
+const KIB = 1024;
+const PAUSE_MS = 10;
+
+/** Builds a member whose election timeout is 100 ms. `delivered` lists the `prevLogIndex` of each append. */
+function member() {
+  const delivered: number[] = [];
+  const throttle: string[] = [];
+  const store = { unapplied: 0 };
+  const cpuThrottle = {
+    pauseMs: () => PAUSE_MS,
+    hurry: () => throttle.push("hurry"),
+    ease: () => throttle.push("ease"),
+    done() {},
+  };
+  const catchUp = new CatchUp(
+    standIn({ pace: { electionTimeoutMs: 100 }, cpuThrottle, unapplied: () => store.unapplied }),
+    ({ prevLogIndex }) => delivered.push(prevLogIndex),
+  );
+  const append = (prevLogIndex: number, { lag = 20_001, length = 1, term = 1 } = {}) =>
+    catchUp.holds(
+      standIn({
+        kind: "appendRequest",
+        from: "a",
+        term,
+        prevLogIndex,
+        commitIndex: prevLogIndex + lag,
+        entries: { length },
+      }),
+    );
+  return { append, catchUp, delivered, store, throttle };
+}
+
+describe("CatchUp's pace (C5, C7, R4)", () => {
+  const pass = manualTimers();
+
+  it("delivers 128 KiB after each pause", () => {
+    const { append, delivered } = member();
+    for (const index of [1, 2, 3]) append(index, { length: 64 * KIB });
+    pass(2 * PAUSE_MS - 1);
+    expect(delivered).to.deep.equal([1, 2]);
+    pass(1);
+    expect(delivered).to.deep.equal([1, 2, 3]);
+  });
+
+  it("queues at most 16 MiB, and no repeated append", () => {
+    const { append, delivered } = member();
+    append(1);
+    append(1);
+    append(1, { length: 2 });
+    append(2, { length: 16 * KIB * KIB - 3 });
+    append(3);
+    pass(50);
+    expect(delivered).to.deep.equal([1, 1, 2]);
+  });
+
+  it("waits for the store only while it is far behind", () => {
+    const { append, delivered, store } = member();
+    append(1, { length: 128 * KIB });
+    append(2, { lag: 20_000 });
+    store.unapplied = 8_193;
+    pass(PAUSE_MS);
+    expect(delivered).to.deep.equal([]);
+    store.unapplied = 8_192;
+    pass(5);
+    store.unapplied = 8_193;
+    pass(PAUSE_MS);
+    expect(delivered).to.deep.equal([1, 2]);
+  });
+
+  for (const [from, count] of [
+    ["a", 11],
+    ["b", 10],
+  ] as const)
+    it(`delivers ${count} of 11 appends from a if it hears from ${from} just after the election timeout`, async () => {
+      const { append, catchUp, delivered } = member();
+      for (let index = 0; index < 11; index += 1) append(index, { length: 128 * KIB });
+      pass(111);
+      catchUp.holds(standIn({ kind: "heartbeatRequest", from }));
+      await nextTurn();
+      expect(delivered).to.have.length(count);
+      expect(append(11, { lag: 0 })).to.equal(false);
+    });
+
+  it("drops the appends of an earlier term and of a lost connection", () => {
+    const { append, catchUp, delivered } = member();
+    append(1);
+    append(1, { term: 2 });
+    catchUp.connectionLost(serverId("b"));
+    pass(PAUSE_MS);
+    append(2, { term: 2 });
+    catchUp.connectionLost(serverId("a"));
+    pass(PAUSE_MS);
+    expect(delivered).to.deep.equal([1]);
+  });
+
+  for (const [gain, change] of [
+    [1_999, "hurry"],
+    [2_000, ""],
+    [4_000, ""],
+    [4_001, "ease"],
+  ] as const)
+    it(`tells the throttle ${change ? `to ${change}` : "nothing"} if a lag of 100,000 shrinks by ${gain} in 4 s`, () => {
+      const { append, throttle } = member();
+      pass(4_000);
+      for (const lag of [100_000, 100_000, 100_000 - gain]) {
+        append(1, { lag });
+        pass(2_000);
+      }
+      expect(throttle.join()).to.equal(change);
+    });
+});

@@ -1,0 +1,217 @@
+import { expect } from "chai";
+import { logIndex, term } from "raft-ts";
+import { Members } from "../../../dist/group/members/members.js";
+import type { MembersRequester } from "../../../dist/group/members/members.js";
+import { viewWith } from "./views.js";
+import type { Roles } from "./views.js";
+import { standIn } from "../../support/stand-in.js";
+
+/** The leader "a" of term 1, whose core the test plays. Index 5 is committed, and requests expire at 1,000 ms. */
+class Leader {
+  readonly #actions: string[] = [];
+  readonly reportedCommits: boolean[] = [];
+  readonly raft = { isLeader: true, configurationIndex: 5, commitIndex: 5, termAt: (): number | null => 1 };
+  readonly members: Members;
+  readonly requester: MembersRequester = {
+    expiresAtMs: 1_000,
+    done: () => this.#actions.push("done"),
+    refused: ({ code }) => this.#actions.push(code),
+  };
+  knowsLeader = true;
+  logFormat = 8;
+
+  constructor(roles: Roles = {}) {
+    const view = viewWith(roles);
+    const configuration = { ...view.configuration, directory: view.directory };
+    const progress = ["B", "C"].map((id) => ({
+      id,
+      recentlyActive: true,
+      matchIndex: 5,
+      state: "replicate",
+    }));
+    const status = () => ({ id: "A", role: "leader", lastIndex: 5, configuration, progress });
+    this.members = new Members(
+      standIn({
+        raft: Object.assign(this.raft, { configuration, status }),
+        step: ({ kind }: { kind: string }) => this.#actions.push(kind),
+        leader: () => (this.knowsLeader ? { name: "b" } : null),
+        places: {
+          member: () => null,
+          runsAt: () => null,
+          logFormatOf: () => 8,
+          answered: () => ({ id: "D", peer: "d:1", client: "d:2" }),
+        },
+        reaches: () => true,
+        replaceAfterTicks: null,
+        logFormat: () => this.logFormat,
+        formatOfAll: () => this.logFormat,
+        onConfiguration: (_configuration: object, _index: number, isCommitted: boolean) =>
+          this.reportedCommits.push(isCommitted),
+      }),
+    );
+  }
+
+  /** Ends a turn in which the core's state changed like this. Returns the commands and answers since the last turn. */
+  turn(change: Partial<Leader["raft"]> = {}): string {
+    Object.assign(this.raft, change);
+    this.members.observe();
+    return this.#actions.splice(0).join(", ");
+  }
+
+  tick(nowMs: number): string {
+    this.members.tick(nowMs);
+    return this.turn();
+  }
+
+  remove(name: string): string {
+    this.members.change({ kind: "remove", name, serverId: null, force: false }, this.requester);
+    return this.turn();
+  }
+
+  transfer(to: string | null): string {
+    this.members.transfer(to, this.requester);
+    return this.turn();
+  }
+
+  list(): string {
+    this.members.listCommitted(this.requester);
+    return this.turn();
+  }
+
+  refuse(command: string, reason: string): boolean {
+    return this.members.refused(standIn({ command, reason }));
+  }
+}
+
+describe("Members' requests (R20, R21, C1)", () => {
+  let leader: Leader;
+  beforeEach(() => void (leader = new Leader()));
+
+  for (const [when, change, outcome] of [
+    ["it is committed", { commitIndex: 6 }, "done"],
+    ["another entry took its place", { commitIndex: 6, termAt: () => 2 }, "NOT_LEADER"],
+    ["its place is compacted", { commitIndex: 6, termAt: () => null }, "OUTCOME_UNKNOWN"],
+    ["the leader is deposed", { isLeader: false }, "OUTCOME_UNKNOWN"],
+  ] as const)
+    it(`answers an appended change with ${outcome} when ${when}`, () => {
+      expect(leader.remove("c")).to.equal("changeMembership");
+      leader.members.appended(logIndex(6), term(1));
+      expect([leader.turn(), leader.turn(change)]).to.deep.equal(["", outcome]);
+    });
+
+  it("redirects the changes that were not appended when it is deposed", () => {
+    leader.remove("c");
+    expect(leader.remove("b")).to.equal("");
+    expect(leader.turn({ isLeader: false, configurationIndex: 6 })).to.equal("NOT_LEADER, NOT_LEADER");
+    expect(leader.list()).to.equal("NOT_LEADER");
+  });
+
+  for (const [reason, next] of [
+    ["changeInFlight", "changeMembership"],
+    ["termNotCommitted", "changeMembership"],
+    ["noDataVoter", "QUORUM_AT_RISK"],
+    ["notLeader", "NOT_LEADER"],
+  ] as const)
+    it(`follows the core's refusal ${reason} with ${next}`, () => {
+      leader.remove("c");
+      expect(leader.refuse("transferLeadership", "expired")).to.equal(false);
+      expect([
+        leader.refuse("changeMembership", reason),
+        leader.refuse("changeMembership", reason),
+      ]).to.deep.equal([true, false]);
+      expect(leader.tick(0)).to.equal(next);
+    });
+
+  for (const [reason, ofTransfer, ofRemoval] of [
+    ["expired", "TRANSFER_FAILED", "changeMembership"],
+    ["notLeader", "NOT_LEADER", "NOT_LEADER"],
+  ] as const) {
+    it(`answers a transfer that ends as ${reason} with ${ofTransfer}`, () => {
+      leader.transfer(null);
+      expect(leader.refuse("changeMembership", reason)).to.equal(false);
+      leader.refuse("transferLeadership", reason);
+      expect(leader.tick(0)).to.equal(ofTransfer);
+    });
+
+    it(`continues its own removal with ${ofRemoval} if the transfer ends as ${reason}`, () => {
+      expect(leader.remove("a")).to.equal("transferLeadership");
+      leader.refuse("transferLeadership", reason);
+      expect(leader.tick(0)).to.equal(ofRemoval);
+    });
+  }
+
+  it("leaves its own removal to its successor", () => {
+    leader.remove("a");
+    expect(leader.turn({ isLeader: false })).to.equal("NOT_LEADER");
+  });
+
+  it("answers a transfer once it knows the outcome and the leader", () => {
+    expect(["a", "x", "b"].map((to) => leader.transfer(to))).to.deep.equal([
+      "done",
+      "MEMBER_NOT_FOUND",
+      "transferLeadership",
+    ]);
+    leader.knowsLeader = false;
+    expect(leader.turn({ isLeader: false })).to.equal("");
+    leader.knowsLeader = true;
+    expect(leader.turn()).to.equal("done");
+  });
+
+  it("holds lists and changes back until the configuration is committed (C8)", () => {
+    leader.turn({ configurationIndex: 6 });
+    expect([leader.list(), leader.remove("c"), leader.tick(0)]).to.deep.equal(["", "", ""]);
+    expect([leader.turn({ commitIndex: 6 }), leader.tick(99), leader.tick(100)]).to.deep.equal([
+      "done",
+      "",
+      "changeMembership",
+    ]);
+    expect(leader.reportedCommits).to.deep.equal([false, true]);
+  });
+
+  it("refuses a transfer, a list and a queued change at their deadline", () => {
+    leader.turn({ configurationIndex: 6 });
+    expect([leader.transfer("b"), leader.list(), leader.remove("c"), leader.tick(999)]).to.deep.equal([
+      "transferLeadership",
+      "",
+      "",
+      "",
+    ]);
+    expect([leader.tick(1_000), leader.tick(2_000)]).to.deep.equal([
+      "UNAVAILABLE, UNAVAILABLE, UNAVAILABLE",
+      "",
+    ]);
+  });
+
+  it("does not know the outcome of a begun change at its deadline", () => {
+    leader.remove("c");
+    expect(leader.tick(1_000)).to.equal("OUTCOME_UNKNOWN");
+  });
+
+  it("knows at a stop that a change failed only if it was not appended", () => {
+    for (const isAppended of [false, true]) {
+      leader.remove("c");
+      if (isAppended) leader.members.appended(logIndex(6), term(1));
+      leader.members.abandon();
+      expect(leader.turn()).to.equal(isAppended ? "OUTCOME_UNKNOWN" : "UNAVAILABLE");
+    }
+  });
+
+  it("binds an added member once, and without a deadline", () => {
+    leader = new Leader({ unstarted: "d" });
+    leader.turn({ configurationIndex: 6 });
+    expect([leader.tick(0), leader.tick(100), leader.turn({ commitIndex: 6 })]).to.deep.equal(["", "", ""]);
+    expect([leader.tick(200), leader.tick(1e9)]).to.deep.equal(["changeMembership", ""]);
+    leader.members.appended(logIndex(7), term(1));
+    expect(leader.turn({ commitIndex: 7 })).to.equal("");
+  });
+
+  it("changes the leases only if they differ and the log's format allows them (R19)", () => {
+    const lease = { electionTimeoutMicros: 1, marginPercent: 10 };
+    leader.logFormat = 2;
+    leader.members.setLeases(null, leader.requester);
+    leader.members.setLeases(standIn(lease), leader.requester);
+    leader.logFormat = 3;
+    leader.members.setLeases(standIn(lease), leader.requester);
+    expect(leader.turn()).to.equal("done, LEASES_REFUSED, changeLease");
+  });
+});

@@ -1,0 +1,26 @@
+import { expect } from "chai";
+import { Readers } from "../../../dist/group/reads/readers.js";
+import { standIn } from "../../support/stand-in.js";
+import { stoppedClock } from "../../support/stopped-clock.js";
+
+describe("Readers", () => {
+  const clock = stoppedClock();
+
+  it("are present while a client watches", () => {
+    const stores = [null, { onChanges: null }, { onChanges() {} }];
+    expect(stores.map((store) => new Readers().arePresent(standIn({ store })))).to.deep.equal([
+      false,
+      false,
+      true,
+    ]);
+  });
+
+  it("are present for a second after a read", () => {
+    const readers = new Readers();
+    readers.noteRead();
+    clock.nowMs = 999;
+    expect(readers.arePresent({ store: null })).to.equal(true);
+    clock.nowMs = 1_000;
+    expect(readers.arePresent({ store: null })).to.equal(false);
+  });
+});

@@ -1,0 +1,77 @@
+import { expect } from "chai";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { LogCompactedError, LogRangeError, groupId, logIndex } from "raft-ts";
+import { Applier } from "../../../dist/group/replica/applier.js";
+import { manualTimers } from "../../support/manual-timers.js";
+import { standIn } from "../../support/stand-in.js";
+
+/** Builds an applier that no client waits for. Reads from its log fail with `error`, if one is given. */
+function member(error?: Error) {
+  const failures: unknown[] = [];
+  const cached = (_group: number, from: number, to: number) =>
+    error ? null : Array.from({ length: to - from }, (_, at) => ({ index: from + at, size: 1 }));
+  const applier = new Applier(
+    standIn({
+      appliedIndex: 0,
+      log: { cached, read: () => Promise.reject(error) },
+      machine: () => ({ apply: (frames: object[]) => frames.map(() => null) }),
+      isAwaited: () => false,
+      onResult() {},
+      onApplied() {},
+      onTook() {},
+      onFailed: (failure: unknown) => failures.push(failure),
+    }),
+  );
+  const commit = (index: number) =>
+    applier.add({ from: logIndex(applier.commitIndex + 1), to: logIndex(index + 1) });
+  return { applier, commit, failures, applied: () => nextTurn().then(() => applier.appliedIndex) };
+}
+
+describe("Applier's pauses (R23, F4)", () => {
+  const pass = manualTimers();
+
+  it("collects 128 entries, or those of 25 ms", async () => {
+    const { applied, commit } = member();
+    commit(127);
+    pass(24);
+    expect(await applied()).to.equal(0);
+    commit(128);
+    expect(await applied()).to.equal(128);
+    commit(129);
+    pass(25);
+    expect(await applied()).to.equal(129);
+  });
+
+  for (const halt of ["stop", "suspend"] as const)
+    it(`applies nothing after a ${halt}, not even what it was reading`, async () => {
+      const { applied, applier, commit } = member();
+      commit(200);
+      await applier[halt]();
+      commit(400);
+      expect(await applied()).to.equal(0);
+    });
+
+  it("goes on only after the last of two installations", async () => {
+    const { applied, applier, commit } = member();
+    await Promise.all([applier.suspend(), applier.suspend()]);
+    commit(200);
+    applier.resume(logIndex(10));
+    expect(await applied()).to.equal(10);
+    applier.resume(logIndex(20));
+    expect(await applied()).to.equal(200);
+  });
+
+  const compacted = new LogCompactedError(groupId(1), logIndex(1), logIndex(5));
+  for (const [error, halt, isFatal] of [
+    [compacted, "suspend", false],
+    [new LogRangeError(groupId(1), 1, 201, 0), "suspend", false],
+    [new TypeError("bug"), "suspend", true],
+    [compacted, "stop", true],
+  ] as const)
+    it(`${isFatal ? "reports" : "expects"} a ${error.name} during a ${halt}`, async () => {
+      const { applied, applier, commit, failures } = member(error);
+      commit(200);
+      await applier[halt]();
+      expect([await applied(), failures]).to.deep.equal([0, isFatal ? [error] : []]);
+    });
+});

@@ -1,0 +1,55 @@
+import { expect } from "chai";
+import { serverId } from "raft-ts";
+import { HealingSender } from "../../../dist/group/snapshot/healing-sender.js";
+import { HEALING_TERM } from "../../../dist/group/snapshot/wire.js";
+import { senderParts } from "./sender-parts.js";
+import { standIn } from "../../support/stand-in.js";
+
+function member() {
+  const { done, options } = senderParts();
+  const store: { applied: number | null } = { applied: 10 };
+  const healing = new HealingSender(
+    standIn({ ...options, logBase: () => ({}), appliedIndex: () => store.applied }),
+  );
+  function hear(kind: string, fields = {}) {
+    healing.received(
+      serverId("b"),
+      standIn({ kind, term: HEALING_TERM, transfer: 1, next: 0, ...fields }),
+      0,
+    );
+    return done();
+  }
+  return { done, healing, hear, store, ask: (leastIndex: number) => hear("healRequest", { leastIndex }) };
+}
+
+describe("HealingSender (R26)", () => {
+  it("sends one snapshot if its store reaches the index", async () => {
+    const { ask, hear } = member();
+    expect(await ask(11)).to.equal("declined");
+    expect(await Promise.all([ask(10), ask(10)])).to.deep.equal(["begin 1", ""]);
+    expect([await hear("fetch"), await hear("done")]).to.deep.equal(["", "close"]);
+  });
+
+  it("declines the fetch of an unknown stream, unless it is meant for the leader", async () => {
+    const { hear } = member();
+    expect([await hear("fetch"), await hear("fetch", { term: 1 }), await hear("ack")]).to.deep.equal([
+      "declined",
+      "",
+      "",
+    ]);
+  });
+
+  it("declines everything once its own store is damaged", async () => {
+    const { ask, hear, store } = member();
+    await ask(10);
+    store.applied = null;
+    expect([await hear("fetch"), await ask(0)]).to.deep.equal(["declined", "declined"]);
+  });
+
+  it("tells a silent member that it has given up", async () => {
+    const { ask, done, healing } = member();
+    await ask(10);
+    healing.sender.tick(5_000);
+    expect(await done()).to.equal("close, declined");
+  });
+});

@@ -1,0 +1,202 @@
+import { expect } from "chai";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { readdirSync, rmSync } from "node:fs";
+import { temporaryDirectory } from "@raftkv/kit";
+import { Store } from "@raftkv/store";
+import { serverId } from "raft-ts";
+import { SnapshotReceiver } from "../../../dist/group/snapshot/receiver.js";
+import { HEALING_TERM } from "../../../dist/group/snapshot/wire.js";
+import { scratchDirectory } from "../../support/scratch-directory.js";
+import { SILENT } from "../../support/silent-logger.js";
+import { standIn } from "../../support/stand-in.js";
+
+const IDLE_MS = 5_000;
+
+async function chunksOfEmptyStore(): Promise<Buffer[]> {
+  const directory = temporaryDirectory();
+  const store = await Store.open(directory);
+  store.attachGroup({ smallState: () => new Map() });
+  const reader = await store.openSnapshot();
+  const chunks: Buffer[] = [];
+  for (let chunk = await reader.chunk(0); chunk !== null; chunk = await reader.chunk(chunks.length))
+    chunks.push(Buffer.from(chunk));
+  await reader.close();
+  await store.close();
+  rmSync(directory, { recursive: true });
+  return chunks;
+}
+
+describe("SnapshotReceiver (R23, S10)", () => {
+  afterEach(() => receiver.stop());
+  const directory = scratchDirectory();
+  const actions: string[] = [];
+  const node = { hasRoom: true, expects: true };
+  let chunks: Buffer[];
+  let receiver: SnapshotReceiver;
+
+  before(async () => void (chunks = await chunksOfEmptyStore()));
+  // Each test starts after "a", the leader of term 1, has announced a snapshot of index 10.
+  beforeEach(() => {
+    node.hasRoom = node.expects = true;
+    receiver = new SnapshotReceiver({
+      directory: directory.path,
+      storeOptions: {},
+      idleMs: IDLE_MS,
+      logger: SILENT,
+      expects: () => node.expects,
+      hasRoom: () => node.hasRoom,
+      isQuiet: () => false,
+      cpuThrottle: standIn({ pauseMs: () => 0, hurry: () => actions.push("hurry") }),
+      send: (to, { kind }) => actions.push(`${kind} to ${to}`),
+      onReceived: ({ term }) => actions.push(`offer in term ${term}`),
+    });
+    announce();
+    actions.length = 0;
+  });
+
+  const announce = ({ from = "a", term = 1, index = 10 } = {}) =>
+    receiver.begin(standIn({ from, term, base: { index } }), 0);
+  const begin = ({ from = "a", term = 1, index = 10, transfer = 1 } = {}) =>
+    receiver.message(serverId(from), standIn({ kind: "begin", term, transfer, base: { index } }), 0);
+  const chunk = (number: number, { term = 1, transfer = 1, nowMs = 0 } = {}) =>
+    receiver.message(
+      serverId("a"),
+      standIn({ kind: "chunk", term, transfer, number, bytes: chunks[number] }),
+      nowMs,
+    );
+
+  /** Waits for the disk, and returns what the receiver has done since the last call. */
+  async function done(): Promise<string[]> {
+    while (receiver.isWriting) await nextTurn();
+    return actions.splice(0);
+  }
+
+  it("fetches again after 500 ms, as long as the core expects the snapshot", async () => {
+    receiver.tick(499);
+    expect(await done()).to.deep.equal([]);
+    receiver.tick(500);
+    node.expects = false;
+    receiver.tick(1_000);
+    expect(await done()).to.deep.equal(["fetch to a"]);
+  });
+
+  it("takes no stream of another sender, another term or an earlier index", () => {
+    for (const other of [{ from: "b" }, { term: 2 }, { index: 9 }]) begin(other);
+    chunk(0);
+    expect(receiver.arriving).to.equal(null);
+  });
+
+  it("writes chunks only in order, and acknowledges duplicates", async () => {
+    begin();
+    chunk(1);
+    chunk(0, { transfer: 2 });
+    receiver.tick(500);
+    expect(await done()).to.deep.equal([]);
+    chunk(0, { nowMs: 15_000 });
+    begin();
+    chunk(0);
+    expect(await done()).to.deep.equal(["hurry", "ack to a", "ack to a"]);
+    expect(receiver.receivedBytes).to.equal(chunks[0]?.length);
+  });
+
+  it("queues at most 64 chunks for the disk", async () => {
+    begin();
+    await done();
+    for (let count = 0; count < 70; count += 1) chunk(0);
+    expect(await done()).to.have.length(64);
+  });
+
+  it("is stalled once no chunk has come for the idle time", () => {
+    expect(receiver.isStalled(IDLE_MS)).to.equal(false);
+    begin();
+    expect([IDLE_MS - 1, IDLE_MS].map((ms) => receiver.isStalled(ms))).to.deep.equal([false, true]);
+  });
+
+  it("lacks room only while it wants a snapshot and none is arriving (W12)", () => {
+    node.hasRoom = false;
+    receiver.tick(500);
+    expect(receiver.lacksRoom).to.equal(true);
+    begin();
+    expect(receiver.lacksRoom).to.equal(false);
+    receiver.discard();
+    expect(receiver.lacksRoom).to.equal(false);
+  });
+
+  it("waits a minute after the disk has filled up (W12)", async () => {
+    begin();
+    node.hasRoom = false;
+    chunk(0);
+    await done();
+    node.hasRoom = true;
+    receiver.tick(59_999);
+    expect(await done()).to.deep.equal([]);
+    receiver.tick(60_000);
+    expect(await done()).to.deep.equal(["fetch to a"]);
+  });
+
+  for (const [isWanted, endMs] of [
+    [false, IDLE_MS],
+    [true, 1_000],
+  ] as const)
+    it(`drops a deposed leader's ${isWanted ? "silent" : "unwanted"} stream after ${endMs} ms`, async () => {
+      begin();
+      await done();
+      receiver.release(0);
+      if (isWanted) announce({ from: "b", term: 2 });
+      receiver.tick(endMs - 1);
+      expect(receiver.arriving).not.to.equal(null);
+      receiver.tick(endMs);
+      expect(receiver.arriving).to.equal(null);
+    });
+
+  it("lets a deposed leader begin no new stream, and drops one that is too short", async () => {
+    begin();
+    receiver.release(0);
+    begin({ transfer: 2, index: 20 });
+    expect(receiver.arriving?.base.index).to.equal(10);
+    announce({ from: "b", term: 2, index: 11 });
+    expect(await done()).to.deep.equal(["fetch to b"]);
+  });
+
+  it("offers a deposed leader's snapshot in the next term, and tells both leaders", async () => {
+    begin();
+    receiver.release(0);
+    for (const number of chunks.keys()) chunk(number);
+    expect(await done()).to.deep.equal(chunks.map(() => "ack to a"));
+    expect(receiver.isStalled(IDLE_MS)).to.equal(false);
+    announce({ from: "b", term: 2 });
+    receiver.tick(1);
+    expect(receiver.healingBase).to.equal(null);
+    await receiver.install(async () => true);
+    expect(await done()).to.deep.equal(["offer in term 2", "done to a", "installedOther to b"]);
+  });
+
+  it("keeps the files after a cancelled installation, whatever follows", async () => {
+    begin();
+    for (const number of chunks.keys()) chunk(number);
+    await done();
+    const files = readdirSync(directory.path);
+    expect(await receiver.install(async () => false)).to.equal(false);
+    receiver.discard();
+    announce();
+    begin({ transfer: 2 });
+    await done();
+    expect(readdirSync(directory.path)).to.deep.equal(files);
+  });
+
+  it("leaves a stream alone while it installs another snapshot", async () => {
+    begin();
+    await receiver.install(async () => true);
+    expect(await done()).to.deep.equal([]);
+    expect(receiver.arriving).not.to.equal(null);
+  });
+
+  it("asks for a healing snapshot, and drops it when it is released (R26)", async () => {
+    announce({ term: HEALING_TERM });
+    begin({ term: HEALING_TERM });
+    expect(receiver.arrival).not.to.equal(null);
+    receiver.release(0);
+    expect(receiver.arrival).to.equal(null);
+    expect(await done()).to.deep.equal(["healRequest to a"]);
+  });
+});

@@ -1,0 +1,36 @@
+import { expect } from "chai";
+import type { Checkpoint } from "@raftkv/store";
+import { failure } from "@raftkv/kit";
+import { changedHead, sourceOf } from "../../../dist/group/snapshot/restored-head.js";
+import { standIn } from "../../support/stand-in.js";
+
+const state = new Map(["sessions", "session-owners", "leases"].map((name) => [name, Buffer.alloc(0)]));
+const HEAD: Checkpoint = standIn({ revision: 10, floor: 3, state });
+const bumped = (bumpRevision: number, markCompacted = false) =>
+  changedHead(HEAD, { bumpRevision, markCompacted });
+
+describe("changedHead (R23)", () => {
+  it("keeps leases and drops sessions", async () => {
+    expect((await bumped(0)).state).to.have.keys("leases");
+  });
+
+  it("raises the floor only on request", async () => {
+    expect(await bumped(5)).to.include({ revision: 15, floor: 3 });
+    expect(await bumped(5, true)).to.include({ revision: 15, floor: 15 });
+  });
+
+  it("raises the revision to at most 2^52", async () => {
+    expect(await bumped(2 ** 52 - 10)).to.include({ revision: 2 ** 52 });
+    expect((await failure(bumped(2 ** 52 - 9))).message).to.include("--bump-revision");
+  });
+});
+
+describe("sourceOf", () => {
+  it("tells apart the restores of one snapshot with different options", () => {
+    const heads = [HEAD, { ...HEAD, floor: 4 }, { ...HEAD, revision: 11 }];
+    const sources = heads.flatMap((head) =>
+      [true, false].map((isHeld) => sourceOf(Buffer.from("x"), head, isHeld)),
+    );
+    expect(new Set(sources).size).to.equal(6);
+  });
+});

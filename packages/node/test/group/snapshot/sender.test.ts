@@ -1,0 +1,92 @@
+import { expect } from "chai";
+import { serverId } from "raft-ts";
+import { SnapshotSender } from "../../../dist/group/snapshot/sender.js";
+import { senderParts } from "./sender-parts.js";
+import { standIn } from "../../support/stand-in.js";
+
+const PEER = serverId("b");
+
+/** Builds a leader that has announced a snapshot of index 8 in term 1. */
+function leader(more = {}) {
+  const { done, options } = senderParts();
+  const sender = new SnapshotSender({ ...options, ...more });
+  const announce = (index: number, fields = {}) =>
+    sender.announced(
+      [standIn({ kind: "installSnapshot", to: PEER, term: 1, withData: true, base: { index }, ...fields })],
+      0,
+    );
+  function hear(kind: string, { term = 1, transfer = 0, nowMs = 0 } = {}) {
+    sender.received(PEER, standIn({ kind, term, transfer, next: 0 }), nowMs);
+    return done();
+  }
+  function tick(nowMs: number) {
+    sender.tick(nowMs);
+    return done();
+  }
+  announce(8);
+  return { announce, done, hear, sender, tick };
+}
+
+describe("SnapshotSender (R23)", () => {
+  it("opens one stream for all fetches in the announcement's term", async () => {
+    const { hear } = leader();
+    expect(await hear("fetch", { term: 2 })).to.equal("");
+    expect(await Promise.all([hear("fetch"), hear("fetch")])).to.deep.equal(["begin 1", ""]);
+    expect(await hear("fetch")).to.equal("begin 1");
+    expect(await hear("done", { transfer: 2 })).to.equal("");
+    expect(await hear("done", { transfer: 1 })).to.equal("close, succeeded");
+  });
+
+  it("keeps a stream that reaches the index of a new announcement", async () => {
+    const { announce, done, hear, sender } = leader();
+    await hear("fetch");
+    announce(10);
+    announce(11, { withData: false });
+    expect(await done()).to.equal("");
+    announce(11);
+    expect([await done(), sender.coveredFor(PEER)]).to.deep.equal(["close", 11]);
+  });
+
+  it("announces again every 500 ms, and gives up after the idle time", async () => {
+    const { tick } = leader();
+    for (const [nowMs, action] of [
+      [499, ""],
+      [500, "announce"],
+      [999, ""],
+      [4_999, "announce"],
+      [5_000, "failed"],
+    ] as const)
+      expect(await tick(nowMs)).to.equal(action);
+  });
+
+  it("takes a request to keep the log as a sign of life only until it streams", async () => {
+    const { hear, tick } = leader();
+    await hear("keepLog", { nowMs: 5_000 });
+    expect(await tick(5_000)).to.equal("");
+    await hear("fetch", { nowMs: 5_000 });
+    await hear("keepLog", { nowMs: 10_000 });
+    expect(await tick(10_000)).to.equal("close, failed");
+  });
+
+  it("only finishes its open stream once it is deposed", async () => {
+    const { hear, sender, tick } = leader();
+    await hear("fetch");
+    sender.notLeading();
+    expect([await hear("fetch"), await tick(500)]).to.deep.equal(["", ""]);
+    expect([await hear("done", { transfer: 1 }), sender.sent]).to.deep.equal(["close", 1]);
+  });
+
+  it("closes a snapshot that opens after it was deposed", async () => {
+    const { hear, sender } = leader();
+    const actions = hear("fetch");
+    sender.notLeading();
+    expect(await actions).to.equal("close");
+  });
+
+  it("reports a failure to open, unless a later announcement has come", async () => {
+    const { announce, hear } = leader({ openSnapshot: () => Promise.reject(new Error("closed")) });
+    const actions = hear("fetch");
+    announce(9);
+    expect([await actions, await hear("fetch")]).to.deep.equal(["", "failed"]);
+  });
+});

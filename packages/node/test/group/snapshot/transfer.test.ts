@@ -1,0 +1,64 @@
+import { expect } from "chai";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { Transfer } from "../../../dist/group/snapshot/transfer.js";
+import { standIn } from "../../support/stand-in.js";
+
+/** Begins a stream of ten chunks. `sent` returns the numbers of those sent since its last call. */
+function stream(chunk = async (number: number) => (number < 10 ? Buffer.alloc(1) : null)) {
+  const numbers: (number | undefined)[] = [];
+  const failures: unknown[] = [];
+  const transfer = new Transfer(
+    standIn({
+      askedMs: 0,
+      reader: { chunk, release() {}, close() {} },
+      bandwidth: { take: () => 0 },
+      isQuiet: () => false,
+      send: ({ number }: { number?: number }) => numbers.push(number),
+      onSent() {},
+      onFailed: (error: unknown) => failures.push(error),
+    }),
+  );
+  transfer.begin();
+  return { failures, transfer, sent: () => nextTurn().then(() => numbers.splice(0).join("")) };
+}
+
+describe("Transfer (S10)", () => {
+  it("stays eight chunks ahead of the acknowledgements", async () => {
+    const { sent, transfer } = stream();
+    expect([await sent(), transfer.isFresh]).to.deep.equal(["01234567", true]);
+    transfer.acknowledged(1, 0);
+    transfer.acknowledged(0, 0);
+    expect([await sent(), transfer.isFresh]).to.deep.equal(["8", false]);
+  });
+
+  it("resends after a timeout that doubles", async () => {
+    const { sent, transfer } = stream();
+    await sent();
+    transfer.acknowledged(7, 0);
+    await sent();
+    for (const [nowMs, numbers] of [
+      [249, ""],
+      [250, "789"],
+      [749, ""],
+      [750, "789"],
+    ] as const) {
+      transfer.resume(7, nowMs);
+      expect(await sent()).to.equal(numbers);
+    }
+  });
+
+  it("does not send the chunk that it was reading when it was closed", async () => {
+    const { sent, transfer } = stream();
+    await transfer.close();
+    expect(await sent()).to.equal("");
+  });
+
+  it("reports a failed read only while it is open", async () => {
+    for (const isOpen of [true, false]) {
+      const { failures, sent, transfer } = stream(() => Promise.reject(new Error("unreadable")));
+      if (!isOpen) await transfer.close();
+      await sent();
+      expect(failures).to.have.length(isOpen ? 1 : 0);
+    }
+  });
+});

@@ -1,0 +1,151 @@
+import { expect } from "chai";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { Op, REPLY_ERROR } from "@raftkv/protocol";
+import { ClientState, Connection } from "../../dist/service/connection.js";
+import type { WriteCall } from "../../dist/service/forward/call.js";
+import type { PathRead } from "../../dist/service/reads/read-path.js";
+import { LoadLedger } from "../../dist/service/vitals/load-ledger.js";
+import { ANN, twoUsers } from "../auth/two-users.js";
+import { put } from "../support/service-calls.js";
+import { standIn } from "../support/stand-in.js";
+
+/** Connects the user ann. `done` returns what the node's parts and the client have seen since its last call. */
+function connect({ isServing = true, hasRoom = true } = {}) {
+  const actions: string[] = [];
+  const note = (action: string) => () => void actions.push(action);
+  const writes: WriteCall[] = [];
+  const reads: PathRead<unknown>[] = [];
+  const audited: string[] = [];
+  const window = {
+    hasRoom,
+    began() {},
+    ended() {},
+    noMore() {},
+    frameReceived() {},
+    waitForThrottle() {},
+    close() {},
+  };
+  const audit = {
+    actor() {},
+    applied() {},
+    refused: () => audited.push("refused"),
+    changed: (_actor: unknown, _change: unknown, isCertain: boolean) =>
+      audited.push(isCertain ? "changed" : "perhaps changed"),
+  };
+  const options = {
+    authority: { enabled: true, users: twoUsers, audit, prepare: () => put("k") },
+    budget: { reserve: (call: WriteCall) => writes.push(call), give() {} },
+    commandLimits: { keyBytesMax: 5, valueBytesMax: 5 },
+    forwarder: { add: note("forward"), answered: { revision: 3, whenApplied: note("await own writes") } },
+    readPath: { serve: (read: PathRead<unknown>) => reads.push(read), disconnected: note("disconnected") },
+    watches: {
+      publishedRevision: 3,
+      denialOf: () => null,
+      whyNot: () => null,
+      whyNoRoom: () => null,
+      begin: () => ({}),
+      cancel() {},
+    },
+    limits: { watchesPerConnection: 1 },
+    scheduler: { window: () => window },
+    ledger: new LoadLedger("a", () => null),
+    timings: { write: { observe() {} } },
+    traffic: { served: (kind: string) => actions.push(kind) },
+    serving: () => (isServing ? { store: null } : null),
+    whyNot: () => "forming",
+  };
+  const client = new ClientState(standIn(options), standIn({ kept: {}, onFull() {} }));
+  const connection = new Connection(client, ANN);
+  return {
+    audited,
+    client,
+    connection,
+    reads,
+    window,
+    writes,
+    done: () => actions.splice(0).join(", "),
+    write: (key = "k") =>
+      connection.write(put(key), 0, { done() {}, refused: ({ code }) => actions.push(code) }),
+    read: (fields = {}) => connection.query<null>(standIn({ linearizable: true, ...fields })),
+    ask: () =>
+      connection.askLeader(standIn([1, Op.memberList, 0]), (reply) =>
+        actions.push(reply.op === REPLY_ERROR ? reply.code : "reply"),
+      ),
+    watch: () => connection.watches(standIn({})).open(1, standIn({})),
+  };
+}
+
+describe("Connection", () => {
+  it("starts requests only when the client's share has room (C5)", () => {
+    const { ask, client, done, read, reads, window, write, writes } = connect({ hasRoom: false });
+    for (const request of [write, read, ask]) request();
+    expect([writes.length, reads.length, done()]).to.deep.equal([0, 0, ""]);
+    window.hasRoom = true;
+    client.share.resume();
+    expect([writes.length, reads.length, done()]).to.deep.equal([1, 1, "forward"]);
+  });
+
+  it("takes no requests once it is closed", () => {
+    const { ask, connection, done, read, reads, watch, write, writes } = connect();
+    connection.close();
+    connection.close();
+    for (const request of [write, read, ask]) request();
+    expect([writes.length, reads.length, done()]).to.deep.equal([0, 0, "disconnected"]);
+    expect(watch()).to.include({ code: "UNAVAILABLE" });
+  });
+
+  it("does not forward a write whose client left while it waited for the budget", () => {
+    const { connection, done, write, writes } = connect();
+    write();
+    connection.close();
+    writes[0]?.proceed();
+    expect(done()).to.equal("disconnected, failed, UNAVAILABLE");
+  });
+
+  it("refuses a write beyond the limits", () => {
+    const { done, write } = connect();
+    write("too long");
+    expect(done()).to.equal("failed, TOO_LARGE");
+  });
+
+  it("refuses the leader's calls while the node does not serve", () => {
+    const { ask, audited, done, write } = connect({ isServing: false });
+    for (const request of [write, ask]) {
+      request();
+      expect([done(), audited.pop()]).to.deep.equal(["failed, UNAVAILABLE", "refused"]);
+    }
+  });
+
+  it("makes a serializable read wait for the acknowledged writes (C10)", () => {
+    const { done, read, reads } = connect();
+    read({ linearizable: false });
+    expect([reads.length, done()]).to.deep.equal([0, "await own writes"]);
+  });
+
+  it("keeps a read for root unless it names what it needs (A2)", () => {
+    const { read, reads } = connect();
+    read();
+    read({ needs: "login" });
+    expect(reads.map((one) => one.denial(twoUsers())?.code)).to.deep.equal(["PERMISSION_DENIED", undefined]);
+  });
+
+  it("limits the watches of all its groups together (C7)", () => {
+    const { watch } = connect();
+    expect(watch()).to.equal(3);
+    expect(watch()).to.include({ code: "TOO_LARGE", limit: 1 });
+  });
+
+  for (const [result, field, lines] of [
+    [{ authRevision: 2 }, "authRevision", ["changed"]],
+    [{ code: "OUTCOME_UNKNOWN", facts: {} }, "message", ["perhaps changed"]],
+    [{ code: "OVERLOADED", facts: {} }, "message", []],
+  ] as const)
+    it(`audits a change of users as ${lines[0] ?? "nothing"} after ${JSON.stringify(result)}`, async () => {
+      const { audited, connection, writes } = connect();
+      const outcome = connection.changeAuth(standIn({}));
+      await nextTurn();
+      writes[0]?.succeed(standIn(result));
+      expect(await outcome).to.have.property(field);
+      expect(audited).to.deep.equal(lines);
+    });
+});

@@ -1,0 +1,38 @@
+import { expect } from "chai";
+import { unavailable } from "../../../dist/base/refusals.js";
+import { NOT_CONFIRMED } from "../../../dist/group/serving.js";
+import { ElectionWait } from "../../../dist/service/reads/election-wait.js";
+import { manualTimers } from "../../support/manual-timers.js";
+import { standIn } from "../../support/stand-in.js";
+
+function leaderless() {
+  const service = { leader: null as object | null, options: { requestTimeoutMs: 100 } };
+  const wait = new ElectionWait(standIn(service));
+  const read = { repeats: 0 };
+  return {
+    read,
+    service,
+    retries: (why: string = NOT_CONFIRMED) => wait.retries(read, unavailable(why), () => (read.repeats += 1)),
+  };
+}
+
+describe("ElectionWait (E4)", () => {
+  const pass = manualTimers();
+
+  it("repeats a read that lacked only a leader, once there is one", () => {
+    const { read, retries, service } = leaderless();
+    expect([retries("the store is damaged"), retries()]).to.deep.equal([false, true]);
+    pass(50);
+    expect(read.repeats).to.equal(0);
+    service.leader = {};
+    pass(25);
+    expect(read.repeats).to.equal(1);
+  });
+
+  it("tries a last time at the request timeout", () => {
+    const { read, retries } = leaderless();
+    retries();
+    pass(100);
+    expect([read.repeats, retries()]).to.deep.equal([1, false]);
+  });
+});

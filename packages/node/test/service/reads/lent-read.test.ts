@@ -1,0 +1,20 @@
+import { expect } from "chai";
+import { adaptLentRead } from "../../../dist/service/reads/lent-read.js";
+import { standIn } from "../../support/stand-in.js";
+
+describe("adaptLentRead", () => {
+  for (const [bytes, hasReplied] of [
+    [7, true],
+    [0, true],
+    [null, false],
+  ] as const)
+    it(`${hasReplied ? "never repeats" : "repeats"} a read that returns ${bytes}, whatever the lease says`, async () => {
+      for (const isAsync of [false, true]) {
+        const context = { permit: { isValid: () => !hasReplied } };
+        const read = adaptLentRead(standIn({ run: () => (isAsync ? Promise.resolve(bytes) : bytes) }));
+        const result = read.run(standIn({}), standIn(context));
+        expect(isAsync ? await result : result).to.equal(bytes ?? 0);
+        expect(context.permit.isValid()).to.equal(hasReplied);
+      }
+    });
+});

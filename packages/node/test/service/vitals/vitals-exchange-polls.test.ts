@@ -1,0 +1,150 @@
+import { expect } from "chai";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { ProtocolError, decodeDataMessage } from "@raftkv/protocol";
+import type { VitalsMessage } from "@raftkv/protocol";
+import { InvariantViolation, serverId } from "raft-ts";
+import { VitalsExchange } from "../../../dist/service/vitals/vitals-exchange.js";
+import { manualTimers } from "../../support/manual-timers.js";
+import { SILENT } from "../../support/silent-logger.js";
+import { standIn } from "../../support/stand-in.js";
+
+const B = serverId("B");
+const report = (fields = {}) => ({
+  status: { name: "b" },
+  boundsMs: [],
+  marks: [],
+  members: [],
+  samples: [],
+  nowMs: Date.now(),
+  wallMs: Date.now(),
+  ...fields,
+});
+
+/** Builds the member a, which has applied index 1. Its peer b supports `logFormat`, and c has never started. */
+function member(logFormat: number | null = 8, more = {}) {
+  const sent: VitalsMessage[] = [];
+  const members = [
+    { name: "a", serverId: "A" },
+    { name: "b", serverId: B },
+    { name: "c", serverId: null },
+  ];
+  const exchange = new VitalsExchange(
+    standIn({
+      formation: { record: { name: "a" }, members, member: (id: string) => (id === B ? members[1] : null) },
+      peers: {
+        accepted: {},
+        logFormatOf: () => logFormat,
+        whyUnreachable: () => "down",
+        send: (_to: string, _lane: string, bytes: Buffer) =>
+          sent.push(decodeDataMessage(bytes) as VitalsMessage),
+      },
+      activity: { recent: () => ({ samples: [], marks: [] }), nowMs: 0 },
+      authority: { forAnybody: () => "hidden" },
+      ledger: { list: () => [] },
+      logger: SILENT,
+      space: {},
+      clientCertificateEndMs: () => null,
+      group: () => null,
+      serving: () => null,
+      whyNot: () => "forming",
+      status: async () => ({ appliedIndex: 1 }),
+      ...more,
+    }),
+  );
+  const answer = (body: unknown, request = sent.at(-1)) =>
+    exchange.received(B, standIn({ ...request, kind: "vitalsResponse", json: JSON.stringify(body) }));
+  return { answer, exchange, sent };
+}
+
+describe("VitalsExchange's polls", () => {
+  const pass = manualTimers();
+
+  for (const [logFormat, state] of [
+    [null, "unreachable"],
+    [6, "older"],
+    [7, "late"],
+  ] as const)
+    it(`lists a silent member with log format ${logFormat} as ${state} (F10)`, async () => {
+      const all = member(logFormat).exchange.gather(0);
+      pass(400);
+      expect((await all).map((one) => one.state)).to.deep.equal(["answered", state, "unreachable"]);
+    });
+
+  it("asks for a whole number of seconds", () => {
+    const { exchange, sent } = member();
+    for (const [given, seconds] of [
+      [1.2, 2],
+      [-1, 0],
+      [NaN, 0],
+    ] as const) {
+      void exchange.gather(given);
+      expect(sent.pop()).to.include({ seconds });
+    }
+  });
+
+  it("matches each answer with its request, and asks no stranger", async () => {
+    const { answer, exchange, sent } = member();
+    const all = Promise.all([B, B, serverId("X")].map((id) => exchange.of(id)));
+    answer(report({ memoryBytes: 1 }), sent[0]);
+    pass(400);
+    expect((await all).map((vitals) => vitals && vitals.memoryBytes)).to.deep.equal([1, null, null]);
+  });
+
+  it("hides a report's secrets, and dates its samples by its own clock (A3)", async () => {
+    const { answer, exchange } = member();
+    const asked = exchange.of(B);
+    answer(
+      report({
+        whyNotServing: "key x is damaged",
+        nowMs: Date.now() + 3_600_000,
+        samples: [{ second: 3_700 }],
+      }),
+    );
+    expect((await asked)?.whyNotServing).to.equal("hidden");
+    expect((await asked)?.samples[0]?.second).to.be.closeTo(100, 60);
+  });
+
+  it("counts no store of a witness, or of a healing or failed member, as intact", async () => {
+    for (const [status, indexes] of [
+      [{}, [1, 2]],
+      [{ witness: true }, [1]],
+      [{ healing: "yes" }, [1]],
+      [{ failure: {} }, [1]],
+    ] as const) {
+      const { answer, exchange } = member();
+      const intact = exchange.intactStores();
+      answer(report({ status: { name: "b", appliedIndex: 2, ...status } }));
+      expect(await intact).to.deep.equal(indexes);
+    }
+  });
+
+  it("collects valid lists of clients from the members with log format 8", async () => {
+    expect(await member(7).exchange.clients()).to.deep.equal({ clients: [], missing: ["b", "c"] });
+    const { answer, exchange, sent } = member(8);
+    const loads = exchange.clients();
+    expect(sent).to.have.length(1);
+    for (const bad of ["text", [null]]) expect(() => answer(bad)).to.throw(ProtocolError);
+    answer([{ name: "app" }]);
+    expect(await loads).to.deep.equal({ clients: [{ name: "app" }], missing: ["c"] });
+  });
+
+  it("answers a request for its clients", async () => {
+    const { exchange, sent } = member();
+    exchange.received(B, standIn({ kind: "clientsRequest", group: 1, poll: 4 }));
+    await nextTurn();
+    expect(sent[0]).to.include({ poll: 4, json: "[]" });
+  });
+
+  it("fails the node only if its own report meets a bug", async () => {
+    const failures: string[] = [];
+    for (const error of [new Error("EMFILE"), new InvariantViolation("bug")]) {
+      const { exchange } = member(8, {
+        status: () => Promise.reject(error),
+        onFailed: () => failures.push(error.message),
+      });
+      exchange.received(B, standIn({ kind: "vitalsRequest" }));
+    }
+    await nextTurn();
+    expect(failures).to.deep.equal(["bug"]);
+  });
+});

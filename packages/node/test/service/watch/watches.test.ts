@@ -1,0 +1,98 @@
+import { expect } from "chai";
+import { nextTurn } from "@raftkv/protocol/timers";
+import type { Change } from "@raftkv/store";
+import { Watches } from "../../../dist/service/watch/watches.js";
+import { ANN, NOBODY, twoUsers } from "../../auth/two-users.js";
+import { ScriptedStore } from "../../support/watched-store.js";
+import { standIn } from "../../support/stand-in.js";
+
+const ALL_KEYS = { start: Buffer.from("a"), end: null };
+
+/** Builds a node whose clients may leave 10 bytes unread. */
+function node() {
+  const store = new ScriptedStore();
+  const users = { ...twoUsers({ enabled: false, rights: { toRead: () => null } }), changes: 0 };
+  const watches = new Watches({
+    unsentBytesMax: 10,
+    progressMs: 1_000,
+    store: () => store,
+    users: () => users,
+    whyNot: () => null,
+    onDenied() {},
+    onFailed(error) {
+      throw error;
+    },
+  });
+  function watch({ fromRevision = 0, watchId = 1, sink = { unsentBytes: 0, login: ANN } } = {}) {
+    const seen: unknown[] = [];
+    const form = {
+      eventOf: ({ revision }: Change) => revision,
+      bytesOf: () => 1,
+      tell: (events: number[]) => seen.push(...events),
+      denied: () => seen.push("denied"),
+    };
+    return {
+      seen,
+      sink,
+      watcher: watches.begin(standIn({ watchId, fromRevision, range: ALL_KEYS }), sink, standIn(form)),
+    };
+  }
+  function write(): void {
+    store.apply([[["k", null]]]);
+    store.tell();
+  }
+  return { store, users, watch, watches, write };
+}
+
+async function replay(): Promise<void> {
+  for (let turn = 0; turn < 10; turn += 1) await nextTurn();
+}
+
+describe("Watches (F6)", () => {
+  it("resumes a blocked watch at half the limit, but not one that was cancelled", async () => {
+    const { watch, watches, write } = node();
+    const { seen, sink, watcher } = watch();
+    const cancelled = watch({ sink, watchId: 2 });
+    sink.unsentBytes = 11;
+    write();
+    watches.cancel(2, sink);
+    sink.unsentBytes = 6;
+    watches.tick(0);
+    expect([watcher.state, watches.behind, watches.seenThrough(watcher)]).to.deep.equal(["blocked", 1, 0]);
+    sink.unsentBytes = 5;
+    watches.tick(0);
+    await replay();
+    expect([seen, cancelled.seen, watches.behind]).to.deep.equal([[1], [], 0]);
+  });
+
+  it("replays a snapshot's changes only to the watches that start within it", async () => {
+    const { store, watch, watches } = node();
+    const all = [1, 2, 3].map((fromRevision) => watch({ fromRevision }));
+    store.apply([[["k", null]], [["k", null]]]);
+    watches.applied();
+    expect(watches.behind).to.equal(2);
+    await replay();
+    expect(all.map(({ seen }) => seen)).to.deep.equal([[1, 2], [2], []]);
+  });
+
+  it("ends only the watches that have lost their permission, before the next event (A2)", () => {
+    const { users, watch, write } = node();
+    const all = [ANN, NOBODY].map((login) => watch({ sink: { unsentBytes: 0, login } }));
+    write();
+    Object.assign(users, { enabled: true, changes: 1 });
+    write();
+    expect(all.map(({ seen }) => seen)).to.deep.equal([
+      [1, 2],
+      [1, "denied"],
+    ]);
+  });
+
+  it("keeps nothing of a client that has gone", () => {
+    const { store, watch, watches } = node();
+    const { sink } = watch();
+    store.onChanges?.([]);
+    watches.disconnected(sink);
+    watches.cancel(1, sink);
+    expect([watches.size, watches.openAt(sink), store.onChanges]).to.deep.equal([0, undefined, null]);
+  });
+});

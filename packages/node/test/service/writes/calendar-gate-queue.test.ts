@@ -1,0 +1,41 @@
+import { expect } from "chai";
+import { CalendarGate } from "../../../dist/service/writes/calendar-gate.js";
+import { QUEUE_BYTES, gatedWrites } from "./gated-writes.js";
+import { standIn } from "../../support/stand-in.js";
+
+const NEW_LEADER = { leads: true, hasData: true, time: { isSettled: false, nowMs: () => 7 } };
+
+function gateOf(group: object | null = NEW_LEADER) {
+  const writes = gatedWrites();
+  return {
+    ...writes,
+    gate: new CalendarGate(() => (group === null ? null : standIn({ group })), writes.admit),
+  };
+}
+
+describe("CalendarGate's queue (F11)", () => {
+  it("holds writes only on a leader with data", () => {
+    for (const group of [null, { ...NEW_LEADER, leads: false }, { ...NEW_LEADER, hasData: false }]) {
+      const { gate, outcomes, write } = gateOf(group);
+      gate.pass(write());
+      expect(outcomes()).to.equal("increment");
+    }
+  });
+
+  it("lets renewals overtake (F5)", () => {
+    const { gate, outcomes, write } = gateOf();
+    gate.pass(write());
+    for (const kind of ["leaseKeepAlive", "sessionKeepAlive"]) gate.pass(write({ command: { kind } }));
+    expect(outcomes()).to.equal("leaseKeepAlive, sessionKeepAlive");
+  });
+
+  it("refuses writes beyond 32 MiB and at their deadline, and then has room again (C2)", () => {
+    const { gate, outcomes, write } = gateOf();
+    for (const bytes of [QUEUE_BYTES, 1, 1]) gate.pass(write({ bytes }));
+    gate.tick(99);
+    expect(outcomes()).to.equal("OVERLOADED");
+    gate.tick(100);
+    gate.pass(write());
+    expect([outcomes(), gate.isWaiting]).to.deep.equal(["OVERLOADED, OVERLOADED", true]);
+  });
+});

@@ -1,0 +1,104 @@
+import { expect } from "chai";
+import { nextTurn } from "@raftkv/protocol/timers";
+import { ROOM } from "../../../dist/base/room.js";
+import type { RoomReport } from "../../../dist/base/room.js";
+import { ClusterSpace } from "../../../dist/service/writes/cluster-space.js";
+import { standIn } from "../../support/stand-in.js";
+
+const ROOMY = { room: ROOM.writes, headroomBytes: 1_000 };
+
+/** Builds the leader A. A follower without a report runs an earlier release, and answers polls with `older.vitals`. */
+function leader(followers: Record<string, object | null>, roles = {}) {
+  const ids = Object.keys(followers);
+  const reported: number[] = [];
+  const older = { polls: 0, vitals: null as object | null };
+  const disk = {
+    room: ROOM.writes as number,
+    headroomBytes: 160,
+    neededBytes: 100,
+    thresholds: { writes: 100, deletes: 60 },
+    spend() {},
+  };
+  const configuration = { voters: ["A", ...ids], outgoing: [], witnesses: [], ...roles };
+  const group = {
+    leads: true,
+    status: { id: "A", commitIndex: 1, configuration, progress: ids.map((id) => ({ id, matchIndex: 1 })) },
+  };
+  const space = new ClusterSpace(
+    standIn({
+      disk,
+      segmentBytes: 10,
+      inflightBytes: () => 0,
+      onLess() {},
+      peers: {
+        rooms: new Map(Object.entries(followers).filter(([, report]) => report !== null)),
+        reaches: (id: string) => id !== "A",
+        reportRoom: ({ headroomBytes }: RoomReport) => reported.push(headroomBytes),
+      },
+      async vitalsOf() {
+        older.polls += 1;
+        return older.vitals;
+      },
+    }),
+  );
+  async function tick(nowMs = 0): Promise<void> {
+    space.tick(nowMs, standIn(group), NaN);
+    await nextTurn();
+    space.count(standIn(group));
+  }
+  return { disk, group, older, reported, space, tick };
+}
+
+describe("ClusterSpace's reports (W14)", () => {
+  it("reports a change of its level, or of more than a sixteenth of its headroom", async () => {
+    const { disk, reported, tick } = leader({});
+    for (const change of [{}, { headroomBytes: 170 }, { headroomBytes: 171 }, { room: ROOM.deletes }]) {
+      Object.assign(disk, change);
+      await tick();
+    }
+    expect(reported).to.deep.equal([160, 171, 171]);
+  });
+
+  it("names a better leader with data only if most voters have more room", async () => {
+    for (const [roles, better] of [
+      [{}, "B"],
+      [{ witnesses: ["B"] }, "C"],
+      [{ voters: ["A", "B"] }, null],
+    ] as const) {
+      const { disk, group, space, tick } = leader({ B: ROOMY, C: ROOMY }, roles);
+      disk.room = ROOM.deletes;
+      await tick();
+      expect(space.betterLeader(standIn(group))).to.equal(better);
+    }
+  });
+
+  for (const [diskFreeBytes, diskFull, room] of [
+    [110, false, "writes"],
+    [109, false, "deletes"],
+    [79, false, "deletes"],
+    [110, true, "deletes"],
+    [80, true, "deletes"],
+    [79, true, "upkeep"],
+  ] as const)
+    it(`finds room for ${room} on an older member's ${diskFull ? "full" : "low"} disk with ${diskFreeBytes} bytes`, async () => {
+      const { older, space, tick } = leader({ B: null });
+      older.vitals = { isDiskLow: true, status: { diskFreeBytes, diskFull } };
+      await tick();
+      older.vitals = null;
+      await tick(1_000);
+      expect([older.polls, space.room]).to.deep.equal([2, ROOM[room]]);
+    });
+
+  it("polls an older member early once writes have taken a sixteenth of its headroom", async () => {
+    const { older, space, tick } = leader({ B: null });
+    older.vitals = { status: { diskFreeBytes: 480 } };
+    await Promise.all([tick(), tick()]);
+    // A write takes three times its size.
+    space.spend(10);
+    await tick(999);
+    expect(older.polls).to.equal(1);
+    space.spend(1);
+    await tick(999);
+    expect(older.polls).to.equal(2);
+  });
+});
