@@ -1,5 +1,5 @@
+import { stoppedClock } from "@raftkv/kit";
 import { createHook } from "node:async_hooks";
-import { stoppedClock } from "./stopped-clock.js";
 
 /** Node sets `_onTimeout` to null when a timeout is cleared. */
 type Timeout = NodeJS.Timeout & { _idleTimeout: number; _onTimeout: (() => void) | null };

@@ -1,7 +1,7 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { Readers } from "../../../dist/group/reads/readers.js";
 import { standIn } from "../../support/stand-in.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 describe("Readers", () => {
   const clock = stoppedClock();

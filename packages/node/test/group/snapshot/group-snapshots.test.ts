@@ -1,3 +1,4 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { logIndex, serverId } from "raft-ts";
 import { GroupSnapshots } from "../../../dist/group/snapshot/group-snapshots.js";
@@ -5,7 +6,6 @@ import { HEALING_TERM } from "../../../dist/group/snapshot/wire.js";
 import { scratchDirectory } from "../../support/scratch-directory.js";
 import { SILENT } from "../../support/silent-logger.js";
 import { standIn } from "../../support/stand-in.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 const LEADER = serverId("a");
 const BASE = { index: 10, configuration: { voters: [LEADER], outgoing: [], learners: [], witnesses: [] } };

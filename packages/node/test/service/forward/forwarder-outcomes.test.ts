@@ -1,3 +1,4 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { MEMBER_USER } from "@raftkv/fsm";
@@ -9,7 +10,6 @@ import type { Call } from "../../../dist/service/forward/call.js";
 import { Forwarder } from "../../../dist/service/forward/forwarder.js";
 import { put } from "../../support/service-calls.js";
 import { standIn } from "../../support/stand-in.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 const refused = (code: string, facts = {}) => ({ kind: "refused", code, facts });
 /** The first call that a forwarder sends for a write opens its session. */

@@ -1,7 +1,7 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { Activity } from "../../../dist/service/vitals/activity.js";
 import { standIn } from "../../support/stand-in.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 describe("Activity", () => {
   const clock = stoppedClock();

@@ -1,8 +1,8 @@
+import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { FormatGate } from "../../../dist/service/writes/format-gate.js";
 import { QUEUE_BYTES, gatedWrites } from "./gated-writes.js";
 import { standIn } from "../../support/stand-in.js";
-import { stoppedClock } from "../../support/stopped-clock.js";
 
 /** Builds the gate of a leader whose log has format 1. */
 function gateOf(formatOfAll: number | null, more = {}) {
