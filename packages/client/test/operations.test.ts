@@ -333,12 +333,11 @@ describe("leases and locks", () => {
   it("a lease is lost if its keep-alives get no reply", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
-    const before = performance.now();
     const lease = await client.lease({ ttlSeconds: 0.2 });
     const { ttlMs } = lease;
     leader.script = () => null;
     const remaining = lease.remainingMs;
-    expect(remaining).to.be.at.most(ttlMs - (performance.now() - before) + ttlMs);
+    expect(remaining).to.be.at.most(ttlMs);
     await until("it is lost", () => lease.signal.aborted);
     expect(lease.signal.reason).to.include({ code: "LEASE_NOT_FOUND" });
     expect(lease.remainingMs).to.equal(0);
@@ -402,7 +401,7 @@ describe("leases and locks", () => {
       order.push("second");
       return lock;
     });
-    await until("it waits", () => order.length === 0);
+    await until("it waits", async () => (await clients[0]!.count({ prefix: "job/" })) === 2);
     const other = await clients[2]!.lock("job/other");
     await failure(clients[2]!.lock("job", { timeoutMs: 50 }), "TIMEOUT");
     expect(order).to.deep.equal([]);

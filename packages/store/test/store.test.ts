@@ -94,6 +94,8 @@ describe("Store", () => {
       "\xff\xff",
     ];
     for (const key of keys) await entry(store, [[key, `value of ${key}`]]);
+    const { entries } = await store.range({ range: { start: bytes(""), end: null } });
+    expect(entries.map(({ key }) => Buffer.from(key).toString("latin1"))).to.deep.equal(keys);
     for (const key of keys) await entry(store, [[key, null]]);
     for (const [i, key] of keys.entries()) {
       for (const other of keys) expect(read(store, other), `deleted ${other}`).to.equal(null);

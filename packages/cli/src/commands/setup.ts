@@ -119,6 +119,7 @@ function copyCommand({ shown }: SetupRequest, { host, name }: Machine): string {
 }
 
 function deployCommand(request: SetupRequest, machine: Machine): string {
+  if (kubernetesNamespace([machine]) !== null) return kubernetesRenewal(request.shown);
   return request.isEmbedded ? copyCommand(request, machine) : startCommand(request, machine);
 }
 
@@ -129,7 +130,8 @@ function firstSteps(request: SetupRequest, members: readonly Machine[]): string[
   if (namespace !== null) {
     // The manifests need a backup's location, and restore only from that one.
     const { backupTo, restore, shown } = request;
-    return backupTo === null || restore !== null ? [] : kubernetesInstall(shown, namespace, backupTo);
+    if (backupTo === null || (restore !== null && restore !== shellWord(backupTo))) return [];
+    return kubernetesInstall(shown, namespace, backupTo);
   }
   return [
     ...members.map((member) => startCommand(request, member)),
@@ -205,8 +207,6 @@ async function renewCertificates(request: SetupRequest): Promise<Outcome> {
     issued.some(({ kind, name }) => kind === "nodes" && name === member.name);
   // A node on this machine reads its certificate from the setup directory, so it needs no copy.
   const remoteMembers = members.filter((member) => isRenewed(member) && !isLocal(member));
-  if (!request.isNewCa && kubernetesNamespace(remoteMembers) !== null)
-    return { issued, members, next: [kubernetesRenewal(request.shown)] };
   const next = remoteMembers.map((member) => deployCommand(request, member));
   if (!request.isNewCa) return { issued, members, next };
   // With a new CA, everyone must trust it before any node presents its certificates. A node that is running from this
@@ -247,7 +247,7 @@ async function report(
       expires: expires.toISOString(),
     };
   });
-  if (json) return sayJson(context, { folders, next });
+  if (json) return sayJson(context, { folders, next, notes });
   const rows = folders.map(({ client, expires, path, peer }) => [path, client, peer, expires.slice(0, 10)]);
   if (rows.length === 0) say(context, `updated ${request.shown}`);
   else await sayTable(context, ["folder", "client", "peer", "expires"], rows);

@@ -5,10 +5,10 @@ import { BACKUP_VARIABLES, needsVariables } from "./backup.js";
 import { BACKUP_KEY } from "./folders.js";
 import type { Machine } from "./machines.js";
 
-/** Returns the namespace if the only member is `members=SERVICE.NAMESPACE.svc`, the pods' shared certificate. */
-export function kubernetesNamespace([first, ...others]: readonly Machine[]): string | null {
-  if (first?.name !== "members" || others.length > 0) return null;
-  return /\.([\w-]+)\.svc(?:\.|$)/.exec(first.host)?.[1] ?? null;
+/** Returns the namespace if a member is `members=SERVICE.NAMESPACE.svc`, the pods' shared certificate. */
+export function kubernetesNamespace(members: readonly Machine[]): string | null {
+  const pods = members.find(({ name }) => name === "members");
+  return /\.([\w-]+)\.svc(?:\.|$)/.exec(pods?.host ?? "")?.[1] ?? null;
 }
 
 function createCertificateSecret(directory: string): string {

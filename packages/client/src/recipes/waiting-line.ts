@@ -12,7 +12,7 @@ import type { RangeOptions } from "../kv/range-query.js";
 /** The number of hex digits of the lease id in an entry's key, which is enough for any id up to 2^53. */
 const LEASE_DIGITS = 14;
 const ENTRY_SUFFIX = new RegExp(`^[0-9a-f]{${LEASE_DIGITS}}$`);
-/** etcd's clients write their signed 64-bit lease id without padding. */
+/** etcd's own recipe writes the signed 64-bit lease id without padding. */
 const ETCD_SUFFIX = /^(-?)([1-9a-f][0-9a-f]{0,15})$/;
 
 const BACKOFF_MS = { first: 10, last: 500 };

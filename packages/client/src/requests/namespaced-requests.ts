@@ -72,6 +72,10 @@ class NamespacedCall implements Call {
     return this.#call.isOfVersion5 === true;
   }
 
+  get isOfVersion6(): boolean {
+    return this.#call.isOfVersion6 === true;
+  }
+
   get isBulk(): boolean {
     return this.#call.isBulk === true;
   }

@@ -9,7 +9,7 @@ describe("the preconditions of a request to /kv", () => {
       noneMatch: [1, 2, 3],
     });
     expect(preconditionsOf({ "if-match": " * " })).to.deep.equal({ match: "*", noneMatch: null });
-    expect(() => preconditionsOf({ "if-match": "x" })).to.throw();
+    expect(() => preconditionsOf({ "if-match": "x" })).to.throw("ETag");
   });
 
   it("run the operation exactly when RFC 9110 allows it", () => {

@@ -10,14 +10,15 @@ describe("Target", () => {
   });
 
   it("refuses a lone percent sign, and repeated or unknown parameters", () => {
-    expect(() => new Target("/kv/%a")).to.throw();
-    expect(() => new Target("/kv?a&a")).to.throw();
-    expect(() => new Target("/kv?a").allow("b")).to.throw();
+    expect(() => new Target("/kv/%a")).to.throw("lone %");
+    expect(() => new Target("/kv?a&a")).to.throw("given twice");
+    expect(() => new Target("/kv?a").allow("b")).to.throw("no parameter");
     expect(() => new Target("/kv?a").allow("a")).not.to.throw();
   });
 
   it("takes only a safe whole number above 0 as a count", () => {
     expect(["n", "absent"].map((name) => new Target("/kv?n=1").count(name))).to.deep.equal([1, undefined]);
-    for (const text of ["0", "1e3", 2 ** 53]) expect(() => new Target(`/kv?n=${text}`).count("n")).to.throw();
+    for (const text of ["0", "1e3", 2 ** 53])
+      expect(() => new Target(`/kv?n=${text}`).count("n")).to.throw("whole number");
   });
 });
