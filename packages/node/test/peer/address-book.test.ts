@@ -1,3 +1,5 @@
+// `AddressBook` learns from handshakes where members have moved. `elsewhere` returns the addresses to try besides a
+// member's configured one, and `asHeard` the member list with the addresses to pass on to others.
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import { expect } from "chai";
 import { AddressBook } from "../../dist/peer/formation/address-book.js";
@@ -53,11 +55,14 @@ describe("AddressBook.elsewhere (R25)", () => {
 });
 
 describe("AddressBook.asHeard (R25)", () => {
-  /** Handshakes with n2, each with what it said and where it was dialled, and the address that is told afterwards. */
+  /**
+   * Each case has a title, the handshakes with n2, and the expected address. A handshake is [the address that n2
+   * advertised, the address at which it was dialled or null if it dialled in]. Its configured address is n2:7501.
+   */
   const cases: readonly (readonly [string, readonly (readonly [string, string | null])[], string])[] = [
-    ["is the configured address while it answers there", [["inner:1", "n2:7501"]], "n2:7501"],
+    ["keeps the configured address while n2 answers there", [["inner:1", "n2:7501"]], "n2:7501"],
     [
-      "stays that when it dials in and says the same",
+      "keeps the configured address if n2 dials in with an unchanged advertised address",
       [
         ["inner:1", "n2:7501"],
         ["inner:1", null],
@@ -65,7 +70,7 @@ describe("AddressBook.asHeard (R25)", () => {
       "n2:7501",
     ],
     [
-      "is that again once it answers there",
+      "returns to the configured address once n2 answers there",
       [
         ["inner:1", "inner:1"],
         ["inner:1", "n2:7501"],
@@ -73,7 +78,7 @@ describe("AddressBook.asHeard (R25)", () => {
       "n2:7501",
     ],
     [
-      "is what it says when it dials in from a new place",
+      "uses the advertised address if n2 dials in with a new one",
       [
         ["n2:7501", "n2:7501"],
         ["new:1", null],
@@ -81,7 +86,7 @@ describe("AddressBook.asHeard (R25)", () => {
       "new:1",
     ],
     [
-      "is what it says when it answers only there",
+      "uses the advertised address if n2 answers only there",
       [
         ["inner:1", "n2:7501"],
         ["inner:1", "inner:1"],
@@ -89,12 +94,12 @@ describe("AddressBook.asHeard (R25)", () => {
       "inner:1",
     ],
   ];
-  for (const [title, handshakes, told] of cases) {
+  for (const [title, handshakes, expected] of cases) {
     it(title, () => {
       const addressBook = new AddressBook([]);
       for (const [advertisePeer, dialled] of handshakes)
         addressBook.heard(identity("n2", { advertisePeer }), identity("n1"), dialled);
-      expect(addressBook.asHeard([member("n2")])).to.deep.equal([member("n2", told)]);
+      expect(addressBook.asHeard([member("n2")])).to.deep.equal([member("n2", expected)]);
     });
   }
 });

@@ -155,7 +155,7 @@ describe("forming a cluster with --auto (R31)", () => {
       expect(new Set(await clusterIds(cluster)).size).to.equal(1);
     }));
 
-  it("keeps a second node with a founder's name from completing a round that another founder has left", () =>
+  it("forms only one cluster if a founder's twin tries to complete an abandoned attempt", () =>
     simulate(OPTIONS, async (cluster) => {
       const { initialCluster } = cluster.settings.get("n2") ?? {};
       const part = (one: string, other: string) => [cluster.cut(one, other), cluster.cut(other, one)];
@@ -163,7 +163,7 @@ describe("forming a cluster with --auto (R31)", () => {
         pattern.test(cluster.read(name, "node.json") ?? "");
       for (const name of cluster.names) cluster.wipe(name);
       cluster.plan("twin", { name: "n2", initialCluster, advertisePeer: cluster.peer("n2") });
-      // The twin starts first, so its wait for callers ends first.
+      // An empty node first waits in case an existing cluster dials it. The twin starts first, so its wait ends first.
       cluster.launch("twin");
       await pause(1_000);
       for (const name of ["n1", "n3"]) cluster.launch(name);

@@ -1,3 +1,6 @@
+// `Formation` decides which cluster a node belongs to and who its members are. `meet` gives it a peer's handshake, and
+// returns a refusal or null. `configured` gives it a configuration from the log, with its index and whether it is
+// committed. A founder is a node that starts in order to form a new cluster.
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -27,7 +30,7 @@ describe("Formation (R21, R25)", () => {
   });
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-  /** @param members as they stand in `--initial-cluster`, but for their addresses. */
+  /** @param members the entries of `--initial-cluster` without their addresses, such as "n1" or "n3/witness". */
   function formation(
     name: string,
     start: "init" | "join" | "auto",
@@ -130,7 +133,7 @@ describe("Formation (R21, R25)", () => {
     expect(n1.refusal?.code).to.equal("WRONG_CLUSTER");
   });
 
-  /** A member that has joined, and knows the members as they stand at `index`. */
+  /** Returns n1 after it has joined a cluster whose member list is from log index `index`. */
   function joined(index: number): { node: Formation; all: PeerMember[] } {
     const node = formation("n1", "join");
     const all = [member("n1", { serverId: node.record.serverId }), member("n2"), member("n3")];
@@ -196,7 +199,7 @@ describe("Formation (R21, R25)", () => {
     });
   });
 
-  it("dials the members again only after a handshake that tells a new address", () => {
+  it("redials the members only after a handshake with a new address", () => {
     const { all, node } = joined(5);
     events.length = 0;
     node.meet(formed("n2", all, 5));

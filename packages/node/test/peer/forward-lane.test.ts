@@ -4,13 +4,14 @@ import type { ForwardEnds } from "../../dist/peer/forward-lane.js";
 import type { Dialling } from "../../dist/peer/member-lane.js";
 
 describe("ForwardLane", () => {
-  it("is not dialled to a member that is away, or whose version does not know it", () => {
+  it("does not dial a member that is disconnected, or whose version lacks forwarding", () => {
     const untouched = new Proxy(
       {},
       { get: (_target, name) => expect.fail(`it dials, and asks for ${String(name)}`) },
     );
     const lane = new ForwardLane(untouched as Dialling, () => untouched as ForwardEnds);
     expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, false]);
+    // The second argument is the member's version of the peer protocol. Forwarding needs version 2.
     lane.found("127.0.0.1:0", 1);
     expect([lane.open(), lane.isUnknownThere]).to.deep.equal([false, true]);
     lane.found("127.0.0.1:0", 2);

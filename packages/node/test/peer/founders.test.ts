@@ -1,3 +1,6 @@
+// Founders are the nodes that form a new cluster. With --auto they do so in numbered rounds: if a founder's server id
+// changes, they give up on the round and start over in the next. `record` builds this node's state, and `peer` the
+// other node's handshake.
 import type { PeerIdentity } from "@raftkv/protocol";
 import { expect } from "chai";
 import { clusterIdOf } from "../../dist/data-dir/identity.js";
@@ -32,6 +35,7 @@ describe("founders that disagree (R31)", () => {
     }
   });
 
+  /** Each row has a title, the peer, the refusal from its identity check, and the expected code and next round. */
   const MEETINGS: [string, PeerIdentity, PeerRefusal | null, string | undefined, number][] = [
     ["agrees", inRound(1, 1), null, undefined, 1],
     ["has another id in this round", inRound(1, 1), CHANGED, "IDENTITY_CHANGED", 2],
@@ -101,6 +105,8 @@ describe("the checks of a peer's identity (R25)", () => {
   const [UNMET, EARLIER] = [three("n1", { serverId: null }), three("n1", { serverId: "earlier" })];
   const WITNESS = three("n2", { witness: true });
 
+  // Each row has a title, this node's record, the peer's handshake, and the expected refusal. "At a member" describes
+  // this node. A "grown" cluster has changed its members since it formed.
   // prettier-ignore
   const CASES: [string, Partial<NodeRecord>, Partial<PeerIdentity>, string | undefined][] = [
     ["a founder with the same list in another order", {}, { members: three().reverse() }, undefined],

@@ -9,7 +9,7 @@ import { LaneConnection } from "../../dist/peer/lane.js";
 import { createLogger } from "../../dist/log-lines/logger.js";
 import type { Logger } from "../../dist/log-lines/logger.js";
 
-const unheard = {
+const BASE_OPTIONS = {
   lane: "bulk",
   name: "n1",
   peerName: "n2",
@@ -27,14 +27,14 @@ const unheard = {
 
 describe("LaneConnection to an invalid address", () => {
   it("reports it without throwing, because the address may come from the log", () => {
-    const said: string[] = [];
+    const warnings: string[] = [];
     const lane = new LaneConnection({
-      ...unheard,
+      ...BASE_OPTIONS,
       address: "10.0.0.256:7501",
-      logger: { warn: (_facts: object, message: string) => said.push(message) } as unknown as Logger,
+      logger: { warn: (_facts: object, message: string) => warnings.push(message) } as unknown as Logger,
     });
     lane.dial();
-    expect(said).to.deep.equal(["no connection to n2: Invalid URL: ws://10.0.0.256:7501/v1/peer"]);
+    expect(warnings).to.deep.equal(["no connection to n2: Invalid URL: ws://10.0.0.256:7501/v1/peer"]);
     lane.close();
   });
 });
@@ -65,7 +65,7 @@ describe("LaneConnection to a peer that was away", () => {
 
   it("dials as soon as the peer has dialled in, but only once at a time", async () => {
     const [port = 0] = await freePorts(1);
-    const lane = new LaneConnection({ ...unheard, address: `127.0.0.1:${port}`, retryAfter: never });
+    const lane = new LaneConnection({ ...BASE_OPTIONS, address: `127.0.0.1:${port}`, retryAfter: never });
     lane.dial();
     await until("the first try to fail", () => retries === 1);
     await listen(port);
@@ -79,7 +79,7 @@ describe("LaneConnection to a peer that was away", () => {
   });
 });
 
-describe("LaneConnection to a peer that disconnects because of its messages", () => {
+describe("LaneConnection to a peer that disconnects right after each handshake", () => {
   it("backs off, although every handshake succeeds", async () => {
     const delaysMs: number[] = [];
     const retryAfter = (dial: () => void, delayMs: number): NodeJS.Timeout => {
@@ -106,7 +106,7 @@ describe("LaneConnection to a peer that disconnects because of its messages", ()
       }),
     );
     let ups = 0;
-    const options = { ...unheard, identity: () => identity, onUp: () => (ups += 1) };
+    const options = { ...BASE_OPTIONS, identity: () => identity, onUp: () => (ups += 1) };
     const lane = new LaneConnection({ ...options, address: `127.0.0.1:${port}`, retryAfter });
     lane.dial();
     await until("six connections are lost", () => delaysMs.length >= 6);

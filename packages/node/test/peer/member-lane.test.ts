@@ -11,7 +11,7 @@ const nowhere = async (): Promise<string> => `127.0.0.1:${await freePort()}`;
 describe("MemberLane after a change of address (R21)", () => {
   let old: WaitingNode;
   let lane: MemberLane;
-  /** Where the member answered, connection for connection. */
+  /** The address of each successful handshake, in order. */
   let met: string[];
 
   beforeEach(async () => {
@@ -47,7 +47,7 @@ describe("MemberLane after a change of address (R21)", () => {
     expect(lane.up).to.equal(true);
     const next = await WaitingNode.listen("n2", await freePort());
     try {
-      // The one before was mistyped.
+      // This corrects the first change, whose address was mistyped.
       lane.move(next.peer);
       expect(lane.up).to.equal(true);
       await until("the older connection is given up", () => old.connections === 0);

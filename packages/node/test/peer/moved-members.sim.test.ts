@@ -52,7 +52,7 @@ describe("a running member whose address is changed (R21)", () => {
       const [client, machine] = [await cluster.connect(), cluster.newMachine(follower)];
       await client.members.update(follower, { peer: peerOn(cluster.newMachine("mistyped")) });
       await expectAllToFollow(cluster, client);
-      // It is found again also where it was.
+      // Even after a restart, the follower is found at its old address.
       await cluster.stop(follower);
       await cluster.start(follower);
       await expectAllToFollow(cluster, client);
@@ -101,7 +101,7 @@ describe("members that come back with their data under other addresses (R25)", (
     expect((await client.members.list()).map(({ peer }) => peer)).to.deep.equal(
       cluster.names.map((name) => cluster.peer(name)),
     );
-    // A member that missed the change, and then moves without a list, knows no address at which anybody is.
+    // All members must get the change. One that missed it, and then moved without a list, could find nobody.
     await expectAllToFollow(cluster, client);
     await client.close();
   }
@@ -113,7 +113,7 @@ describe("members that come back with their data under other addresses (R25)", (
       await comeBack(cluster, {}, "none");
     }));
 
-  it("find each other without a list through one that has stayed, before and after the members were changed", () =>
+  it("find each other without a list if one has not moved, before and after `member update`", () =>
     simulate({}, async (cluster) => {
       await comeBack(cluster, newMachines(cluster, "n2", "n3"), "none");
       await updateAll(cluster);

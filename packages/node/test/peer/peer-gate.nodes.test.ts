@@ -77,7 +77,7 @@ describe("the peer address (R25, C6)", () => {
     expect(await refusalOf(honest())).to.equal("none");
   });
 
-  it("refuses a known name with another server id: its promises went with its disk", async () => {
+  it("refuses a known name with another server id, which has lost that member's votes and log", async () => {
     expect(await refusalOf({ ...honest(), serverId: "0123456789abcdef" })).to.equal("IDENTITY_CHANGED");
   });
 
@@ -93,7 +93,7 @@ describe("the peer address (R25, C6)", () => {
     expect(await refusalOf({ ...honest(), name: "n1" })).to.equal("UNKNOWN_MEMBER");
   });
 
-  it("refuses another cluster, another addressee, and versions that it does not speak", async () => {
+  it("refuses a wrong cluster id, a hello for another node, and an unsupported version", async () => {
     expect(await refusalOf({ ...honest(), clusterId: "0".repeat(32) })).to.equal("WRONG_CLUSTER");
     expect(await refusalOf({ ...honest(), to: "n3" })).to.equal("WRONG_NODE");
     expect(await refusalOf({ ...honest(), versionMin: 9, versionMax: 9 })).to.equal("UNSUPPORTED_VERSION");
@@ -121,7 +121,7 @@ describe("the peer address (R25, C6)", () => {
       expect(await takes({ [PEER_NAME_HEADER]: name }), name).to.equal(false);
   });
 
-  it("cuts a connection that begins with garbage", async () => {
+  it("closes a connection that begins with garbage", async () => {
     const { answer } = await dial(Buffer.from("garbage"));
     expect(answer).to.equal(null);
   });
@@ -146,6 +146,7 @@ describe("the peer address (R25, C6)", () => {
     Buffer.from("body"),
   ).bytes;
 
+  /** Sends a frame after a valid handshake, and returns whether the node closes the connection. */
   async function cutBy(frame: Buffer): Promise<boolean> {
     const { socket } = await dial(encodePeerHello(honest()));
     const closed = new Promise<boolean>((resolve) => socket.once("close", () => resolve(true)));
@@ -158,10 +159,10 @@ describe("the peer address (R25, C6)", () => {
     return cut;
   }
 
-  it("takes messages only for its group, and over a connection whose handshake named this cluster (R25)", async () => {
+  it("accepts messages only for its group, and only if the handshake named its cluster (R25)", async () => {
     const later = term((await nodes.leader()).term + 10);
     const ends = { from: serverId(honest().serverId), to: serverId(status.serverId) };
-    // Whatever else it says, a message of a later term makes a server adopt that.
+    // A server adopts the later term of a message, so its term shows whether it accepted this one.
     const message = { kind: "heartbeatResponse", ...ends, term: later, readRound: 0, sentMicros: 0 } as const;
     const termAfter = async (clusterId: string | null, group = 1): Promise<number> => {
       const frame = encodePeerFrame(groupId(group), [peerMessageToWire(message)]);
@@ -180,7 +181,7 @@ describe("the peer address (R25, C6)", () => {
     await nodes.leader();
   });
 
-  it("takes whole entries, and cuts the connection when a checksum, a place or a group is wrong (W2)", async () => {
+  it("closes the connection for an entry with a wrong checksum, index, length or group (W2)", async () => {
     expect(await cutBy(append(entry)), "whole").to.equal(false);
     const flipped = Buffer.from(entry);
     flipped[33] = (flipped[33] ?? 0) ^ 1;
@@ -196,7 +197,7 @@ describe("the peer address (R25, C6)", () => {
   });
 
   // This test ends n1, so it comes last.
-  it("believes a member, but no peer that it refuses, when told that it has lost data (R27)", async () => {
+  it("fails with OLDER_COPY on a member's evidence of lost data, but not on a stranger's (R27)", async () => {
     const floors = [{ serverId: status.serverId, term: 1e6, index: 1e6 }];
     expect(await refusalOf({ ...honest(), clusterId: "0".repeat(32), floors })).to.equal("WRONG_CLUSTER");
     expect((await nodes.status("n1")).failure).to.equal(null);

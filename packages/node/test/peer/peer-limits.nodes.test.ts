@@ -19,17 +19,17 @@ import {
 } from "@raftkv/protocol";
 import { ask } from "../support/http.js";
 
-/** A frame of a client (RFC 6455, 5.2) that is announced with so many bytes. */
+/** Returns the header of a client's WebSocket frame with this many bytes of payload (RFC 6455, 5.2). */
 function beginOfFrame(bytes: number): Buffer {
   const head = Buffer.from([0x82, 0xff, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0]);
   head.writeUInt32BE(bytes, 6);
   return head;
 }
 
-/** A connection of somebody who answers nothing, not even a goodbye. */
+/** A raw TCP client that never responds, not even to a close frame. */
 class Stranger {
   text = "";
-  /** The node has ended it. */
+  /** Whether the node has closed the connection. */
   isOver = false;
   readonly #socket: Socket;
 
@@ -63,7 +63,7 @@ describe("the peer address before a handshake (C7)", () => {
   const open: Stranger[] = [];
 
   beforeEach(async () => {
-    // No wait of a test lasts until a stranger is cut for its time alone.
+    // The handshake timeout outlasts every wait, so it cannot be what closes a connection.
     nodes = await startCluster({
       nodes: 1,
       settings: { maxWaitingPeers: 16, handshakeTimeoutMs: 2 * PATIENCE_MS },
@@ -73,7 +73,7 @@ describe("the peer address before a handshake (C7)", () => {
     for (const stranger of open.splice(0)) stranger.close();
   });
 
-  const figure = (name: string): Promise<number> =>
+  const metric = (name: string): Promise<number> =>
     metricOf(nodes.endpoint("n1"), `raftkv_peer_connections_${name}`);
 
   function stranger(of: "listenPeer" | "listenClient" = "listenPeer"): Stranger {
@@ -83,47 +83,47 @@ describe("the peer address before a handshake (C7)", () => {
     return one;
   }
 
-  const over = (one: Stranger): Promise<boolean> => until("the node has ended it", () => one.isOver);
+  const untilClosed = (one: Stranger): Promise<boolean> => until("the node has ended it", () => one.isOver);
 
   it("closes a connection that sends nothing, or no hello after its upgrade", async () => {
     nodes.change("n1", { handshakeTimeoutMs: 3_000 });
     await nodes.restart();
-    const cutBefore = await figure("cut_total");
+    const cutBefore = await metric("cut_total");
     const silent = stranger();
     const upgraded = await stranger().upgraded(PEER_PATH);
-    await over(silent);
+    await untilClosed(silent);
     expect(silent.text).to.match(/^HTTP\/1\.1 408 /);
-    await over(upgraded);
-    expect(await figure("cut_total")).to.equal(cutBefore + 1);
+    await untilClosed(upgraded);
+    expect(await metric("cut_total")).to.equal(cutBefore + 1);
   });
 
   it("turns away a gRPC client that has the wrong port", async () => {
     const lost = stranger();
     lost.write("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-    await over(lost);
+    await untilClosed(lost);
     expect([lost.text.slice(0, 12), nodes.failures.size]).to.deep.equal(["HTTP/1.1 400", 0]);
   });
 
   it("closes the oldest connection when too many have sent no hello", async () => {
     const first = await stranger().upgraded(PEER_PATH);
-    const refusedBefore = await figure("refused_total");
+    const refusedBefore = await metric("refused_total");
     const others = await Promise.all(Array.from({ length: 16 }, () => stranger().upgraded(PEER_PATH)));
-    await over(first);
-    expect(await figure("refused_total")).to.be.at.least(refusedBefore + 1);
+    await untilClosed(first);
+    expect(await metric("refused_total")).to.be.at.least(refusedBefore + 1);
     expect(others.length).to.equal(16);
   });
 
   it("closes a connection before it has buffered all of an oversized hello", async () => {
     const one = await stranger().upgraded(PEER_PATH);
-    const cutBefore = await figure("cut_total");
+    const cutBefore = await metric("cut_total");
     one.write(Buffer.concat([beginOfFrame(1024 * 1024), Buffer.alloc(PEER_HELLO_BYTES_MAX)]));
-    await over(one);
-    expect(await figure("cut_total")).to.equal(cutBefore + 1);
+    await untilClosed(one);
+    expect(await metric("cut_total")).to.equal(cutBefore + 1);
   });
 
   it("disconnects a refused peer soon, even if the peer does not close", async () => {
     const peer = await stranger().upgraded(PEER_PATH);
-    const refusedBefore = await figure("refused_total");
+    const refusedBefore = await metric("refused_total");
     const hello = {
       versionMin: PEER_VERSION_MIN,
       versionMax: PEER_VERSION_MAX,
@@ -143,11 +143,11 @@ describe("the peer address before a handshake (C7)", () => {
     const client = await stranger("listenClient").upgraded(CLIENT_PATH);
     const versions = { versionMin: PROTOCOL_VERSION_MIN, versionMax: PROTOCOL_VERSION_MAX };
     client.write(withHead(encodeHello({ ...versions, clusterId: "another", clientName: "test" }), true));
-    await over(peer);
-    await over(client);
+    await untilClosed(peer);
+    await untilClosed(client);
     expect(peer.text).to.contain("WRONG_NODE");
     expect(client.text).to.contain("another");
-    expect(await figure("refused_total")).to.equal(refusedBefore + 1);
+    expect(await metric("refused_total")).to.equal(refusedBefore + 1);
   });
 
   it("answers every HTTP request by saying that this is the wrong address", async () => {

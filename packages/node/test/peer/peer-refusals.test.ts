@@ -5,7 +5,7 @@ import { PeerRefusals } from "../../dist/peer/formation/peer-refusals.js";
 const EMPTY = { clusterId: null, start: "init", members: [] } as unknown as NodeRecord;
 
 describe("PeerRefusals of an empty node with --auto", () => {
-  it("believes a promised replacement only once the node has welcomed some cluster", () => {
+  it("reports a peer's REPLACING in place of its own WRONG_CLUSTER only after accepting a cluster", () => {
     const refusals = new PeerRefusals(true);
     refusals.refusedCluster({ code: "WRONG_CLUSTER", message: "n1 joins only another cluster" });
     refusals.refusedBy("n2", { code: "REPLACING", message: "the leader replaces that server" });

@@ -15,7 +15,10 @@ import { Sources } from "./sources.js";
 
 const REMIND_MS = 30_000;
 const NOTE_AGAIN_MS = 250;
-/** A store that was deleted to make room is recorded like a damaged one, with this text as what was expected (W15). */
+/**
+ * A store that is deleted to make room for a snapshot is treated as damaged (W15). Its `StoreCorruptError` has this
+ * text in `expected`, which tells it apart from real damage.
+ */
 const OUTDATED = "room for a snapshot beside this outdated store";
 
 export interface HealingOptions {
@@ -103,7 +106,7 @@ export class Healing {
     return true;
   }
 
-  /** Deletes an intact store whose space the leader's snapshot needs, and waits for that like a damaged one (W15). */
+  /** Deletes an intact store to make room for the leader's snapshot, and then heals as if it were damaged (W15). */
   giveUpStore(): void {
     const { directory, generation, store } = this.#options.replica;
     const mayHeal = store !== null && this.#healed < this.#options.healingsMax && !this.#options.isStopped();
@@ -188,7 +191,7 @@ export class Healing {
     snapshots.storeDamaged();
     if (damage.expected === OUTDATED) {
       logger.warn(`this node does not serve for now: ${this.reason}`);
-      // A restart comes here too, and finishes a deletion that was interrupted.
+      // This also runs after a restart, and then finishes a deletion that was interrupted.
       replica.discard(this.#suspended).then(() => snapshots.retry(), this.#options.onFailed);
       return;
     }

@@ -1,7 +1,7 @@
 import type { Logger } from "../../log-lines/logger.js";
 
 const REPORT_EVERY_MS = 10_000;
-/** A shorter transfer is worth waiting for, and its rate says too little about the rest. */
+/** No progress is shown before this time. Reads can wait for so short a transfer, and its rate predicts little. */
 const LASTING_MS = 1_000;
 const MIB = 1024 * 1024;
 
@@ -30,7 +30,7 @@ export class Arrival {
   textAt(nowMs: number): string | null {
     const [bytes, total, tookMs] = [this.#bytes, this.estimatedBytes, nowMs - this.#beganMs];
     if (tookMs < LASTING_MS) return null;
-    // Beyond the estimate, only the amount is true.
+    // Without a usable estimate or rate, only the amount received can be reported.
     if (bytes === 0 || bytes >= total) return `receiving a snapshot: ${Math.round(bytes / MIB)} MiB so far`;
     const seconds = Math.ceil((tookMs * (total - bytes)) / bytes / 1_000);
     const left = seconds < 120 ? `${seconds}s` : `${Math.round(seconds / 60)}m`;

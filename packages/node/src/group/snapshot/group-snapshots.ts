@@ -57,7 +57,12 @@ export interface SnapshotCounts {
   readonly receivedBytes: number;
 }
 
-/** Sends, receives and installs the snapshots of a data member (R23, S10). */
+/**
+ * Sends, receives and installs the snapshots of a data member (R23, S10). A snapshot has one of three purposes:
+ * - The leader sends it to a follower that lacks compacted entries. The Raft core "announces" such a snapshot.
+ * - Any member sends it to one whose store is damaged, which is called healing and uses `HEALING_TERM`.
+ * - A client downloads it as a backup, with `save`.
+ */
 export class GroupSnapshots {
   readonly #options: GroupSnapshotsOptions;
   readonly #bandwidth: Bandwidth;
@@ -78,7 +83,7 @@ export class GroupSnapshots {
       options.sendBytes(to, encodeSnapshotMessage({ group, ...toWire(message) }));
     const sending = {
       bandwidth: this.#bandwidth,
-      // Only the leader learns of the linearizable reads at every member.
+      // Only the leader can tell that the cluster has no active clients, as it sees all members' linearizable reads.
       isQuiet: () => raft.isLeader && isQuiet(),
       idleMs,
       openSnapshot: () => replica.openSnapshot(),

@@ -30,12 +30,18 @@ export async function changedHead(
   return { ...head, revision, state, floor: markCompacted ? revision : head.floor };
 }
 
-/** Stands in for a snapshot's digest, because two replays of a backup have the same state but not the same bytes. */
+/**
+ * Returns a substitute for a snapshot's digest, for a state that was replayed from a backup. A real digest would not
+ * do, because two replays have the same state but not the same bytes.
+ */
 export function replayedDigest(clusterId: string, { index, term }: Checkpoint): Buffer {
   return Buffer.from(`${clusterId} ${index} ${term} `);
 }
 
-/** Returns `Restored.source`. It covers the restore options, because different options produce different replicas. */
+/**
+ * Returns `Restored.source`, the fingerprint by which founders check that they were restored alike. It covers the
+ * restore options, because different options produce different replicas. `isHeld` means that expiry is suspended.
+ */
 export function sourceOf(digest: Buffer, { floor, revision }: Checkpoint, isHeld: boolean): string {
   const way = `${revision} ${floor}${isHeld ? " held" : ""}`;
   return createHash("sha256").update(digest).update(way).digest("hex").slice(0, 32);

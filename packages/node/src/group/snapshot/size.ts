@@ -1,8 +1,8 @@
 import type { Store } from "@raftkv/store";
 
-/** A snapshot spends six more bytes than a table on the lengths of a record. */
+/** A record's length fields take six more bytes in a snapshot than in a sorted table. */
 const LONGER_LENGTHS_BYTES = 6;
-/** The usual least size of a latest version. It stands in for those that are not in the tables yet. */
+/** The usual minimum size of a key's latest version. It is the estimate for keys that are not in the tables yet. */
 const LATEST_BYTES_MIN = 40;
 
 /**

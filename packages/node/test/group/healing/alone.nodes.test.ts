@@ -9,7 +9,7 @@ import { remedyFor } from "../../../dist/group/healing/remedy.js";
 import { ask } from "../../support/http.js";
 import { flipIn, groupDirectory, storeFiles } from "./damage.js";
 
-describe("damage that cannot heal (S12)", () => {
+describe("store damage with no other data member to heal from (S12)", () => {
   let nodes: LocalNodes;
 
   async function written(value: string): Promise<void> {
@@ -20,13 +20,14 @@ describe("damage that cannot heal (S12)", () => {
     await ask(nodes.endpoint("n1"), "/v1/admin/checkpoint", "POST");
   }
 
+  /** Waits until n1 fails with exit code 76, for damaged data, and returns its error. */
   async function failure(): Promise<Error> {
     const { cause } = await until("n1 ends", () => nodes.failures.get("n1") ?? null);
     expect(exitCodeOf(cause), String(cause)).to.equal(76);
     return cause as Error;
   }
 
-  it("ends a node that is alone, which names the key", async () => {
+  it("stops a single node with an error that names the key", async () => {
     await written(`paid in full${".".repeat(8_000)}`);
     await nodes.stop("n1");
     expect(existsSync(join(groupDirectory(nodes, "n1"), "running"))).to.equal(false);

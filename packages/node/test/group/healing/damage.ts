@@ -34,7 +34,7 @@ export function flipIn(nodes: LocalNodes, name: string, text: string, pattern = 
   return flipped;
 }
 
-/** A store that runs merges its tables, and removes the old ones. */
+/** Returns null if the file is gone, since a running store merges its tables and removes the old ones. */
 function openUnlessGone(path: string): number | null {
   try {
     return openSync(path, "r+");

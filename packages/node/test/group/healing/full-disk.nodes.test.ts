@@ -10,13 +10,13 @@ import { groupDirectory } from "./damage.js";
 const FULL = "/dev/full";
 
 describe("a damaged store on a full disk (R26, S12)", () => {
-  it(`does not end the node, which notes the damage once there is room, and heals (needs ${FULL})`, async function () {
+  it(`is not fatal: the node writes damaged.json later, and heals (needs ${FULL})`, async function () {
     if (!existsSync(FULL)) this.skip();
     const cluster = await ServiceNodes.start(2);
     const { nodes } = cluster;
     try {
       await nodes.start();
-      // Without a source the healing lasts.
+      // With the other member down, the healing cannot finish.
       await nodes.stop("n2");
       const note = join(groupDirectory(nodes, "n1"), "damaged.json");
       symlinkSync(FULL, `${note}.tmp`);

@@ -1,3 +1,5 @@
+// `Healing` replaces a damaged store with another member's snapshot. `takes` reports damage to it, and returns false if
+// that is fatal. `replaced` reports that a snapshot was installed.
 import { expect } from "chai";
 import { readdirSync, rmSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
@@ -72,7 +74,7 @@ describe("Healing, at its limits (R26, W15)", () => {
     expect(events).to.deep.equal(["begun", "failed"]);
   });
 
-  it("begins if the leader's snapshot is damaged, and counts the next damaged one against the limit", async () => {
+  it("starts if the leader's snapshot is damaged, and counts a second such one against the limit", async () => {
     const { events, healing, replica } = member();
     replica.damage = newDamage();
     expect(healing.replaced(logIndex(5))).to.equal(false);

@@ -30,7 +30,10 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
 
   after(() => nodes.close());
 
-  /** Puts a key whose value then lies only in the tables of the stores. Gives the leader first. */
+  /**
+   * Puts a key and checkpoints all nodes, so that its value is only in the stores' tables. Returns the nodes' names,
+   * the leader's first. On running nodes, `nodes.start()` just waits for the cluster to settle.
+   */
   async function settled(key: string): Promise<readonly [string, string, string]> {
     await nodes.start();
     await client.put(key, `the value of ${key}`);
@@ -45,7 +48,10 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
   const generation = (name: string): number => generationOf(nodes, name);
   const status = async (name: string): Promise<NodeStatus> => nodes.status(name);
 
-  /** Has all of a store read, by a snapshot, until it proves damaged. A merge under way may have copied the value unflipped. */
+  /**
+   * Downloads snapshots, which read the whole store, until the node notices the damage in store generation `damaged`.
+   * The bit is flipped before each attempt, because a running merge may have copied the intact value.
+   */
   async function untilNoticed(name: string, key: string, damaged: number): Promise<void> {
     const look = async (): Promise<true | null> => {
       if (generation(name) !== damaged || (await status(name)).healing !== null) return true;
@@ -60,7 +66,7 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
     await until(`${name} heals`, async () => (await status(name)).healing);
   }
 
-  async function untilWhole(key: string): Promise<void> {
+  async function untilHealed(key: string): Promise<void> {
     const { revision } = await client.put("last", key);
     await untilEqual(nodes, revision);
     expect((await client.get(key))?.text()).to.equal(`the value of ${key}`);
@@ -86,7 +92,7 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
     expect(seen).to.deep.equal(["first", "the value of watched"]);
     // The watch may have gone to another node, or been served from memory.
     await untilNoticed(leader, "watched", before);
-    await untilWhole("watched");
+    await untilHealed("watched");
     expect(generation(leader)).to.not.equal(before);
   });
 
@@ -99,11 +105,11 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
     expect(succeeded).to.equal(true);
     expect((await client.get("once"))?.version).to.equal(1);
     await untilNoticed(leader, "compared", before);
-    await untilWhole("compared");
+    await untilHealed("compared");
     expect(generation(leader)).to.not.equal(before);
   });
 
-  it("is not copied: a member that finds its own damage while it sends heals too", async () => {
+  it("is never copied to another member: a sender that finds its own damage heals too", async () => {
     const [leader, follower] = await settled("sent");
     const before = generation(leader);
     await nodes.stop(follower);
@@ -114,11 +120,11 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
     await until("the follower is whole", isWhole);
     // It may have asked the third member first.
     await untilNoticed(leader, "sent", before);
-    await untilWhole("sent");
+    await untilHealed("sent");
     expect(generation(leader)).to.not.equal(before);
   });
 
-  it("loses nothing when two heal at once, and the only whole store has the shorter log", async () => {
+  it("loses nothing when two members heal at once, and the only intact one has the shorter log", async () => {
     const [first, second, whole] = await settled("shared");
     await nodes.stop(whole);
     await client.put("on two", "acknowledged");
@@ -127,7 +133,7 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
     await untilNoticed(first, "shared", generation(first));
     const kept = [generation(first), generation(second)];
     await nodes.stop(first);
-    // The bits flip back, so only the note on the disk keeps the store from serving.
+    // Flipping again repairs the value ("uhe" is the damaged "the"), so only damaged.json keeps the store closed.
     expect(flipIn(nodes, first, "uhe value of shared")).to.be.above(0);
     await Promise.all([nodes.launch(first), nodes.launch(second)]);
     await Promise.all([untilHealing(first), untilHealing(second)]);
@@ -135,6 +141,7 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
       (await nodes.statuses()).every(({ leader }) => leader !== null),
     );
 
+    // While the intact member is down, the two report that they are healing, serve nothing, and keep their files.
     const endpoint = nodes.endpoint(first);
     expect(await ask(endpoint, "/health")).to.have.property("status", 200);
     expect((await ask(endpoint, "/health")).text).to.contain('"status":"healing"');
@@ -150,7 +157,7 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
     for (const name of [first, second]) expect(storeFiles(nodes, name, /\.ldb$/), name).to.not.have.length(0);
 
     await nodes.launch(whole);
-    await untilWhole("shared");
+    await untilHealed("shared");
     expect((await client.get("on two"))?.text()).to.equal("acknowledged");
     expect((await ask(endpoint, "/metrics")).text).to.match(/^raftkv_store_healed_total\S* 1$/m);
   });
@@ -172,11 +179,11 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
     };
     await until("the others have compacted what it lacks", look);
     await nodes.launch(follower);
-    await untilWhole("behind");
+    await untilHealed("behind");
   });
 
   // This one comes last, since it ruins a node.
-  it("ends the node where healing is switched off", async () => {
+  it("is fatal if maxHealings is 0", async () => {
     const [, follower] = await settled("kept");
     await nodes.stop(follower);
     flipIn(nodes, follower, "raftkv", /checkpoint$/);

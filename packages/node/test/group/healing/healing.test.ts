@@ -5,14 +5,17 @@ import { expect } from "chai";
 import { pino } from "pino";
 import { Healing } from "../../../dist/group/healing/healing.js";
 
-describe("a damaged store (S12, R26)", () => {
+describe("Healing.tick (S12, R26)", () => {
   const damage = new StoreCorruptError("table", "a checksum", "another");
   let directory: string;
 
   beforeEach(() => (directory = temporaryDirectory()));
   afterEach(() => rmSync(directory, { recursive: true }));
 
-  /** Returns what a node does that was already healing when it started, and is given a snapshot of `index`. */
+  /**
+   * Returns the next action of a member with a damaged store that has received a snapshot at `index`. The snapshot is
+   * usable only if it covers all that the member has applied, and does not go beyond its log.
+   */
   function stepAt(index: number, voters: readonly string[]): string {
     let taken = "waits";
     const healing = new Healing({
@@ -49,7 +52,7 @@ describe("a damaged store (S12, R26)", () => {
     });
   }
 
-  it("ends its node once no other member is left to heal from", () => {
+  it("fails if no other member is left to heal from", () => {
     expect(stepAt(9, ["a"])).to.equal("fails");
   });
 });

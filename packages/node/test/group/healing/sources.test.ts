@@ -1,3 +1,5 @@
+// `Sources` chooses the member to ask for a snapshot. `next(nowMs)` returns that member, or null while the previous one
+// has not timed out. `heard` reports data from a member.
 import { expect } from "chai";
 import { serverId } from "raft-ts";
 import { Sources } from "../../../dist/group/healing/sources.js";

@@ -3,8 +3,8 @@ import { expect } from "chai";
 import { nodeStatus } from "../../../dist/service/status.js";
 import type { StatusSource } from "../../../dist/service/status.js";
 
-describe("the status of a node whose hash finds the damage (S12)", () => {
-  it("says that the node heals", async () => {
+describe("nodeStatus (S12)", () => {
+  it("reports healing, and no hash, if computing the hash finds the store damaged", async () => {
     const group = { healing: null as { reason: string } | null, time: {}, history: { status: null } };
     const store = {
       async hashState(): Promise<never> {

@@ -5,6 +5,10 @@ import { HEALING_TERM } from "../../../dist/group/snapshot/wire.js";
 import { senderParts } from "./sender-parts.js";
 import { standIn } from "../../support/stand-in.js";
 
+/**
+ * Builds a member at applied index 10, from which a damaged peer requests snapshots. `hear` delivers a message and
+ * `ask` a request. Both return the member's reactions, such as "begin 1" for the start of stream 1.
+ */
 function member() {
   const { done, options } = senderParts();
   const store: { applied: number | null } = { applied: 10 };
@@ -30,7 +34,7 @@ describe("HealingSender (R26)", () => {
     expect([await hear("fetch"), await hear("done")]).to.deep.equal(["", "close"]);
   });
 
-  it("declines the fetch of an unknown stream, unless it is meant for the leader", async () => {
+  it("declines a fetch of an unknown stream, but ignores one that carries a real Raft term", async () => {
     const { hear } = member();
     expect([await hear("fetch"), await hear("fetch", { term: 1 }), await hear("ack")]).to.deep.equal([
       "declined",

@@ -1,3 +1,5 @@
+// `interrupted(step, action)` runs the action at that step of a snapshot transfer. It returns whether the same transfer
+// then "went on", or a second one "began anew".
 import { itLong } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -10,7 +12,7 @@ import {
 } from "../../support/interruptions.js";
 import { putMany } from "../../support/simulated.js";
 
-describe("a snapshot that is interrupted on its way", () => {
+describe("an interrupted snapshot transfer", () => {
   for (const [what, interrupt] of Object.entries(INTERRUPTIONS)) {
     itLong(`R23: goes on after ${what}`, async () => {
       expect(await interrupted(3, interrupt)).to.equal("went on");
@@ -31,7 +33,7 @@ describe("a snapshot that is interrupted on its way", () => {
     expect(outcome).to.equal("went on");
   });
 
-  itLong("tells its progress, and sends a client that knows only its receiver to the leader", async () => {
+  itLong("reports its progress, and sends a client that knows only its receiver to the leader", async () => {
     const outcome = await interrupted(1, async ({ cluster, receiver, sender }) => {
       const client = await cluster.connect({ endpoints: [cluster.endpoint(receiver)], timeoutMs: 1_000 });
       const mend = cluster.cut(sender, receiver, "snapshot");

@@ -6,7 +6,10 @@ import { standIn } from "../../support/stand-in.js";
 
 const PEER = serverId("b");
 
-/** Builds a leader that has announced a snapshot of index 8 in term 1. */
+/**
+ * Builds a leader that has announced a snapshot of index 8 in term 1. Its store is at index 10. `hear` delivers a
+ * follower's message. It and `tick` return the leader's reactions, such as "begin 1" for the start of stream 1.
+ */
 function leader(more = {}) {
   const { done, options } = senderParts();
   const sender = new SnapshotSender({ ...options, ...more });

@@ -1,3 +1,5 @@
+// A snapshot is installed in three steps. It is received into a second store, with the file checkpoint.incoming. The
+// log then records the snapshot as its new base, which is called the intent. Finally the stores are switched.
 import { constants } from "node:fs";
 import { itLong, until } from "@raftkv/kit";
 import { DATA_DIR, pause, simulate } from "@raftkv/kit/sim";
@@ -117,17 +119,20 @@ function withReceiver(
   });
 }
 
-/** The states in which a crash can leave an installation, in chronological order. */
+/**
+ * The states in which a crash can leave an installation, in chronological order. `reach` is the method of `Receiver`
+ * that gets there, and `isKept` says whether the snapshot survives the crash.
+ */
 const STATES = [
-  { state: "in the middle of receiving", reach: "receivePart", isKept: false },
-  { state: "whole, and the log knows nothing of it", reach: "receiveAll", isKept: false },
-  { state: "whole, and the log begins behind it", reach: "recordIntent", isKept: true },
-  { state: "installed, the old data not removed", reach: "install", isKept: true },
+  { state: "partly received", reach: "receivePart", isKept: false },
+  { state: "complete but not recorded in the log", reach: "receiveAll", isKept: false },
+  { state: "complete and recorded in the log", reach: "recordIntent", isKept: true },
+  { state: "installed beside the old store", reach: "install", isKept: true },
 ] as const;
 
 describe("a node that was killed while a snapshot was being installed (S10)", () => {
   for (const { state, reach, isKept } of STATES) {
-    it(`finds it ${state}: it starts, and ends equal`, () =>
+    it(`restarts and catches up if the snapshot was ${state}`, () =>
       withReceiver(async (receiver, revision, before) => {
         const { cluster, name } = receiver;
         await receiver[reach]();
@@ -182,7 +187,7 @@ describe("a node that was killed while a snapshot was being installed (S10)", ()
       expect(disk.looks).to.be.above(1);
     }));
 
-  it("is refused as damaged when its log begins behind a snapshot that is not there", () =>
+  it("fails with DAMAGED if the log has recorded a snapshot whose files are missing", () =>
     withReceiver(async (receiver) => {
       const { cluster, name, stores } = receiver;
       await receiver.recordIntent();

@@ -16,7 +16,7 @@ import { RawClient } from "../../support/raw-client.js";
 
 const CHUNKS = 40;
 
-/** Takes one chunk at a time, and each a turn later. */
+/** A fake HTTP response that accepts one chunk per event-loop turn, and records its peak number of listeners. */
 class SlowReader extends Writable {
   readonly req = { socket: new EventEmitter() };
   listenersMax = 0;
@@ -41,7 +41,7 @@ class SlowReader extends Writable {
 }
 
 describe("snapshot downloads (C7)", () => {
-  it("accumulate nothing while they wait for a slow reader", async () => {
+  it("leak no event listeners while they wait for a slow reader", async () => {
     const reader = {
       chunk: async (number: number) => (number < CHUNKS ? Buffer.alloc(8) : null),
       release: () => undefined,
@@ -56,7 +56,7 @@ describe("snapshot downloads (C7)", () => {
     expect(response.listenersMax).to.be.within(1, 4);
   });
 
-  it("end with their connection, including a request that is still queued", async () => {
+  it("free their slots when the connection closes, including that of a pipelined request", async () => {
     const nodes = await planCluster({
       nodes: 1,
       settings: { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "2" },
@@ -74,7 +74,7 @@ describe("snapshot downloads (C7)", () => {
       const pipelined = connect(Number(port), hostname);
       pipelined.on("error", () => undefined);
       pipelined.write(`GET /v1/snapshot HTTP/1.1\r\nhost: ${endpoint}\r\n\r\n`.repeat(2));
-      // Both are there then, before anybody else asks.
+      // Once data arrives, the node has both requests, ahead of any other.
       await once(pipelined, "data");
       await until("both are begun", async () => {
         const third = new AbortController();
@@ -92,28 +92,25 @@ describe("snapshot downloads (C7)", () => {
     }
   });
 
-  itLong(
-    "come to their end for who reads slowly, also where one value takes longer than anybody may be idle",
-    async () => {
-      const bytesMin = 24 * 1024 * 1024;
-      const sizes = { maxValueBytes: "32MiB", maxFrameBytes: "36MiB" };
-      const nodes = await startCluster({
-        nodes: 1,
-        settings: { ...sizes, snapshotIdleMs: "1000", clientSilenceMs: "2000" },
-      });
-      const endpoint = nodes.endpoint("n1");
-      const client = await RawClient.greeted(endpoint);
-      expect((await client.one(putRequest(1, 0, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(1);
-      client.close();
-      const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
-      let bytes = 0;
-      for await (const piece of response) {
-        bytes += (piece as Buffer).length;
-        await pause(10);
-      }
-      expect(bytes).to.be.greaterThan(bytesMin);
-    },
-  );
+  itLong("finish for a slow reader, even if one value takes longer than the idle timeouts", async () => {
+    const bytesMin = 24 * 1024 * 1024;
+    const sizes = { maxValueBytes: "32MiB", maxFrameBytes: "36MiB" };
+    const nodes = await startCluster({
+      nodes: 1,
+      settings: { ...sizes, snapshotIdleMs: "1000", clientSilenceMs: "2000" },
+    });
+    const endpoint = nodes.endpoint("n1");
+    const client = await RawClient.greeted(endpoint);
+    expect((await client.one(putRequest(1, 0, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(1);
+    client.close();
+    const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
+    let bytes = 0;
+    for await (const piece of response) {
+      bytes += (piece as Buffer).length;
+      await pause(10);
+    }
+    expect(bytes).to.be.greaterThan(bytesMin);
+  });
 
   it("announce their approximate size, which includes the history", async () => {
     const nodes = await planCluster({ nodes: 1, settings: { snapshotBytesPerSecond: "auto" } });
@@ -148,10 +145,10 @@ describe("snapshot downloads (C7)", () => {
       expect((await client.one(putRequest(1, 0, Buffer.from("k"), value, 0, false))).op).to.equal(1);
       client.close();
       const url = `http://${endpoint}/v1/snapshot`;
-      // A save takes two seconds. After a stall as long it is over, and the case needs a new pair.
+      // A download takes two seconds. If the machine stalls for that long, the two do not overlap, so try again.
       const refused = await until("one is asked for during another", async () => {
         const begun = await fetch(url, { signal: first.signal });
-        // The place of the pair before is free a moment after its last byte.
+        // The previous attempt frees its slot only shortly after its last byte.
         if (begun.status !== 200) return null;
         const next = await fetch(url);
         if (next.status !== 200) return next;

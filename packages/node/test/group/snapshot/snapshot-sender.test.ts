@@ -36,10 +36,10 @@ describe("SnapshotSender with several followers (S10, R23)", () => {
   let reports: string[];
   /** The indexes of the streams that were closed. */
   let closed: number[];
-  /** By the follower, the stream that it was told of. */
+  /** The id of each follower's stream. */
   let transfers: Map<string, number>;
 
-  /** Each follower has a stream of its own then: b of index 1, c of 2, d of 3. */
+  /** Opens a stream for each follower. The snapshots have index 1 for b, 2 for c and 3 for d. */
   beforeEach(async () => {
     root = temporaryDirectory();
     store = await Store.open(root);
@@ -89,6 +89,7 @@ describe("SnapshotSender with several followers (S10, R23)", () => {
     rmSync(root, { recursive: true, force: true });
   });
 
+  /** Delivers a message from `peer`, with the stream id of the follower `about`. */
   function says(peer: string, body: SnapshotBody, { nowMs = 0, about = peer } = {}): void {
     const transfer = transfers.get(about) ?? 0;
     sender.received(serverId(peer), { term: TERM, transfer, ...body }, nowMs);
@@ -138,7 +139,7 @@ describe("SnapshotSender with several followers (S10, R23)", () => {
 });
 
 describe("HealingSender (R26)", () => {
-  it("opens one snapshot for repeated requests and another for a later index, and declines an index that it lacks", () => {
+  it("reuses a snapshot unless a later index is requested, and declines an index that it lacks", () => {
     const told: string[] = [];
     const healingSender = new HealingSender({
       self: serverId("a"),

@@ -23,7 +23,7 @@ interface Waits {
   idle: () => void;
 }
 
-/** Tasks over a log and an applier that a test holds back. `calls` has what was done, in order. */
+/** Builds `SnapshotTasks` over a log and an applier that block until `waits` is called. `calls` logs the actions. */
 function tasks(options: { readonly stopped?: () => boolean } = {}) {
   const calls: string[] = [];
   const waits: Waits = { durable: () => undefined, idle: () => undefined };
@@ -62,7 +62,7 @@ describe("the core's snapshot tasks (R23, S10)", () => {
   it("S10: run in order, so that a later one cannot discard the snapshot being installed", async () => {
     const { calls, made } = tasks();
     made.prepare([INSTALL])(1);
-    // The next Ready, while the base is not durable yet: another leader's log begins further on.
+    // Before the base is durable, the next Ready asks for another leader's snapshot.
     made.prepare([RECEIVE])(2);
     await turn();
     expect(calls).to.deep.equal(["install", "receive"]);

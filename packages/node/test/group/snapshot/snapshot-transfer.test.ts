@@ -21,7 +21,7 @@ const FOLLOWER = serverId("follower");
 const GROUP = groupId(1);
 const TERM = term(7);
 const IDLE_MS = 10_000;
-/** Test time goes faster than the disk. */
+/** The test's clock runs faster than the real disk, so the sender must not time out by default. */
 const NEVER_IDLE_MS = 1e9;
 const CONFIGURATION = {
   lease: null,
@@ -44,7 +44,7 @@ interface OnTheWay {
   readonly message: SnapshotMessage;
 }
 
-/** Without rests; counts how often it is asked for one, and told to hurry. */
+/** A throttle that never pauses, and counts its calls. */
 class CountingThrottle extends CpuThrottle {
   hurried = 0;
   asked = 0;
@@ -75,12 +75,12 @@ class Link {
   isQuiet = { sender: false, receiver: false };
   hasRoom: (bytes: number) => boolean = () => true;
   expects = (from: ServerId, ofTerm: number): boolean => from === LEADER && ofTerm === TERM;
-  /** Returns what arrives; null loses it. */
+  /** Intercepts each message. It returns the message to deliver, or null to drop it. */
   onWay: (sent: OnTheWay) => SnapshotMessage | null = ({ message }) => message;
 
   #store: Store | null = null;
 
-  /** From now on the leader gives up a follower that is silent for so long. */
+  /** Sets how long the leader waits for a silent follower. */
   readonly givesUpAfter: (idleMs: number) => void;
 
   private constructor() {
@@ -156,18 +156,18 @@ class Link {
     this.receiver.begin({ kind: "receive", from: LEADER, term: TERM, base }, this.nowMs);
   }
 
-  /** Time passes for both ends until `done`. */
+  /** Ticks both ends until `done` returns true. */
   async passes(what: string, done: () => boolean): Promise<void> {
     const look = (): true | null => {
       if (done()) return true;
       this.#tick();
       return null;
     };
-    // A second here takes four looks, so a slow link needs ten seconds of real time on any machine.
+    // Each poll advances the test's clock by 250 ms, so a slow link needs ten seconds of real time on any machine.
     await until(what, look);
   }
 
-  /** So much time passes at once, while nothing waits for a disk. */
+  /** Advances the test's clock by `ms`, without waiting for the disk. */
   async skip(ms: number): Promise<void> {
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.#tick();
@@ -181,6 +181,7 @@ class Link {
     this.receiver.tick(this.nowMs);
   }
 
+  /** Completes the transfer, installs the snapshot, and checks that it equals the leader's store. */
   async installs(): Promise<void> {
     await this.passes("the snapshot is there", () => this.received.length > 0);
     await this.receiver.install(async () => {
@@ -225,7 +226,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     expect(link.sender.coveredFor(FOLLOWER)).to.equal(null);
     expect(link.sender.sent).to.equal(1);
     expect(link.receiver.received).to.equal(1);
-    // Asked for twice before it was there, it is begun twice.
+    // A repeated fetch can make the stream begin twice, so each chunk is counted once.
     const chunks = new Map(
       link.carried.flatMap((sent) => (sent.kind === "chunk" ? [[sent.number, sent.bytes.length]] : [])),
     );
@@ -238,14 +239,14 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
   });
 
   it("resumes the same stream at the first lost chunk after a cut connection", async () => {
-    // Each message is lost the first two times that it is sent, except what must only come once.
+    // Each chunk and each fetch is lost the first two times that it is sent.
     const seen = new Map<string, number>();
     link.onWay = ({ message }) => {
       const name = `${message.kind} ${"number" in message ? message.number : "next" in message ? message.next : ""}`;
       const count = (seen.get(name) ?? 0) + 1;
       seen.set(name, count);
       if (message.kind === "begin" || message.kind === "done") return message;
-      // A further question for a new stream could cross its beginning, which would be told twice then.
+      // Drop further requests for a new stream. One could cross the `begin`, which would then be sent twice.
       if (message.kind === "fetch" && message.transfer === 0 && count > 3) return null;
       return count <= 2 && (message.kind === "chunk" || message.kind === "fetch") ? null : message;
     };
@@ -336,7 +337,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
       return link.received.length > 0;
     });
     expect(numbers.size, "more than the leader has out at one time").to.be.above(16);
-    // Until it knows how long a chunk takes.
+    // Some chunks are resent until the sender has learned how long one takes.
     expect(sent - numbers.size, "sent again").to.be.below(60);
   });
 
@@ -348,9 +349,9 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     };
     link.announce();
     await link.passes("chunks are sent", () => chunks.length >= 8);
-    // On a busy machine it may have been asked for twice before it was there.
+    // On a busy machine, a repeated fetch may already have caused a second `begin`.
     const begun = link.kinds().get("begin");
-    // Were one of these taken in, the stream would be damaged, and begun again.
+    // If the receiver accepted any of these chunks, the stream would be damaged and would start over.
     const first = { ...(chunks[0] as SnapshotMessage & { kind: "chunk" }), bytes: Buffer.from("another's") };
     link.receiver.message(serverId("another"), first, link.nowMs);
     link.receiver.message(LEADER, { ...first, term: term(TERM + 1) }, link.nowMs);
@@ -365,7 +366,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     expect(link.kinds().get("begin"), "streams").to.equal(begun);
   });
 
-  it("is given up when the follower is silent, and announced to it again before that", async () => {
+  it("is announced again to a silent follower, and then given up", async () => {
     link.onWay = ({ to, message }) => (to === LEADER && message.kind !== "fetch" ? null : message);
     link.announce();
     await link.passes("chunks arrive", () => link.receiver.receivedBytes > 0);
@@ -375,7 +376,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     expect(link.reports).to.deep.equal([]);
     await link.passes("it is given up", () => link.reports.length > 0);
     expect(link.reports).to.deep.equal([{ peer: FOLLOWER, ok: false }]);
-    // Announced anew, it comes through, however long the follower's disk takes.
+    // After a new announcement the transfer succeeds, however slow the follower's disk is.
     link.givesUpAfter(NEVER_IDLE_MS);
     link.onWay = ({ message }) => message;
     link.announce();
@@ -413,7 +414,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     expect(readdirSync(link.directory)).to.deep.equal([]);
   });
 
-  it("is not reported, and leaves nothing on the disk, if it is given up while its last chunk is made durable", async () => {
+  it("is not reported, and leaves no files, if the receiver stops during the final sync", async () => {
     let isStopped = false;
     let chunks = 0;
     const reader = await link.store.openSnapshot();
@@ -456,10 +457,10 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
       await installSnapshot(link.directory);
       return true;
     });
-    // The log took the base, its sync takes time; a leader whose log begins further on announces its own.
+    // While the log is still syncing the first snapshot's base, the leader announces a newer snapshot.
     await link.apply(50);
     link.announce(baseAt(201));
-    // Its beginning is told again when the follower asks once more before it heard of it.
+    // A repeated fetch can repeat a `begin`, so the newer stream is recognized by its index.
     const isNewer = (message: SnapshotMessage): boolean =>
       message.kind === "begin" && message.base.index > 201;
     await link.passes("the newer one is begun", () => link.carried.some(isNewer));
@@ -479,7 +480,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
       await stopped;
       return false;
     });
-    // A newer one was announced meanwhile, by a leader that is none any more.
+    // The core discards like this when a leader announces a newer snapshot and is then deposed.
     link.receiver.discard();
     stops();
     expect(await installed).to.equal(false);
@@ -489,7 +490,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
 
   it("is throttled less the longer it takes", async () => {
     await link.apply(2_000);
-    // How many are sent twice depends on the machine, so each counts once.
+    // The number of resent chunks depends on the machine, so each chunk counts once.
     const numbers = new Set<number>();
     link.onWay = ({ message }) => {
       if (message.kind !== "chunk" || numbers.has(message.number)) return message;

@@ -12,7 +12,7 @@ const IDLE_MS = 800;
 /** More than the system's buffers take, so the node has to wait for the receiver. */
 const CHUNK = Buffer.alloc(32 * 2 ** 20);
 
-/** A response of HTTP/2 on an idle socket. Its reader takes `step` bytes between any two looks. */
+/** A fake HTTP/2 response on an idle socket. Its client reads `step` bytes between two checks of `writableLength`. */
 class WindowedResponse extends EventEmitter {
   readonly req = { socket: new EventEmitter() };
   outcome = "open";
@@ -40,8 +40,8 @@ function save(options: Parameters<typeof handOut>[0] & { idleMs: number }, respo
   return sendSaved(response, options.idleMs, (take) => handOut(options, take).then(() => null));
 }
 
-describe("a snapshot that is being saved (C7)", () => {
-  it("goes on over HTTP/2 while its reader takes anything, and is cut when it takes nothing", async () => {
+describe("sendSaved, which streams a snapshot to a client (C7)", () => {
+  it("continues over HTTP/2 while the client reads anything, and aborts if it reads nothing", async () => {
     const reader = {
       chunk: (number: number) => Promise.resolve(number === 0 ? Buffer.alloc(20) : null),
       release: () => undefined,
@@ -70,7 +70,7 @@ describe("a snapshot that is being saved (C7)", () => {
     expect(chunks).to.equal(0);
   });
 
-  it("is not cut because the node itself stood still for longer than the receiver may be idle", async () => {
+  it("does not abort because the node itself was blocked for longer than the idle timeout", async () => {
     const reader = {
       chunk: (number: number) => {
         // This runs once the chunk is written and the node waits.

@@ -10,7 +10,7 @@ import { standIn } from "../../support/stand-in.js";
 
 const [a, b] = [member("a"), member("b")];
 
-describe("lists", () => {
+describe("lists, which checks whether a peer's member list includes a server", () => {
   it("needs both the name and the server id", () => {
     const isListedAs = (entry: object) => lists(standIn({ members: [b, entry] }), standIn(a));
     expect([a, { ...a, name: "x" }, { ...a, serverId: "X" }].map(isListedAs)).to.deep.equal([
@@ -22,7 +22,7 @@ describe("lists", () => {
 });
 
 describe("hasMissedRemoval (R25)", () => {
-  it("believes only a newer list of the same cluster that lacks this server", () => {
+  it("is true only for a newer list of the same cluster that lacks this server", () => {
     const missed = (peer = {}, clusterId: string | null = "one") =>
       hasMissedRemoval(
         standIn({ ...a, clusterId, membersIndex: 5 }),

@@ -1,3 +1,5 @@
+// `Roster` keeps a node's member list. Each letter here is a member, so "abc" is a list of three. The node is "a", and
+// starts with the list "ab" from log index 5. `events` records each list that the roster reports.
 import { expect } from "chai";
 import { rmSync } from "node:fs";
 import { temporaryDirectory } from "@raftkv/kit";

@@ -1,3 +1,5 @@
+// A successor is an empty server with --auto that answers at a member's address, and may replace that member's server.
+// `meet` takes the address at which it was dialled, or null if it dialled in. A vacant member has no server yet.
 import { expect } from "chai";
 import { Successors, isEmptyWithAuto } from "../../../dist/peer/formation/successors.js";
 import { member } from "./records.js";
@@ -18,7 +20,7 @@ describe("Successors (R30)", () => {
     successors = new Successors((_name, isElsewhere) => (isElsewhere ? "it is elsewhere" : null));
   });
 
-  it("remembers for three seconds who answered in a server's place", () =>
+  it("remembers a successor for three seconds", () =>
     withSetClock(async (pass) => {
       meet("b:1");
       pass(2_999);
