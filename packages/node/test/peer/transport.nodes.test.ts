@@ -8,8 +8,8 @@ import { Formation } from "../../dist/peer/formation/formation.js";
 import { PeerTransport } from "../../dist/peer/transport.js";
 import { WaitingNode } from "../support/waiting-node.js";
 
-describe("a member that answers this node's calls, but does not call back", () => {
-  it("is linked one way, which tells it from a member that is down", async () => {
+describe("PeerTransport.linkTo", () => {
+  it("reports a one-way link to a member that accepts connections but does not dial back", async () => {
     const [own, port = 0] = await freePorts(2);
     const other = await WaitingNode.listen("n2", port);
     const dataDir = temporaryDirectory();

@@ -1,3 +1,5 @@
+// `waitOf` says what a node is waiting for before it can be part of a cluster. A node is "held" while its backup
+// location keeps it from forming one, and "called" once a member of an existing cluster has dialled it.
 import { expect } from "chai";
 import { waitOf } from "../../dist/peer/formation/wait.js";
 import type { FormingFacts, Wait } from "../../dist/peer/formation/wait.js";

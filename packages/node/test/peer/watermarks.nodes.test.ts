@@ -1,3 +1,5 @@
+// A watermark is a term and index that a member is known to have synced. Members exchange them in the handshake's
+// `floors`. A member that returns below its watermark has lost data, as with an older copy of its directory (R27).
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -33,7 +35,7 @@ function statusOf({
   return { currentTerm: term, durableTerm, progress, ...indexes } as CoreStatus;
 }
 
-describe("floors (R27)", () => {
+describe("Watermarks (R27)", () => {
   let directory: string;
 
   beforeEach(() => {
@@ -57,13 +59,14 @@ describe("floors (R27)", () => {
     return server("a", facts, false).meet({ name: "nb", serverId: "b", floors: b.all() });
   }
 
+  /** Returns server b after it has met server a in this state. */
   function remembering(facts: Facts): Watermarks {
     const b = server("b", { term: 1, last: 1 });
     b.meet({ name: "na", serverId: "a", floors: server("a", facts).all() });
     return b;
   }
 
-  it("accuse a server that lacks a committed entry, or a term, that it had synced", () => {
+  it("reports lost data if a server lacks a committed entry or a term that it had synced", () => {
     const b = remembering({ term: 3, last: 10 });
     expect(verdict(b, { term: 3, last: 10 })).to.equal(null);
     expect(verdict(b, { term: 4, last: 9 })).to.equal(
@@ -87,9 +90,9 @@ describe("floors (R27)", () => {
     ],
   };
   for (const [what, [before, after]] of Object.entries(HONEST))
-    it(`do not accuse one that ${what}`, () => expect(verdict(remembering(before), after)).to.equal(null));
+    it(`accepts a server that ${what}`, () => expect(verdict(remembering(before), after)).to.equal(null));
 
-  it("are compared with a running server's current state, so that a late hello accuses nobody", () => {
+  it("compares with a running server's current state, so that a late hello raises no false alarm", () => {
     const b = remembering({ term: 3, last: 10 });
     b.meet({ name: "na", serverId: "a", floors: [{ serverId: "a", term: 1, index: 2 }] });
     expect(b.all()).to.deep.include({ serverId: "a", term: 3, index: 10 });
@@ -105,7 +108,7 @@ describe("floors (R27)", () => {
     expect(a.meet({ name: "of an older version", serverId: "c" })).to.equal(null);
   });
 
-  it("record only committed entries, survive a restart, and are dropped if their file is damaged", async () => {
+  it("saves only committed indexes across a restart, and ignores a damaged file", async () => {
     await server("b", { term: 3, last: 10, commit: 8, progress: [{ id: "a", matchIndex: 10 }] }).save();
     const restarted = (): Watermarks => server("b", { term: 3, last: 10 });
     expect(verdict(restarted(), { term: 4, last: 8 })).to.equal(null);
@@ -130,7 +133,7 @@ describe("an older copy of a data directory (R27)", () => {
       const floor = await nodes.status("n1");
       await Promise.all(nodes.names.map((name) => nodes.kill(name)));
       cpSync(dataDir, older, { recursive: true });
-      // The new term is what the copy lacks. Killed members that come back as they were are taken.
+      // The restart begins a new term, which the copy lacks. Members that return with their own data are accepted.
       await nodes.start();
       const { term } = await nodes.leader();
       await nodes.stop("n1");

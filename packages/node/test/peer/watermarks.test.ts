@@ -1,3 +1,4 @@
+// A watermark is a term and index that a member is known to have synced. This server is "A", and "X" is not a member.
 import { expect } from "chai";
 import { readdirSync } from "node:fs";
 import { Watermarks } from "../../dist/peer/watermarks.js";

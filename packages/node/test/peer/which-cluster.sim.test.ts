@@ -1,3 +1,5 @@
+// A cluster that has grown has members that its founders' --initial-cluster does not list. Wiped founders could then
+// form a second cluster. They must not do so once a member of the first has "called", that is, dialled them (R33).
 import { itLong, until } from "@raftkv/kit";
 import { CLUSTER_FILE, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -34,7 +36,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
     );
   }
 
-  it("waits with --init once another member has called, and forms a cluster when it is restarted without that one", () =>
+  it("forms no cluster with --init after a call, until it restarts while the caller is down", () =>
     simulate({ nodes: 4, hasGrown: true }, async (cluster, { clusterId }) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
@@ -55,7 +57,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       await until("the founders have a leader", () => cluster.leader(), SLOWLY);
     }));
 
-  it("confirms no founder that was not called, while a member that its caller has listed may have data", () =>
+  it("blocks the other founders too, while any member of its caller's cluster may have data", () =>
     simulate({ nodes: 5, hasGrown: true }, async (cluster) => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
@@ -91,7 +93,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       expect(await clusterIds(cluster)).to.deep.equal([clusterId, clusterId, clusterId]);
     }));
 
-  it("helps no founder that lacks the file when all are wiped, until its own file is deleted", () =>
+  it("blocks founders without a cluster file when all are wiped, until its own file is deleted", () =>
     simulate({ settings: WITH_FILE.settings }, async (cluster, { clusterId }) => {
       for (const name of ["n1", "n3"]) cluster.configure(name, { clusterFile: undefined });
       restartEmpty(cluster, ...cluster.names);
@@ -132,12 +134,12 @@ describe("a listed member of another cluster (R33)", () => {
       await until("n2 is forgotten", async () => (await foreignTo(cluster, "n1")) === "n3", SLOWLY);
     }));
 
-  it("may be a removed member that begins anew, which the greetings do not hinder", () =>
+  it("may be a removed member, which can form a new cluster although the old one probes it", () =>
     simulate({ settings: AUTO }, async (cluster) => {
       await (await cluster.connect()).members.remove("n3");
       await pause(AMPLE_MS);
       expect(await foreignTo(cluster, "n1")).to.equal("");
-      // The node waits for n4 through several greetings.
+      // While n3 waits for n4, the old cluster probes it several times.
       cluster.plan("n4", {});
       for (const name of ["n3", "n4"])
         cluster.configure(name, { initialCluster: listOf(cluster, "n3", "n4") });

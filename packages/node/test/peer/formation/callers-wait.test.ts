@@ -1,3 +1,4 @@
+// Before an empty node forms a cluster, it waits for "callers": members of an existing cluster that dial it.
 import { expect } from "chai";
 import { Callers } from "../../../dist/peer/formation/callers.js";
 import { manualTimers } from "../../support/manual-timers.js";

@@ -1,3 +1,6 @@
+// A caller is a member of an existing cluster that has dialled this empty node, which must then not form a new cluster.
+// `emptied` reports that a member has come back without a cluster. The constructor's second argument says whether to
+// remember callers that have fallen silent.
 import { expect } from "chai";
 import { Callers } from "../../../dist/peer/formation/callers.js";
 import { member } from "./records.js";
