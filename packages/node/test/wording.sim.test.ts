@@ -1,10 +1,11 @@
+// Released versions recognize some errors by their message text, so these phrases must not change.
 import { expect } from "chai";
 import { failure } from "@raftkv/kit";
 import { simulate } from "@raftkv/kit/sim";
 import { STILL_HELD } from "../dist/peer/formation/founding-hold.js";
 
 describe("the wording that released versions match", () => {
-  it("is in a held founder's refusal", () => {
+  it("is in the refusal of a founder that has not checked its backup yet", () => {
     expect(STILL_HELD).to.equal("founds no cluster before it has settled what its backup holds");
   });
 

@@ -1,3 +1,5 @@
+// `Authority` checks logins against this node's user table. It "catches up" with a linearizable read, which confirms
+// that the table is current. User 2 is root, 3 is ann, 4 was deleted, and 5 is newer than the table.
 import { expect } from "chai";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import { Authority } from "../../dist/auth/authority.js";
@@ -68,7 +70,7 @@ describe("Authority", () => {
     expect(reads).to.have.length(2);
   });
 
-  it("goes by the catch-up that began last", () =>
+  it("lets the later of two catch-ups decide whether it is confirmed", () =>
     withSetClock(async (pass) => {
       create();
       const first = authority.catchUp();
@@ -122,7 +124,7 @@ describe("Authority", () => {
     ]);
   });
 
-  it("shows objections and takes passwords only for root, and leaves other denials to the log", async () => {
+  it("validates changes and accepts passwords only for root, and leaves other denials to the log", async () => {
     create({ group: { leader: null } });
     const prepare = (change: object, login: Login) => authority.prepare(standIn(change), login, () => true);
     expect(await prepare({ kind: "roleAdd", name: "" }, ROOT)).to.include({ code: "INVALID_ARGUMENT" });

@@ -9,7 +9,9 @@ const USERS = [
   { number: 3, name: "ann", roles: ["app"], secret: { key: "key", hash: "" } },
 ];
 
-/** Returns the users root and ann. `rights` has the checks of keys that a test needs. */
+/**
+ * Returns a table with root (user 2) and ann (3). User 4 was deleted. `rights` has the key checks that a test needs.
+ */
 export function twoUsers({ enabled = true, rights = {} } = {}): UsersView {
   const numbered = (number: number) => USERS.find((user) => user.number === number) ?? null;
   const roles = ["root", "app"];

@@ -1,3 +1,4 @@
+// `CatchUp` queues and throttles the leader's appends on a member that lags by more than 20,000 entries.
 import { expect } from "chai";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { serverId } from "raft-ts";

@@ -16,7 +16,7 @@ describe("entriesWithin", () => {
 });
 
 describe("needsRoom (W12)", () => {
-  it("holds for an empty append and for one with a command, but not for a no-op", () => {
+  it("is true for an empty append and for one with a command, but not for a no-op", () => {
     expect([entriesOf(), entriesOf("noop", "command"), entriesOf("noop")].map(needsRoom)).to.deep.equal([
       true,
       true,

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { guardAgainstPages, guardKeys } from "../../dist/http/browsers.js";
 
+/** The headers of a browser's request under a Host that the node does not know, as in DNS rebinding. */
 const FOREIGN_NAME = { host: "other.example", "sec-fetch-site": "none" };
 const requestWith = (headers: object, encrypted = false) =>
   ({ headers: { host: "localhost", ...headers }, socket: { encrypted } }) as never;
@@ -25,6 +26,8 @@ describe("the guards against web pages (C16)", () => {
     )?.code;
 
   it("guard each route as far as it is sensitive, costly or administrative", () => {
+    // A sensitive route refuses an unknown Host, a costly one a cross-site request, and an admin route a foreign
+    // Origin.
     for (const [path, isSensitive, isCostly, isAdmin] of [
       ["/v1/snapshot", true, true, true],
       ["/v1/admin/x", true, true, true],
@@ -42,7 +45,7 @@ describe("the guards against web pages (C16)", () => {
     }
   });
 
-  it("check the name on any route if there are credentials, damage or listed names", () => {
+  it("check the Host on every route if there are credentials, damage or consoleHosts", () => {
     expect(codeAt("/health", { ...FOREIGN_NAME, authorization: "Basic" })).to.equal("UNKNOWN_HOST");
     expect(codeAt("/health", FOREIGN_NAME, { reportsDamage: true })).to.equal("UNKNOWN_HOST");
     expect(codeAt("/health", FOREIGN_NAME, { consoleHosts: ["own.example"] })).to.equal("UNKNOWN_HOST");

@@ -86,6 +86,7 @@ describe("httpRoutes", () => {
       expect(await leader().ask(line), line).to.match(answer);
   });
 
+  // Each row changes one part of the healthy leader, and lists the requests whose answers must then match the pattern.
   for (const [state, part, change, lines, answer] of [
     [
       "has failed",

@@ -71,7 +71,7 @@ describe("AuthService", () => {
     expect(requester.login.proof).to.equal("ann");
   });
 
-  it("refuses a void proof while authentication is on, for now if the node may lag", async () => {
+  it("refuses an invalid proof while authentication is on, but only temporarily if the node may lag", async () => {
     for (const [kind, authority, event] of [
       ["ticket", {}, WRONG_TICKET.code],
       ["ticket", { enabled: false }, "answered"],

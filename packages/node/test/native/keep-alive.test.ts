@@ -1,3 +1,5 @@
+// `silence(nowMs, wasAsleep, limitMs)` is the periodic check of a client. It returns a reason to disconnect, or null.
+// `wasAsleep` means that the node's own process was stalled.
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { KeepAlive } from "../../dist/native/keep-alive.js";

@@ -1,3 +1,5 @@
+// A relay copies a client's connection to another member, called the upstream: a WebSocket to the leader, or a request
+// for an HTTP "page" to the member that `pageOf` names. `look` runs the periodic check for timeouts.
 import { EventEmitter } from "node:events";
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
@@ -87,7 +89,7 @@ function relaying(leader: string | null = "other") {
 describe("Relays (C13)", () => {
   stoppedClock();
 
-  it("leaves the node its own clients, and tells others why it cannot relay them", () => {
+  it("does not relay to itself, and tells a client why it cannot relay to another member", () => {
     expect([relaying("own").connect().isTaken, relaying().connect({ pageOf: "own" }).isTaken]).to.deep.equal([
       false,
       false,

@@ -25,7 +25,10 @@ class FakeSocket extends EventEmitter {
   }
 }
 
-/** Returns a gate with room for two waiting connections and one page. Requests for "/call" belong to a protocol. */
+/**
+ * Returns a gate with room for two waiting connections and one "page", which is a request for one of the node's own
+ * HTTP endpoints. A request for "/call" is a "call", which belongs to a protocol.
+ */
 function guarded(change: object = {}) {
   const server = new EventEmitter();
   const served: string[] = [];

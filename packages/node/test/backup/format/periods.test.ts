@@ -1,6 +1,10 @@
 import { expect } from "chai";
 import { periodsOf, reach } from "../../../dist/backup/format/periods.js";
 
+/**
+ * Describes a backup's object with the entries from `first` to `index`. A snapshot has 0 as `first`. `reach` returns
+ * the last point that a snapshot and some log objects can restore.
+ */
 const stored = (first: number, index: number, revision = index) => ({
   first,
   index,

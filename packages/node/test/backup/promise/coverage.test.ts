@@ -1,3 +1,5 @@
+// `Coverage` collects the index ranges of a backup's log objects. `startFor(index)` is the last index up to `index`
+// that no object covers.
 import { expect } from "chai";
 import { Coverage } from "../../../dist/backup/promise/coverage.js";
 

@@ -1,3 +1,5 @@
+// `Backlog` tracks the applied changes that the backup cannot restore yet. `applied` takes a log index, a count of the
+// changes so far, and the time. `restorable` says up to which index the backup reaches.
 import { expect } from "chai";
 import { Backlog } from "../../../dist/backup/ship/backlog.js";
 

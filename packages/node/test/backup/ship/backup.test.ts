@@ -1,3 +1,5 @@
+// A leader "ships" its log to the backup every `EVERY_MS`. Members learn how far the backup reaches by listing its
+// objects: every `SLOW_MS` on a leader or while changes are missing there, and otherwise every `RARE_MS`.
 import { stoppedClock } from "@raftkv/kit";
 import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";

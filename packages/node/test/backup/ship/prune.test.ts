@@ -4,6 +4,7 @@ import { sortable } from "../../../dist/backup/format/names.js";
 
 describe("oldestNeeded", () => {
   it("finds the newest snapshot from before the retention period, but never the newest of all (B7)", () => {
+    // Takes the snapshots' times. It is now 100, and the retention period is 10.
     const among = (...times: number[]) =>
       oldestNeeded(times.map((timeMs) => ({ timeMs })) as never, 100, 10)?.timeMs;
     expect([among(1), among(1, 2), among(1, 90, 99), among(1, 91, 99)]).to.deep.equal([undefined, 1, 90, 1]);
@@ -16,6 +17,8 @@ describe("oldestNeeded", () => {
 
 describe("prune", () => {
   const OURS = [`${sortable(1)}-1-1-1-1-0000000a`, `${sortable(1)}-0000000a-1`];
+  // Prunes a folder whose listings all return `names`. `isReleased` is the answer when `prune` asks whether it may
+  // delete.
   async function pruned(names: string[], isReleased: boolean) {
     const steps: string[] = [];
     const folder = {

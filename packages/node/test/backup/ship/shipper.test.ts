@@ -1,3 +1,5 @@
+// `Shipper` copies a leader's log to the backup, and `shipped` is the index after which it continues. A new leader
+// first "adopts" the existing backup, given its last restorable index, its highest index and its last log object.
 import { codeOf, stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { BackupError } from "../../../dist/backup/errors.js";
@@ -153,7 +155,7 @@ describe("Shipper", () => {
     }
   });
 
-  it("wants a snapshot for each reason alone, and none just short of it", () => {
+  it("gives a reason for a new snapshot exactly when one of its conditions is met", () => {
     const { shipper } = leader();
     const much = 256 * 1024 * 1024;
     const why = (view: object, snapshot = {}, keepMs = 7 * DAY_MS) =>

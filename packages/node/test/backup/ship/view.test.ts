@@ -1,3 +1,4 @@
+// `look(folder, previousView, damagedNames)` lists a backup. The view's `end` is the last point that can be restored.
 import { expect } from "chai";
 import { look } from "../../../dist/backup/ship/view.js";
 

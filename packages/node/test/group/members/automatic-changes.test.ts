@@ -1,3 +1,5 @@
+// `viewWith` builds the view of leader "a" with the voters a, b and c. Each letter in its options is a member, whose
+// server id is that letter in upper case. A successor is an empty server that answers at a member's address.
 import { expect } from "chai";
 import { AutomaticChanges, WITHOUT_MAJORITY } from "../../../dist/group/members/automatic-changes.js";
 import { idOf, viewWith } from "./views.js";

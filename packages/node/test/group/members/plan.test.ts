@@ -1,3 +1,5 @@
+// Unless a test says otherwise, the voters are a, b and c, and a leads. Each letter in an option such as `down: "bc"`
+// is a member, whose server id is that letter in upper case. To "bind" is to record the server id of an added member.
 import { expect } from "chai";
 import { MEMBERS_MAX } from "@raftkv/protocol";
 import { planOf, removalOf } from "../../../dist/group/members/plan.js";
@@ -56,7 +58,7 @@ describe("planOf", () => {
     expect(changeOf(add("d", { learnerOnly: true })).entry).to.include({ willVote: false });
   });
 
-  it("takes an addition for a repeat only if it asks for the same member", () => {
+  it("treats an addition as a retry only if it describes the existing member", () => {
     expect(outcome(add("b"))).to.equal("done");
     expect(outcome(add("d"), { learners: "d", willVote: "d" })).to.equal("done");
     expect(outcome(add("d", { learnerOnly: true }), { learners: "d" })).to.equal("done");

@@ -28,11 +28,11 @@ function waitingFor(command: object | null, get = () => null): string {
 }
 
 describe("UnappliedEntries (R28)", () => {
-  it("holds no get behind a no-op", () => {
+  it("makes no get wait for a no-op", () => {
     expect(waitingFor(null)).to.equal("");
   });
 
-  it("holds only the keys that an increment, an expiry or an open range changes", () => {
+  it("makes gets wait only for the keys that an increment, an expiry or an open range changes", () => {
     expect(waitingFor({ kind: "increment", key, by: 1, ttlMs: 0 })).to.equal("m");
     expect(waitingFor({ kind: "expire", keys: [key] })).to.equal("m");
     expect(waitingFor({ kind: "delete", range: { start: key, end: null }, wantPrevious: false })).to.equal(
@@ -40,7 +40,7 @@ describe("UnappliedEntries (R28)", () => {
     );
   });
 
-  it("holds a get behind a revocation if the key's lease cannot be read", () => {
+  it("makes a get wait for a revocation if the key's lease cannot be read", () => {
     const revoke = { kind: "leaseRevoke", lease: 1 };
     expect(waitingFor(revoke)).to.equal("");
     expect(

@@ -70,6 +70,7 @@ async function compacted({
   return compactedTo;
 }
 
+/** Each row has a title, the changes from the defaults, and the expected index. Keeping N bytes gives 1,000 - N. */
 const CASES: [string, Parameters<typeof compacted>[0], number | null][] = [
   ["keeps a tail of limited bytes", {}, 950],
   ["keeps a tail of limited entries", { policy: { logKeepEntries: 30 } }, 970],

@@ -1,3 +1,5 @@
+// The calendar is replicated state that maps log time to dates. Its `originMs` is the date at log time 0, and an origin
+// of 0 records that no time is agreed. `due` returns the command that the leader should propose.
 import { expect } from "chai";
 import { serverId } from "raft-ts";
 import { LeaderCalendar } from "../../../dist/group/time/leader-calendar.js";

@@ -1,3 +1,5 @@
+// `HttpClient` is the node's state for one connection to /kv. `look(nowMs, wasStalled, silenceMs)` is its periodic
+// check.
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { HttpClient } from "../../../dist/http/kv/http-client.js";

@@ -95,6 +95,8 @@ describe("Forwarder's outcomes (C1, C10)", () => {
   let member: Member;
   beforeEach(() => void (member = new Member()));
 
+  // Each row has a title, the leader's answer, and two outcomes: if the write was sent once, and if an earlier copy was
+  // lost and may have been applied. An object is the result of an applied entry, and a string is the code of a refusal.
   for (const [what, answer, ofFirst, ofSecond] of [
     ["a result that was not kept", { kind: "notKept" }, "OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"],
     ["a login that the log rejects", refused("UNAUTHENTICATED"), "UNAUTHENTICATED", "OUTCOME_UNKNOWN"],

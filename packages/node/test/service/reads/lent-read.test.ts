@@ -1,3 +1,5 @@
+// In the older interface for protocols, a read checks the leader lease and replies by itself. Its `run` returns the
+// size of the reply, or null to be repeated. The adapter expresses that outcome through the read's permit.
 import { expect } from "chai";
 import { adaptLentRead } from "../../../dist/service/reads/lent-read.js";
 import { standIn } from "../../support/stand-in.js";

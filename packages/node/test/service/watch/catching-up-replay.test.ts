@@ -55,6 +55,7 @@ function node(error: Error | null = null) {
     catchingUp.add(watcher);
     return watcher;
   }
+  // Returns, for each watcher, the revisions that it received and how its replay ended.
   async function replay(): Promise<string[]> {
     catchingUp.start();
     for (let turn = 0; turn < 10; turn += 1) await nextTurn();

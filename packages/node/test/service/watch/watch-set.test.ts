@@ -3,7 +3,10 @@ import { WatchSet } from "../../../dist/service/watch/watch-set.js";
 import type { EventForm, WatchParameters } from "../../../dist/service/watch/watcher.js";
 import { standIn } from "../../support/stand-in.js";
 
-/** Builds a set on a node that has published revision 5, and has acknowledged a write at 7. */
+/**
+ * Builds a set on a node that has published revision 5, and has acknowledged a write at 7. In `events`, 1 and -1 are
+ * changes of the number of watches.
+ */
 function newSet() {
   const events: unknown[] = [];
   const begun: (WatchParameters & { state: string; form: EventForm })[] = [];
