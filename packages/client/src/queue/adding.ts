@@ -1,4 +1,5 @@
-// The writes that add a job.
+// Builds the writes that add a job. A job's "entry" is its key under `due`, whose name begins with the due time. A job
+// may also need a key under `payload` for large data, and one under `job` that maps its id to the entry.
 import { compare, put } from "../model/operations.js";
 import type { JobOperation, Operation } from "../model/operations.js";
 import { toOperation, txn } from "../model/txn.js";
@@ -16,6 +17,7 @@ export interface NewJob extends StoredJob {
 
 type Placing = Pick<QueueContext, "layout" | "limits"> & { readonly clock: NamingClock };
 
+/** Returns whether the job's data is small enough to be stored in its entry. */
 export function fitsEntry({ limits }: Placing, { data, extras }: StoredJob): boolean {
   if (extras === undefined) return isInline(data, limits());
   return isInline(data, { valueBytes: limits().valueBytes - Buffer.byteLength(JSON.stringify(extras)) });
@@ -33,7 +35,8 @@ export function jobWrites(context: Placing, job: NewJob): { id: string; writes: 
   const writes = [put(layout.due + name, encodeJob(isLarge ? { ...stored, data: NO_DATA } : stored))];
   if (isLarge) writes.push(put(layout.payload + id, data));
   if (stored.id !== null) writes.push(put(layout.job + id, name));
-  // Without a fresh reading the entry may be due too early, so a key that the cluster expires holds the job back.
+  // Without a fresh reading of the cluster's time, the due time may be too early. A key with a TTL then enforces the
+  // delay, because workers skip an entry while its key under `delay` exists.
   if (delayMs > 0 && !clock.isFresh)
     writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
   return { id, writes };
@@ -42,7 +45,7 @@ export function jobWrites(context: Placing, job: NewJob): { id: string; writes: 
 export function jobOperation(context: QueueContext, job: NewJob): JobOperation {
   const { layout, stm } = context;
   const { id, writes } = jobWrites(context, job);
-  // A generated id can come back, when the operation is committed again or the program passes the id as its own.
+  // Even a generated id may be taken, if the operation is committed twice or the program reuses the id.
   const holders = isEntryName(id) ? [layout.job, layout.due] : [layout.job];
   const isNew = holders.map((prefix) => compare(prefix + id).version.equals(0));
   const { op, nested } = toOperation(

@@ -10,20 +10,27 @@ export interface Expression {
   readonly timeZone: string;
 }
 
-/** Computes the times of schedules one by one, so that many of them block no turn and fill no memory (C19). */
+/**
+ * Computes the times of cron expressions for many schedules (C19). Parsing is slow and its result is large, so the
+ * computations run one at a time, yield to the event loop regularly, and keep only one parsed expression.
+ */
 export class Calendar {
   /** The expressions about which the program has been warned. */
   readonly doubted = new Set<string>();
   readonly declarations = new Declarations();
-  /** Only the last is kept, because each takes 100 KiB, and one that is kept for long is collected late. */
+  /** The last parsed expression. Each takes 100 KiB, and long-lived objects are garbage-collected late. */
   #parsed: { readonly key: string; readonly times: CronTimes } | null = null;
+  /**
+   * For each expression, the latest question to `after` and its answer, which is valid for all times between the two.
+   */
   readonly #next = new Map<string, Promise<readonly [afterMs: number, nextMs: number | null]>>();
+  /** The end of the chain of computations. */
   #last: Promise<unknown> = Promise.resolve();
   #uses = 0;
 
-  /** @throws {RaftKvError} INVALID_ARGUMENT. */
+  /** Runs `compute` with the parsed expression, after all earlier calls. @throws {RaftKvError} INVALID_ARGUMENT. */
   use<T>(expression: Expression, compute: (times: CronTimes) => T | Promise<T>): Promise<T> {
-    // A promise that has waited for long is collected late, so none of those may resolve with the parsed expression.
+    // A promise that has waited long is garbage-collected late, so it must not resolve with the parsed expression.
     const result = this.#last.then(async () => compute(await this.#timesOf(expression)));
     this.#last = result.catch(() => {});
     return result;

@@ -1,4 +1,5 @@
-// Changes a queue from outside of its workers.
+// The administrative changes to a queue: pause, retry, promote, remove and purge. A job's "entry" is its key under
+// `due`, and a "plain" name is an entry's name before a priority or mark is added. layout.ts describes all keys.
 import { RaftKvError } from "@raftkv/protocol";
 import type { KeyValue } from "../model/key-value.js";
 import { compare, del, get, put } from "../model/operations.js";
@@ -19,10 +20,10 @@ import { nameAfter, nameInLine } from "./lines.js";
 /** The number of operations that it takes to remove one job, with the compare and the nested transaction. */
 const REMOVAL_OPERATIONS = 8;
 const PAGE = 128;
-/** A promotion that is interrupted holds its job back for this long. */
+/** The TTL of the key that blocks a job during its promotion. An interrupted promotion delays the job this long. */
 const HOLD = { ttlSeconds: 30 };
 
-/** A worker of 0.3.0 would ignore the pause in silence, so none may be running (C18). */
+/** Pauses the queue. It fails if a worker of 0.3.0 is running, which would silently ignore the pause (C18). */
 export async function pauseQueue(context: QueueContext, options: RequestOptions): Promise<void> {
   const { isPaused, outdatedWorkers } = await Claims.read(context, options);
   if (outdatedWorkers > 0) throw pauseIgnored(outdatedWorkers);
@@ -107,8 +108,10 @@ function placement({ due, job }: Layout, stored: StoredJob & { id: string }, pla
 }
 
 /**
- * A claim leaves the entry as it is, so no compare can tell that the job has begun. A key under `delay` therefore keeps
- * the workers from beginning it, and the job moves only if no claim came before that key (C21).
+ * Makes a delayed job due now by moving it to a new entry. The job must not move once a worker has begun it, but a
+ * worker's claim does not change the entry, so no compare can detect that. Instead (C21):
+ * 1. A key under `delay` is written, which keeps workers from beginning the job.
+ * 2. The claims are read, and the job moves only if none lists it.
  */
 export async function promoteJob(
   context: QueueContext,
@@ -127,7 +130,7 @@ export async function promoteJob(
     if (job.isDamaged === true) throw damagedJob(id);
     const [entry, holdKey] = [entryOf(name, kv), layout.delay + name];
     const ifUnchanged = client.txn().if(compare(kv.key).modRevision.equals(kv.modRevision));
-    // Workers overlook a key that is older than the entry's version.
+    // Workers ignore a key under `delay` that is older than the entry's version, so such a key is written again.
     if (delay === null || delay.modRevision < kv.modRevision) {
       if (dueMsOf(name) <= (await timeOf(context, options))) break;
       await ifUnchanged.then(put(holdKey, "", HOLD)).commit(options);
@@ -191,7 +194,7 @@ export async function purgeJobs(
   const revisionNow = async (): Promise<number> =>
     (await client.txn().then(get(layout.job)).commit(options)).revision;
   const startRevision = await revisionNow();
-  // A done job that a later one hides would go with that one, and not be counted.
+  // Results are deleted first. Removing a job also deletes an earlier result with its id, which would go uncounted.
   let removed = which === "all" ? await deleteAll(layout.result) : 0;
   for (const prefix of which === "all" ? [layout.due, layout.dead] : [layout.dead]) {
     for await (const { entries } of pages(client, prefixed(prefix), { ...options, limit })) {
@@ -243,6 +246,7 @@ async function commitEach({ client }: QueueContext, all: readonly Txn[], options
   return results.filter((result) => result.kind === "txn" && result.succeeded).length;
 }
 
+/** Returns how many jobs one transaction can remove or retry. */
 export function pageOf({ limits }: Pick<QueueContext, "limits">): number {
   return Math.max(1, Math.min(PAGE, Math.floor(limits().operationsInTxn / REMOVAL_OPERATIONS)));
 }

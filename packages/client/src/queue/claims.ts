@@ -1,6 +1,10 @@
-// A claim is a key that lists versions of entries. Any worker may write one without a condition, and the oldest claim
-// that lists a version holds it. A claim is deleted only when every version that it holds is gone. The holder of a
-// version therefore never changes, and a claim that comes too late, or comes twice, holds nothing (C15).
+// How workers agree on who runs a job. A "version" is the name of a job's entry with its mod revision, and stands for
+// one attempt. A "claim" is a key that lists the versions that a worker wants to run. An "epoch" is a worker under one
+// lease.
+//
+// Any worker may write a claim unconditionally, and the oldest claim that lists a version holds it. A claim is deleted
+// only when every version that it holds is gone. The holder of a version therefore never changes, and a late or
+// duplicate claim holds nothing (C15).
 import { asBuffer } from "../base/key-value-forms.js";
 import type { KeyValue } from "../model/key-value.js";
 import type { GetOptions } from "../options/options.js";
@@ -17,10 +21,10 @@ export interface Claim {
 
 type ClaimKey = Pick<KeyValue<string>, "key" | "value" | "createRevision">;
 
-/** The number of a claim by a worker of 0.3.0 stays below this. Any later worker's is a time in microseconds. */
+/** A claim's key ends with a number: a counter below this limit in 0.3.0, and a time in microseconds since then. */
 const SEQUENCE_MAX = 1e14;
 
-/** All claims of a queue, the epochs whose lease is alive, and the pause. */
+/** An in-memory copy of a queue's claims, of the epochs whose lease is alive, and of whether the queue is paused. */
 export class Claims {
   /** The revision at which the claims were read. */
   readonly revision: number;
@@ -29,7 +33,7 @@ export class Claims {
   readonly #byKey = new Map<string, Claim>();
   /** The claims that list each version, oldest first. */
   readonly #byVersion = new Map<string, readonly Claim[]>();
-  /** The worker of each live epoch. A worker of 0.3.0 has left its name empty. */
+  /** Maps each live epoch to its worker's "host:pid", which a worker of 0.3.0 leaves empty. */
   readonly #liveEpochs = new Map<string, string>();
 
   constructor(layout: Layout, revision: number, keys: readonly ClaimKey[]) {
@@ -66,7 +70,7 @@ export class Claims {
     return this.#liveEpochs.get(epoch) || null;
   }
 
-  /** The answer is meaningful only while the version exists. */
+  /** Returns the oldest claim that lists a version. The answer is meaningful only while the version exists. */
   holderOf(version: string): Claim | null {
     return this.#byVersion.get(version)?.[0] ?? null;
   }
@@ -95,6 +99,7 @@ export class Claims {
   #add(key: string, kv: Omit<ClaimKey, "key">): Claim | null {
     // A claim whose reply was lost is written again, and keeps its age.
     if (this.#byKey.has(key)) return null;
+    // The key is `claim/<epoch>/<number>` or `claimed/<epoch>/<number>`.
     const epoch = key.slice(key.indexOf("/", this.#layout.claim.length - 1) + 1, key.lastIndexOf("/"));
     const claim = { key, epoch, versions: asBuffer(kv.value).toString().split("\n") };
     this.#byKey.set(key, claim);

@@ -8,6 +8,7 @@ import type { Stream } from "../stream/stream.js";
 import { isOutage } from "./failures.js";
 import { entryName } from "./layout.js";
 
+/** A reading is one sample of the cluster's time. It counts as fresh for this long. */
 const FRESH_MS = 30_000;
 /** A slow reply gives an inexact reading, which is therefore replaced soon. */
 const SLOW = { replyMs: 100, freshMs: 1_000 };
@@ -65,7 +66,7 @@ export class ClusterClock {
     return Math.floor(this.earliestMs) || Date.now();
   }
 
-  /** Returns a new name for an entry that is due after `delayMs`. With a stale reading, its time may be too early. */
+  /** Returns a new name for a job's key, due after `delayMs`. With a stale reading, its due time may be too early. */
   nameAfter(delayMs: number): string {
     const nowMs = delayMs > 0 && this.isFresh ? this.latestMs : this.earliestMs;
     return this.nameAt(nowMs + delayMs);

@@ -22,7 +22,7 @@ export interface QueueClient extends RecipeClient {
   stream(name: string): Stream<string>;
 }
 
-/** The things that it takes to look at a queue. The console reads a node's store through them. */
+/** The read access that inspecting a queue needs. The console implements it on a node's store. */
 export interface QueueReader {
   readonly client: {
     get(key: string, options: GetOptions): Promise<KeyValue<string> | null>;
@@ -38,20 +38,23 @@ export interface Bounds {
   readonly end: string;
 }
 
-/** The things that the parts of one queue share. */
+/** The state and services that all parts of one queue share. */
 export interface QueueContext extends QueueReader {
   readonly name: string;
   readonly client: QueueClient;
   readonly calendar: Calendar;
   readonly clock: ClusterClock;
-  /** The epochs that work on this queue through this client. They share a process, so they crash together. */
+  /** One member for each running worker of this queue and client. They share a process, so they crash together. */
   readonly epochs: Set<Isolation>;
   readonly stm: StmContext;
   readonly limits: () => Limits;
 }
 
 const QUEUES_MAX = 1_000;
-/** A client's handles of one queue share these, so that a program may call `client.queue` for every job. */
+/**
+ * The state that a client's handles of one queue share, so that a program may call `client.queue` for every job. Both
+ * maps identify a client by its `closed` signal, which its namespaces share.
+ */
 const sharedByClient = new WeakMap<AbortSignal, Map<string, Pick<QueueContext, "clock" | "epochs">>>();
 const calendars = new WeakMap<AbortSignal, Calendar>();
 

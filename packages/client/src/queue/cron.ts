@@ -3,13 +3,13 @@ import { Cron } from "croner";
 import { setImmediate } from "@raftkv/protocol/timers";
 import { invalid } from "../base/invalid.js";
 
-/** The parser takes up to a millisecond for each time, so a long downtime is not counted to its end. */
+/** Missed times are counted only up to this number, because each takes up to a millisecond to compute. */
 const MISSED_MAX = 1_000;
 const TIMES_PER_TURN = 16;
 
 export class CronTimes {
   readonly #cron: Cron;
-  /** The time that follows each second. Schedules with one expression ask for the same ones. */
+  /** Caches the results of `after` by second, because schedules with the same expression ask for the same times. */
   readonly #next = new Map<number, number | null>();
   #computedInTurn = 0;
 
@@ -40,7 +40,7 @@ export class CronTimes {
     return nextMs;
   }
 
-  /** Adds the number of times in (dueMs, nowMs] to `counted`, and returns the first one after them. */
+  /** Returns `counted` plus the number of times in (dueMs, nowMs] as `missed`, and the first time after `nowMs`. */
   async since(
     dueMs: number,
     nowMs: number,

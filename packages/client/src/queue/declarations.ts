@@ -4,12 +4,15 @@ import { isOutage } from "./failures.js";
 
 const AT_ONCE = 64;
 
-/** Lets a client declare only some schedules at once, because thousands of replies would block one turn (C19). */
+/**
+ * Limits how many `queue.schedule()` calls of a client run at once. Handling thousands of replies in one turn would
+ * block the event loop (C19).
+ */
 export class Declarations {
   readonly #waiting = new Set<() => void>();
   #running = 0;
 
-  /** The wait has no timeout, because that limits each request. */
+  /** Waits for a free slot, and runs `declare`. The wait ignores `timeoutMs`, which applies to each request. */
   async run<T>(declare: () => Promise<T>, { signal }: RequestOptions): Promise<T> {
     let admit = (): void => {};
     const admitted = new Promise<void>((resolve) => this.#waiting.add((admit = resolve)));
@@ -19,7 +22,8 @@ export class Declarations {
       await waitWithin(admitted, signal === undefined ? {} : { signal }, String);
       return await declare();
     } catch (error) {
-      // In an outage, each group would otherwise wait for the timeouts of all before it.
+      // In an outage all waiters are admitted. Otherwise each group would wait for the timeouts of all groups before
+      // it.
       if (isOutage(error)) limit = Infinity;
       throw error;
     } finally {

@@ -7,7 +7,10 @@ export interface Extras {
   readonly keepMs?: number | undefined;
   readonly trace?: Readonly<Record<string, string>> | undefined;
   readonly schedule?: string | undefined;
-  /** Only the job in a schedule's key has this, because a worker of 0.4.0 leaves that part of the key as it is. */
+  /**
+   * Set only in the job template of a schedule. It is stored there because a worker of 0.4.0 preserves the template
+   * when it rewrites the schedule.
+   */
   readonly overlap?: false | undefined;
   readonly scheduledAtMs?: number | undefined;
   readonly missed?: number | undefined;

@@ -1,4 +1,5 @@
-// Looks at a queue as a whole.
+// Lists queues, and computes a queue's counts and status. Each unfinished job has an "entry", a key under `due` whose
+// name begins with its due time. The entries of one priority form a "line". layout.ts describes all keys.
 import type { RaftKvError } from "@raftkv/protocol";
 import { REQUEST_OPTIONS } from "../options/options.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
@@ -45,7 +46,7 @@ export interface QueueStatus extends QueueCounts {
 
 const NAMES_PAGE = 256;
 
-/** Finds each name with one read, which skips the other keys of the queue before it. */
+/** Lists the queues' names. It reads one key of each queue, and then jumps past that queue's other keys. */
 export async function* listQueues(
   client: QueueClient,
   given: RequestOptions,
@@ -59,7 +60,7 @@ export async function* listQueues(
     const slash = key.indexOf("/", QUEUES_PREFIX.length);
     const name = /^([^/\p{Cc}]+)\/v1\//u.exec(key.toString("utf8", QUEUES_PREFIX.length))?.[1];
     if (name !== undefined) yield name;
-    // A key that belongs to no queue is skipped with its folder, or up to where a queue in that folder would begin.
+    // Continue at `<folder>/v1/` if a queue may still begin there, and otherwise after the folder ("0" follows "/").
     const folder = key.subarray(0, slash === -1 ? key.length : slash);
     const version = Buffer.concat([folder, Buffer.from("/v1/")]);
     if (slash === -1) start = Buffer.concat([key, Buffer.of(0)]);
@@ -93,17 +94,22 @@ export async function countJobs(
   nowMs: number,
   options: RequestOptions,
 ): Promise<QueueCounts> {
-  const then = { ...options, revision: claims.revision };
+  const atRevision = { ...options, revision: claims.revision };
   const [counts, active] = await Promise.all([
     Promise.all(
-      countedRanges(reader.layout, nowMs).map(({ start, end }) => reader.client.count({ start, end }, then)),
+      countedRanges(reader.layout, nowMs).map(({ start, end }) =>
+        reader.client.count({ start, end }, atRevision),
+      ),
     ),
-    readVersions(reader, claims.heldByLiveEpochs(), then),
+    readVersions(reader, claims.heldByLiveEpochs(), atRevision),
   ]);
   return sumCounts(counts, active, nowMs);
 }
 
-/** Returns the ranges of the dead jobs, and of the due, later and held back entries of each line. */
+/**
+ * Returns the key ranges to count: first the dead jobs, and then three for each line. Those are the entries whose due
+ * time has come, the later entries, and the keys under `delay` that still block an entry of the first kind.
+ */
 export function countedRanges({ dead, delay, due }: Layout, nowMs: number) {
   const next = dueText(nowMs + 1);
   const ofLines = LINES.flatMap(({ end, start }) => [
@@ -134,37 +140,38 @@ export async function readStatus(
   options: RequestOptions,
 ): Promise<QueueStatus> {
   const claims = await Claims.read(reader, options);
-  const then = { ...options, revision: claims.revision };
+  const atRevision = { ...options, revision: claims.revision };
   const [counts, done, ...readyAtMs] = await Promise.all([
     countJobs(reader, claims, nowMs, options),
-    reader.client.count(prefixed(reader.layout.result), then),
-    // The entries at the time 0 may be younger than those behind them, so each line is searched in two parts.
+    reader.client.count(prefixed(reader.layout.result), atRevision),
+    // Entries with the due time 0 sort first but may be newer than the rest, so the two groups are searched separately.
     ...LINES.flatMap(({ start }) => [
-      firstReadyAtMs(reader, claims, [start, start + dueText(1)], then),
-      firstReadyAtMs(reader, claims, [start + dueText(1), start + dueText(nowMs + 1)], then),
+      firstReadyAtMs(reader, claims, [start, start + dueText(1)], atRevision),
+      firstReadyAtMs(reader, claims, [start + dueText(1), start + dueText(nowMs + 1)], atRevision),
     ]),
   ]);
   const { isPaused: paused, outdatedWorkers, workers } = claims;
   const oldestWaitingMs = Math.max(0, nowMs - Math.min(...readyAtMs));
   const status = { ...counts, done, paused, oldestWaitingMs, workers, outdatedWorkers };
-  const heldByRate = counts.waiting === 0 ? undefined : await holdingRate(reader, workers, nowMs, then);
+  const heldByRate =
+    counts.waiting === 0 ? undefined : await exhaustedRate(reader, workers, nowMs, atRevision);
   return heldByRate === undefined ? status : { ...status, heldByRate };
 }
 
-/** Returns the rate whose window ends first, unless some worker may begin a job now. */
-async function holdingRate(
+/** If every worker's rate limit is used up, returns the limit whose window ends first. */
+async function exhaustedRate(
   { client, layout }: QueueReader,
   workers: number,
   nowMs: number,
-  then: GetOptions,
+  atRevision: GetOptions,
 ): Promise<QueueStatus["heldByRate"]> {
-  const { entries } = await client.getRange(prefixed(layout.quota), then);
+  const { entries } = await client.getRange(prefixed(layout.quota), atRevision);
   if (entries.length < workers) return undefined;
   let first: QueueStatus["heldByRate"];
   for (const rate of new Set(entries.map((kv) => kv.text()))) {
     const [max = 0, perMs = 0] = rate.split("/").map(Number);
     const window = Math.floor(nowMs / perMs);
-    const counter = await client.get(layout.counter(perMs, window), then);
+    const counter = await client.get(layout.counter(perMs, window), atRevision);
     if (counter === null || Number(counter.text()) < max) return undefined;
     const untilMs = (window + 1) * perMs;
     if (untilMs < (first?.untilMs ?? Infinity)) first = { max, perMs, untilMs };
@@ -177,9 +184,9 @@ async function firstReadyAtMs(
   { client, layout: { delay, due } }: QueueReader,
   claims: Claims,
   [from, to]: readonly [string, string],
-  then: GetOptions,
+  atRevision: GetOptions,
 ): Promise<number> {
-  const names = { ...then, keysOnly: true };
+  const names = { ...atRevision, keysOnly: true };
   const range = { start: due + from, end: due + to };
   for await (const { entries } of pages(client, range, { ...names, limit: NAMES_PAGE })) {
     const free = entries.flatMap(({ key, modRevision }) => {

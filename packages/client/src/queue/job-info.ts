@@ -1,4 +1,5 @@
-// Reads single jobs, and the jobs of one state.
+// Implements `queue.get` and `queue.list`. A waiting, delayed or active job has an "entry", a key under `due`, and is
+// active if a live worker's claim holds that entry. Dead and done jobs are under `dead` and `result` (see layout.ts).
 import type { KeyValue } from "../model/key-value.js";
 import { decodeJson } from "../model/schema.js";
 import type { GetOptions, RequestOptions } from "../options/options.js";
@@ -78,21 +79,21 @@ export async function readJob(
 ): Promise<JobInfo | null> {
   const { client, layout } = reader;
   const claims = await Claims.read(reader, options);
-  const then = { ...options, revision: claims.revision };
+  const atRevision = { ...options, revision: claims.revision };
   const [pointer, dead] = await Promise.all([
-    client.get(layout.job + id, then),
-    client.get(layout.dead + id, then),
+    client.get(layout.job + id, atRevision),
+    client.get(layout.dead + id, atRevision),
   ]);
   const name = pointer?.text() || id;
-  const kv = await client.get(layout.due + name, then);
+  const kv = await client.get(layout.due + name, atRevision);
   if (kv !== null && (decodeJob(kv.value).id ?? name) === id)
-    return describeEntry(reader, entryOf(name, kv), { claims, nowMs }, then);
-  if (dead !== null) return describeEnded(reader, "dead", dead, then);
-  const done = await client.get(layout.result + id, then);
-  return done === null ? null : describeEnded(reader, "done", done, then);
+    return describeEntry(reader, entryOf(name, kv), { claims, nowMs }, atRevision);
+  if (dead !== null) return describeEnded(reader, "dead", dead, atRevision);
+  const done = await client.get(layout.result + id, atRevision);
+  return done === null ? null : describeEnded(reader, "done", done, atRevision);
 }
 
-/** A page may be empty. A listing goes on behind it with `after`. */
+/** One page of a listing, which may be empty. `after` is the cursor for the next page. */
 export interface JobPage {
   readonly jobs: readonly JobInfo[];
   readonly after: string;
@@ -106,35 +107,35 @@ export async function* readJobs(
 ): AsyncGenerator<JobPage> {
   if (state === "active") {
     const claims = await Claims.read(reader, options);
-    const then = { ...options, revision: claims.revision };
+    const atRevision = { ...options, revision: claims.revision };
     const versions = claims.heldByLiveEpochs().filter((version) => version > after);
     versions.sort();
     for (let at = 0; at < versions.length; at += PAGE) {
       const page = versions.slice(at, at + PAGE);
-      const list = await readVersions(reader, page, then);
-      const jobs = list.map((entry) => describeEntry(reader, entry, { claims, nowMs }, then));
+      const list = await readVersions(reader, page, atRevision);
+      const jobs = list.map((entry) => describeEntry(reader, entry, { claims, nowMs }, atRevision));
       yield { jobs: await Promise.all(jobs), after: page.at(-1) ?? "" };
     }
     return;
   }
-  // The place of a key is the number of its range, which has one digit, and the rest after its prefix.
+  // The cursor is the index of a range, as one digit, followed by the last key without its prefix.
   for (const [at, { from, prefix, to }] of rangesOf(reader.layout, state, nowMs).entries()) {
     if (`${at + 1}` <= after) continue;
     const start = `${at}` < after ? `${after.slice(1)}\0` : from;
     const range = { start: prefix + start, end: to === null ? endOf(prefix) : prefix + to };
     for await (const { entries, revision } of pages(reader.client, range, { ...options, limit: PAGE })) {
-      const then = { ...options, revision };
+      const atRevision = { ...options, revision };
       const jobs =
         state === "dead" || state === "done"
-          ? await Promise.all(entries.map((kv) => describeEnded(reader, state, kv, then)))
-          : await describeEntries(reader, prefix, entries, nowMs, then);
+          ? await Promise.all(entries.map((kv) => describeEnded(reader, state, kv, atRevision)))
+          : await describeEntries(reader, prefix, entries, nowMs, atRevision);
       const last = entries.at(-1)?.key.slice(prefix.length);
       yield { jobs: jobs.filter((job) => job.state === state), after: `${at}${last}` };
     }
   }
 }
 
-/** Returns the keys of the jobs that may be in a state, in the order of their lines. */
+/** Returns the key ranges that may contain jobs of a state, from the highest priority to the lowest. */
 function rangesOf({ dead, delay, due, result }: Layout, state: Exclude<JobState, "active">, nowMs: number) {
   if (state === "dead" || state === "done")
     return [{ prefix: state === "dead" ? dead : result, from: "", to: null }];
@@ -154,14 +155,16 @@ async function describeEntries(
   prefix: string,
   keys: readonly KeyValue<string>[],
   nowMs: number,
-  then: GetOptions,
+  atRevision: GetOptions,
 ): Promise<JobInfo[]> {
   const { client, layout } = reader;
-  const claims = await Claims.read(reader, then);
+  const claims = await Claims.read(reader, atRevision);
   const read = async (kv: KeyValue<string>): Promise<JobInfo[]> => {
     const name = kv.key.slice(prefix.length);
-    const found = prefix === layout.due ? kv : await client.get(layout.due + name, then);
-    return found === null ? [] : [await describeEntry(reader, entryOf(name, found), { claims, nowMs }, then)];
+    const found = prefix === layout.due ? kv : await client.get(layout.due + name, atRevision);
+    return found === null
+      ? []
+      : [await describeEntry(reader, entryOf(name, found), { claims, nowMs }, atRevision)];
   };
   return (await Promise.all(keys.map(read))).flat();
 }
@@ -170,18 +173,18 @@ async function describeEntry(
   reader: QueueReader,
   { name, value, version }: Entry,
   { claims, nowMs }: Moment,
-  then: GetOptions,
+  atRevision: GetOptions,
 ): Promise<JobInfo> {
   const { client, layout } = reader;
   const [job, holder] = [decodeJob(value), claims.holderOf(version)];
   const id = job.id ?? name;
-  const info = describe(id, job, await dataOf(reader, id, job, then));
+  const info = describe(id, job, await dataOf(reader, id, job, atRevision));
   if (holder !== null && claims.isAlive(holder.epoch)) {
-    const progress = parsed((await client.get(layout.progress + version, then))?.value);
+    const progress = parsed((await client.get(layout.progress + version, atRevision))?.value);
     const [worker, sinceMs] = [claims.workerOf(holder.epoch), claimedAtMsOf(holder)];
     return { ...info, state: "active", worker, sinceMs, progress };
   }
-  if (dueMsOf(name) > nowMs || (await client.get(layout.delay + name, then)) !== null)
+  if (dueMsOf(name) > nowMs || (await client.get(layout.delay + name, atRevision)) !== null)
     return { ...info, state: "delayed", dueAtMs: readyAtMsOf(name) };
   return { ...info, sinceMs: readyAtMsOf(name) };
 }
@@ -190,12 +193,12 @@ async function describeEnded(
   reader: QueueReader,
   state: "dead" | "done",
   { key, value }: KeyValue<string>,
-  then: GetOptions,
+  atRevision: GetOptions,
 ): Promise<JobInfo> {
   const { dead, result } = reader.layout;
   const [id, job] = [key.slice((state === "dead" ? dead : result).length), decodeJob(value)];
-  // The payload under a done job's id would be that of a later job.
-  const data = state === "dead" ? await dataOf(reader, id, job, then) : parsed(job.data);
+  // A done job's payload has been deleted, so a payload under its id would belong to a later job.
+  const data = state === "dead" ? await dataOf(reader, id, job, atRevision) : parsed(job.data);
   return { ...describe(id, job, data), state, sinceMs: job.diedAtMs };
 }
 

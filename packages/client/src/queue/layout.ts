@@ -20,8 +20,17 @@ const INLINE_BYTES_MAX = 1_024;
 const HEADER_BYTES_MAX = 600;
 
 /**
- * The key prefixes of one queue. An entry's name follows `due` and `delay`, and its version follows `progress`. An epoch's
- * name follows `claim`, `claimed`, `claimer` and `quota`. A job's id follows `dead`, `job`, `payload` and `result`.
+ * The key prefixes of one queue. An "epoch" is a worker under one lease.
+ * - `due/<name>`: the "entry" of a waiting, delayed or active job. Names sort by due time within a priority.
+ * - `delay/<name>`: an expiring key that keeps workers from taking that entry.
+ * - `job/<id>`: the name of the job's entry, or nothing for a dead job.
+ * - `payload/<id>`: data that is too large for the entry.
+ * - `dead/<id>`, `result/<id>`: a dead job, and a finished job that is kept.
+ * - `claim/<epoch>/<number>`: the versions of entries that a worker wants to run (see claims.ts).
+ * - `claimer/<epoch>`, `quota/<epoch>`: a live worker, and its rate limit.
+ * - `progress/<version>`: the progress of an attempt.
+ * - `cron/<name>`: a schedule.
+ * - `rate/<perMs>/<window>`: a counter of a rate limit.
  */
 export class Layout {
   readonly claim: string;
@@ -151,6 +160,7 @@ export function isInline(data: Uint8Array, { valueBytes }: { readonly valueBytes
   return data.length <= Math.min(INLINE_BYTES_MAX, valueBytes - HEADER_BYTES_MAX);
 }
 
+/** Encodes a job as a header, which is a JSON array, followed by a newline and the data. */
 export function encodeJob(job: StoredJob): Uint8Array {
   const { attempts, backoffMs, data, diedAtMs, error, extras, failed, id } = job;
   const { crashes = impliedCrashes(error, failed) } = job;
@@ -180,7 +190,10 @@ export function decodeJob(value: Uint8Array): StoredJob {
   };
 }
 
-/** Every failed attempt of a job without an error was a crash, so most headers need no count, and 0.3.0 writes none. */
+/**
+ * Returns the crash count of a header that stores none, as all headers of 0.3.0. If a job has no error, every failed
+ * attempt was a crash, so most headers can omit the count.
+ */
 function impliedCrashes(error: unknown, failed: number): number {
   return typeof error === "string" ? 0 : failed;
 }

@@ -1,5 +1,8 @@
-// The entries of each priority form a line under `due`. A worker of 0.3.0 takes only entries with a plain name, so any
-// other name reserves a job for the workers that keep its guarantees. The `remove` of 0.3.0 still finds such a job (C17).
+// The names of jobs' entries, which are the keys under `due`. A "plain" name is `<due time>-<order>-<tag>`. High and
+// low priorities add a prefix, so the entries of each priority form one sorted range, a "line".
+//
+// A worker of 0.3.0 takes only plain names. Any other name thus "reserves" a job for newer workers, which support its
+// options. The `remove` of 0.3.0 still finds such a job (C17).
 import { TTL_MS_MAX } from "@raftkv/protocol";
 import type { ClusterClock } from "./clock.js";
 import { PRIORITIES } from "./extras.js";
@@ -15,11 +18,11 @@ export interface Line {
 export type NamingClock = Pick<ClusterClock, "isFresh" | "nameAfter" | "nameAt">;
 
 const PREFIXES: Readonly<Record<Priority, string>> = { high: "high/", normal: "", low: "low/" };
-/** This mark follows the name, so that a reserved job keeps its place among the plain ones. */
+/** Marks a reserved job of normal priority. It is a suffix, so that the job keeps its place among the plain ones. */
 const RESERVED = "+";
 const ADDITIONS = /^(?:high|low)\/|\+$/;
 
-/** A name goes on with a digit after its prefix, and the colon follows the digits in ASCII. */
+/** After its prefix, a name begins with a digit. ":" follows the digits in ASCII, so it ends the range. */
 export const LINES: readonly Line[] = PRIORITIES.map((priority) => ({
   start: PREFIXES[priority],
   end: `${PREFIXES[priority]}:`,
@@ -34,7 +37,7 @@ export function nameInLine(plain: string, extras: Extras = {}): string {
 
 /** Returns a new plain name for a job that is due after `delayMs`. */
 export function nameAfter(clock: NamingClock, delayMs: number, extras: Extras | undefined): string {
-  // Only the time 0 is due at once for every worker, however far its reading lags.
+  // An urgent job gets the due time 0, which is due even for a worker whose estimate of the cluster's time lags.
   return delayMs === 0 && extras?.priority === "high" ? clock.nameAt(0) : clock.nameAfter(delayMs);
 }
 
@@ -42,7 +45,10 @@ export function isNameInLine(name: string): boolean {
   return isEntryName(name) || isEntryName(name.replace(ADDITIONS, ""));
 }
 
-/** Returns the Unix time at which an entry is due. A name that was made without the cluster's time has its maker's. */
+/**
+ * Returns the Unix time at which an entry is due. A name that was made without the cluster's time has only the delay as
+ * its due time. The delay is then added to the name's order field, its creator's wall clock in microseconds.
+ */
 export function readyAtMsOf(name: string): number {
   const dueMs = dueMsOf(name);
   if (dueMs > TTL_MS_MAX) return dueMs;

@@ -58,7 +58,7 @@ export interface Job<Data = unknown> {
   readonly schedule: string | null;
   /** The Unix time for which a schedule has added this job, or null. */
   readonly scheduledAtMs: number | null;
-  /** The number of the schedule's later times that had passed by then, and have no job of their own. */
+  /** The number of later scheduled times that had already passed when this job was added. They get no job. */
   readonly missed: number;
   /** Aborts when the job is removed, its time is up or the worker loses its lease. The attempt's writes are then discarded. */
   readonly signal: AbortSignal;
@@ -182,7 +182,8 @@ export function toRate(given: Rate): Rate {
   const [max, perMs] = [toPositive("rate.max", given.max), toPositive("rate.perMs", inMs(given.perMs))];
   const windows = Math.ceil(WINDOW_MS_MIN / perMs);
   const whole = Math.max(1, Math.floor(max * windows));
-  // A quota of 333.3 a day must keep its window, which would otherwise drift away from midnight.
+  // Rounding a small `max` is made up for by scaling the window. A large one, such as 333.3 a day, keeps its window,
+  // which would otherwise drift away from midnight.
   const scale = whole >= 10 ? windows : whole / max;
   return { max: whole, perMs: Math.min(Math.ceil(perMs * scale), TTL_MS_MAX) };
 }

@@ -107,7 +107,8 @@ export class Queue<Input = unknown, Output = Input> {
     }
     const job = this.#newJob("add", data, options);
     const request = requestOptionsOf(options);
-    // A stale reading is good enough to order a job that has no delay.
+    // A job's key contains its due time in the cluster's clock. Without a delay, a stale reading of that clock is
+    // enough.
     if (job.delayMs > 0 || this.#context.clock.earliestMs === 0)
       await refreshWithin(this.#context.clock, request);
     else this.#refreshSoon();
@@ -263,7 +264,7 @@ export class Queue<Input = unknown, Output = Input> {
     yield* listSchedules(this.#context, checked("schedules", options));
   }
 
-  /** The reading only helps to place later jobs, which are correct without it. */
+  /** Reads the cluster's time in the background. That only improves the order of later jobs, so errors are ignored. */
   #refreshSoon(): void {
     const { clock } = this.#context;
     if (!clock.isFresh) clock.refresh().catch(() => {});

@@ -1,5 +1,6 @@
-// A schedule is one key under `cron`, which holds its next time and the job to add. The transaction that adds the job
-// also moves that time on, provided that the key is unchanged. A time is therefore neither lost nor used twice (C19).
+// A schedule is one key under `cron`, which holds its next time and a template of the job to add. The transaction that
+// adds the job also advances that time, provided that the key is unchanged. A time is therefore neither lost nor used
+// twice (C19).
 import { invalid } from "../base/invalid.js";
 import { asBuffer } from "../base/key-value-forms.js";
 import { compare, put } from "../model/operations.js";
@@ -32,11 +33,15 @@ export interface StoredSchedule extends Pick<Schedule, "cron" | "timeZone" | "ne
   readonly lastId?: string | undefined;
 }
 
-/** The number of times after `nextAtMs` that earlier expressions had, and the time up to which those held. */
+/**
+ * The number of times after `nextAtMs` that were missed under replaced expressions, and the time of the last
+ * replacement. The current expression counts only from then on.
+ */
 type Earlier = readonly [missed: number, untilMs: number];
 
 const PAGE = 128;
 
+/** Encodes `[cron, timeZone, nextAtMs, missed, untilMs, lastId]` as JSON, followed by a newline and the job. */
 export function encodeSchedule({
   cron,
   earlier,
@@ -64,7 +69,10 @@ export function decodeSchedule(value: Uint8Array): StoredSchedule {
   return { cron, timeZone, nextAtMs: nextAtMs as number | null, job, earlier, lastId };
 }
 
-/** Explains a valid expression that means other times in the dialect which its question mark gives away. */
+/**
+ * Returns a warning if a "?" suggests that the expression was written for AWS or Quartz, where it would mean other
+ * times than here. Returns null otherwise.
+ */
 export function doubtAbout(cron: string): string | null {
   const [, , hour, day, month, weekday] = cron.trim().split(/\s+/);
   const isNumbered = /(?:^|[,-])\d/.test(weekday ?? month ?? "");
@@ -86,13 +94,16 @@ export function missedOf(
   return calendar.use(schedule, (times) => times.since(sinceMs, nowMs(), missed));
 }
 
-/** An expression that this machine cannot read must not keep its schedule from being replaced. */
+/**
+ * Counts the times missed under an expression that is being replaced. An unreadable one counts none, so that it can
+ * still be replaced.
+ */
 async function earlierOf(calendar: Calendar, schedule: StoredSchedule, nowMs: number): Promise<Earlier> {
   const { missed } = await missedOf(calendar, schedule, () => nowMs).catch(() => ({ missed: 0 }));
   return [missed, nowMs];
 }
 
-/** Resolves with false, having changed nothing, if the schedule exists as it is wanted. */
+/** Creates or updates a schedule. Resolves with false, having written nothing, if it is already as wanted. */
 export async function declareSchedule(
   context: QueueContext,
   name: string,
@@ -110,7 +121,7 @@ export async function declareSchedule(
     if (hasSameTimes && asBuffer(old.job).equals(wanted.job)) return false;
     await refreshWithin(clock, options);
     const [nowMs, oldAtMs] = [clock.latestMs, old?.nextAtMs ?? Infinity];
-    // A time that is due stays, or a deployment would skip the run that no worker has begun yet.
+    // A time that is already due is kept. Otherwise a deployment would skip a run that no worker has begun yet.
     const isKept = old !== null && (hasSameTimes || (oldAtMs > 0 && oldAtMs <= nowMs));
     const nextAtMs = isKept ? old.nextAtMs : await calendar.after(wanted, nowMs);
     if (nextAtMs === null && !isKept)

@@ -43,7 +43,7 @@ export class LeaseIds {
   }
 }
 
-/** Repeats its first answer for each lease, because a page that is read twice must keep its length. */
+/** Always returns the same ID for a lease, so that a page of a response has the same size when it is encoded again. */
 export class StableLeaseIds extends LeaseIds {
   #given: Map<number, Id> | undefined;
 

@@ -71,11 +71,11 @@ export class LocalMember {
   }
 
   /**
-   * Schedules a retry of a read that has met an election (E4) or too much unread data (C7), since etcd's clients do
-   * not retry. Returns false if the read must fail.
+   * Schedules a retry of a read that was refused during an election (E4) or because of too much unread data (C7), since
+   * etcd's clients do not retry. Returns false if the read must fail.
    */
   retryReadLater<Result>(call: ClientCall, refusal: RequestRefusal, read: Read<Result>): boolean {
-    // The clean-up after a call must get an answer, which a retry for a finished call would never give.
+    // A read that cleans up after a finished call must be answered, and a retry would not run it.
     if (call.isOver) return false;
     const again = (): void => (call.isOver ? read.refused(refusal) : this.linkOf(call).query(read));
     if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0)

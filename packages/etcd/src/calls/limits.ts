@@ -15,7 +15,7 @@ const TEXT_BYTES_MAX = 64 * 1024;
 
 const CONNECTION_WINDOW_BYTES_MIN = 4 * 1024 * 1024;
 const CONNECTION_WINDOW_BYTES_MAX = 16 * 1024 * 1024;
-/** The connections with wide stream windows may overshoot by this share of `maxPartialBytes` together. */
+/** The fraction of `maxPartialBytes` that covers the extra data which connections with a `WideWindow` may send. */
 const WIDE_SHARE = 1 / 4;
 
 export interface FieldLimits {

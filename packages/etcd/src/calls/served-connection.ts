@@ -70,6 +70,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   /** The unsent bytes that backpressure cannot limit, such as those of responses that are already complete. */
   protected abstract readonly backlogBytes: number;
 
+  /** Whether a short call is in progress, for which a stopping node waits. Locks and campaigns may wait for ever. */
   get isAnswering(): boolean {
     return [...this.calls.all()].some(
       ({ method }) => method.kind === "unary" && method !== Lock.Lock && method !== Election.Campaign,
@@ -86,6 +87,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     else this.#closeListeners.push(listener);
   }
 
+  /** Pauses or resumes dispatching. The node's throttle calls this. */
   hold(isHeld: boolean): void {
     this.isHeld = isHeld;
     this.wake();
@@ -99,6 +101,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     this.host.worked(this, workBytes);
   }
 
+  /** The periodic check: drops a client that reads nothing, and cancels calls that are past their deadline. */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     const { socket } = this;
     if (this.#progress.hasMoved(socket) || socket.writableLength === 0 || wasAsleep)

@@ -3,6 +3,7 @@ import { STATUS } from "../wire/status.js";
 
 const CODE_NAMES = Object.keys(STATUS);
 
+/** A route, with the number of its finished calls for each status code, for the metrics. */
 export class ServedRoute {
   readonly route: Route;
   readonly #counts = new Float64Array(CODE_NAMES.length);

@@ -5,6 +5,7 @@ import type { ServedRoute } from "../calls/served-route.js";
 import type { GatewayCall } from "./gateway-call.js";
 import { gatewayCallOf } from "./gateway-request.js";
 
+/** An HTTP/1.1 connection that carries calls of the JSON gateway. */
 export class GatewayConnection extends ServedConnection {
   /** The unfinished responses. Only the first writes to the socket. Each later response has its own buffer. */
   readonly #responses = new Set<ServerResponse>();

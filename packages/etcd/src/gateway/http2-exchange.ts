@@ -107,7 +107,7 @@ class Request extends Readable {
     this.url = path;
     for (const { name, value } of fields) {
       const before = this.headers[name];
-      // No line of a precondition may be lost.
+      // Repeated `if-*` headers are joined, because no precondition may be lost. Of other headers, the first counts.
       this.headers[name] =
         before !== undefined && name.startsWith("if-") ? `${before}, ${value}` : (before ?? value);
     }

@@ -82,7 +82,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
   }
 
   onRoom(): void {
-    this.#askForMore();
+    this.#grantWindow();
   }
 
   pump(): void {
@@ -99,7 +99,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     }
     this.#countKept();
     if (this.#received === null || received.length >= this.#wantedBytes) return;
-    if (!this.#stream.hasRequestEnded) this.#askForMore();
+    if (!this.#stream.hasRequestEnded) this.#grantWindow();
     else if (received.length === 0 && this.method.kind === "duplex") this.requestsEnded();
     else this.cancel({ code: STATUS.internal, message: "grpc: the request ended without a whole message" });
   }
@@ -190,7 +190,8 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     this.dispatch(request, bytes.length);
   }
 
-  #askForMore(): void {
+  /** Grants the window that the next message needs. One that exceeds the usual window must be admitted first. */
+  #grantWindow(): void {
     const { streams, longMessages, shared } = this.connection;
     const { windowBytes } = shared.limits.http2;
     const missingBytes = this.#wantedBytes - (this.#received?.length ?? 0);

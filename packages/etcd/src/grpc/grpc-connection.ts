@@ -197,6 +197,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.shared.onBug(error);
   }
 
+  /** Whether this connection's requests are piling up in memory. */
   get #isCrowded(): boolean {
     return this.longMessages.hasWaiting || this.#keptBytes > this.shared.limits.longMessagesBytes;
   }
@@ -209,7 +210,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
 
   #notGrpc(stream: Stream, head: RequestHead): StreamListener {
     this.worked(CALL_WORK_BYTES);
-    // Only its window bounds the body of a request that has not begun.
+    // Until its handler starts, only the stream's window limits how much of this request's body is buffered.
     this.#wide.narrow();
     const served = this.#options.jsonRoute(head.path);
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {

@@ -1,16 +1,20 @@
 import type { Streams } from "../http2/streams.js";
 
-/** A nearer client loses little by waiting for a window. */
+/** The minimum round-trip time for a wide window. A nearer client loses little by waiting for a WINDOW_UPDATE. */
 const FAR_MS = 5;
 /** A connection that has sent no long message for this time leaves its permit to others. */
 const UNUSED_MS = 60_000;
 
 /**
- * Saves a far client the round trip in which a long message waits for its window. After one such message, the
- * connection's streams start with a window that fits any message, until its requests pile up.
+ * Saves a distant client the round trip in which a "long" message, one larger than the stream's flow-control window,
+ * waits for a WINDOW_UPDATE. The states are:
+ * - narrow: streams start with the usual window. A long message leads to "wide" if the server has a free permit.
+ * - wide: streams start with a window for a whole message, until requests pile up or long messages stop.
+ * - draining: the usual window has been announced again. Once the client has acknowledged that and its requests no
+ *   longer pile up, the permit is returned and the state is "narrow".
  *
- * The client learns of the narrowing before it gets more of the connection's window, so it overshoots by at most that
- * window. The server has only as many permits as it has memory for such overshoots (E5).
+ * The client learns of the narrowing before it gets more of the connection's window, so it can send at most that window
+ * in excess. The server has only as many permits as it has memory for such excess (E5).
  */
 export class WideWindow {
   readonly #streams: Streams;
@@ -41,7 +45,9 @@ export class WideWindow {
     this.#streams.narrow();
   }
 
-  /** The permit covers the overshoot, so it is returned only when that has been dispatched. */
+  /**
+   * The periodic check. The permit stands for the memory of the excess data, so it is kept until that is dispatched.
+   */
   look(nowMs: number, isCrowded: boolean): void {
     if (nowMs - this.#usedAtMs > UNUSED_MS) this.narrow();
     if (this.#state !== "draining" || this.#streams.isWide || isCrowded) return;

@@ -35,6 +35,8 @@ export class HeaderDecoder {
     this.#at = from;
     while (this.#at < to) {
       const first = bytes[this.#at] as number;
+      // The first bits give the kind (RFC 7541, 6): 1 is an indexed field, 01 a literal that enters the table, 001 a
+      // table size update, and 000 a literal that does not enter it.
       if ((first & 0xe0) === 0x20) {
         if (fields.length > 0) throw new CompressionError("a table size update follows a header");
         this.#resize(this.#integer(bytes, to, 0x1f));

@@ -122,7 +122,7 @@ export class Streams {
     this.#setWindow(this.#options.windowBytes);
     for (const stream of this.#roster.all()) {
       if (stream.hasRequestEnded) continue;
-      // A listener grants what it needs whenever data arrives.
+      // The smaller window may not fit a message in progress. An empty delivery makes the listener grant what it needs.
       this.#deliver(stream, NOTHING, 0, 0, false);
       // With a negative window, a client could hold back even the empty frame that ends its request.
       this.grant(stream, 1);

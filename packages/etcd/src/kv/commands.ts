@@ -76,6 +76,7 @@ function placeholder(key: Uint8Array, revision: number): TxnGet {
 function comparesOf(request: CompareRequest): Compare[] {
   const range = rangeOf(request);
   const relation = RELATIONS[request.result];
+  // Expresses an outcome that is known in advance: true as no compare, and false as "version < 0".
   const settled = (holds: boolean): Compare[] =>
     holds ? [] : [{ range: singleKey(request.key), target: "version", relation: "<", operand: 0 }];
   if (request.target === COMPARE_TARGET.VALUE) {

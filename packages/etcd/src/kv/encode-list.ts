@@ -2,6 +2,10 @@ import type { RangeList } from "@raftkv/store";
 import type { LeaseIds } from "../api/lease-ids.js";
 import type { Id } from "../wire/index.js";
 
+/**
+ * A `RangeList` has this many `numbers` for each entry: the start and end offsets of its key (0, 1) and value (2, 3),
+ * then createRevision, modRevision, version and lease (4 to 7). `sources` has the key's and the value's buffer.
+ */
 const NUMBERS = 8;
 /** The maximum encoding overhead of an entry: seven tags, three lengths and four integers. */
 const OVERHEAD_BYTES_MAX = 7 + 3 * 5 + 4 * 10;
@@ -30,6 +34,7 @@ export function encodeList({ length, numbers, sources }: RangeList["entries"], i
     const keyBytes = number(at + 1) - number(at);
     const valueBytes = number(at + 3) - number(at + 2);
     const lease = unsigned(ids.of(number(at + 7)));
+    // The 4 counts the tags of the key, the two revisions and the version.
     const size =
       4 +
       sizeOf(keyBytes) +

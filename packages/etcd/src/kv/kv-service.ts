@@ -45,7 +45,8 @@ export function kvRoutes(member: LocalMember): Route[] {
     route(KV.Put, (request, call) => {
       checkPut(request, member.node.limits);
       checkWrite(member, call, true);
-      if (request.prev_kv) runCall(member, call, async (caller) => call.reply(await swap(caller, request)));
+      if (request.prev_kv)
+        runCall(member, call, async (caller) => call.reply(await putWithPrevious(caller, request)));
       else member.linkOf(call).write(putOf(request), 0, new PutAnswer(member, call));
     }),
     route(KV.DeleteRange, (request, call) => {
@@ -76,7 +77,7 @@ function checkWrite(member: LocalMember, call: Call<unknown>, grows: boolean): v
   refuseUnderAlarm(member, grows);
 }
 
-async function swap(caller: Caller, request: PutRequest): Promise<Init<PutResponse>> {
+async function putWithPrevious(caller: Caller, request: PutRequest): Promise<Init<PutResponse>> {
   const { previous, revision } = await caller.write(putOf(request));
   return withLeaseIds(caller, (ids) => ({
     header: caller.member.header(revision),
@@ -103,6 +104,7 @@ async function deleteRange(
     return;
   }
   const result = await deleteKeys(caller, range, request.prev_kv);
+  // The previous values are too large for one result. Delete without them, and read them from history instead.
   if (result.kind === "refused" && "answerBytesMax" in result.facts) {
     const { deleted, revision } = accepted<"delete">(await deleteKeys(caller, range, false));
     const response = { header: member.header(revision), deleted };
@@ -146,6 +148,7 @@ async function txn(
   const run = (asked: typeof command): Promise<CommandResult> =>
     writes ? caller.propose(asked) : readTxn(caller, asked, !isSerializable(request));
   const whole = await run(command);
+  // If the result is too large, run the transaction without its reads, and serve those from history.
   const split = whole.kind === "refused" && whole.code === "TOO_LARGE" ? new SplitTxn(request) : null;
   const asked = split?.withoutReads ?? request;
   const result = accepted<"txn">(split === null ? whole : await run(txnOf(asked)));

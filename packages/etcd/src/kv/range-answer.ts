@@ -9,10 +9,14 @@ import type { Piece } from "./send-pieces.js";
 
 /** Thrown when memory is short after a range's first page. The page is discarded, and the read restarts later. */
 const NO_MEMORY = new Error("there is no room for another large answer");
-/** A response keeps this much in any case, so that a small one is never read twice. */
+/** The first bytes of a response always stay in memory, so that a small response is never read twice. */
 const KEPT_BYTES_MIN = 64 * 1024;
 
-/** One response of one or more ranges, from its first page until it is sent. It accounts for their memory (C7). */
+/**
+ * Collects the encoded pieces of one response, which may contain several ranges, and accounts for their memory until it
+ * is sent (C7). A response begins with its total length, so all pages are read before any is sent. A page that does not
+ * fit in memory is only measured, and read again for sending. `ResponseMemory` has the rules for waiting.
+ */
 export class RangeAnswer {
   readonly ids: StableLeaseIds;
   readonly #caller: Caller;
@@ -24,7 +28,7 @@ export class RangeAnswer {
   #bytes = 0;
   #keptBytes = 0;
   #isFirstRange = true;
-  /** False until a range's first page has been read. Only then does the range keep its pages while it waits. */
+  /** False until `grow` has seen the current range's first page. A range that must wait at that page discards it. */
   #isAdmitted = false;
 
   constructor(caller: Caller, memory: ResponseMemory) {
@@ -34,7 +38,10 @@ export class RangeAnswer {
     this.#reservation = memory.reserve();
   }
 
-  /** Returns the pieces that `read` adds, and its result as the last one. The answer takes over `scan`. */
+  /**
+   * Reads one range. `read` calls `add` and `grow` for each page, and returns the last piece. This method returns all
+   * the pieces, and this object becomes responsible for releasing `scan`.
+   */
   async collect(scan: RangeScan, read: () => Promise<Uint8Array>): Promise<Piece[]> {
     this.#scans.push(scan);
     const before = [this.#bytes, this.#keptBytes] as const;
@@ -59,7 +66,10 @@ export class RangeAnswer {
     this.#pieces.push(isKept ? piece : { length, read: again });
   }
 
-  /** Records the memory in use, with `sortedBytes` for entries that are no piece yet, and waits for room for a page. */
+  /**
+   * Records the memory in use after a page, and waits until there is room for another.
+   * @param sortedBytes the size of the entries that a sort holds and has not encoded yet.
+   */
   async grow(isLast: boolean, sortedBytes = 0): Promise<void> {
     const [memory, reservation, isAdmitted] = [this.#memory, this.#reservation, this.#isAdmitted];
     this.#isAdmitted = true;

@@ -73,7 +73,7 @@ export class RangeScan {
     }
   }
 
-  /** Reads the first of these keys, up to one page. A scan of `range` must have found them all. */
+  /** Reads the leading keys of `keys`, as many as fit in one page. A scan of `range` must have found them all. */
   get(range: KeyRange, keys: readonly Uint8Array[], keysOnly: boolean): Promise<KeyValue[]> {
     let bytes = 0;
     const run = (): KeyValue[] => {
@@ -111,6 +111,7 @@ export function entryBytes({ key, value }: KeyValue): number {
   return key.length + value.length + ENTRY_BYTES;
 }
 
+/** Sums the sizes of keys and values. Each entry has 8 `numbers`, of which the first four are their offsets. */
 function bytesOf({ length, numbers }: RangeList["entries"]): number {
   let bytes = 0;
   for (let at = 0; at < length * 8; at += 8)

@@ -28,6 +28,7 @@ interface Totals {
   readonly count: number;
 }
 
+/** Serves range reads of more than one key. It reads them in pages at one revision, within a shared memory limit. */
 export class Ranges {
   readonly #counts = new RangeCounts();
   readonly #memory: ResponseMemory;

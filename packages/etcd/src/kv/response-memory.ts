@@ -29,7 +29,7 @@ export class ResponseMemory {
   constructor(answerBytesMax: number, keptBytesMax: number) {
     this.answerBytesMax = answerBytesMax;
     this.keptBytesMax = keptBytesMax;
-    // The second half is for responses that keep only the page that they are sending.
+    // Twice `keptBytesMax` leaves as much again for responses that hold only the page that they are sending.
     this.#finishedBytesMax = Math.min(answerBytesMax, 2 * keptBytesMax);
     this.#sharedBytes = Math.min(SHARED_BYTES, this.#finishedBytesMax);
   }

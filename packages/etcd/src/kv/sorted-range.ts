@@ -18,8 +18,9 @@ export interface RangeJob {
 }
 
 /**
- * Adds a range to the answer in an order other than that of its keys. Each pass over the range picks the next entries
- * that fit in `windowBytes`, so one pass is enough unless the node has a memory limit (C7).
+ * Adds a range to the response, sorted by something other than the key. Each pass scans the whole range, and selects
+ * the next entries in sort order that fit in `windowBytes`. One pass is enough unless the node has a memory limit (C7).
+ * Returns how many entries a pass has seen, and whether it reached the end of the range.
  */
 export async function addSorted(
   job: RangeJob,
@@ -29,10 +30,10 @@ export async function addSorted(
   const limit = clamped(request.limit) || Infinity;
   const compare = comparatorOf(request);
   let last: Entry | undefined;
-  const isLeft = (entry: Entry): boolean =>
+  const isAfterLast = (entry: Entry): boolean =>
     last === undefined || (compare(entry, last) || Buffer.compare(entry.key, last.key)) > 0;
   for (let given = 0; ;) {
-    // Later passes leave out the values, and so hold many more entries.
+    // Later passes leave out the values unless they sort by them, so that many more entries fit.
     const keysOnly = (request.keys_only || given > 0) && request.sort_target !== SORT_TARGET.VALUE;
     const query = {
       ...filterOf(request),
@@ -43,7 +44,7 @@ export async function addSorted(
     let seen = 0;
     const rest = await scan.each(range, query, async (entries, isLast) => {
       seen += entries.length;
-      const wanted = entries.toArray().filter((entry) => isLeft(entry) && runs.mayKeep(entry));
+      const wanted = entries.toArray().filter((entry) => isAfterLast(entry) && runs.mayKeep(entry));
       await runs.add(runs.isFull ? wanted.map(withOwnMemory) : wanted);
       await answer.grow(isLast, runs.bytes);
     });
@@ -60,6 +61,9 @@ function withOwnMemory(entry: Entry): Entry {
   return { ...entry, key: new Uint8Array(entry.key), value: new Uint8Array(entry.value) };
 }
 
+/**
+ * Encodes sorted entries page by page, and adds them to the response. With `lacksValues`, it reads their values first.
+ */
 async function addPieces(job: RangeJob, sorted: readonly Entry[], lacksValues: boolean): Promise<void> {
   let leftBytes = sorted.reduce((sum, entry) => sum + entryBytes(entry), 0);
   for (let at = 0; at < sorted.length;) {
@@ -89,6 +93,7 @@ async function addPieces(job: RangeJob, sorted: readonly Entry[], lacksValues: b
   }
 }
 
+/** Returns a function that reads and encodes a page again. It retains only the page's keys, packed into one buffer. */
 function readerOf(job: RangeJob, joinedKeys: Buffer, lengths: Uint32Array): () => Promise<Uint8Array> {
   return async () => {
     let at = 0;

@@ -7,7 +7,10 @@ import { LINES } from "../lines.js";
 import { LineView } from "./line-view.js";
 import type { Choice } from "./line-view.js";
 
-/** A worker's view of the free jobs. It offers a job only when no line of a higher priority can have a due one (C17). */
+/**
+ * A worker's cache of the unclaimed jobs, with one `LineView` for each priority ("line"), highest first. It offers a
+ * job only when no line of a higher priority can have a due one (C17).
+ */
 export class Backlog {
   readonly #lines: readonly LineView[];
 
@@ -21,12 +24,14 @@ export class Backlog {
     return Math.min(...times.filter((ms) => ms > nowMs));
   }
 
-  /** Starts the reads that it takes to bring `wanted` due jobs of each line into view. */
+  /** Starts a read for each line that needs one to have `wanted` due jobs cached. */
   read(wanted: number, nowMs: number, options: RequestOptions): Promise<void>[] {
     return this.#lines.filter((line) => line.needsRead(wanted, nowMs)).map((line) => line.read(options));
   }
 
-  /** Counts the due jobs that may be taken. */
+  /**
+   * Counts the cached due jobs. It stops at a line that may have unread due jobs, which lower lines must not overtake.
+   */
   countDue(nowMs: number): number {
     let due = 0;
     for (const line of this.#lines) {

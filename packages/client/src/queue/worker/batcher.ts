@@ -7,7 +7,7 @@ import { pause } from "../../recipes/waiting-line.js";
 import type { QueueContext } from "../context.js";
 import { isOutage } from "../failures.js";
 
-/** One operation of an epoch, such as a claim or the end of a job. It must be safe to send twice. */
+/** One operation of a worker, such as claiming jobs or completing one. It must be safe to send twice. */
 export interface Step {
   readonly operation: Operation;
   /** The keys that another step might use too. Each maps to true if this step writes it. */
@@ -23,8 +23,9 @@ interface Pending {
   readonly reject: (error: unknown) => void;
 }
 
+/** The worker's epoch, which is its work under one lease. */
 interface Owner {
-  /** The epoch's key under `claimer`. */
+  /** The epoch's key under `claimer`, which exists as long as the lease does. */
   readonly key: string;
   readonly signal: AbortSignal;
   readonly report: (error: unknown) => void;
@@ -137,6 +138,7 @@ function stores(op: TxnOp): boolean {
   return op.kind !== "get" && op.kind !== "delete";
 }
 
+/** Returns how much an operation counts towards the cluster's limit of operations in a transaction. */
 function weightOf(op: TxnOp): number {
   if (op.kind !== "txn") return 1;
   let weight = 1 + op.compares.length;

@@ -1,3 +1,6 @@
+// A worker claims jobs by writing a key that lists their entries (their keys under `due`). Several workers may list the
+// same entry: the oldest claim "wins" it, and the others "lose" it. An entry is "gone" once it is deleted or rewritten.
+// An epoch is a worker under one lease. ../claims.ts has the rules.
 import { performance } from "@raftkv/protocol/timers";
 import { del, put } from "../../model/operations.js";
 import { isOutage } from "../failures.js";
@@ -8,9 +11,10 @@ import type { QueueContext } from "../context.js";
 import { isEntryName, nameOf } from "../layout.js";
 import type { Entry } from "../layout.js";
 
+/** Under contention, a worker chooses at random among this many of the first due jobs. */
 const SPREAD = { min: 64, max: 1_024 };
 const LEVEL_MAX = 6;
-/** An entry that is won undoes this share of one that is lost, so about one entry in ten is lost. */
+/** A won entry lowers the contention level by this fraction of what a lost one adds, so about one in ten is lost. */
 const RELIEF = 0.1;
 const ROUND_MS_MAX = 50;
 
@@ -24,12 +28,14 @@ interface OwnClaim {
 
 type OnWon = (entry: Entry, isHeldBack: boolean) => JobRun;
 
-interface Holding {
+interface ClaimedEntry {
   readonly entry: Entry;
   readonly claim: OwnClaim;
   /** This is null until the watch shows that the entry was won. */
   run: JobRun | null;
-  /** Whether a promotion may have begun before the claim arrived, so that the job must not begin (C21). */
+  /**
+   * Whether `queue.promote` may have begun to move the job before the claim arrived. The job must then not begin (C21).
+   */
   isHeldBack: boolean;
 }
 
@@ -45,11 +51,12 @@ export class ClaimedJobs {
   readonly #epoch: string;
   readonly #batcher: Batcher;
   readonly #onWon: OnWon;
-  readonly #byName = new Map<string, Holding>();
+  readonly #byName = new Map<string, ClaimedEntry>();
   /** The keys of claims that hold nothing any more. They are deleted along with the next claim. */
   readonly #spent = new Set<string>();
+  /** The keys of the claims that are unanswered, or still have an entry that is neither lost nor gone. */
   readonly #open = new Set<string>();
-  /** A claim's number is its time in microseconds, which tells since when its jobs are active. */
+  /** The number in the last claim's key. It is a time in microseconds, which shows since when the jobs are active. */
   #sequence = 0;
 
   constructor(context: QueueContext, epoch: string, batcher: Batcher, onWon: OnWon) {
@@ -77,7 +84,8 @@ export class ClaimedJobs {
     // A read can put an entry back into the backlog while the entry's claim is on its way.
     const entries = candidates.filter(({ name }) => !this.#byName.has(name));
     const { claim, claimed } = this.#context.layout;
-    // A worker of 0.3.0 that recovered a reserved job would drop the fields that it does not know (C17).
+    // Jobs with newer options are claimed under `claimed`, which 0.3.0 does not read. If a worker of 0.3.0 recovered
+    // such a job after a crash, it would drop the fields that it does not know (C17).
     const reserved = entries.filter(({ name }) => !isEntryName(name));
     const plain = reserved.length === 0 ? entries : entries.filter(({ name }) => isEntryName(name));
     await Promise.all([this.#claim(claimed, reserved, isDraining), this.#claim(claim, plain, isDraining)]);
@@ -103,7 +111,9 @@ export class ClaimedJobs {
     this.#settle(claim);
   }
 
-  /** Must be called for every claim of any epoch, oldest first. */
+  /**
+   * Decides which own entries a claim wins or takes away. It must be called for every worker's claims, oldest first.
+   */
   claimed({ key, epoch, versions }: Claim): void {
     // A late copy of a claim may arrive after the claim has been deleted.
     if (epoch === this.#epoch && !this.#open.has(key)) this.#spent.add(key);
@@ -133,7 +143,7 @@ export class ClaimedJobs {
     if (holding !== undefined && revision > holding.entry.revision) holding.isHeldBack = true;
   }
 
-  /** Does not wait out an outage. The next call tries again, or the other workers do when this epoch has ended. */
+  /** Deletes the spent claims, without retries. The next call tries again, or other workers do after this epoch. */
   async deleteSpent(): Promise<void> {
     const remove = (key: string): Promise<unknown> => {
       this.#spent.delete(key);
@@ -143,7 +153,7 @@ export class ClaimedJobs {
     await Promise.all([...this.#spent].map(remove));
   }
 
-  #drop({ claim, entry, run }: Holding): void {
+  #drop({ claim, entry, run }: ClaimedEntry): void {
     this.#byName.delete(entry.name);
     if (run === null) this.undecided -= 1;
     else run.entryGone();
@@ -158,7 +168,10 @@ export class ClaimedJobs {
   }
 }
 
-/** Keeps workers from all claiming the same jobs. A worker that loses no claims takes the jobs in order, at once. */
+/**
+ * Keeps workers from all claiming the same jobs. Lost entries raise a level, which widens the random choice of jobs and
+ * lengthens a random wait. At level 0, a worker takes the jobs in order and at once.
+ */
 class Contention {
   #level = 0;
   #roundMs = 0;
@@ -169,7 +182,7 @@ class Contention {
     return Math.max(count, SPREAD.min, Math.min(SPREAD.max, Math.ceil(2 * count * 2 ** this.#level)));
   }
 
-  /** Returns a time to wait when there are too few jobs to choose among, in which the watch reports others' claims. */
+  /** Returns a random wait for when there are too few jobs to choose among. Others' claims can arrive meanwhile. */
   hesitationMs(): number {
     return Math.random() * this.#level * 4 * this.#roundMs;
   }

@@ -16,7 +16,7 @@ export interface WorkerConfig {
   readonly warnOfPostpone: () => void;
 }
 
-/** The things that the parts of one epoch share. */
+/** The state that all parts of one epoch share. An epoch is the work that a worker does under one lease. */
 export interface RunContext extends WorkerConfig {
   readonly batcher: Batcher;
   readonly lease: Lease;

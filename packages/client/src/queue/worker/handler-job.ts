@@ -2,22 +2,29 @@ import { toDuration } from "../queue-options.js";
 import type { Job } from "../queue-options.js";
 import type { HeldJob } from "./held-job.js";
 
-/** The part of a run that its handler can reach. */
+/** The part of a `JobRun` that its handler can use. */
 export interface Controls {
   readonly signal: AbortSignal;
   postpone(delayMs: number): void;
   progress(value: unknown): void;
 }
 
-/** A private field could not be read through a proxy of the job, or an object that inherits from it. */
+/** This is a symbol because a #private field cannot be read through a proxy or an object that inherits from the job. */
 const CONTROLS = Symbol("controls");
 
-/** `postpone` returns this, so a handler that returns anything else may have gone on with its work. */
+/**
+ * The result of `postpone`. If a handler postpones but returns something else, the worker warns of a missing `return`.
+ */
 export const POSTPONED = Object.freeze({});
 
-/** The first argument of a handler. Its functions are no own fields, because a program may send it to a thread. */
+/**
+ * The first argument of a handler. `postpone` and `progress` are getters on the prototype, because own function
+ * properties would keep a program from sending the job to a worker thread.
+ */
 export class HandlerJob implements Job {
-  /** The signal is an own field, which a copy such as `{ ...job }` keeps. It is made when it is first read. */
+  /**
+   * Defines `signal` as an own property, so that `{ ...job }` keeps it. The signal is created when it is first read.
+   */
   static readonly #SIGNAL = {
     enumerable: true,
     configurable: true,

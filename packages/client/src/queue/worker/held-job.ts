@@ -16,10 +16,15 @@ import type { RunContext } from "./config.js";
 
 const BACKOFF_MS_MAX = 3_600_000;
 
-/** Tells whether a step was committed, found the entry gone, or found that a key which the handler read has changed. */
+/** The result of ending an attempt: committed, the job's entry was gone, or a key that the handler read had changed. */
 export type Ending = "committed" | "gone" | "conflict";
 
-/** One version of a job's entry that a claim holds, and the transactions that end it (C15). */
+/**
+ * A claimed job, and the transactions that end its attempt: finish, fail, bury, postpone, give back or recover.
+ *
+ * Each of them deletes or rewrites the job's "entry", its key under `due`, and requires that the entry is still at the
+ * claimed revision. At most one of them can therefore take effect (C15).
+ */
 export class HeldJob {
   readonly entry: Entry;
   readonly stored: StoredJob;
@@ -46,12 +51,13 @@ export class HeldJob {
     return result.kind === "txn" && result.succeeded ? result.results : null;
   }
 
-  /** Resolves with null if the entry is gone. */
+  /** Reads data that is stored apart from the entry. Resolves with null if the entry is gone. */
   async readPayload(): Promise<Uint8Array | null> {
     const { context, signal } = this.#epoch;
     const key = context.layout.payload + this.id;
     const readTogether = async () => (await this.ifUnchanged(get(key)))?.map(found)[0];
-    // A value may be larger than a transaction's answer. It belongs to this job if the entry has outlasted the read.
+    // A value that is too large for a transaction's reply is read alone. It is this job's if the entry is unchanged
+    // afterwards.
     const readAlone = async () => {
       const alone = await this.#outlastOutage(() => context.client.get(key, { signal }));
       return (await this.ifUnchanged()) === null ? undefined : alone;
@@ -74,7 +80,8 @@ export class HeldJob {
     if (data.length === 0) ownKeys.push(layout.payload + this.id);
     const kept = extras?.keepMs === undefined ? [] : [this.#keep(result, extras.keepMs)];
     if (operations.length === 0) return this.#end([...ownKeys.map((key) => del(key)), ...kept]);
-    // All compares see the state before the transaction, so a successor would find its id taken by this very job.
+    // The handler may have enqueued a successor with this job's id. Its check for a free id would fail, because
+    // compares see the state before the transaction. Its writes are therefore applied without that check.
     const successor = operations.find((operation) => this.#hasOwnId(operation));
     const adding = successor?.nested?.then ?? [];
     const reused = adding.map(({ op }) => (op.kind === "put" ? asBuffer(op.key).toString() : null));
@@ -88,6 +95,7 @@ export class HeldJob {
     return this.#later(this.#failedWith(error), this.#backoffMs);
   }
 
+  /** Counts the attempt, and moves the job to the dead jobs. */
   async bury(error: unknown): Promise<Ending> {
     const { clock, layout } = this.#epoch.context;
     const diedAtMs = (await this.#readClock()) ? Math.floor(clock.earliestMs) : Date.now();
@@ -109,8 +117,8 @@ export class HeldJob {
     const { attempts, crashes = 0, error: earlier } = this.stored;
     const counted = { ...this.stored, failed: this.attempt, crashes: crashes + 1 };
     if (this.attempt < attempts) {
-      // After its first attempt the job keeps its entry's name, and with it its position in the queue. Later, random
-      // pauses part the jobs of one batch, also for the workers of 0.3.0, which do not keep suspects apart.
+      // After its first attempt the job keeps its entry's name, and so its position. After later crashes, random delays
+      // separate the jobs that crashed together. That also helps workers of 0.3.0, which do not isolate such jobs.
       if (this.attempt === 1) await this.#end([put(this.#key, encodeJob(counted))]);
       else await this.#later(counted, Math.ceil(Math.random() * this.#backoffMs));
       return;
@@ -138,7 +146,10 @@ export class HeldJob {
     return asBuffer(op.compares[0]?.range.start ?? NO_DATA).toString() === layout.job + id;
   }
 
-  /** The handler has done its work, so a result that cannot be stored is dropped instead of causing another attempt. */
+  /**
+   * Returns the put that keeps the finished job for `keepMs`. The handler has done its work, so a result that cannot be
+   * stored is dropped instead of causing another attempt.
+   */
   #keep(returned: unknown, keepMs: number): Operation {
     const { context, report } = this.#epoch;
     const { valueBytes } = context.limits();
@@ -160,11 +171,11 @@ export class HeldJob {
     }
   }
 
-  /** Moves the job to a later entry of its line. */
+  /** Moves the job to a new entry that is due after `delayMs`. */
   async #later(job: StoredJob, delayMs: number): Promise<Ending> {
     const { clock, layout } = this.#epoch.context;
     const hasTime = await this.#readClock();
-    // A worker without the cluster's time only knows that the time 0 is due, so an expiring key holds the job back.
+    // Without the cluster's time, the entry gets the due time 0, and an expiring key enforces the delay.
     const name = nameInLine(hasTime ? clock.nameAfter(delayMs) : clock.nameAt(0), job.extras);
     const writes = [put(layout.job + this.id, name)];
     if (!hasTime && delayMs > 0) writes.push(put(layout.delay + name, "", { ttlSeconds: delayMs / 1000 }));
@@ -190,7 +201,7 @@ export class HeldJob {
       .catch(ifTooLarge(() => store({ data: NO_DATA, extras, error: null }, ...apart)));
   }
 
-  /** Resolves with false if the cluster refuses the reading, for example because it has no room for another stream. */
+  /** Reads the cluster's time. Resolves with false if that is refused, for example at the limit of streams. */
   async #readClock(): Promise<boolean> {
     const { context, report, signal } = this.#epoch;
     try {

@@ -1,6 +1,8 @@
-// A job whose worker has died is a suspect, because it may be what kills its workers. Each crash puts it among fewer
-// other suspects, and it begins its last attempt alone, so that it does not die of another job's crashes (C15). A crash
-// costs every claimed job an attempt, even one that has not begun, so jobs are kept apart by their claims.
+// Keeps a job that crashes its worker from using up the attempts of other jobs (C15).
+//
+// A job whose worker has died is a "suspect". With each crash it may run beside fewer other suspects, and it begins its
+// last attempt alone. A crash costs every claimed job an attempt, even one that has not begun, so the limits apply to
+// claiming. An "epoch" is a worker under one lease.
 import { performance } from "@raftkv/protocol/timers";
 import type { Backlog } from "./backlog.js";
 import type { ClaimedJobs } from "./claimed-jobs.js";
@@ -8,7 +10,7 @@ import type { WorkerConfig } from "./config.js";
 import { decodeJob } from "../layout.js";
 import type { Entry } from "../layout.js";
 
-/** An epoch claims nothing for this long, so that its jobs end, and again while a suspect runs alone. */
+/** How long a worker stops claiming, both to become idle for a suspect and while that suspect runs alone. */
 const PATIENCE_MS = 30_000;
 /** The limit of a suspect that shares its worker with no job at all. */
 const ALONE = 0;
@@ -29,6 +31,7 @@ function hasSpareAttempt({ value }: Entry): boolean {
 /** Decides which of the due jobs an epoch may claim beside those that it holds. */
 export class Isolation {
   readonly #concurrency: number;
+  /** The instances of all this client's workers on the queue, which share a process and so crash together. */
   readonly #all: Set<Isolation>;
   readonly #claimedJobs: ClaimedJobs;
   readonly #runs: ReadonlySet<unknown>;
@@ -37,7 +40,10 @@ export class Isolation {
   #waitingSinceMs: number | null = null;
   #patienceMs = PATIENCE_MS;
   #aloneSinceMs = 0;
-  /** The jobs that have outlasted the patience. They may never end, so the epoch goes on with its work until they do. */
+  /**
+   * One "is it still running?" check for each job that outlasted the last wait. Such a job may never end, so the epoch
+   * does not wait for idleness again until they all have.
+   */
   #slow: (() => boolean)[] = [];
 
   constructor(config: WorkerConfig, claimedJobs: ClaimedJobs, runs: ReadonlySet<unknown>) {
@@ -60,13 +66,13 @@ export class Isolation {
     return length;
   }
 
-  /** Takes the jobs that the epoch must claim at once out of the backlog. */
+  /** Removes from the backlog the jobs that may be claimed now. The caller must claim them at once. */
   take(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#claimedJobs.has(entry));
     const lone = [...this.#all].find((epoch) => epoch.#holdsOneAlone);
     if (lone !== undefined) {
-      // The suspect may never end, or wait for another job. Jobs that would survive its crash therefore join it, and
-      // much later those on their last attempt, which would otherwise starve.
+      // The suspect may hang, or depend on another job. After `PATIENCE_MS`, jobs with an attempt to spare may
+      // therefore join it. Much later, so may jobs on their last attempt, which would otherwise starve.
       const aloneMs = performance.now() - lone.#aloneSinceMs;
       if (aloneMs <= PATIENCE_MS) return [];
       const mayJoin = (entry: Entry): boolean =>
@@ -74,6 +80,8 @@ export class Isolation {
       return backlog.take(choice, mayJoin);
     }
     const mayWait = this.#mayWait();
+    // `isFirst`: no job is admitted yet. `isClosed`: no further job will be, because a suspect either runs alone or
+    // waits for the workers to become idle. `isWaiting`: it waits.
     let [isFirst, isClosed, isWaiting] = [true, false, false];
     const admits = (entry: Entry): boolean => {
       if (isClosed) return false;
@@ -106,6 +114,7 @@ export class Isolation {
     return this.#suspects.reduce((least, other) => Math.min(least, other.limit), limit);
   }
 
+  /** Returns whether the epoch may stop claiming for a suspect. Each wait that times out doubles the next one. */
   #mayWait(): boolean {
     if (this.#waitingSinceMs !== null && performance.now() - this.#waitingSinceMs > this.#patienceMs) {
       this.#patienceMs *= 2;
@@ -117,14 +126,14 @@ export class Isolation {
     return this.#slow.length === 0;
   }
 
-  /** Returns null for a job that is no suspect. */
+  /** Returns the job's `Suspect.limit`, or null if the job is not a suspect. */
   #limitOf({ value }: Entry): number | null {
     if (NEVER_FAILED.every((byte, at) => value[at] === byte)) return null;
     const { attempts, crashes = 0, failed } = decodeJob(value);
     if (crashes === 0) return null;
     const spare = attempts - failed - 1;
     if (spare <= 0) return ALONE;
-    // The groups are halved, or shrink faster if few attempts are left, so that few jobs have to run one by one.
+    // Each crash halves the limit, or lowers it faster if few attempts are left, so that few jobs end up running alone.
     const evenly = Math.round(this.#concurrency ** (spare / (spare + crashes)));
     return Math.max(1, Math.min(evenly, Math.ceil(this.#concurrency / 2 ** crashes)));
   }

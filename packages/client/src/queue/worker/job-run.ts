@@ -23,7 +23,15 @@ const CONFLICTS_MS = 60_000;
 /** A handler that has not returned this long after its job was removed is reported. */
 const STUCK_MS = 10_000;
 
-/** One attempt at a job, from its claim until the job is done, dead or put back. */
+/**
+ * One attempt at a job, from its claim until the job is done, dead or put back. The handler runs in an `stm`
+ * transaction, whose commit also ends the job. After a conflict, the handler runs again within the same attempt.
+ *
+ * Three things can interrupt an attempt. The last two are deferred while a commit is in flight.
+ * - `abort`: the worker's epoch (its work under one lease) has ended, so this run must not write any more.
+ * - `entryGone`: the job's key under `due` was deleted or rewritten, which also leads to `abort`.
+ * - `cutShort`: the time limit or the grace of `close` has passed, so the job is failed or put back.
+ */
 export class JobRun implements Controls {
   /** Whether the handler has returned and will not run again. */
   isEnding = false;
@@ -80,14 +88,16 @@ export class JobRun implements Controls {
     if (this.#stopWaiting !== null) (this.#progress ??= new Progress(this.#epoch, this.#job)).set(value);
   }
 
-  /** Tells the handler that the job is no longer its own. Only a worker with a time limit lets go of the handler. */
+  /** Aborts the handler's signal. The run keeps waiting for the handler, unless the worker has a time limit. */
   abort(reason: unknown): void {
     this.#isVoid = true;
     (this.#stop ??= new AbortController()).abort(reason);
     if (this.#epoch.timeLimitMs !== null) this.#stopWaiting?.(reason);
   }
 
-  /** Aborts the handler and lets go of it. A commit that is on its way comes first, because it may end the job (C18). */
+  /**
+   * Aborts the handler and stops waiting for it. A commit in flight is awaited first, since it may end the job (C18).
+   */
   cutShort(reason: unknown, { isFailure }: { readonly isFailure: boolean }): void {
     this.#cut ??= { reason, isFailure };
     if (this.#isCommitting) return this.#deferral?.end();
@@ -95,7 +105,7 @@ export class JobRun implements Controls {
     this.#stopWaiting?.(this.#cut.reason);
   }
 
-  /** Reacts to the end of the entry, which during a commit is probably this run's own doing. */
+  /** Called when the job's entry is deleted or rewritten. During a commit, that commit is the likely cause. */
   entryGone(): void {
     this.#isGone = true;
     this.#deferral?.end();
@@ -119,7 +129,7 @@ export class JobRun implements Controls {
     await this.#settle(() => this.#job.giveBack());
   }
 
-  /** Never rejects. */
+  /** Runs the handler and stores the outcome. It never rejects. */
   async run(): Promise<void> {
     this.#begin();
     try {
@@ -185,7 +195,10 @@ export class JobRun implements Controls {
     });
   }
 
-  /** Resolves with false if the handler must run again. */
+  /**
+   * Commits the handler's writes, or its postponement. Resolves with false if the handler must run again.
+   * @param giveWay is set if the commit should first wait for this client's other transactions on the same keys.
+   */
   async #finish(tx: Attempt, result: unknown, giveWay: (() => Deferral) | null): Promise<boolean> {
     this.#epoch.renewals.keepUp();
     // A handler that returns after the abort may have left its work undone.
@@ -237,7 +250,7 @@ export class JobRun implements Controls {
     this.#epoch.wake();
   }
 
-  /** The commit has failed, so whatever has happened in the meantime takes effect now. */
+  /** Applies the interruptions that were deferred during a commit that has failed. */
   #resume(): void {
     [this.#isCommitting, this.#deferral] = [false, null];
     if (this.#isGone) this.entryGone();

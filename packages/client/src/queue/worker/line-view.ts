@@ -12,6 +12,7 @@ import type { Line } from "../lines.js";
 const PAGE_ENTRIES = 512;
 const WINDOW_ENTRIES_MAX = 4_096;
 
+/** Asks for `count` jobs, drawn at random from the first `among`. Only the first `due` jobs may be taken at all. */
 export interface Choice {
   readonly count: number;
   readonly among: number;
@@ -24,10 +25,12 @@ interface Page {
 }
 
 /**
- * A worker's view of the first entries of one line that no claim lists. The entries before the cursor have been read once, and the
- * watch keeps them up to date, so a job that appears behind the cursor is not missed. Each read goes on from the cursor,
- * so a long queue is not read from its start, past the deleted keys of finished jobs. A page may be ahead of the watch, whose
- * older events then undo and redo its changes.
+ * A worker's cache of the first unclaimed ("free") jobs of one priority (a "line"). An entry is a job's key under
+ * `due`, and entries sort by due time.
+ *
+ * The entries before the cursor have been read once, and the worker's watch keeps them up to date, including new ones.
+ * Each read continues at the cursor, so it need not skip the deleted keys of finished jobs again. A page may be newer
+ * than the watch. The watch's older events then briefly set entries back, until it has caught up.
  */
 export class LineView {
   readonly #context: QueueContext;
@@ -39,7 +42,9 @@ export class LineView {
   #cursor: string | null;
   /** The names of entries before the cursor whose key under `delay` has expired. They have to be read again. */
   readonly #released = new Set<string>();
-  /** The events that arrive during a read, which may not reflect them. It is null at other times. */
+  /**
+   * The events that arrive during a read. They are applied again after it, since it may predate them. Otherwise null.
+   */
   #missed: WatchEvent<string>[] | null = null;
 
   constructor(context: QueueContext, claims: Claims, line: Line) {

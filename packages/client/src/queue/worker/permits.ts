@@ -5,29 +5,39 @@ import { increment } from "../../model/operations.js";
 import type { QueueContext } from "../context.js";
 import type { Rate } from "../queue-options.js";
 
-/** A counter outlives its window by this long, so that a worker whose reading lags does not begin it anew. */
+/** A counter outlives its window by this long, so that a worker with a lagging clock does not restart it at 0. */
 const SPARE_MS = 60_000;
-/** A job whose permit has ended during its claim stays with its worker if another can be had within this time. */
+/**
+ * If a permit expires while its job is being claimed, the worker keeps the job if a new window begins within this time.
+ */
 const HOLD_MS_MAX = 5_000;
-/** An epoch looks this often for permits that others have given back. Those of a window no longer than this just end. */
+/** How often an exhausted counter is polled for returned permits. Only "long" windows, above this, return any. */
 const LOOK_MS = 1_000;
-/** The permits of a request with an unknown outcome are lost, so a request in a long window outlasts an outage. */
+/**
+ * The timeout of a request in a window longer than this. It is generous because an unknown outcome loses the permits.
+ */
 const REQUEST_MS = 120_000;
 
 /**
- * An epoch's share of a rate. Each window of the cluster's time has a counter, and the first `max` increments of it are
- * permits. A handler uses one as it starts, and only within that window, so permits that an outage has delayed do not
- * add up with later ones. Whatever an epoch has counted and has no job for, it takes off the counter again (C20).
+ * One worker's part in a rate limit that all workers share (C20). An "epoch" is a worker under one lease.
+ *
+ * Each window of the cluster's time has a counter key. A worker asks for permits by incrementing it, and gets those
+ * that keep the counter within `max`. A handler uses one permit as it starts. Permits are valid only in their window,
+ * so those that an outage has delayed do not add to later ones. In a long window, the worker subtracts what it does not
+ * use from the counter again.
  */
 export class Permits {
   readonly #context: QueueContext;
   readonly #rate: Rate;
+  /** The number of the window that `#left`, `#isExhausted` and `#surplus` describe. It may be a future one. */
   #window = -1;
+  /** The permits that were granted and are not used yet. */
   #left = 0;
   /** Whether the counter of the window has reached the limit. */
   #isExhausted = false;
   /** The part of the window's counter that this epoch has added and will not use. */
   #surplus = 0;
+  /** Whether the next request is for the following window, because a claimed job is waiting for a permit. */
   #asksAhead = false;
   #request: Promise<void> | null = null;
   /** The time of `performance.now()` at which an exhausted counter is read again. */
@@ -46,7 +56,7 @@ export class Permits {
     return this.#window === this.#windowAfter(0) ? this.#left : 0;
   }
 
-  /** Whether no handler can start for a long time. */
+  /** Whether no permit is left, and no new window begins within `HOLD_MS_MAX`. */
   get isUsedUp(): boolean {
     return this.#isSpent && this.#window >= this.#windowAfter(HOLD_MS_MAX);
   }
@@ -64,7 +74,7 @@ export class Permits {
     if (next <= now) return 0;
     const lookMs =
       this.#isLong && this.#window === now ? Math.max(0, this.#lookAtMs - performance.now()) : Infinity;
-    // The reading may jump, so the epoch looks again after one window at the latest.
+    // The estimate of the cluster's time may jump, so the wait is at most one window.
     return Math.min(lookMs, this.#rate.perMs, next * this.#rate.perMs - this.#context.clock.earliestMs + 1);
   }
 

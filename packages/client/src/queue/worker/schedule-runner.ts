@@ -13,26 +13,31 @@ import type { RunContext } from "./config.js";
 
 /** A schedule whose job the cluster refuses, or whose time zone this machine lacks, is tried again after this time. */
 const RETRY_MS = 60_000;
-/** A schedule that waits for its previous job looks again after this share of its wait so far, up to `RETRY_MS`. */
+/** With `overlap: false`, the previous job is polled after this fraction of the wait so far, up to `RETRY_MS`. */
 const LOOK = { share: 1 / 4, msMin: 250 };
 /** This many schedules add their jobs at once. */
 const BATCH = 128;
 
-interface Timed {
+interface TrackedSchedule {
   readonly kv: KeyValue<string>;
   readonly expression: string;
   /** The cluster's time at which this epoch has to act. It is Infinity from then until the watch shows the outcome. */
   dueMs: number;
 }
 
-/** An epoch's view of the schedules. Every epoch tries to add a job that is due, and one of them succeeds (C19). */
+/**
+ * A worker's copy of the queue's schedules, for one epoch (its work under one lease). When a schedule is due, every
+ * worker tries to add its job, and a compare on the schedule's key lets only one succeed (C19).
+ */
 export class ScheduleRunner {
   readonly #epoch: RunContext;
-  /** A long catch-up must not hold up the client's declarations or its other queues. */
+  /**
+   * The runner has its own calendar, so that counting many missed times delays neither `schedule()` nor other queues.
+   */
   readonly #calendar = new Calendar();
-  readonly #byKey = new Map<string, Timed>();
+  readonly #byKey = new Map<string, TrackedSchedule>();
   /** The due schedules that wait for their batch. */
-  #due: Timed[] = [];
+  #due: TrackedSchedule[] = [];
   #nextDueMs = Infinity;
   #isAdding = false;
 
@@ -72,9 +77,9 @@ export class ScheduleRunner {
     });
   }
 
-  /** The schedules of one expression follow each other, so that the calendar computes their times once. */
+  /** Collects the due schedules, grouped by expression so that the calendar parses each expression once. */
   #collect(nowMs: number): void {
-    const groups = new Map<string, Timed[]>();
+    const groups = new Map<string, TrackedSchedule[]>();
     this.#nextDueMs = Infinity;
     for (const timed of this.#byKey.values()) {
       if (timed.dueMs > nowMs) this.#actAt(timed, timed.dueMs);
@@ -84,12 +89,12 @@ export class ScheduleRunner {
     this.#due = [...groups.values()].flat();
   }
 
-  #actAt(timed: Timed, dueMs: number): void {
+  #actAt(timed: TrackedSchedule, dueMs: number): void {
     timed.dueMs = dueMs;
     this.#nextDueMs = Math.min(this.#nextDueMs, dueMs);
   }
 
-  async #fire(timed: Timed, nowMs: number): Promise<void> {
+  async #fire(timed: TrackedSchedule, nowMs: number): Promise<void> {
     const { context, report, signal } = this.#epoch;
     timed.dueMs = Infinity;
     try {
@@ -106,7 +111,7 @@ export class ScheduleRunner {
     }
   }
 
-  async #addJob(timed: Timed, nowMs: number): Promise<void> {
+  async #addJob(timed: TrackedSchedule, nowMs: number): Promise<void> {
     const { key, modRevision, value } = timed.kv;
     const { batcher, context } = this.#epoch;
     const schedule = decodeSchedule(value);

@@ -4,9 +4,12 @@ import type { RunContext } from "./config.js";
 import { JobRun } from "./job-run.js";
 import type { Permits } from "./permits.js";
 
-/** After handlers have computed for `ms`, the event loop gets the turns that it takes to send their results. */
+/** After starting handlers has taken `ms`, the starter skips `restTurns` event-loop turns, so that results get sent. */
 const STARTING = { ms: 20, restTurns: 3 };
-/** With less than this share of the lease left, a handler that blocks for half of it would leave no time to renew it. */
+/**
+ * A handler starts only while more than this fraction of the lease's TTL is left. It may block the event loop for half
+ * of the TTL, and there must still be time to renew the lease afterwards.
+ */
 const LEASE_SHARE_MIN = 0.6;
 
 /** The handlers that are running. A handler that ignores its signal outlives its epoch, and still counts. */
@@ -15,7 +18,10 @@ export interface Running {
   readonly onEnded: () => void;
 }
 
-/** Starts the handlers of the jobs that an epoch has won, as soon as the concurrency, the lease and the rate allow. */
+/**
+ * Starts the handlers of the jobs that a worker has claimed successfully ("won"), as soon as its concurrency, its lease
+ * and the rate limit allow. There is one starter for each epoch, which is a worker's work under one lease.
+ */
 export class Starter {
   readonly #epoch: RunContext;
   readonly #running: Running;
@@ -39,6 +45,7 @@ export class Starter {
     return this.#loading + this.#next.length;
   }
 
+  /** Accepts a won job. With `isHeldBack`, `queue.promote` may be moving the job, so it is returned instead of run. */
   add(entry: Entry, isHeldBack: boolean): JobRun {
     const run = new JobRun(this.#epoch, entry);
     if (isHeldBack) void run.giveBack();
@@ -59,13 +66,14 @@ export class Starter {
       this.#restTurns -= 1;
       return wake();
     }
-    // A renewal may take so long that it never leaves the wanted share, so any lease will do right after one.
+    // Slow renewals may never leave `LEASE_SHARE_MIN` of the TTL, so right after a renewal any remaining time is
+    // enough.
     const leftMsMin = this.#isRenewed ? 0 : lease.ttlMs * LEASE_SHARE_MIN;
     this.#isRenewed = false;
     while (this.#next.length > 0 && this.#running.runs.size < concurrency) {
       if (lease.remainingMs <= leftMsMin) return this.#awaitRenewal();
       const needsPermit = this.#next[0]?.isVoid === false;
-      // The window of a job's permit has ended since the claim. The job must not wait here long for another.
+      // The job's rate permit has expired since the claim. If no new one is coming soon, the waiting jobs are returned.
       if (needsPermit && this.#permits?.use() === false)
         return this.#permits.isUsedUp ? this.giveBack() : undefined;
       void this.#run(this.#next.shift() as JobRun);

@@ -23,13 +23,13 @@ import type { Running } from "./starter.js";
 import { ScheduleRunner } from "./schedule-runner.js";
 
 export const RETRY_MS = { first: 50, last: 5_000 };
-/** The first read may lie behind the deleted keys of millions of jobs, which the node has to pass. */
+/** The timeout is long because the node may have to skip the deleted keys of millions of finished jobs. */
 const READ_TIMEOUT_MS = 120_000;
 /** The next page is read while this many jobs are still in view, so that the handlers need not wait for it. */
 const READ_AHEAD = 256;
-/** While suspects keep the epoch from claiming the due jobs, it looks this often whether that has changed. */
+/** The polling interval while `Isolation` admits no due job, because some job is suspected of crashing workers. */
 const PASSED_OVER_MS = 100;
-/** A further page behind this many suspects still fits into the backlog's window. */
+/** Reading on past such suspects stops at this many cached jobs, so that another page still fits in the backlog. */
 const PASSED_OVER_MAX = 3_072;
 const CLAIM_ENTRIES_MAX = 128;
 const CLAIM_BYTES_PER_ENTRY = 64;
@@ -47,7 +47,16 @@ function notReturned(): RaftKvError {
   return new RaftKvError("TIMEOUT", "the closed worker could not return its jobs, so their attempts count");
 }
 
-/** An epoch is the work that a worker does under one lease. It follows the queue, claims jobs and starts their handlers. */
+/**
+ * An epoch is the work that a worker does under one lease. Every event calls `wake`, and `#advance` then does whatever
+ * is possible. A job passes through these parts:
+ * - `Backlog` caches the unclaimed jobs, and one watch keeps it up to date.
+ * - `Permits` (the rate limit) and `Isolation` (jobs that may crash workers) decide which may be claimed.
+ * - `ClaimedJobs` writes the claims, and learns from the watch which jobs this worker has won.
+ * - `Starter` runs their handlers.
+ *
+ * The epoch also adds the jobs of due schedules, and recovers "orphans", the claims of dead workers.
+ */
 export class WorkerEpoch {
   /** Resolves when the lease is lost or given up, or when the jobs are finished after `drain`. */
   readonly ended: Promise<void>;
@@ -66,13 +75,13 @@ export class WorkerEpoch {
   #mayHaveOrphans = false;
   #failures = 0;
   #restUntilMs = 0;
-  /** This outlasts the view that has shown it. */
+  /** Whether the queue is paused. It is kept here so that it stays known while `#view` is null. */
   #isPaused = false;
   #isPauseIgnored = false;
   #hasHesitated = false;
   #isReadingClock = false;
   #isDraining = false;
-  /** This is set once the grace is over. */
+  /** Set once the `graceMs` of `close` has passed. It limits the time for returning the jobs. */
   #deadline: Timer | null = null;
   #isScheduled = false;
   #timer: Timer | null = null;
@@ -180,6 +189,7 @@ export class WorkerEpoch {
     }
     const count = this.#permitted(wanted);
     if (count === 0) return;
+    // If workers compete for few jobs, wait once for a random time, so that they do not all claim the same ones.
     const hesitationMs = due < spread && !this.#hasHesitated ? contention.hesitationMs() : 0;
     this.#hasHesitated = hesitationMs >= 1;
     if (this.#hasHesitated) this.#restUntilMs = performance.now() + hesitationMs;
@@ -207,7 +217,9 @@ export class WorkerEpoch {
     return Math.max(0, spare);
   }
 
-  /** Waits for a job that seems not to be due. A stale reading may lag, so it is renewed before the wait. */
+  /**
+   * Wakes the epoch when the next job is due. A stale reading of the cluster's time may lag, so it is renewed first.
+   */
   #awaitDue(ms: number): void {
     const { clock } = this.#shared.context;
     if (clock.isFresh) return this.#wakeIn(ms);
@@ -335,7 +347,7 @@ export class WorkerEpoch {
     this.wake();
   }
 
-  /** The earliest of the times that one `#advance` asks for counts. */
+  /** Sets the wake-up timer, unless this `#advance` has already set an earlier one. */
   #wakeIn(ms: number): void {
     const atMs = performance.now() + ms;
     if (atMs >= this.#wakeAtMs) return;

@@ -24,7 +24,10 @@ const CONCURRENCY_MAX = 1_000;
 const UNRETURNED_POSTPONE =
   'postpone() does not end its handler, so whatever follows it is repeated, however few attempts the job has: write "return job.postpone(…)"';
 
-/** Runs a handler for the jobs of a queue. It outlasts outages, and takes a new lease whenever it loses one. */
+/**
+ * Runs a handler for the jobs of a queue. It outlasts outages, and takes a new lease whenever it loses one. The work
+ * under one lease is a `WorkerEpoch`.
+ */
 export class Worker {
   readonly #config: WorkerConfig;
   readonly #closing = new AbortController();
@@ -128,7 +131,7 @@ export class Worker {
     const lease = await client.lease({ ttlSeconds, signal });
     const name = randomBytes(8).toString("hex");
     try {
-      // The value also tells this worker from one of 0.3.0, which leaves it empty (C18).
+      // The value also distinguishes this worker from one of 0.3.0, which leaves it empty (C18).
       await client.put(layout.claimer + name, `${hostname()}:${process.pid}`, { lease, signal });
       const { rate } = this.#config;
       if (rate !== null)
