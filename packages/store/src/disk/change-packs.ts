@@ -93,14 +93,15 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   if (lt.compare(ALL_CHANGES.gte) <= 0) return level.iterator(options);
   invariant(!options.reverse, "changes are read in ascending order");
   const isWithin = gte[0] === CHANGE && gte.length >= CHANGE_PREFIX_BYTES;
-  // A caller that continues inside a large revision must not read that revision from its start again.
+  // The read normally starts at the key of the pack that may contain `gte`. If no such pack exists, it starts at `gte`
+  // itself, so that a caller who resumes inside a large revision does not read that revision from its start again.
   const hasPack = (key: Buffer): boolean => isPack(key, level.getSync(key) ?? NO_KEY);
   const isLoose = isWithin && gte.length > CHANGE_PREFIX_BYTES && !hasPack(packKey(revisionOfChange(gte)));
   const range = isWithin && !isLoose ? { ...options, gte: packKey(revisionOfChange(gte)) } : options;
   return expanded(level.iterator(range), level.location, options);
 }
 
-/** Does the same for an iterator that is already open, and that does not begin inside a pack. */
+/** Like `unpacked`, for an iterator that is already open and does not begin inside a pack. */
 export function expanded(
   stored: DatabaseIterator,
   location: string,
@@ -148,6 +149,7 @@ export function eachChange(
   }
 }
 
+/** Yields batches that drop the removal marks in a range, and rewrite its packs without the removed changes. */
 export async function* repacked(
   level: LevelDatabase,
   { start, end }: { readonly start: Buffer; readonly end: Buffer },

@@ -130,7 +130,7 @@ export interface DatabaseOptions {
   /** The size of a write buffer. LevelDB and the sorted tables each hold up to two such buffers. */
   readonly writeBufferBytes: number;
   readonly blockCacheBytes: number;
-  /** Single changes are read past LevelDB once the history is larger than this. The default is 1 GiB. */
+  /** Above this size of history, single changes are read directly from LevelDB's files. The default is 1 GiB. */
   readonly mappedBytesMax?: number;
   /** The approximate size of a block, the unit in which tables are written, read and cached. */
   readonly blockBytes: number;
@@ -140,8 +140,8 @@ export interface DatabaseOptions {
   readonly compression: boolean;
   /**
    * Controls when scans trigger a merge of all sorted tables. Scans count a wasted step for each outdated entry that
-   * they skip and for each value that they fetch from the history. With a setting of 2 and 1,000 entries in the tables,
-   * for example, the merge starts after 2,000 wasted steps.
+   * they skip and for each value that they fetch from the history. With a setting of 2 and 100,000 entries in the
+   * tables, for example, the merge starts after 200,000 wasted steps.
    */
   readonly scanStepsPerEntry?: number;
 }

@@ -1,12 +1,13 @@
 import type { IteratorOptions } from "./database.js";
 import type { SeekingIterator } from "../leveldb/level-scan.js";
 
-/** Less than this is not worth another call. */
+/** A retained copy of up to this size is not worth an extra read. */
 const KEPT_BYTES_MAX = 16 * 1024;
 
 /**
- * Makes an iterator give back its memory when it is closed (S15). The binding keeps a copy of the last records that it
- * has read until a full garbage collection. V8 does not count that copy, so a quiet node would gather hundreds of MiB.
+ * Makes an iterator free its memory when it is closed (S15). LevelDB's binding retains a copy of the records that it
+ * read last, until a full garbage collection. V8 does not count that copy, so a quiet node would gather hundreds of
+ * MiB. Before closing, this wrapper seeks to the end of the range and reads once more, which empties the copy.
  */
 export function emptiedAtClose(iterator: SeekingIterator, { lt }: IteratorOptions): SeekingIterator {
   let keptBytes = 0;
@@ -14,7 +15,7 @@ export function emptiedAtClose(iterator: SeekingIterator, { lt }: IteratorOption
     seek: (key) => iterator.seek(key),
     nextv: async (count) => {
       const records = await iterator.nextv(count);
-      // An iterator that has ended answers without a read, and so still has the records before.
+      // An iterator that has ended returns nothing without reading, so it still retains the previous records.
       if (records.length > 0) keptBytes = 0;
       for (const [key, value] of records) keptBytes += key.length + value.length;
       return records;
@@ -25,7 +26,7 @@ export function emptiedAtClose(iterator: SeekingIterator, { lt }: IteratorOption
         iterator.seek(lt);
         await iterator.nextv(1);
       } catch {
-        // The iterator may be busy or closed with its database, and the collection then frees it.
+        // The iterator may be busy, or closed along with its database. V8's garbage collector then frees the copy.
       } finally {
         await iterator.close();
       }

@@ -8,7 +8,7 @@ import { emptiedAtClose } from "./emptied-iterator.js";
 import { nodeFileSystem } from "./file-system.js";
 import type { SeekingIterator, SeekingLevel } from "../leveldb/level-scan.js";
 
-/** A reopening waits this many pauses for the open iterators to end, and keeps the writes waiting meanwhile. */
+/** `reopen` waits at most this many pauses for the readers to finish. Writes are blocked meanwhile. */
 const PAUSES_MAX = 25;
 const PAUSE_MS = 2;
 
@@ -18,7 +18,12 @@ interface ReopenedLevel extends SeekingLevel {
 
 type Get = LevelDatabase["getSync"];
 
-/** Lets calls through to LevelDB, and holds them back for work that needs LevelDB to itself (S19, S20). */
+/**
+ * Wraps LevelDB, and delays calls while an operation needs exclusive access (S19, S20). There are two degrees:
+ * - While `#gate` is set, writes wait. A repeated flush, `deleteIsolated` and `reopen` need this.
+ * - While `#deferred` is set, during `reopen`, new asynchronous reads wait too. `getSync` cannot wait, so it uses
+ *   `#getMeanwhile` while LevelDB is closed.
+ */
 export class GatedLevel implements SeekingLevel {
   readonly location: string;
   status = "open";
@@ -26,11 +31,11 @@ export class GatedLevel implements SeekingLevel {
   flushes = 0;
   readonly #level: ReopenedLevel;
   readonly #writes = new Set<Promise<void>>();
-  /** Is set while writes must wait. */
+  /** Resolves when writes may continue. */
   #gate: Promise<unknown> | null = null;
-  /** The open iterators and the running calls other than writes. */
+  /** The number of open iterators and of running calls other than writes. */
   #readers = 0;
-  /** Is set during a reopening, and holds the calls that wait for it. */
+  /** The reads to start once `reopen` has finished. */
   #deferred: (() => void)[] | null = null;
   #getMeanwhile: Get | null = null;
 
@@ -117,7 +122,7 @@ export class GatedLevel implements SeekingLevel {
       } finally {
         this.#getMeanwhile = null;
         this.#deferred = null;
-        // The readers go before the writes, and so see the records as they were when they called.
+        // The delayed reads start before the delayed writes, so they see the records as of their call.
         for (const resume of deferred) resume();
       }
     });
@@ -128,7 +133,10 @@ export class GatedLevel implements SeekingLevel {
     await this.#level.close();
   }
 
-  /** LevelDB deletes a log file only after a synced table and the synced manifest have taken over its records. */
+  /**
+   * Requests a flush, and returns whether it happened, which is so if the earlier log files are gone. LevelDB deletes a
+   * log file only after a synced table and the synced manifest have taken over its records.
+   */
   async #hasFlushed(): Promise<boolean> {
     const logs = (await nodeFileSystem.list(this.location)).filter((name) => /^\d{6,}\.log$/.test(name));
     await this.compactRange(EMPTY_RANGE.start, EMPTY_RANGE.end);
@@ -136,9 +144,10 @@ export class GatedLevel implements SeekingLevel {
     return true;
   }
 
+  /** Flushes while writes are blocked, when LevelDB has no reason to skip the flush. Throws if it did not happen. */
   async #flushAlone(): Promise<void> {
     if (await this.#hasFlushed()) return;
-    // LevelDB names most causes at the next write.
+    // This dummy write usually throws the real cause, because LevelDB reports a failed flush on the next write.
     await this.#delete([EMPTY_RANGE.start]);
     throw new Error(`IO error: LevelDB could not replace its log in ${this.location}`);
   }
@@ -167,6 +176,7 @@ export class GatedLevel implements SeekingLevel {
     return this.#enter(call).finally(() => (this.#readers -= 1));
   }
 
+  /** Starts a read, after any reopening, and counts it in `#readers`. The caller must decrement that count. */
   #enter<Result>(call: () => Promise<Result>): Promise<Result> {
     const deferred = this.#deferred;
     if (deferred !== null) return new Promise((resolve) => deferred.push(() => resolve(this.#enter(call))));

@@ -12,22 +12,32 @@ import type { TableMerge } from "./small-tables.js";
 import { TableReads } from "../leveldb/table-reads.js";
 
 const MIB = 1024 * 1024;
-/** The manifest and the text log may take this much, plus a multiple of what a new manifest would take. */
+/**
+ * LevelDB is reopened once its manifest and its text log (`LOG`) together exceed LOGS_BYTES_MAX plus LOGS_RATIO_MAX
+ * times the size that a fresh manifest would have.
+ */
 const LOGS_BYTES_MAX = MIB / 2;
 const LOGS_RATIO_MAX = 8;
 /** A table takes about this much in the manifest, beside its two keys. */
 const LISTED_BYTES = 32;
-/** The tables are looked at again after one flush for this many of them, so a large store pays no more for each flush. */
+/**
+ * The next inspection waits one extra flush per this many tables, so its cost per flush does not grow with the store.
+ */
 const TABLES_PER_FLUSH = 64;
 /** Every step flushes LevelDB's write buffer, and a failure for lack of space would stop the store (W12). */
 const FREE_BYTES_MIN = 8 * MIB;
+/** How often a read during a reopening lists the tables before a missing file counts as damage. */
 const LISTINGS_MAX = 16;
-/** The bound of a span may be an unused key of an earlier merge, and would grow with each one. */
+/**
+ * A span's bounds are truncated to this length. A bound may be a dummy key of an earlier `rewrite`, and would otherwise
+ * grow with each one.
+ */
 const BOUND_BYTES_MAX = 64;
 
 /**
- * Keeps LevelDB's files in proportion to its records (S20). Each flush leaves a table, which LevelDB never merges unless
- * another overlaps it, and adds to the manifest and to the text log, which only an opening starts afresh.
+ * Keeps LevelDB's files in proportion to its records (S20). Flushes cause two kinds of growth:
+ * - Each leaves a table, which LevelDB never merges unless another overlaps it. This class merges small tables.
+ * - Each extends the manifest and the text log, which start afresh only when LevelDB opens. This class reopens it.
  */
 export class LevelUpkeep {
   readonly #level: GatedLevel;
@@ -44,7 +54,10 @@ export class LevelUpkeep {
     return this.#merges.length > 0 || this.#level.flushes >= this.#dueFlushes;
   }
 
-  /** Does a bounded piece of the work. Steps must not overlap each other, `rewrite`, or the closing of LevelDB. */
+  /**
+   * Runs one planned merge. If there is none, it inspects the tables, plans merges, and reopens LevelDB if necessary.
+   * Steps must not overlap each other, `rewrite`, or the closing of LevelDB.
+   */
   async step(freeBytes: () => Promise<number>): Promise<void> {
     const hasRoomFor = async (bytes: number): Promise<boolean> =>
       FREE_BYTES_MIN + 2 * bytes <= (await freeBytes());
@@ -53,13 +66,13 @@ export class LevelUpkeep {
       if (await hasRoomFor(merge.bytes)) await this.rewrite(merge);
       return;
     }
-    // An opening renames the text log, which an earlier release may have written for years.
+    // LevelDB renames its text log to LOG.old when it opens. An earlier release may have let that grow for years.
     await nodeFileSystem.remove(join(this.#level.location, "LOG.old"));
     await this.#tables.follow();
     const runs = this.#tables.runs();
     const tables = runs.flat();
     this.#merges = planTableMerges(runs);
-    // Many merges leave small tables and long logs of their own, and their flushes bring on the next look.
+    // Inspect again sooner if merges are planned, because they leave small tables and log lines of their own.
     this.#dueFlushes =
       this.#level.flushes + TABLES_MIN + (this.#merges.length > 0 ? 0 : tables.length / TABLES_PER_FLUSH);
     const listed = tables.reduce(
@@ -99,7 +112,10 @@ export class LevelUpkeep {
     return found.reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Nothing is written during a reopening, so every list of tables since its flush has the same records. */
+  /**
+   * Returns a `get` that reads the table files while LevelDB is closed. Nothing is written during a reopening, so any
+   * list of tables made after its flush gives the same records.
+   */
   #readerOfFiles(): (key: Buffer) => Buffer | undefined {
     const { location } = this.#level;
     const reads = new TableReads(location, MIB);
@@ -122,7 +138,7 @@ export class LevelUpkeep {
   }
 }
 
-/** The key's end is random, because any key that a user can know may exist (S7). */
+/** Returns a dummy key next to `key`. Its suffix is random, because a user could write any predictable key (S7). */
 function unusedKeyNear(key: Buffer, next: number): Buffer {
   return Buffer.concat([key.subarray(0, BOUND_BYTES_MAX), Buffer.of(next), randomBytes(16)]);
 }

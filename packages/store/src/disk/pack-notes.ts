@@ -74,6 +74,7 @@ export function isNote(key: Buffer, record: Buffer): boolean {
   return key.length === CHANGE_PREFIX_BYTES && key[0] === CHANGE && record[0] === NOTED;
 }
 
+/** Reads a record that `PackNotes` wrote. It describes `length` consecutive packs, from revision `first` on. */
 export class NotedPacks {
   readonly #note: Buffer;
   readonly first: number;

@@ -5,7 +5,10 @@ import type { KeySpan, Runs } from "../leveldb/level-tables.js";
 /** Neighbours are merged if this many of them, together with the deeper tables in their range, fit in MERGE_BYTES_MAX. */
 export const TABLES_MIN = 16;
 const MERGE_BYTES_MAX = 8 * 1024 * 1024;
-/** LevelDB blocks its readers while it deletes the merged tables. It also lists all tables then, so a share is allowed. */
+/**
+ * A merge takes about TABLES_MAX tables at most, because LevelDB blocks its readers while it deletes them. It also
+ * lists all tables at that time, so a very long run may merge the fraction SHARE_MAX of its tables at once.
+ */
 const TABLES_MAX = 512;
 const SHARE_MAX = 1 / 32;
 
@@ -14,7 +17,10 @@ export interface TableMerge extends KeySpan {
   readonly bytes: number;
 }
 
-/** Finds the stretches of small tables in LevelDB, each of which is worth one merge (S20). */
+/**
+ * Finds stretches of adjacent small tables in LevelDB, each of which is worth one merge (S20). A run is a sequence of
+ * tables that do not overlap: one table of level 0, or a whole deeper level.
+ */
 export function planTableMerges(runs: Runs): TableMerge[] {
   const merges: TableMerge[] = [];
   for (const [depth, run] of runs.entries()) {
@@ -27,6 +33,7 @@ export function planTableMerges(runs: Runs): TableMerge[] {
     for (let from = 0; from < run.length; from++) {
       if ((run[from] as LevelTable).bytes > MERGE_BYTES_MAX / TABLES_MIN || !fits(from, TABLES_MIN)) continue;
       let count = TABLES_MIN;
+      // Extend the stretch as far as it fits, by binary search.
       for (let more = 2 ** Math.floor(Math.log2(countMax) - 1); more >= 1; more /= 2)
         if (fits(from, count + more)) count += more;
       const span = spanOf(run.slice(from, from + count));

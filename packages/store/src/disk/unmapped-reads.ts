@@ -13,11 +13,11 @@ const MAPPED_BYTES_MAX = 1024 * 1024 * 1024;
 const RENEW_MS = 5_000;
 
 /**
- * Reads single changes from the table files of a large LevelDB. LevelDB maps its files, and the kernel answers a fault
- * by reading up to a megabyte around it, which costs twenty times as much as reading the one block that is needed.
+ * Reads single changes directly from the table files of a large LevelDB. LevelDB maps its files, and on a page fault
+ * the kernel reads up to a megabyte around it, which costs twenty times as much as the one block that is needed.
  *
- * This is only a shortcut. A change never changes once the store is open, so an outdated list of tables can do no more
- * than miss it. The caller asks LevelDB after a miss, and so every damage is still judged there (S11, S13).
+ * This is only a shortcut. A change record is immutable once the store is open, so an outdated list of tables can only
+ * cause a miss. After a miss the caller asks LevelDB, so damage is still detected on that path (S11, S13).
  */
 export class UnmappedReads {
   readonly location: string;

@@ -174,7 +174,7 @@ export class WriteQueue {
     return this.#putAside(pending);
   }
 
-  /** Runs `read` while nothing is written, after the batches aside and ahead of all entries that still wait (S18). */
+  /** Runs `read` while no write is in progress: after the batches in `#aside`, and before the queued entries (S18). */
   async betweenWrites<Result>(read: () => Promise<Result>): Promise<Result> {
     let result: Promise<Result> | undefined;
     // A failed read is the caller's matter, and must not fail the queue.

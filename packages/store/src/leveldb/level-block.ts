@@ -6,12 +6,15 @@ import { compareKeys } from "../tables/key-order.js";
 /** The first byte after a key is 1 for a value, and 0 for a deletion. The entry's sequence number follows. */
 const IS_VALUE = 1;
 
-/** Returns where a block's entries end. The offsets of its restarts follow them, and then the number of those. */
+/**
+ * Returns the offset at which a block's entries end. The block ends with the offsets of its restart points, and then
+ * their count (4 bytes each). A restart point is an entry that stores its whole key, without prefix compression.
+ */
 export function entriesEnd(block: Buffer): number {
   return block.length - 4 * (block.readUInt32LE(block.length - 4) + 1);
 }
 
-/** Reads the entries in the blocks of LevelDB's tables (doc/table_format.md), which its index blocks are too. */
+/** A reusable decoder for one entry in a data block or index block of a LevelDB table (doc/table_format.md). */
 export class BlockEntry {
   readonly #reader = new VarintReader();
   /** The entry's key is in the first `keyBytes` of this buffer, which the next entry overwrites. */

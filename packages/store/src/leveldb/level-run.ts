@@ -6,7 +6,7 @@ import type { ReadableFile } from "../disk/file-system.js";
 import { BlockEntry, entriesEnd } from "./level-block.js";
 
 const READ_BYTES = 1024 * 1024;
-/** Each run holds a read in memory, so larger blocks are left to LevelDB, which maps them. */
+/** Each cursor keeps its last read in memory, so a larger block is rejected and left to LevelDB's iterator. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
 
 /**

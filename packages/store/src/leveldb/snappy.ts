@@ -1,3 +1,6 @@
+// A decoder for Snappy's block format: the uncompressed length as a varint, followed by elements. The low two bits of
+// an element's tag byte say whether it has literal bytes, or copies earlier output from a given distance back.
+
 import { VarintReader } from "../bytes/varint.js";
 
 const [LITERAL, SHORT_COPY, COPY] = [0, 1, 2];

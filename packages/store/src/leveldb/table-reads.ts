@@ -20,7 +20,7 @@ export class TableReads {
   /** The index blocks by the number of their table, oldest first. */
   readonly #indexes = new Map<number, Buffer>();
   #indexBytes = 0;
-  /** The block in `#scratch`. A change is sought under two keys, which are mostly in one block. */
+  /** The block read last. A change is looked up under its pack's key and its own, which are usually in one block. */
   #last: { readonly table: LevelTable; readonly at: number; readonly block: Buffer } | null = null;
 
   constructor(location: string, indexBytesMax: number) {
