@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { AUTHORS_MAX, Authors } from "../../dist/past/authors.js";
 
+// Clients are numbered from 4, because 1 to 3 stand for the cluster itself. `wrote` takes a client's label or number,
+// and a revision.
 describe("Authors (F13)", () => {
   it("numbers a client when it first writes, and ignores an unknown number", () => {
     const authors = new Authors();

@@ -15,8 +15,11 @@ function searching(script: string, key = "k") {
   return { at, latest, search };
 }
 
+// A script lists one key's changes at revisions 1, 2, 3 and so on. "ann=1@7" means that Ann writes the value 1 with
+// lease 7, and "ann=" that she deletes the key. A run is a sequence of changes, from `revision` to `last`, that is
+// taken back as a whole.
 describe("the selection of a key's changes to take back (F17)", () => {
-  it("finds Ann's last deletion", async () => {
+  it("lastDeletion finds Ann's last deletion", async () => {
     for (const [script, revision] of [
       ["ann=1", undefined],
       ["ann=1 bob=", undefined],
@@ -29,7 +32,7 @@ describe("the selection of a key's changes to take back (F17)", () => {
     }
   });
 
-  it("finds Ann's last run, which has no end if it was overwritten or undone", async () => {
+  it("lastRun finds Ann's last run, and omits `last` if it was overwritten or undone", async () => {
     for (const [script, run] of Object.entries({
       "bob=1": null,
       "bob=1 bob=2 undo=1": null,
@@ -48,12 +51,12 @@ describe("the selection of a key's changes to take back (F17)", () => {
     }
   });
 
-  it("leaves the key of a lock alone", async () => {
+  it("lastRun ignores the key of a lock", async () => {
     const { latest, search } = searching("ann=1@7", "lock/7");
     expect(await lastRun(latest, search)).to.equal(null);
   });
 
-  it("extends the first change only if undos have returned the key to that very change", async () => {
+  it("runFrom extends a run only if undos have returned the key to the run's first change", async () => {
     for (const [script, last] of Object.entries({
       "ann=1": undefined,
       "undo=1": undefined,
@@ -70,7 +73,7 @@ describe("the selection of a key's changes to take back (F17)", () => {
     }
   });
 
-  it("follows at most 1,024 later changes", async () => {
+  it("runFrom follows at most 1,024 later changes", async () => {
     for (const [writes, last] of [
       [1_023, 1_025],
       [1_024, undefined],

@@ -3,6 +3,8 @@ import { REVERT_FORMAT } from "../../dist/command/log-format.js";
 import { EntryStamp, isBy, isOfExpiry, isOfUndo, meaningOf } from "../../dist/past/stamps.js";
 
 const [ROOT, ANN, BOB] = [1, 2, 3];
+// A stamp records the log time and the author of a change. Adding an origin to the log time gives the date. Here only
+// revision 1 has an agreed origin.
 const STATE = {
   logTimeMs: 50,
   origins: { of: (revision: number) => (revision === 1 ? 1_000 : 0), isApproximate: () => false },
@@ -67,7 +69,7 @@ describe("the stamp of a change (F16)", () => {
     expect([0, 9].map((user) => meaning({ user }).author?.user)).to.deep.equal([null, "former"]);
   });
 
-  it("matches a filter by any of its names, and by the command's person only without a login", () => {
+  it("matches a filter by any of its names, and by the person in the CLI's client name only without a login", () => {
     const filters = [null, "root", "host", "ann", "ann@laptop", "bob"];
     const matching = (kind: string, user: string | null) =>
       filters.filter((by) =>

@@ -10,9 +10,13 @@ const STATE = {
   catalog: { routes: [{ groupId: 2, start: Buffer.from("x"), end: null }] },
 } as never;
 const LOG_TIME_MS = 90;
+// A due mark is an expiry time stored in place of a lease. The current time is LOG_TIME_MS + skippedMs = 100.
 const [EXPIRED, UNEXPIRED] = [dueMark(100), dueMark(101)];
 const SECOND = { key: Buffer.from("k"), revision: 2 };
 
+// A script lists one key's changes at revisions 1, 2, 3 and so on. "ann=1@7" means that Ann writes the value 1 with
+// lease 7, and "ann=" that she deletes the key. A run is a sequence of changes, from `revision` to `last`, that is
+// taken back as a whole.
 describe("judge, for a key's second change (F14, F15)", () => {
   const judged = (script: string, change = {}, floor = 1) =>
     judge({ ...SECOND, ...change }, keyHistory(script, { floor }).past, STATE, LOG_TIME_MS);
@@ -68,6 +72,7 @@ describe("loadUndo", () => {
       [16, 1, 4 * mib - 1, true],
       [16, 1, 4 * mib, false],
     ] as const) {
+      // Here the script's values stand for sizes in bytes.
       const valueOf = ({ text }: { text: string }) => bytes.subarray(0, Number(text));
       const loaded = await load(
         { ...keyHistory(`ann=${before} ann=${now}`).past, valueOf },
@@ -77,7 +82,7 @@ describe("loadUndo", () => {
     }
   });
 
-  it("deletes a key that would have expired without a run", async () => {
+  it("deletes a key whose earlier version has expired, but only when it takes back a run", async () => {
     const loaded = await load(keyHistory(`ann=1@${EXPIRED} ann=2`).past, [
       SECOND,
       { ...SECOND, last: 2 },

@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { LeaseIds } from "../../dist/state/lease-ids.js";
 
+// A handle maps a lease's number to its id, here the negated number. `ended` takes the lease, the revision at which it
+// ended, and how many handles of ended leases to keep.
 describe("LeaseIds", () => {
   const LEASES = [1, 2, 3];
   let ids: LeaseIds;

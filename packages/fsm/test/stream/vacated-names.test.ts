@@ -4,6 +4,7 @@ import { VacatedNames } from "../../dist/stream/vacated-names.js";
 describe("VacatedNames", () => {
   it("remembers a long stream until a key is written in its range", () => {
     const [names, name] = [new VacatedNames(), Buffer.from("s")];
+    // A deleted stream counts as long from 1,000 chunks on. Its range is the keys that start with its name and \0.
     names.add(name, 999);
     expect(names.isEmpty).to.equal(true);
     names.add(name, 1_000);

@@ -1,6 +1,7 @@
 import type { Past, Version } from "@raftkv/store";
 import { KEY_EXPIRY } from "../../dist/past/authors.js";
 
+// The client number in each author's stamps. An undo adds 2 ** 40 to its client's number.
 const CLIENTS: Readonly<Record<string, number>> = { ann: 4, bob: 5, expiry: KEY_EXPIRY, undo: 2 ** 40 + 6 };
 
 export type Change = Version & { readonly author: string; readonly text: string };

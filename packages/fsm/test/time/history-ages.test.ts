@@ -4,6 +4,7 @@ import { HistoryAges } from "../../dist/time/history-ages.js";
 describe("HistoryAges", () => {
   it("samples the last revision of each tenth of a second", () => {
     const ages = new HistoryAges();
+    // The arguments are the old and the new time in milliseconds, and the revision.
     ages.advancing(0, 99, 1);
     ages.advancing(99, 100, 2);
     expect([ages.revisionAt(98), ages.revisionAt(99)]).to.deep.equal([0, 2]);

@@ -2,6 +2,9 @@ import { expect } from "chai";
 import { CLOCK_TOLERANCE_MS } from "../../dist/time/calendar.js";
 import { Origins } from "../../dist/time/origins.js";
 
+// An origin is wall-clock time minus log time, and an era is a range of revisions with one origin. `lapse(revision)`
+// makes the origin unknown (0) after that revision, `interrupt(revision)` notes a new term, and `agree(originMs)`
+// supplies the missing origin.
 describe("Origins (F16)", () => {
   it("applies a new origin from the start of the lapse, approximately before an interruption", () => {
     const origins = new Origins();
@@ -24,6 +27,7 @@ describe("Origins (F16)", () => {
       [CLOCK_TOLERANCE_MS + 1, false, true],
       [1, true, true],
     ] as const) {
+      // The origins are 10 s apart, except that era 6 is only `stepMs` after era 5.
       const eras = Array.from({ length: 4_095 }, (_, first) => ({
         first,
         originMs: first * 10_000 + 1,
