@@ -64,6 +64,7 @@ export interface AcceptorOptions {
   readonly logRepeatMs: number;
   readonly logger: Logger;
   readonly identity: () => PeerIdentity;
+  /** Checks and stores the identity in a peer's hello. Returns the reason to reject the peer, or null. */
   readonly meet: (peer: PeerIdentity) => PeerRefusal | null;
   /** Called when a peer connects that expected a different member at this address. */
   readonly onMisdirected: (peer: PeerIdentity) => void;

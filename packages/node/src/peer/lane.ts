@@ -20,7 +20,7 @@ import type { LiveCertificates } from "../net/tls/live-certificates.js";
 const HANDSHAKE_MS = 3_000;
 const PING_MS = 1_000;
 const PINGS_UNANSWERED_MAX = 3;
-/** A resting lane sends only every tenth ping, which keeps it known to firewalls (R34). */
+/** An unused connection *rests*: it sends only every tenth ping, enough to keep firewalls from dropping it (R34). */
 const RESTING_PINGS = 10;
 const RETRY_MS_MIN = 20;
 const RETRY_MS_MAX = 1_000;
@@ -53,7 +53,10 @@ function zeroMask(mask: Buffer): void {
   mask.fill(0);
 }
 
-/** An outgoing connection to one peer. It reconnects until it is closed. */
+/**
+ * An outgoing connection to one peer, for one kind of traffic ("lane"). It is up once the peer has answered this node's
+ * hello with a welcome. It reconnects until it is closed.
+ */
 export class LaneConnection {
   readonly #options: LaneOptions;
   #socket: WebSocket | null = null;
@@ -189,7 +192,10 @@ export class LaneConnection {
     this.#socket?.terminate();
   }
 
-  /** The control lane watches the peer for all lanes, and a caller may be waiting for an answer on the forward lane. */
+  /**
+   * Only idle bulk and snapshot lanes rest. The control lane detects a dead peer for all lanes, and a caller may be
+   * waiting for an answer on the forward lane.
+   */
   get #mayRest(): boolean {
     const { lane } = this.#options;
     const isConfirmed = this.#unusedPeriods > PINGS_UNANSWERED_MAX + 1 && this.#pingsUnanswered === 0;

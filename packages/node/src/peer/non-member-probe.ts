@@ -8,8 +8,9 @@ import type { LaneOptions } from "./lane.js";
 type Greeting = Pick<LaneOptions, "name" | "frameBytesMax" | "certificates" | "identity">;
 
 /**
- * Greets the nodes that `--initial-cluster` lists but the cluster does not have, because no lane would find out that
- * they serve as another cluster. Most are removed members, so an address that does not answer is not worth a warning.
+ * Periodically attempts a handshake with the nodes that `--initial-cluster` lists but that are not members. Their
+ * refusals reveal whether they run as another cluster, which no regular connection would notice. Most are removed
+ * members, so an address that does not answer is not worth a warning.
  */
 export class NonMemberProbe {
   readonly #greeting: Greeting;
@@ -21,7 +22,7 @@ export class NonMemberProbe {
     this.#onRefused = onRefused;
   }
 
-  /** Greets exactly these nodes from now on. */
+  /** Probes exactly these nodes from now on. */
   greet(nodes: readonly InitialMember[]): void {
     for (const [name, connection] of this.#connections) {
       if (nodes.some((node) => node.name === name)) continue;

@@ -11,7 +11,7 @@ import { LaneConnection } from "./lane.js";
 const ROLL_CALL_MS = 5_000;
 
 /**
- * Asks the other members, on behalf of a server that cannot start, whether a majority of the voters has whole logs. A
+ * Asks the other members, on behalf of a server that cannot start, whether a majority of the voters has intact logs. A
  * node answers even while it is still opening its data, so an answer counts only if it has the field `voters`.
  */
 export async function othersHaveMajority(

@@ -185,6 +185,7 @@ export class PeerTransport {
     for (const { lanes } of this.#links.values()) lanes.control.ping(encodeFloorPing(watermark));
   }
 
+  /** Sends a report on this node's free disk space to all members, now and whenever one reconnects (W14). */
   reportRoom(report: RoomReport): void {
     this.#roomPing = encodeRoomPing(report);
     for (const { lanes } of this.#links.values()) lanes.control.ping(this.#roomPing);
@@ -280,6 +281,7 @@ export class PeerTransport {
     };
   }
 
+  /** Checks whether a peer's refusal reveals that the peer belongs to another cluster. */
   #refusedBy(name: string, peer: string, message: string): void {
     const clusterId = clusterIn(message);
     if (clusterId !== null) this.#metForeign({ name, peer, clusterId });

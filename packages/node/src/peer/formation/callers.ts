@@ -1,15 +1,19 @@
 import type { PeerIdentity } from "@raftkv/protocol";
 import { Periodic } from "../../pace/periodic.js";
 
-/** The wait is counted in steps, so that it does not pass while the process stands still and hears nobody. */
+/** The wait is counted in steps, so that time during which the process is suspended does not count. */
 const STEP_MS = 250;
 /**
- * Each member dials a refusing address again within 1.5 s, on three lanes. A dial that a dead machine has swallowed can
- * take longer, which is one reason for `--cluster-file`.
+ * The wait lasts 2 s, because a member redials an address that refuses it within 1.5 s. A connection attempt that a
+ * dead machine never answered can take longer, which is one reason for `--cluster-file`.
  */
 const QUIET_STEPS = 8;
 
-/** Keeps a node from forming a cluster beside an existing one whose members have called it (R33). */
+/**
+ * Keeps an empty node from forming a new cluster while its old cluster still exists (R33). A *caller* is a member of an
+ * existing cluster that lists this node's name and has contacted it. The node may form a cluster only when no caller
+ * was heard for a whole wait, and none is remembered.
+ */
 export class Callers {
   readonly #onQuiet: () => void;
   readonly #remembers: () => boolean;
@@ -38,14 +42,15 @@ export class Callers {
     this.#timer ??= new Periodic(() => this.#step(), STEP_MS);
   }
 
-  /** Whether this node must confirm no other founder, which may not have been called. */
+  /** Whether this node must also refuse other founding members, which the old cluster may not have contacted. */
   get forbidFounding(): boolean {
     return this.#remembers() && this.#names.size > 0;
   }
 
+  /** Records a caller's handshake, and restarts the wait. `self` is this node's name. */
   called({ members, name }: PeerIdentity, self: string): void {
     this.#names.add(name);
-    // The cluster lives on in any of its members, also in one that cannot reach this node.
+    // The caller's fellow members count too, because the cluster may survive in one that cannot reach this node.
     for (const member of this.#remembers() ? members : [])
       if (member.name !== self && member.serverId !== null) this.#names.add(member.name);
     this.listen();

@@ -1,3 +1,4 @@
+// The checks of a peer's identity in a handshake, and the messages with which a peer is rejected.
 import type { PeerIdentity, PeerMember } from "@raftkv/protocol";
 import type { NodeRecord } from "../../data-dir/identity.js";
 import type { Callers } from "./callers.js";
@@ -21,7 +22,10 @@ export const NOT_THEIRS: PeerRefusal = {
   message: "this node is not a member of that cluster",
 };
 
-/** Rejects a peer that does not belong to a cluster which this node, having none yet, may join (R31, R33, B10). */
+/**
+ * For a node without a cluster: returns why it must neither join the peer's cluster nor found one with the peer, or
+ * null (R31, R33, B10).
+ */
 export function otherCluster(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { callers, formed, hold, lostCluster, record, wantedClusterId } = formation;
   if (formed) return null;
@@ -61,7 +65,7 @@ export function afterLoss(clusterFile: string, { restoreCommand }: OwnState): st
   );
 }
 
-/** Returns the id of the cluster whose member has refused this node as foreign, or null. Every release words it so. */
+/** Extracts the peer's cluster id from a WRONG_CLUSTER message, or returns null. All releases use this wording. */
 export function clusterIn(refusal: string): string | null {
   return /^\S+ belongs to cluster ([\da-f]{32}), but /.exec(refusal)?.[1] ?? null;
 }
@@ -145,6 +149,7 @@ function listOf(members: readonly PeerMember[]): string {
     .join(",");
 }
 
+/** Rejects a peer whose name is not that of another member, unless this node is joining the peer's cluster. */
 function unknown(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { record, members } = formation;
   // A joining node may not know all members, so it accepts any peer whose cluster lists it as a member.
@@ -161,6 +166,7 @@ function unknown(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   };
 }
 
+/** Rejects a peer if either side knows the other under a different server id, or if it is the wrong kind of member. */
 function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity): PeerRefusal | null {
   if (known !== null && known.serverId !== null && known.serverId !== peer.serverId) {
     return {

@@ -1,9 +1,9 @@
 import { MEMBERS_MAX } from "@raftkv/protocol/member-name";
 import { performance } from "@raftkv/protocol/timers";
 
-/** The interval at which a node asks the addresses that its settings list, but its cluster does not have. */
+/** How often a node probes the addresses that are in `--initial-cluster` but not among its cluster's members. */
 export const ASK_LISTED_MS = 10_000;
-/** A sighting outlasts one question that gets no answer. */
+/** A sighting is remembered for long enough to survive one unanswered probe. */
 const FRESH_MS = 2.5 * ASK_LISTED_MS;
 
 /** A node of another cluster that this node lists as a member, or that lists this node. */
@@ -23,7 +23,7 @@ export class ForeignMembers {
     return [...this.#seen.values()].map(({ member }) => member).sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** Returns whether the sighting is news. */
+  /** Records a sighting, and returns whether it is new. */
   met(member: ForeignMember): boolean {
     const known = this.all;
     const before = known.find(({ name }) => name === member.name);

@@ -35,11 +35,15 @@ export interface FormationContext extends RosterContext {
 }
 
 /**
- * Forms or joins a cluster through handshakes with peers (R25). Every node picks a random server id, and takes part in a
- * new cluster only after all other members have confirmed that they stored that id. A member whose disk was wiped
+ * Forms or joins a cluster through handshakes with peers (R25). Every node picks a random server id, and takes part in
+ * a new cluster only after all other members have confirmed that they stored that id. A member whose disk was wiped
  * returns with a different id and is rejected, so it cannot vote twice in a term or forget an acknowledged entry.
  *
  * Every handshake ends in `meet`, which updates what this node knows. `waitOf` then decides whether the cluster forms.
+ *
+ * The initial members are called *founders*. Three things can keep an empty node from founding a cluster: members of an
+ * existing cluster that contact it (`callers`), a backup that may have to be restored first (`hold`), and the rules of
+ * --auto (`#founding`).
  */
 export class Formation extends Roster {
   readonly foreign = new ForeignMembers();
@@ -184,7 +188,9 @@ export class Formation extends Roster {
     this.#formWhenComplete();
   }
 
-  /** Ends the hold, because the location is empty or this node has restored it. The record is written last (B11). */
+  /**
+   * Ends the hold, because the backup location is empty or this node has restored it. The record is written last (B11).
+   */
   release(restored: RestoredFrom | null): void {
     if (restored !== null) {
       const { rejoins: _, ...record } = this.record;
@@ -205,13 +211,13 @@ export class Formation extends Roster {
     if (hasMissedRemoval(this.record, peer)) this.#context.onRemoved();
     if (this.members.some(({ name }) => name === peer.name)) this.refusals.met(peer);
     if (!this.formed && peer.clusterId !== null && !lists(peer, this.record)) {
-      // A cluster also greets the nodes that it has removed, and must not keep those from beginning anew.
+      // A cluster also probes the nodes that it has removed. That must not keep them from founding a new cluster.
       if (!peer.members.some(({ name }) => name === this.record.name)) return NOT_THEIRS;
       this.callers.called(peer, this.record.name);
     }
     if (!this.formed && peer.clusterId === null) this.callers.emptied(peer);
     this.hold.met(peer);
-    // The backup of a cluster that has formed with this node's confirmation is no reason to stay out of it.
+    // The peer's cluster was founded with this node, so its backup is no reason for this node to wait.
     if (this.hold.reason !== null && peer.clusterId === clusterIdOf(this.record)) this.hold.reason = null;
     const wrongCluster = otherCluster(this, peer);
     if (wrongCluster === null) this.#adopt(peer, address);
@@ -304,6 +310,7 @@ export class Formation extends Roster {
     if (joins) this.#context.onFormed();
   }
 
+  /** Stores the peer's server id and client address in node.json, if they are new. */
   #remember(peer: PeerIdentity): void {
     const members = withPeer(this.record, peer);
     if (members === null) return;

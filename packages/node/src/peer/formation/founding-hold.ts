@@ -2,12 +2,18 @@ import type { PeerIdentity } from "@raftkv/protocol";
 import { performance } from "@raftkv/protocol/timers";
 import type { NodeRecord } from "../../data-dir/identity.js";
 
-/** A held node refuses the other founders, who call again within 1.5 s. Older news than this may be outdated. */
+/** How long a peer's statement that it has no cluster counts. A rejected peer repeats its handshake within 1.5 s. */
 const HEARD_MS = 5_000;
-/** A held node's refusal ends with these words, by which the other founders know that they only have to wait. */
+/**
+ * The refusal from a node that is blocked by its `FoundingHold` ends with these words, by which the other founders know
+ * that they only have to wait.
+ */
 export const STILL_HELD = "founds no cluster before it has settled what its backup holds";
 
-/** Keeps an empty node from founding a cluster while a backup may exist, and notes who else has no cluster (B10). */
+/**
+ * Keeps an empty node from founding a cluster while a backup may exist, and records which peers have no cluster either
+ * (B10). `EmptyFounder`, which checks the backup location, sets `reason`.
+ */
 export class FoundingHold {
   /** Why the node neither forms a cluster nor confirms a founder, or null if it is free to. */
   reason: string | null = null;
@@ -18,6 +24,7 @@ export class FoundingHold {
     return [...this.#emptyMs.values()].includes(null);
   }
 
+  /** Records a peer's handshake. */
   met({ clusterId, name }: PeerIdentity): void {
     if (this.reason !== null) this.#emptyMs.set(name, clusterId === null ? performance.now() : null);
   }

@@ -13,10 +13,11 @@ const STARTING_OVER: PeerRefusal = {
 /**
  * Decides for an empty node with --auto whether it may still form a cluster, and with which servers (R31).
  *
- * A founder that loses its disk returns with a new id, which the others have promised to reject. If one of them has
- * formed the cluster, the rest adopt that cluster, and its leader replaces the founder. Otherwise all founders give up
- * on their round, and exchange their ids again in the next one. A node moves on only after all others have given up
- * too, so that it does not abandon a cluster that needs its vote.
+ * The *founders* are the initial members. They exchange their server ids in a numbered *round*. A founder that loses
+ * its disk returns with a new id, which the others have promised to reject. If one of them has formed the cluster, the
+ * rest adopt that cluster, and its leader replaces the founder. Otherwise all founders give up on their round, and
+ * exchange their ids again in the next one. A node moves on only after all others have given up too, so that it does
+ * not abandon a cluster that needs its vote.
  */
 export class Founding {
   #nextRound: number;
@@ -43,8 +44,9 @@ export class Founding {
   }
 
   /**
-   * Notes that a caller has a cluster, and returns whether this node may adopt it without dialling. The others may have
-   * moved on together with the server at the listed address, if the caller only has that server's name.
+   * Called when a peer that has a cluster dials this node. Returns whether this node may adopt that cluster without
+   * dialling the peer itself. It may not once it has given up on its round: the caller may only share its name with the
+   * server at the listed address, with which the other founders may have started the next round.
    */
   trustsCaller(record: NodeRecord, { name }: PeerIdentity): boolean {
     this.#wanted.delete(name);

@@ -1,4 +1,5 @@
-// The members in node.json come from handshakes and from the log's configurations, which have a form of their own.
+// Updates the member list of node.json (`MemberRecord`) from handshakes, and converts it to and from the form that the
+// log's configurations use (`MemberEntry`).
 import type { PeerIdentity } from "@raftkv/protocol";
 import { serverId as asServerId } from "raft-ts";
 import type { MemberEntry } from "raft-ts";

@@ -8,7 +8,7 @@ import type { Wait } from "./wait.js";
 const FRESH_MS = 3_000;
 /** A node with --auto counts as waiting for this long, because elections and new rounds of forming refuse it briefly. */
 const GRACE_MS = 5_000;
-/** This node's own refusal of a cluster is kept under this name, which no member has. */
+/** The key for this node's own refusal of a cluster's member. No member has an empty name. */
 const ITSELF = "";
 
 /** This node's reason to reject a peer. */
@@ -28,7 +28,10 @@ export interface Refused extends Reason {
   readonly isWaiting: boolean;
 }
 
-/** Remembers the other members' recent refusals of this node, so that its probes can report them. */
+/**
+ * Remembers the other members' recent refusals of this node, so that its health probes can report them. The code
+ * REPLACING means that the leader is going to give this empty node the place of a member that lost its data (R30).
+ */
 export class PeerRefusals {
   readonly #isAuto: boolean;
   readonly #refusals = new Map<string, Reason & { readonly atMs: number }>();
@@ -91,13 +94,17 @@ export class PeerRefusals {
     return [...this.#refusals.values()].filter(({ atMs }) => performance.now() - atMs < FRESH_MS);
   }
 
-  /** The members promise a replacement before they have dialled this node, so they do not know that it refuses them. */
+  /**
+   * Whether this node has recently refused a cluster's member and welcomed none. REPLACING is then misleading: members
+   * send it before they have dialled this node, so they do not know that it refuses them.
+   */
   #refusesEveryCluster(): boolean {
     const refusedAtMs = this.#refusals.get(ITSELF)?.atMs ?? -Infinity;
     const sinceMs = performance.now() - FRESH_MS;
     return refusedAtMs > sinceMs && this.#welcomedAtMs <= sinceMs;
   }
 
+  /** Whether a refusal with this code shows that this node is being kept out of its cluster. */
   #counts(code: string, { clusterId, start }: NodeRecord): boolean {
     if (code === "REPLACING" && this.#refusesEveryCluster()) return false;
     // These two refusals are about the node that sends them.

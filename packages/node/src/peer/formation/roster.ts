@@ -23,6 +23,7 @@ export interface RosterContext {
  * stored in node.json and sent in every handshake, so that a joining or outdated node can find the others.
  */
 export class Roster {
+  /** Blocks the founding of a cluster while a backup may have to be restored (B10). */
   readonly hold = new FoundingHold();
   readonly refusals: PeerRefusals;
   /** Whether this server is a voter in the newest configuration that it knows to be committed. */

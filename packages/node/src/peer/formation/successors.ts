@@ -12,9 +12,13 @@ const FRESH_MS = 3_000;
  */
 export type WhyNotReplaced = (name: string, isElsewhere: boolean) => string | null;
 
-/** Remembers the empty servers with --auto that answer in the place of members with other ids (R30). */
+/**
+ * Tracks *successors*: empty servers with --auto that answer under a member's name and address, but with a new server
+ * id, as after a lost disk. The leader may replace the member with its successor (R30).
+ */
 export class Successors {
   readonly #whyNotReplaced: WhyNotReplaced;
+  /** By member name: the successor's id, the id of the server that it would replace, and when it last answered. */
   readonly #answers = new Map<string, { readonly id: string; readonly of: string; readonly atMs: number }>();
   /** The times of the first and the latest handshake of each empty server that is still running, by server id. */
   readonly #met = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
@@ -44,6 +48,7 @@ export class Successors {
       : { code: "NOT_REPLACED", message: `${empty}. That server is not replaced, because ${why}` };
   }
 
+  /** Returns the id of the successor that has recently answered at the member's address, or null. */
   of({ name, serverId }: MemberRecord): string | null {
     const answer = this.#answers.get(name);
     return answer?.of === serverId && performance.now() - answer.atMs < FRESH_MS ? answer.id : null;

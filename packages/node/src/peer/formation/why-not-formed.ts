@@ -2,7 +2,10 @@ import { afterLoss } from "./check-peer.js";
 import type { Formation } from "./formation.js";
 import type { Refused } from "./peer-refusals.js";
 
-/** Members tell a node with --auto what happens next. For any other node, the remedy is added here. */
+/**
+ * Explains a refusal to the operator. If the node's id has changed, it adds the remedy, except with --auto, where the
+ * members' own message says what happens next.
+ */
 export function whyRefused(formation: Formation, { code, message }: Refused): string {
   const { name, serverId } = formation.record;
   const refused = `this node is not accepted as a member: ${message}`;
