@@ -118,6 +118,14 @@ describe("leadership transfer (thesis §3.10, R20)", () => {
     expect(a.status.leader).to.equal(cluster.leader?.id);
   });
 
+  it("a transfer to another target is refused while one is under way", () => {
+    const cluster = new Cluster(["a", "b", "c"]);
+    const a = cluster.elect("a");
+    cluster.isolate("b");
+    for (const target of ["b", "b", "c"]) transfer(cluster, "a", target);
+    expect(a.refused.map(({ reason }) => reason)).to.deep.equal(["inProgress"]);
+  });
+
   it("a transfer is refused on a follower, or if the target is not another voter with data", () => {
     const cluster = new Cluster(["a", "b", "w", "l"], {
       configuration: configurationOf(["a", "b", "w"], { learners: ["l"], witnesses: ["w"] }),
