@@ -10,12 +10,14 @@
  * fewer can. A configuration is therefore skipped if a visited one differs only in having used fewer open operations.
  */
 export class Configurations {
-  readonly #used = new Map<string, Uint32Array[]>();
-  readonly #words: Uint32Array;
+  /** For each set of placed operations and state (see `#key`), the `used` counts with which it was visited. */
+  readonly #visited = new Map<string, Uint32Array[]>();
+  /** A bit set of the completed operations that are placed now. */
+  readonly #placedBits: Uint32Array;
   #size = 0;
 
   constructor(operations: number) {
-    this.#words = new Uint32Array((operations >>> 5) + 1);
+    this.#placedBits = new Uint32Array((operations >>> 5) + 1);
   }
 
   get size(): number {
@@ -23,12 +25,14 @@ export class Configurations {
   }
 
   place(operation: number): void {
-    this.#words[operation >>> 5] = (this.#words[operation >>> 5] as number) | (1 << (operation & 31));
+    this.#placedBits[operation >>> 5] =
+      (this.#placedBits[operation >>> 5] as number) | (1 << (operation & 31));
   }
 
   /** Undoes `place`. */
   displace(operation: number): void {
-    this.#words[operation >>> 5] = (this.#words[operation >>> 5] as number) & ~(1 << (operation & 31));
+    this.#placedBits[operation >>> 5] =
+      (this.#placedBits[operation >>> 5] as number) & ~(1 << (operation & 31));
   }
 
   /**
@@ -38,17 +42,17 @@ export class Configurations {
    */
   enter(first: number, last: number, state: number, used: Uint32Array): boolean {
     const key = this.#key(first, last, state);
-    const known = this.#used.get(key);
-    if (known === undefined) {
-      this.#used.set(key, [used]);
+    const visitedCounts = this.#visited.get(key);
+    if (visitedCounts === undefined) {
+      this.#visited.set(key, [used]);
       this.#size += 1;
       return true;
     }
-    for (const other of known) if (isAtMost(other, used)) return false;
-    const kept = known.filter((other) => !isAtMost(used, other));
-    kept.push(used);
-    this.#size += kept.length - known.length;
-    this.#used.set(key, kept);
+    for (const other of visitedCounts) if (isAtMost(other, used)) return false;
+    const minimalCounts = visitedCounts.filter((other) => !isAtMost(used, other));
+    minimalCounts.push(used);
+    this.#size += minimalCounts.length - visitedCounts.length;
+    this.#visited.set(key, minimalCounts);
     return true;
   }
 
@@ -56,7 +60,7 @@ export class Configurations {
   #key(first: number, last: number, state: number): string {
     let key = String.fromCharCode(first >>> 16, first & 0xffff, state >>> 16, state & 0xffff);
     for (let word = first >>> 5; word * 32 <= last; word += 1) {
-      const bits = this.#words[word] as number;
+      const bits = this.#placedBits[word] as number;
       key += String.fromCharCode(bits >>> 16, bits & 0xffff);
     }
     return key;

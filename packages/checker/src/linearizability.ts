@@ -46,22 +46,22 @@ export function checkLinearizability<O extends Operation, State>(
   const maxSteps = options.maxSteps ?? 200_000_000;
   const configurations = options.maxConfigurations ?? 2_000_000;
   const byKey = splitByKey(history.filter((operation) => operation.outcome !== "fail"));
-  const wrong: { key: string; operations: readonly O[] }[] = [];
+  const failures: { key: string; operations: readonly O[] }[] = [];
   const undecidedKeys: string[] = [];
   let steps = 0;
   for (const [key, operations] of byKey) {
     const limit = { steps: maxSteps - steps, configurations };
     const result = decide(operations, model, limit);
     steps += result.steps;
-    if (result.verdict === "not linearizable") wrong.push({ key, operations });
+    if (result.verdict === "not linearizable") failures.push({ key, operations });
     else if (result.verdict === "unknown") undecidedKeys.push(key);
   }
   const cost = { operations: history.length, keys: byKey.size, steps };
-  wrong.sort((a, b) => a.operations.length - b.operations.length);
-  const [worst] = wrong;
-  if (worst !== undefined) {
-    const violation = explain(worst.key, worst.operations, model, configurations);
-    const wrongKeys = wrong.map(({ key }) => key);
+  failures.sort((a, b) => a.operations.length - b.operations.length);
+  const [smallestFailure] = failures;
+  if (smallestFailure !== undefined) {
+    const violation = explain(smallestFailure.key, smallestFailure.operations, model, configurations);
+    const wrongKeys = failures.map(({ key }) => key);
     return { ok: false, verdict: "not linearizable", ...cost, wrongKeys, violation };
   }
   if (undecidedKeys.length > 0) return { ok: false, verdict: "unknown", ...cost, undecidedKeys };

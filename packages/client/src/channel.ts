@@ -73,16 +73,16 @@ export class Channel {
 
   close(): Promise<void> {
     if (this.#closing === null) {
-      let gone = (): void => {};
+      let resolveClosing = (): void => {};
       // The promise is stored first, because a lease's abort listener may call `close` again.
       this.#closing = new Promise<void>((resolve) => {
-        gone = resolve;
+        resolveClosing = resolve;
       });
       this.logins?.close();
       this.leases.close();
       this.watches.close();
       this.dispatcher.close();
-      void this.finder.close().then(gone);
+      void this.finder.close().then(resolveClosing);
     }
     return this.#closing;
   }

@@ -36,7 +36,7 @@ export async function connectOnly(
       const startedAt = performance.now();
       let othersTimer: Timer | undefined;
       let finalRead: Immediate | undefined;
-      const end = (): void => {
+      const cleanUp = (): void => {
         clearTimeout(timer);
         clearTimeout(othersTimer);
         clearImmediate(finalRead);
@@ -44,17 +44,17 @@ export async function connectOnly(
         onChange = () => {};
       };
       const succeed = (): void => {
-        end();
+        cleanUp();
         finder.otherClusters.connected();
         resolve();
       };
       // This runs when the wait for the other endpoints is over. If this process was stalled, their replies may have
       // arrived in time but still be unread, so `succeed` is delayed by one event-loop turn.
-      const afterReading = (): void => {
+      const succeedAfterReading = (): void => {
         finalRead = setImmediate(succeed);
       };
       const fail = (error: unknown): void => {
-        end();
+        cleanUp();
         reject(error);
       };
       const timer = setTimeout(() => {
@@ -75,7 +75,7 @@ export async function connectOnly(
         // Wait for the other endpoints at least as long as the first one took, in case the machine or network is slow.
         else
           othersTimer ??= setTimeout(
-            afterReading,
+            succeedAfterReading,
             Math.max(settings.headStartMs, performance.now() - startedAt),
           );
       };

@@ -60,9 +60,10 @@ function makeRoom(calls: Calls, newcomer: string): boolean {
     if (!bySender.has(sender)) bySender.set(sender, []);
     bySender.get(sender)?.push(response);
   }
-  const [most = []] = [...bySender.values()].sort((one, other) => other.length - one.length);
-  const [oldest] = most;
-  if (oldest === undefined || most.length < (bySender.get(newcomer)?.length ?? 0) + 2) return false;
+  const [busiestCalls = []] = [...bySender.values()].sort((one, other) => other.length - one.length);
+  const [oldest] = busiestCalls;
+  // That sender loses a call and the newcomer gains one, so the sender must be two ahead.
+  if (oldest === undefined || busiestCalls.length < (bySender.get(newcomer)?.length ?? 0) + 2) return false;
   calls.delete(oldest);
   oldest.destroy();
   return true;

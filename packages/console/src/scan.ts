@@ -28,9 +28,9 @@ export class Scan {
   readonly #view: View;
   readonly #options: ScanOptions;
   readonly #end: Uint8Array | null;
-  readonly #endMs = performance.now() + STEP_MS;
+  readonly #deadlineMs = performance.now() + STEP_MS;
   /** The first key that has not been read, or null at the end. */
-  #at: Uint8Array | null;
+  #nextKey: Uint8Array | null;
 
   constructor(view: View, options: ScanOptions) {
     const { from, prefix, revision = 0 } = options;
@@ -38,7 +38,7 @@ export class Scan {
     this.#view = view;
     this.#options = options;
     this.#end = prefixRange(prefix).end;
-    this.#at = Buffer.compare(from, prefix) > 0 ? from : prefix;
+    this.#nextKey = Buffer.compare(from, prefix) > 0 ? from : prefix;
   }
 
   /** The place at which the next call continues, or null if no key is left. */
@@ -48,12 +48,12 @@ export class Scan {
   }
 
   get isOverdue(): boolean {
-    return performance.now() > this.#endMs || this.bytes > STEP_BYTES;
+    return performance.now() > this.#deadlineMs || this.bytes > STEP_BYTES;
   }
 
   /** Continues at another key. Null ends the scan. */
   moveTo(key: Uint8Array | null): void {
-    this.#at = key;
+    this.#nextKey = key;
   }
 
   /** Yields batches until the keys or the time run out. */
@@ -73,10 +73,12 @@ export class Scan {
         const query = { range, limit, keysOnly: !withValues, maxBytes: BATCH_BYTES, isWanted: goesOn };
         const { cancelledAt, entries, more } = await pinned.range(query);
         if (!isWanted()) return;
-        const last = entries.at(-1)?.key;
-        const stream = more && last !== undefined ? streamOf(last) : null;
-        if (stream !== null) this.#at = chunkRange(stream).end;
-        else this.#at = cancelledAt ?? (more && last !== undefined ? singleKey(last) : range).end;
+        const lastKey = entries.at(-1)?.key;
+        // If the batch has ended among a stream's records, the scan jumps over the rest of them. Otherwise it continues
+        // where the read was cancelled, after the last key, or after a range that has no more keys.
+        const stream = more && lastKey !== undefined ? streamOf(lastKey) : null;
+        if (stream !== null) this.#nextKey = chunkRange(stream).end;
+        else this.#nextKey = cancelledAt ?? (more && lastKey !== undefined ? singleKey(lastKey) : range).end;
         for (const { key, value } of entries) this.bytes += key.length + value.length;
         yield entries.filter(({ key }) => streamOf(key) === null);
       }
@@ -85,9 +87,10 @@ export class Scan {
     }
   }
 
+  /** Returns the next stretch of unread keys that the user may read, or null if there is none. */
   #nextPart(): KeyRange | null {
-    return this.#at === null
+    return this.#nextKey === null
       ? null
-      : this.#view.rights.readable.firstPartOf({ start: this.#at, end: this.#end });
+      : this.#view.rights.readable.firstPartOf({ start: this.#nextKey, end: this.#end });
   }
 }

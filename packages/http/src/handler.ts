@@ -28,13 +28,13 @@ export class Handler implements Responder {
   readonly #sweeper: Sweeper;
 
   constructor(client: Client, settings: Settings) {
-    const own = client.namespace(KEY_PREFIX);
+    const namespacedClient = client.namespace(KEY_PREFIX);
     this.stallMs = STALL_FACTOR * settings.idleMs;
     this.#settings = settings;
-    this.#paths = new Paths(own);
-    this.#pages = new Pages(own);
+    this.#paths = new Paths(namespacedClient);
+    this.#pages = new Pages(namespacedClient);
     this.#appends = new Appends(this.#paths);
-    this.#sweeper = new Sweeper(own);
+    this.#sweeper = new Sweeper(namespacedClient);
   }
 
   async respond(request: Incoming): Promise<Reply> {

@@ -23,13 +23,13 @@ export function reportListening(
   const [boundClient, boundPeer] = [formatHostPort(bound.client), formatHostPort(bound.peer)];
   logger.info(
     { client, peer, boundClient, boundPeer, serverId },
-    `listening: clients at ${both(client, boundClient)}, peers at ${both(peer, boundPeer)}`,
+    `listening: clients at ${describeAddress(client, boundClient)}, peers at ${describeAddress(peer, boundPeer)}`,
   );
   const remote = members.find((member) => member.name !== name && !meansLoopback(parseHostPort(member.peer)));
-  const ofClients = whyUnreachable("client", options.listenClient, options.advertiseClient, bound.client);
-  if (ofClients !== null) logger.warn({ client, boundClient }, ofClients);
-  const ofPeers = whyUnreachable("peer", options.listenPeer, options.advertisePeer, bound.peer);
-  if (ofPeers !== null) logger.warn({ peer, boundPeer }, ofPeers);
+  const clientWarning = whyUnreachable("client", options.listenClient, options.advertiseClient, bound.client);
+  if (clientWarning !== null) logger.warn({ client, boundClient }, clientWarning);
+  const peerWarning = whyUnreachable("peer", options.listenPeer, options.advertisePeer, bound.peer);
+  if (peerWarning !== null) logger.warn({ peer, boundPeer }, peerWarning);
   else if (remote !== undefined && meansLoopback(options.advertisePeer)) {
     logger.warn(
       { peer, boundPeer },
@@ -39,7 +39,7 @@ export function reportListening(
   }
 }
 
-function both(advertised: string, bound: string): string {
+function describeAddress(advertised: string, bound: string): string {
   return advertised === bound ? bound : `${advertised} (bound to ${bound})`;
 }
 

@@ -34,23 +34,24 @@ export async function runNode(options: StartOptions, parts: NodeParts = {}, pare
     process.on("unhandledRejection", reject);
   });
   // Recovery can take minutes, and a node that has served nothing may exit at any point of it.
-  const abandoned = parent === undefined ? [] : [parent.stop];
+  const parentStop = parent === undefined ? [] : [parent.stop];
   const mayHaveCluster = process.env[NEW_CLUSTER_VARIABLE] !== "1";
   const node = await Promise.race([
     startNode(options, { ...parts, isEmbedded: parent !== undefined }, mayHaveCluster),
     crash,
-    ...abandoned,
+    ...parentStop,
   ]).catch((error: unknown) => {
     collector.stop();
     throw withRemedy(error, options);
   });
+  // There is no node if the parent has asked for a stop during the startup.
   if (node === undefined) process.exit(0);
   tuneCompiler(() => node.requestsServed);
   const stop = parent?.stop ?? signalled();
   parent?.onListening();
   try {
     await Promise.race([stop, node.ended, crash]);
-    await Promise.race([stopped(node), crash]);
+    await Promise.race([closeNode(node), crash]);
   } catch (error) {
     process.stderr.write(`error: ${visibleLines(describe(withRemedy(error, options)))}\n`);
     process.exit(exitCodeOf(error));
@@ -80,7 +81,7 @@ function describe(error: unknown): string {
 }
 
 /** Closes the node. @throws any failure that occurred during the shutdown, even if the node did close. */
-async function stopped(node: RunningNode): Promise<void> {
+async function closeNode(node: RunningNode): Promise<void> {
   const timer = setTimeout(() => {
     process.stderr.write(
       `error: ${node.name} did not stop within ${STOP_MS} ms; no acknowledged write is lost\n`,

@@ -47,17 +47,17 @@ export async function openAtCheckpoint(
   }
   // Keep the generation of a received snapshot. `settleSnapshot` later decides whether to install it (S10).
   const incoming = await readCheckpointAt(fileSystem, incomingPath(directory));
-  const found = await generationsIn(directory, fileSystem);
+  const generationsOnDisk = await generationsIn(directory, fileSystem);
   // A new store gets an unused generation number, because a power loss could bring the discarded files back.
-  const generation = checkpoint?.generation ?? Math.max(0, ...found) + 1;
+  const generation = checkpoint?.generation ?? Math.max(0, ...generationsOnDisk) + 1;
   const old: string[] = [];
-  for (const other of found) {
+  for (const other of generationsOnDisk) {
     if (other === generation || other === incoming?.generation) continue;
-    const unused = databasePath(directory, other);
+    const unusedPath = databasePath(directory, other);
     // Older generations may be large, so they are removed in the background. Newer generations are unfinished copies.
     // They must be removed now, because their numbers may be reused.
-    if (checkpoint !== null && other < generation) old.push(unused);
-    else await fileSystem.remove(unused);
+    if (checkpoint !== null && other < generation) old.push(unusedPath);
+    else await fileSystem.remove(unusedPath);
   }
   await fileSystem.remove(temporaryPath(directory));
   await fileSystem.remove(`${incomingPath(directory)}.tmp`);

@@ -14,20 +14,20 @@ export const registerModel: Model<RegisterOperation, RegisterState> = {
 function registerForKey(
   operations: readonly RegisterOperation[],
 ): KeyModel<RegisterOperation, RegisterState> {
-  const seen = new Set<Value>();
+  const observedValues = new Set<Value>();
   // A write of a value that no operation observes can usually be ignored. But if some compare-and-set did not swap
-  // (`isRefused`), such a write may explain why, so the search must consider it.
-  let isRefused = false;
+  // (`hasFailedSwap`), such a write may explain why, so the search must consider it.
+  let hasFailedSwap = false;
   for (const operation of operations) {
     if (operation.op === "cas") {
-      seen.add(operation.expected);
-      if (operation.outcome === "ok" && operation.swapped === false) isRefused = true;
+      observedValues.add(operation.expected);
+      if (operation.outcome === "ok" && operation.swapped === false) hasFailedSwap = true;
     } else if (operation.op === "read" && operation.outcome === "ok") {
-      seen.add(operation.value);
+      observedValues.add(operation.value);
     }
   }
   const identity = (state: RegisterState): Identity =>
-    state === ANYTHING || seen.has(state) ? state : UNSEEN;
+    state === ANYTHING || observedValues.has(state) ? state : UNSEEN;
   return {
     initial: null,
     anything: ANYTHING,
@@ -35,8 +35,8 @@ function registerForKey(
     identity,
     openClass(operation) {
       if (operation.op === "read") return null;
-      const isSeen = seen.has(operation.value);
-      if (!isSeen && !isRefused) return null;
+      const isSeen = observedValues.has(operation.value);
+      if (!isSeen && !hasFailedSwap) return null;
       const written = isSeen ? JSON.stringify(operation.value) : "unseen";
       return operation.op === "write" ? written : `${JSON.stringify(operation.expected)} to ${written}`;
     },
@@ -53,17 +53,17 @@ function registerForKey(
 }
 
 function stepRegister(state: RegisterState, operation: RegisterOperation): RegisterState | undefined {
-  const isKnown = operation.outcome === "ok";
+  const isOutcomeKnown = operation.outcome === "ok";
   switch (operation.op) {
     case "read":
-      if (!isKnown) return state;
+      if (!isOutcomeKnown) return state;
       return state === ANYTHING || operation.value === state ? operation.value : undefined;
     case "write":
       return operation.value;
     case "cas": {
-      if (state === ANYTHING) return isKnown && operation.swapped === true ? operation.value : state;
+      if (state === ANYTHING) return isOutcomeKnown && operation.swapped === true ? operation.value : state;
       const swaps = state === operation.expected;
-      if (isKnown && swaps !== operation.swapped) return undefined;
+      if (isOutcomeKnown && swaps !== operation.swapped) return undefined;
       return swaps ? operation.value : state;
     }
   }

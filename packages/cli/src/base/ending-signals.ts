@@ -8,7 +8,7 @@ export const ENDING_SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP", "SIGQUIT"] as cons
 const IS_FIRST_PROCESS = process.pid === 1;
 
 /** The number of `untilSignalled` calls in progress, which end the process themselves once they have cleaned up. */
-let cleaning = 0;
+let pendingCleanups = 0;
 
 /** Terminates this process as the signal's default action would. */
 export function endBy(signal: NodeJS.Signals): void {
@@ -41,11 +41,11 @@ export async function untilSignalled<T>(body: (signal: AbortSignal) => Promise<T
     ending.abort(new Error(`the process received ${signal}`));
   };
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
-  cleaning += 1;
+  pendingCleanups += 1;
   try {
     return await body(ending.signal);
   } finally {
-    cleaning -= 1;
+    pendingCleanups -= 1;
     for (const signal of ENDING_SIGNALS) process.off(signal, onSignal);
     if (firstReceived.signal !== null) endBy(firstReceived.signal);
   }
@@ -59,7 +59,7 @@ export async function removingAfterwards<T>(path: string, body: () => Promise<T>
   };
   const onSignal = (signal: NodeJS.Signals): void => {
     remove();
-    if (cleaning === 0) endBy(signal);
+    if (pendingCleanups === 0) endBy(signal);
   };
   for (const signal of ENDING_SIGNALS) process.on(signal, onSignal);
   try {

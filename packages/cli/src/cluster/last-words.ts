@@ -65,13 +65,13 @@ function linesFrom(path: string, from: number): readonly string[] {
 
 /** Returns the likely reason for a node's exit: the last error logged after byte `from`, or the last line, or null. */
 export function exitReason(path: string, from: number): string | null {
-  const words = linesFrom(path, from).map(parseLogLine);
-  const last = words.findLast(({ isError }) => isError) ?? words.at(-1);
+  const logLines = linesFrom(path, from).map(parseLogLine);
+  const last = logLines.findLast(({ isError }) => isError) ?? logLines.at(-1);
   return last === undefined ? null : last.text.trim().slice(0, LINE_CHARACTERS_MAX);
 }
 
 /** Returns the last startup progress message after byte `from`, or null (see `OpeningLines` in packages/node). */
 export function lastProgress(path: string, from: number): string | null {
-  const words = linesFrom(path, from).map(parseLogLine);
-  return words.findLast(({ isProgress }) => isProgress)?.text ?? null;
+  const logLines = linesFrom(path, from).map(parseLogLine);
+  return logLines.findLast(({ isProgress }) => isProgress)?.text ?? null;
 }

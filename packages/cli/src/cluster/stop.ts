@@ -5,6 +5,7 @@ import { isRunning, signalNode, waitUntilGone } from "../cluster-dir/running.js"
 
 const KILL_LIMIT_MS = 5_000;
 
+/** The names of nodes. `left` has those that still run even after SIGKILL. */
 export interface StopResult {
   readonly stopped: readonly string[];
   /** The nodes that did not stop in time and were killed. */
@@ -58,11 +59,11 @@ export async function stopNodes(
     (error: unknown) => readUnwritable(directory, error),
   );
   const { running, slow, left } = await stopProcesses(directory, state.nodes, limitMs, onSlow);
-  const gone = new Set(running.filter((node) => !left.includes(node)).map((node) => node.pid));
+  const exitedPids = new Set(running.filter((node) => !left.includes(node)).map((node) => node.pid));
   // The pids of exited processes are cleared, because the system may reuse them.
   await updateCluster(directory, (current) => ({
     ...current,
-    nodes: current.nodes.map((node) => (gone.has(node.pid) ? { ...node, pid: null } : node)),
+    nodes: current.nodes.map((node) => (exitedPids.has(node.pid) ? { ...node, pid: null } : node)),
   })).catch((error: unknown) => readUnwritable(directory, error));
   const leftNames = namesOf(left);
   return {

@@ -43,26 +43,31 @@ export async function findMember(
   entrance: Entrance,
   question: Question,
 ): Promise<Found> {
-  const over = new AbortController();
-  const { signal } = over;
+  const cancellation = new AbortController();
+  const { signal } = cancellation;
   const isMember = ({ probe }: Found): boolean =>
     probe.ok && probe.value.name === name && probe.value.clusterId === entrance.status.clusterId;
   // A refusal or a bad certificate at the member's address is a fault that another route must not hide.
-  const isFinal = (found: Attempt): boolean =>
-    found.probe.ok ? isMember(found) : !isOutOfReach(found.error);
+  const isFinal = (attempt: Attempt): boolean =>
+    attempt.probe.ok ? isMember(attempt) : !isOutOfReach(attempt.error);
   const direct = ask({ address }, { ...question, signal });
+  // The head start takes at most a quarter of the timeout, which leaves the rest for the relayed attempt.
   const headStartMs = Math.min(HEAD_START_MS, question.timeoutMs >> 2);
   try {
-    const early = await Promise.race([direct, pause(headStartMs, null, { signal })]);
-    if (early !== null && isFinal(early)) return early;
-    const timeoutMs = question.timeoutMs - (early === null ? headStartMs : 0);
+    const earlyAttempt = await Promise.race([direct, pause(headStartMs, null, { signal })]);
+    if (earlyAttempt !== null && isFinal(earlyAttempt)) return earlyAttempt;
+    const timeoutMs = question.timeoutMs - (earlyAttempt === null ? headStartMs : 0);
     const relayed = ask({ address: entrance.address, member: name }, { ...question, timeoutMs, signal });
     return await Promise.race([
-      direct.then(async (found) => (isFinal(found) ? found : better(found, await relayed, entrance))),
-      relayed.then(async (found) => (found.probe.ok ? found : better(await direct, found, entrance))),
+      direct.then(async (attempt) =>
+        isFinal(attempt) ? attempt : chooseAttempt(attempt, await relayed, entrance),
+      ),
+      relayed.then(async (attempt) =>
+        attempt.probe.ok ? attempt : chooseAttempt(await direct, attempt, entrance),
+      ),
     ]);
   } finally {
-    over.abort();
+    cancellation.abort();
   }
 }
 
@@ -80,7 +85,7 @@ async function ask(route: Route, question: Question): Promise<Attempt> {
  * Chooses which of the two attempts to report. If both failed and the entrance is behind a forwarded port, it gives
  * both reasons, because the failure at the advertised address alone would mislead.
  */
-function better(direct: Attempt, relayed: Attempt, entrance: Entrance): Found {
+function chooseAttempt(direct: Attempt, relayed: Attempt, entrance: Entrance): Found {
   if (relayed.probe.ok) return relayed;
   const isOld = relayed.error instanceof RelayRefused && relayed.error.status === 400;
   if (direct.probe.ok || isOld) return { ...direct, isOld };

@@ -80,13 +80,14 @@ export async function snapshotSource(replay: Replay, span: Span): Promise<Export
     remainingMs: (kv) => lifetimes.get(kv) ?? 0,
     async page(range) {
       const { entries, more } = await store.range({ range, limit: PAGE_KEYS, maxBytes: PAGE_BYTES });
-      const seen = entries.map(({ key, lease, modRevision, value }) => {
+      const sourceKeys = entries.map(({ key, lease, modRevision, value }) => {
+        // The store keeps a key's expiry in its `lease` field. `remainingMs` is null if the field holds no expiry.
         const remainingMs = replay.remainingMs(lease);
         const kv = { key, value: Buffer.from(value), modRevision, lease: remainingMs === null ? lease : 0 };
         if (remainingMs !== null) lifetimes.set(kv, Math.max(1, remainingMs));
         return kv;
       });
-      return { entries: seen, more };
+      return { entries: sourceKeys, more };
     },
   };
 }

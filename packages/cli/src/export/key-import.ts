@@ -26,7 +26,7 @@ export class KeyImport {
   readonly #batches: KeyBatches;
   readonly #jobs: JobImport;
   /** The paths of streams over HTTP, which are written last. */
-  readonly #paths: KeyChange[] = [];
+  readonly #httpPaths: KeyChange[] = [];
 
   constructor(client: Client, batches: KeyBatches, warn: (text: string) => void, sparesKeys = false) {
     this.#sparesKeys = sparesKeys;
@@ -53,8 +53,10 @@ export class KeyImport {
     // but keeps the HTTP server's sweeper from deleting its records as garbage.
     const expired = { id, contentType: "", ttlSeconds: null, expiresAt: new Date(0), closed: false };
     const placeholder = Buffer.from(JSON.stringify(expired));
-    const isOwn = compare(key).value.equals(placeholder);
-    this.#paths.push(this.#sparesKeys ? { ...ifAbsent([], [entry], [isOwn]), onSkipped } : changeOf(entry));
+    const isStillPlaceholder = compare(key).value.equals(placeholder);
+    this.#httpPaths.push(
+      this.#sparesKeys ? { ...ifAbsent([], [entry], [isStillPlaceholder]), onSkipped } : changeOf(entry),
+    );
     await this.#batches.add(ifAbsent([key], [{ ...entry, ttlMs: 0, value: placeholder }]));
   }
 
@@ -87,7 +89,7 @@ export class KeyImport {
 
   /** Must be called when the whole export has been read, and its streams are durable. */
   async end(): Promise<void> {
-    for (const path of this.#paths) await this.#batches.add(path);
+    for (const path of this.#httpPaths) await this.#batches.add(path);
     await this.#jobs.end();
   }
 }

@@ -4,6 +4,7 @@ import { counted } from "../input/numbers.js";
 import { isIn, unlessTooOld } from "./chunks.js";
 import type { Span } from "./chunks.js";
 
+/** The remaining milliseconds by key. A key that is overdue has 1, because 0 means that a key does not expire. */
 type Remaining = ReadonlyMap<string, number>;
 
 /**
@@ -14,8 +15,8 @@ type Remaining = ReadonlyMap<string, number>;
  */
 export class Lifetimes {
   readonly revision: number;
-  readonly #before: Remaining;
-  readonly #after: Remaining;
+  readonly #firstListing: Remaining;
+  readonly #secondListing: Remaining;
   /** The store's revision before the first listing. */
   readonly #revisionBefore: number;
   readonly #tookMs: number;
@@ -26,7 +27,7 @@ export class Lifetimes {
     tookMs: number,
   ) {
     [this.#revisionBefore, this.revision] = revisions;
-    [this.#before, this.#after] = lists;
+    [this.#firstListing, this.#secondListing] = lists;
     this.#tookMs = tookMs;
   }
 
@@ -41,10 +42,10 @@ export class Lifetimes {
     const list = async (
       keys: AsyncIterable<ExpiringKey> = client.expiringKeys({ timeoutMs }),
     ): Promise<Remaining> => {
-      const found = new Map<string, number>();
+      const listing = new Map<string, number>();
       for await (const { key, remainingMs } of keys)
-        if (isIn(span, key)) found.set(nameOf(key), Math.max(1, remainingMs));
-      return found;
+        if (isIn(span, key)) listing.set(nameOf(key), Math.max(1, remainingMs));
+      return listing;
     };
     if (asked !== 0) {
       const past = await unlessTooOld(
@@ -71,7 +72,7 @@ export class Lifetimes {
   }
 
   get isEmpty(): boolean {
-    return this.#before.size === 0 && this.#after.size === 0;
+    return this.#firstListing.size === 0 && this.#secondListing.size === 0;
   }
 
   /** Returns the key's remaining lifetime, or 0 if it does not expire. */
@@ -82,12 +83,12 @@ export class Lifetimes {
   }: Pick<KeyValue<Uint8Array>, "key" | "lease" | "modRevision">): number {
     if (this.isEmpty || lease !== 0) return 0;
     const name = nameOf(key);
-    const before = this.#before.get(name) ?? 0;
+    const before = this.#firstListing.get(name) ?? 0;
     if (modRevision <= this.#revisionBefore) return before;
     // The key was written after the first listing began, so its lifetime comes from the second listing. If the key is
     // missing there, it is either permanent or has just expired. We assume that it expired if its old lifetime
     // (`before`) was no longer than the time that the listings took.
-    return this.#after.get(name) ?? (before <= this.#tookMs ? before : 0);
+    return this.#secondListing.get(name) ?? (before <= this.#tookMs ? before : 0);
   }
 }
 

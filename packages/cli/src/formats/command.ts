@@ -50,9 +50,11 @@ export async function importFormat(
     context.err.write(`the file gives ${summary(entries.length)}; nothing was written\n`);
     return;
   }
-  let spared = 0;
+  let sparedKeys = 0;
   const change = (entry: ExportEntry): KeyChange =>
-    argv.ifAbsent ? { ...ifAbsent([entry.key], [entry]), onSkipped: () => (spared += 1) } : changeOf(entry);
+    argv.ifAbsent
+      ? { ...ifAbsent([entry.key], [entry]), onSkipped: () => (sparedKeys += 1) }
+      : changeOf(entry);
   // A trial pass puts each change into a transaction's unused branch, so the cluster checks its limits and the user's
   // permissions before any key is written. Only the largest value is sent in that pass.
   const largest = entries.reduce((one, other) => (other.value.length > one.value.length ? other : one));
@@ -64,13 +66,13 @@ export async function importFormat(
     } = change(entry === largest ? entry : { ...entry, value: NO_VALUE });
     return { ...rest, operation: toOperation(txn().else(operation)), weight: weight + 1 };
   };
-  const send = async (client: Client, doing: string, make: typeof change): Promise<void> => {
+  const send = async (client: Client, doing: string, toChange: typeof change): Promise<void> => {
     const format = (total: number): string => `${doing} {bar} {percentage}% of ${total} keys`;
     const progress = new ProgressBar(context.err, { shownFrom: 10_000, format });
     const batches = new KeyBatches(client, { pipelineSize: 4, keysMax });
     try {
       for (const [at, entry] of entries.entries()) {
-        await batches.add(make(entry));
+        await batches.add(toChange(entry));
         progress.at(at + 1, entries.length);
       }
       await batches.flush();
@@ -82,13 +84,14 @@ export async function importFormat(
     await send(client, "checking", trial);
     await send(client, "importing", change);
   });
-  if (spared > 0) context.err.write(`left ${counted(spared, "existing key")} alone\n`);
-  if (argv.json) sayJson(context, { keys: entries.length - spared });
-  else say(context, `imported ${summary(entries.length - spared)}`);
+  if (sparedKeys > 0) context.err.write(`left ${counted(sparedKeys, "existing key")} alone\n`);
+  if (argv.json) sayJson(context, { keys: entries.length - sparedKeys });
+  else say(context, `imported ${summary(entries.length - sparedKeys)}`);
 }
 
 function prefixOf(into: string | undefined): Buffer {
   // An unset variable must not scatter the keys over the top level.
   if (into === "") throw usageError("--into is empty: leave it out to import the keys as they are");
+  // A prefix that ends in a letter or digit gets a slash.
   return bytesOf((into ?? "").replace(/[\p{L}\p{N}]$/u, "$&/"));
 }

@@ -30,23 +30,24 @@ export async function* linesOf(
   let encoding: TextEncoding = "UTF-8";
   let pending: Buffer[] = [];
   let pendingBytes = 0;
-  const lines = (end: Buffer): Line[] => {
+  /** Decodes the pending bytes followed by `end`, and empties `pending`. */
+  const takeLines = (end: Buffer): Line[] => {
     const text = decodeText(Buffer.concat([...pending, end]), encoding);
     if (text === null) throw usageError(`line ${number + 1} ${whyNoText(encoding)}`, "BAD_INPUT");
     pending = [];
     pendingBytes = 0;
     // A JSON string cannot contain a raw CR, so a lone CR always ends a line.
     const parts = text.trimEnd().split("\r");
-    const found = parts.map((part, at) => ({ number: number + 1 + at, text: part.trim() }));
+    const lines = parts.map((part, at) => ({ number: number + 1 + at, text: part.trim() }));
     number += parts.length;
-    return found.filter((line) => line.text !== "");
+    return lines.filter((line) => line.text !== "");
   };
   for await (const piece of piecesOf(input)) {
     encoding = piece.encoding;
     const newline = NEWLINES[encoding];
     let rest = piece.bytes;
     for (let end = lineEnd(rest, newline); end >= 0; end = lineEnd(rest, newline)) {
-      for (const line of lines(rest.subarray(0, end))) yield line;
+      for (const line of takeLines(rest.subarray(0, end))) yield line;
       rest = rest.subarray(end + newline.length);
     }
     if (rest.length > 0) pending.push(rest);
@@ -54,7 +55,7 @@ export async function* linesOf(
     if (pendingBytes > bytesMax)
       throw new CliError("TOO_LARGE", EXIT.refused, `line ${number + 1} has more than ${bytesMax} bytes`);
   }
-  yield* lines(Buffer.alloc(0));
+  yield* takeLines(Buffer.alloc(0));
 }
 
 /** Finds the first aligned newline. In UTF-16, an unaligned match would span two other characters. */
@@ -69,16 +70,16 @@ async function* piecesOf(
   input: AsyncIterable<unknown>,
 ): AsyncGenerator<{ readonly bytes: Buffer; readonly encoding: TextEncoding }, void, undefined> {
   let encoding: TextEncoding | null = null;
-  let held: Buffer = Buffer.alloc(0);
+  let buffered: Buffer = Buffer.alloc(0);
   for await (const chunk of chunksOf(input)) {
-    held = held.length === 0 ? chunk : Buffer.concat([held, chunk]);
-    if (encoding === null && held.length < ENCODING_BYTES) continue;
-    encoding ??= encodingOf(held);
-    const whole = held.length - (held.length % NEWLINES[encoding].length);
-    yield { bytes: held.subarray(0, whole), encoding };
-    held = held.subarray(whole);
+    buffered = buffered.length === 0 ? chunk : Buffer.concat([buffered, chunk]);
+    if (encoding === null && buffered.length < ENCODING_BYTES) continue;
+    encoding ??= encodingOf(buffered);
+    const alignedBytes = buffered.length - (buffered.length % NEWLINES[encoding].length);
+    yield { bytes: buffered.subarray(0, alignedBytes), encoding };
+    buffered = buffered.subarray(alignedBytes);
   }
-  if (held.length > 0) yield { bytes: held, encoding: encoding ?? encodingOf(held) };
+  if (buffered.length > 0) yield { bytes: buffered, encoding: encoding ?? encodingOf(buffered) };
 }
 
 /** Yields the input's chunks and closes it afterwards, since an open standard input would keep the process alive. */

@@ -13,6 +13,7 @@ import { Work, findByMark } from "./work.js";
 const POLL_MS = 50;
 const POLL_STOPPED_MS = 500;
 
+/** What is known of the raftkv process: its latest order (null before the first), and whether it has exited. */
 const holder: { order: GuardOrder | null; isGone: boolean } = { order: null, isGone: false };
 
 // Termination signals are ignored. A service manager may signal all processes of a service and then kill raftkv, and
@@ -34,7 +35,7 @@ async function pause(ms: number): Promise<void> {
 }
 
 /** Waits until the guard has to act, and returns the last order, or null if no command was started. */
-async function abandoned(): Promise<GuardOrder | null> {
+async function waitUntilAbandoned(): Promise<GuardOrder | null> {
   while (!holder.isGone) {
     const { order } = holder;
     // Once raftkv has sent SIGTERM, it is stopping the work itself, so the guard ignores the deadline.
@@ -44,7 +45,7 @@ async function abandoned(): Promise<GuardOrder | null> {
   return holder.order;
 }
 
-async function end(work: Work, untilMs: number, graceMs: number): Promise<void> {
+async function killAfterGrace(work: Work, untilMs: number, graceMs: number): Promise<void> {
   const graceEndMs = machineMs() + graceMs;
   while (!work.isOver()) {
     // If raftkv is gone, the grace period is cut short, so that the work stops before another client gets the lock.
@@ -57,7 +58,7 @@ async function end(work: Work, untilMs: number, graceMs: number): Promise<void> 
 async function guard(): Promise<void> {
   let work: Work | null = null;
   let wasStopped = false;
-  for (let order = await abandoned(); order !== null; order = await abandoned()) {
+  for (let order = await waitUntilAbandoned(); order !== null; order = await waitUntilAbandoned()) {
     const identity = "pid" in order.work ? order.work : findByMark(order.work);
     if (identity === null) return;
     work ??= new Work(identity, () => undefined);
@@ -74,7 +75,7 @@ async function guard(): Promise<void> {
     if (!order.sentSigterm) work.signal("SIGTERM");
     const what = holder.isGone ? "has exited" : "is stalled";
     say(`raftkv lock ${what}: stopping its command, since the lock is not being renewed`);
-    return end(work, order.untilMs, order.graceMs);
+    return killAfterGrace(work, order.untilMs, order.graceMs);
   }
 }
 

@@ -40,18 +40,19 @@ function startCat(): Cat {
  */
 export class GroupSignalProbe {
   #cat = startCat();
-  #asked: Promise<unknown> = Promise.resolve();
+  /** Checks share one `cat`, so each waits for the one before. */
+  #lastCheck: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
   /** Checks whether the signal that this process just received was sent to its whole process group. */
   reachedGroup(signal: NodeJS.Signals): Promise<boolean> {
-    const answer = this.#asked.then(async () => {
+    const answer = this.#lastCheck.then(async () => {
       const cat = this.#cat;
       if (!hasEnded(cat)) await echoOrEnd(cat);
       if (hasEnded(cat) && !this.#isClosed) this.#cat = startCat();
       return cat.signalCode === signal;
     });
-    this.#asked = answer;
+    this.#lastCheck = answer;
     return answer;
   }
 

@@ -68,6 +68,7 @@ export async function* allKeys(link: Link, revision: number): AsyncGenerator<Key
     last = kvs.at(-1);
     if (!more || last === undefined) return undefined;
     const bytes = kvs.reduce((sum, kv) => sum + kv.key.length + kv.value.length, 0);
+    // The next page aims at PAGE_BYTES, judging by this page's average entry, but its key limit at most doubles.
     limit = Math.min(Math.ceil((kvs.length * PAGE_BYTES) / bytes), 2 * limit, PAGE_KEYS_MAX);
   }
 }

@@ -14,7 +14,7 @@ export class Changes {
   #stream: GrpcStream<WatchRequest, WatchResponse> | null = null;
   #responses: WatchResponse[] = [];
   /** The size of the buffered `#responses`. Reading pauses once it reaches `AHEAD_BYTES`. */
-  #bytes = 0;
+  #bufferedBytes = 0;
   /** Set when the stream has ended, with its error if it failed. */
   #end: { readonly error?: unknown } | null = null;
   #wake: (() => void) | null = null;
@@ -34,8 +34,9 @@ export class Changes {
       await new Promise<void>((resolve) => (this.#wake = resolve));
       clearTimeout(timer);
     }
-    if (this.#bytes >= AHEAD_BYTES) this.#read(stream);
-    this.#bytes = 0;
+    // A full buffer has paused the reading. It is emptied below, so the reading resumes.
+    if (this.#bufferedBytes >= AHEAD_BYTES) this.#read(stream);
+    this.#bufferedBytes = 0;
     if (this.#responses.length > 0 || this.#end === null) return this.#responses.splice(0);
     const { error } = this.#end;
     this.close();
@@ -49,7 +50,7 @@ export class Changes {
 
   close(): void {
     this.#stream?.cancel();
-    [this.#stream, this.#responses, this.#bytes, this.#end] = [null, [], 0, null];
+    [this.#stream, this.#responses, this.#bufferedBytes, this.#end] = [null, [], 0, null];
   }
 
   async #open(start_revision: number): Promise<GrpcStream<WatchRequest, WatchResponse>> {
@@ -68,8 +69,9 @@ export class Changes {
       if (response === null) this.#end = { error };
       else {
         this.#responses.push(response);
-        for (const { kv } of response.events) this.#bytes += (kv?.key.length ?? 0) + (kv?.value.length ?? 0);
-        if (this.#bytes < AHEAD_BYTES) this.#read(stream);
+        for (const { kv } of response.events)
+          this.#bufferedBytes += (kv?.key.length ?? 0) + (kv?.value.length ?? 0);
+        if (this.#bufferedBytes < AHEAD_BYTES) this.#read(stream);
       }
       this.#wake?.();
     };

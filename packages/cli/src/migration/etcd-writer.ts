@@ -28,14 +28,14 @@ export class EtcdWriter {
   }
 
   /** Checks whether etcd has the key as this writer would write it, including the lease for its time to live. */
-  readonly isCopied = ([kv, other]: Pair): boolean => {
-    if (kv === undefined || this.#dueSecond(kv.key) === Infinity) return isEqual([kv, other]);
+  readonly isCopied = ([kv, etcdKv]: Pair): boolean => {
+    if (kv === undefined || this.#dueSecond(kv.key) === Infinity) return isEqual([kv, etcdKv]);
     const lease = this.#leases.get(this.#dueSecond(kv.key));
-    return lease !== undefined && isEqual([{ ...kv, lease }, other]);
+    return lease !== undefined && isEqual([{ ...kv, lease }, etcdKv]);
   };
 
-  hasExpired([kv, other]: Pair): boolean {
-    return kv !== undefined && other === undefined && this.#secondsLeft(kv.key) <= 0;
+  hasExpired([kv, etcdKv]: Pair): boolean {
+    return kv !== undefined && etcdKv === undefined && this.#secondsLeft(kv.key) <= 0;
   }
 
   /** Sends one transaction at a time, because etcd does not keep concurrent ones in order. */
@@ -53,15 +53,16 @@ export class EtcdWriter {
   }
 
   async #commit(batch: readonly Change[]): Promise<void> {
-    const expired = (): number => batch.filter(({ key }) => this.#secondsLeft(key) <= 0).length;
-    const [before, success] = [expired(), [] as Init<RequestOp>[]];
+    const countExpired = (): number => batch.filter(({ key }) => this.#secondsLeft(key) <= 0).length;
+    const [expiredBefore, success] = [countExpired(), [] as Init<RequestOp>[]];
     for (const { key, lease, value } of batch) {
       if (value === null || this.#secondsLeft(key) <= 0) success.push({ request_delete_range: { key } });
       else success.push({ request_put: { key, value, lease: lease || (await this.#leaseOf(key)) } });
     }
     await this.#etcd.call(KV.Txn, { success }).catch((error: unknown) => {
       // A key has expired during the call, and its lease with it. The retry deletes that key instead.
-      if (isEtcdError(error, "requested lease not found") && expired() > before) return this.#commit(batch);
+      if (isEtcdError(error, "requested lease not found") && countExpired() > expiredBefore)
+        return this.#commit(batch);
       throw naming(`the export has stopped at the key ${quoted((batch[0] as Change).key)}`, error);
     });
   }

@@ -41,16 +41,17 @@ export class ImportState {
   /** The `Stop` that has ended the import. The code is empty if there was none. */
   stopped = { code: "", message: "" };
   readonly #path: string | null;
-  #saved = "";
+  #savedText = "";
 
   /** @param path the file of `--state`, which need not exist. */
   constructor(path: string | null) {
     this.#path = path;
     if (path === null) return;
     try {
-      const found = JSON.parse(readFileSync(path, "utf8")) as ImportState;
-      if (found.format !== FORMAT || shapeOf(found) !== shapeOf(this)) throw new Error("other fields");
-      Object.assign(this, found);
+      const savedState = JSON.parse(readFileSync(path, "utf8")) as ImportState;
+      if (savedState.format !== FORMAT || shapeOf(savedState) !== shapeOf(this))
+        throw new Error("other fields");
+      Object.assign(this, savedState);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       const why = code === undefined ? "is not the state of an import" : `cannot be read (${code})`;
@@ -64,10 +65,10 @@ export class ImportState {
 
   save(): void {
     const text = `${JSON.stringify(this)}\n`;
-    if (this.#path === null || text === this.#saved) return;
+    if (this.#path === null || text === this.#savedText) return;
     writeFileSync(`${this.#path}.new`, text, { mode: 0o600, flush: true });
     renameSync(`${this.#path}.new`, this.#path);
-    this.#saved = text;
+    this.#savedText = text;
   }
 }
 

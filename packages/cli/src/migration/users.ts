@@ -30,30 +30,30 @@ async function hasUsers(link: Link): Promise<boolean> {
 export async function copyUsers(source: Link, target: Link, state: ImportState): Promise<string[]> {
   const unfinished = state.creating;
   /** Returns whether to create a role or user, and first saves its name so that an interrupted run can finish it. */
-  const begins = (what: string, isKnown: boolean): boolean => {
-    if (isKnown && what !== unfinished) return false;
+  const beginCreating = (what: string, isInTarget: boolean): boolean => {
+    if (isInTarget && what !== unfinished) return false;
     state.creating = what;
     state.save();
     return true;
   };
   const textOf = (permissions: readonly Permission[]): string =>
     permissions
-      .map((one) => JSON.stringify(one))
+      .map((permission) => JSON.stringify(permission))
       .sort()
       .join();
-  const unlessRepeated = (error: unknown): void => {
+  const ignoreIfExists = (error: unknown): void => {
     if (!isEtcdError(error, "already exists")) throw error;
   };
-  const [notes, added, differing] = [[] as string[], [] as string[], [] as string[]];
-  const { roles: knownRoles } = await target.call(Auth.RoleList, {});
-  const { users: knownUsers } = await target.call(Auth.UserList, {});
+  const [notes, addedUsers, differingRoles] = [[] as string[], [] as string[], [] as string[]];
+  const { roles: targetRoles } = await target.call(Auth.RoleList, {});
+  const { users: targetUsers } = await target.call(Auth.UserList, {});
   for (const name of (await source.call(Auth.RoleList, {})).roles.filter((role) => role !== "root")) {
     const { perm: permissions } = await source.call(Auth.RoleGet, { role: name });
-    if (begins(`role ${name}`, knownRoles.includes(name))) {
-      await target.call(Auth.RoleAdd, { name }).catch(unlessRepeated);
+    if (beginCreating(`role ${name}`, targetRoles.includes(name))) {
+      await target.call(Auth.RoleAdd, { name }).catch(ignoreIfExists);
       for (const perm of permissions) await target.call(Auth.RoleGrantPermission, { name, perm });
     } else if (textOf((await target.call(Auth.RoleGet, { role: name })).perm) !== textOf(permissions)) {
-      differing.push(name);
+      differingRoles.push(name);
       notes.push(
         `the cluster's role ${JSON.stringify(name)} differs from etcd's, so it stays as it is, and is granted to nobody`,
       );
@@ -61,11 +61,11 @@ export async function copyUsers(source: Link, target: Link, state: ImportState):
   }
   for (const name of (await source.call(Auth.UserList, {})).users) {
     const { roles } = await source.call(Auth.UserGet, { name });
-    if (begins(`user ${name}`, knownUsers.includes(name))) {
-      await target.call(Auth.UserAdd, { name, options: { no_password: true } }).catch(unlessRepeated);
+    if (beginCreating(`user ${name}`, targetUsers.includes(name))) {
+      await target.call(Auth.UserAdd, { name, options: { no_password: true } }).catch(ignoreIfExists);
       for (const role of roles)
-        if (!differing.includes(role)) await target.call(Auth.UserGrantRole, { user: name, role });
-      added.push(JSON.stringify(name));
+        if (!differingRoles.includes(role)) await target.call(Auth.UserGrantRole, { user: name, role });
+      addedUsers.push(JSON.stringify(name));
     } else if (
       (await target.call(Auth.UserGet, { name })).roles.toSorted().join() !== roles.toSorted().join()
     )
@@ -73,9 +73,9 @@ export async function copyUsers(source: Link, target: Link, state: ImportState):
         `the cluster's user ${JSON.stringify(name)} has other roles than etcd's, and stays as it is`,
       );
   }
-  if (added.length > 0)
+  if (addedUsers.length > 0)
     notes.push(
-      `etcd gives out no passwords, so these users need \`raftkv user passwd NAME\` (etcdctl cannot give a first one) or a certificate: ${added.join(", ")}`,
+      `etcd gives out no passwords, so these users need \`raftkv user passwd NAME\` (etcdctl cannot give a first one) or a certificate: ${addedUsers.join(", ")}`,
     );
   if (unfinished !== "")
     notes.push("`raftkv user list` shows which users of the interrupted run need a password");

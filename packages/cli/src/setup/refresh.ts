@@ -53,21 +53,28 @@ export async function refreshSetup(
   const machines = [...listed, ...removed];
   const inCluster = machines.filter(({ name }) => members.some((member) => member.name === name));
   if (inCluster.length === 0) return null;
-  const awaited = listed.filter(
+  const yetToJoin = listed.filter(
     (machine) => !inCluster.includes(machine) && !hasBeenMember(directory, machine),
   );
-  const gone = machines.filter((machine) => !inCluster.includes(machine) && !awaited.includes(machine));
-  const files = new Map([[join(directory, MEMBERS), membersFile([...inCluster, ...awaited], gone)]]);
+  const formerMembers = machines.filter(
+    (machine) => !inCluster.includes(machine) && !yetToJoin.includes(machine),
+  );
+  const files = new Map([
+    [join(directory, MEMBERS), membersFile([...inCluster, ...yetToJoin], formerMembers)],
+  ]);
   for (const machine of machines) {
     const path = settingsPath(directory, machine);
     if (existsSync(path)) files.set(path, settingsFor(path, machine, members));
   }
-  const [known, endpoints] = [endpointsOf(machines), endpointsOf(inCluster)];
+  const [machineEndpoints, endpoints] = [endpointsOf(machines), endpointsOf(inCluster)];
   const clients = join(directory, "clients");
   for (const user of existsSync(clients) && endpoints.length > 0 ? readdirSync(clients) : []) {
     const path = join(clients, user, CLIENT_FILES.endpoints);
     // A file without any member's address names a load balancer.
-    if (existsSync(path) && wordsOf(readEndpoints(path)).some((endpoint) => known.includes(endpoint)))
+    if (
+      existsSync(path) &&
+      wordsOf(readEndpoints(path)).some((endpoint) => machineEndpoints.includes(endpoint))
+    )
       files.set(path, `${endpoints.join(",")}\n`);
   }
   for (const [path, text] of files) if (readFileSync(path, "utf8") === text) files.delete(path);
@@ -80,11 +87,11 @@ function noteOn({ name, peer }: MemberInfo, machines: readonly Machine[]): strin
   const command = `\`raftkv setup member ${name}=HOST\``;
   if (machine === undefined)
     return [`${name} has no folder, so no client folder lists it: ${command} writes one`];
-  const own = addressOf(machine.host, machine.peerPort);
-  return own === peer
+  const folderPeer = addressOf(machine.host, machine.peerPort);
+  return folderPeer === peer
     ? []
     : [
-        `the cluster looks for ${name} at ${peer}, but its folder has ${own}: correct the cluster with ` +
-          `\`raftkv member update ${name} --peer ${own}\`, or move the folder away and run ${command}`,
+        `the cluster looks for ${name} at ${peer}, but its folder has ${folderPeer}: correct the cluster with ` +
+          `\`raftkv member update ${name} --peer ${folderPeer}\`, or move the folder away and run ${command}`,
       ];
 }

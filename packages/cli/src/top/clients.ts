@@ -45,21 +45,21 @@ export async function probeClients(row: NodeRow, question: Question): Promise<Pr
 
 export function clientFiguresOf(before: readonly NodeSample[], now: readonly NodeSample[]): ClientFigures {
   const spans = now.flatMap(({ atMs, clients, row }) => {
-    const old = before.find((one) => one.row.endpoint === row.endpoint);
-    if (clients?.ok !== true || old?.clients?.ok !== true) return [];
+    const earlierSample = before.find((sample) => sample.row.endpoint === row.endpoint);
+    if (clients?.ok !== true || earlierSample?.clients?.ok !== true) return [];
     // The counts of a restarted node are all new.
-    const from = old.row.status?.pid === row.status?.pid ? old.clients.value : [];
-    return { name: row.name, from, to: clients.value, seconds: (atMs - old.atMs) / 1_000 };
+    const from = earlierSample.row.status?.pid === row.status?.pid ? earlierSample.clients.value : [];
+    return { name: row.name, from, to: clients.value, seconds: (atMs - earlierSample.atMs) / 1_000 };
   });
   // Two endpoints may lead to the same member.
   const members = [...new Map(spans.map((span) => [span.name, span])).values()];
   const seconds = members.reduce((sum, span) => sum + span.seconds, 0) / members.length;
-  const added = loadBetween(
+  const intervalLoads = loadBetween(
     members.flatMap(({ from }) => from),
     members.flatMap(({ to }) => to),
   );
   return {
-    clients: added
+    clients: intervalLoads
       .filter(({ bytesOut, reads, writes }) => reads + writes + bytesOut > 0)
       .map(({ bytesIn, bytesOut, reads, writes, ...author }) => ({
         ...author,
@@ -84,7 +84,7 @@ export function clientLines(
 ): readonly string[] {
   const cut = (name: string): string =>
     columns === Infinity || name.length <= NAME_WIDTH_MAX ? name : `${name.slice(0, NAME_WIDTH_MAX - 1)}…`;
-  const shown: readonly Column<ClientRates>[] = [
+  const tableColumns: readonly Column<ClientRates>[] = [
     {
       head: "client",
       isText: true,
@@ -99,6 +99,6 @@ export function clientLines(
   ];
   const notes = missing.map(({ name, reason }) => visible(`the clients of ${name} are missing: ${reason}`));
   const lines =
-    clients.length === 0 ? ["no client is active"] : table(shown, clients.slice(0, rows), columns);
+    clients.length === 0 ? ["no client is active"] : table(tableColumns, clients.slice(0, rows), columns);
   return [...notes, ...lines].slice(0, rows).map((line) => line.trimEnd().slice(0, columns));
 }

@@ -22,9 +22,12 @@ export class MetricsText {
     for (const line of text.split("\n")) {
       const { labels = "", name, value } = LINE.exec(line)?.groups ?? {};
       if (name === undefined || value === undefined) continue;
-      const found = [...labels.matchAll(LABEL)].map(([, key = "", said = ""]) => [key, said] as const);
+      const labelPairs = [...labels.matchAll(LABEL)].map(([, key = "", label = ""]) => [key, label] as const);
       const samples = this.#samples.get(name) ?? [];
-      samples.push({ labels: Object.fromEntries(found), value: value === "+Inf" ? Infinity : Number(value) });
+      samples.push({
+        labels: Object.fromEntries(labelPairs),
+        value: value === "+Inf" ? Infinity : Number(value),
+      });
       this.#samples.set(name, samples);
     }
   }

@@ -36,7 +36,7 @@ async function sampleNode(
  * disappears, unless the user gave its address.
  */
 export class Sampler {
-  readonly #given: readonly Endpoint[];
+  readonly #givenEndpoints: readonly Endpoint[];
   readonly #timeoutMs: number;
   #tls: Tls | null;
   #login: Login | null;
@@ -49,7 +49,7 @@ export class Sampler {
     login: Login | null = null,
   ) {
     this.#login = login;
-    this.#given = endpoints;
+    this.#givenEndpoints = endpoints;
     this.#endpoints = endpoints;
     this.#timeoutMs = timeoutMs;
     this.#tls = tls;
@@ -64,7 +64,7 @@ export class Sampler {
     const question = { timeoutMs: this.#timeoutMs, tls: this.#tls, login: this.#login };
     const rows = await readNodeRows(this.#endpoints, question);
     requireAccess(rows);
-    if (rows.some(({ reachable }) => reachable)) this.#endpoints = this.#known(rows);
+    if (rows.some(({ reachable }) => reachable)) this.#endpoints = this.#nextEndpoints(rows);
     if (!ofClients)
       return Promise.all(rows.map((row) => sampleNode(row, this.#timeoutMs, this.#tls, this.#login)));
     return Promise.all(
@@ -77,9 +77,9 @@ export class Sampler {
   }
 
   /** Returns the given endpoints plus the current members that reachable nodes report. */
-  #known(rows: readonly NodeRow[]): readonly Endpoint[] {
+  #nextEndpoints(rows: readonly NodeRow[]): readonly Endpoint[] {
     const members = rows.flatMap(({ status }) => status?.members ?? []).map(({ name }) => name);
-    const found = new Map(this.#given.map((endpoint) => [endpoint.address, endpoint]));
+    const found = new Map(this.#givenEndpoints.map((endpoint) => [endpoint.address, endpoint]));
     for (const row of rows) {
       const { endpoint, name } = row;
       const isWanted = found.get(endpoint)?.isWanted ?? false;

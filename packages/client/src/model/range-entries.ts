@@ -8,10 +8,10 @@ const METADATA = { createRevision: 0, modRevision: 0, version: 0, lease: 0 };
  * Adjacent entries are copied out of the frame together, in blocks of up to this size. A copy per entry would double
  * the decoding time. Without any copy, one value that the caller retains would keep the whole frame in memory (J).
  */
-const SHARED_BYTES = 16 * 1024;
+const BLOCK_BYTES = 16 * 1024;
 
 /** A scratch buffer for the concatenated keys of one block. */
-const KEYS = Buffer.allocUnsafeSlow(SHARED_BYTES);
+const KEYS = Buffer.allocUnsafeSlow(BLOCK_BYTES);
 const KEYS_VIEW = new DataView(KEYS.buffer);
 
 /**
@@ -21,28 +21,28 @@ const KEYS_VIEW = new DataView(KEYS.buffer);
 export function entriesFromReply({ frame, length, numbers }: FrameKeyValues, asText: boolean): KeyValue[] {
   const entries: KeyValue[] = [];
   const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
-  let copy = new ArrayBuffer(0);
+  let block = new ArrayBuffer(0);
   /** The offsets of the current block in the frame. */
   let [from, to] = [0, 0];
   /** The concatenated keys of the current block, and the offset of the next key in that string. */
   let keys: string | null = null;
-  let nextKey = 0;
+  let keyStart = 0;
   for (let at = 0; entries.length < length; at += COLUMNS) {
     const [keyFrom, keyTo] = [wholeAt(numbers, at), wholeAt(numbers, at + 1)];
     const [valueFrom, valueTo] = [wholeAt(numbers, at + 2), wholeAt(numbers, at + 3)];
     if (valueTo > to) {
       from = keyFrom;
-      to = endOfShared(numbers, at, from);
-      copy = new Uint8Array(frame.subarray(from, to)).buffer;
+      to = endOfBlock(numbers, at, from);
+      block = new Uint8Array(frame.subarray(from, to)).buffer;
       keys = asText ? keysAsText(view, numbers, at, to) : null;
-      nextKey = 0;
+      keyStart = 0;
     }
-    const keyEnd = nextKey + keyTo - keyFrom;
+    const keyEnd = keyStart + keyTo - keyFrom;
     const key = asText
-      ? (keys?.slice(nextKey, keyEnd) ?? frame.toString(undefined, keyFrom, keyTo))
-      : new Uint8Array(copy, keyFrom - from, keyTo - keyFrom);
-    nextKey = keyEnd;
-    const value = new Uint8Array(copy, valueFrom - from, valueTo - valueFrom);
+      ? (keys?.slice(keyStart, keyEnd) ?? frame.toString(undefined, keyFrom, keyTo))
+      : new Uint8Array(block, keyFrom - from, keyTo - keyFrom);
+    keyStart = keyEnd;
+    const value = new Uint8Array(block, valueFrom - from, valueTo - valueFrom);
     METADATA.createRevision = wholeAt(numbers, at + 4);
     METADATA.modRevision = wholeAt(numbers, at + 5);
     METADATA.version = wholeAt(numbers, at + 6);
@@ -60,7 +60,7 @@ function keysAsText(frame: DataView, numbers: Float64Array, first: number, end: 
   let length = 0;
   for (let at = first; at < numbers.length && (numbers[at + 3] as number) <= end; at += COLUMNS) {
     const [keyFrom, keyTo] = [wholeAt(numbers, at), wholeAt(numbers, at + 1)];
-    if (length + keyTo - keyFrom > SHARED_BYTES) return null;
+    if (length + keyTo - keyFrom > BLOCK_BYTES) return null;
     let i = keyFrom;
     for (; i + 4 <= keyTo; i += 4, length += 4) KEYS_VIEW.setInt32(length, frame.getInt32(i, true), true);
     while (i < keyTo) KEYS_VIEW.setUint8(length++, frame.getUint8(i++));
@@ -77,11 +77,11 @@ function wholeAt(numbers: Float64Array, at: number): number {
 }
 
 /** Returns the end offset of the block that starts with the entry at `first`. */
-function endOfShared(numbers: Float64Array, first: number, from: number): number {
+function endOfBlock(numbers: Float64Array, first: number, from: number): number {
   let to = numbers[first + 3] as number;
   for (let at = first + COLUMNS; at < numbers.length; at += COLUMNS) {
     const end = numbers[at + 3] as number;
-    if (end - from > SHARED_BYTES) break;
+    if (end - from > BLOCK_BYTES) break;
     to = end;
   }
   return to;

@@ -62,11 +62,13 @@ function normalized(name: string): string {
 
 /** Returns why `call` must not ignore the field `name` of `given`, or null if it may. */
 export function whyNotIgnored(call: string, given: object, name: string): string | null {
-  const found = RESTRICTIONS.find(({ calls, names }) => calls.includes(call) && names.test(normalized(name)));
-  if (found === undefined || !isSet(name, Reflect.get(given, name))) return null;
-  return found.unless?.some((option) => isSet(option, Reflect.get(given, option))) === true
+  const restriction = RESTRICTIONS.find(
+    ({ calls, names }) => calls.includes(call) && names.test(normalized(name)),
+  );
+  if (restriction === undefined || !isSet(name, Reflect.get(given, name))) return null;
+  return restriction.unless?.some((option) => isSet(option, Reflect.get(given, option))) === true
     ? null
-    : found.advice;
+    : restriction.advice;
 }
 
 /** Returns whether the field `name` of `given` tries to limit the call to a part of its range or queue. */

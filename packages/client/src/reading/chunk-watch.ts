@@ -12,7 +12,9 @@ export class ChunkWatch implements ItemConsumer<WatchEvent> {
   readonly #source: ChunkSource;
   readonly #feed: WatchFeed;
   readonly #forgetSignal: () => void;
-  #taken: Transaction | null = null;
+  /** The transaction that the feed has passed to `took`, until `next` returns it. Later ones wait in the feed. */
+  #firstUnread: Transaction | null = null;
+  /** The reason why the watch has ended, or null while it runs. */
   #ending: { readonly error: unknown } | null = null;
   #wake: (() => void) | null = null;
 
@@ -34,12 +36,12 @@ export class ChunkWatch implements ItemConsumer<WatchEvent> {
 
   /** Waits for events, or resolves with an empty array after `idleMs`. Throws COMPACTED, CLOSED or the abort reason. */
   async next(idleMs: number | null): Promise<readonly Transaction[]> {
-    if (this.#taken === null && this.#ending === null) await this.#arrival(idleMs);
-    const first = this.#taken;
+    if (this.#firstUnread === null && this.#ending === null) await this.#waitForFeed(idleMs);
+    const first = this.#firstUnread;
     if (first === null && this.#ending !== null) throw this.#ending.error;
     if (first === null) return [];
     const all = [first, ...this.#feed.takeWaiting()];
-    this.#taken = null;
+    this.#firstUnread = null;
     this.#feed.take(this);
     this.#source.context.watches.consumed(this.#feed);
     return all;
@@ -52,7 +54,7 @@ export class ChunkWatch implements ItemConsumer<WatchEvent> {
 
   took(events: Transaction | null): void {
     if (events === null) this.#ending = { error: closedError() };
-    else this.#taken = events;
+    else this.#firstUnread = events;
     this.#wake?.();
   }
 
@@ -61,7 +63,7 @@ export class ChunkWatch implements ItemConsumer<WatchEvent> {
     this.#wake?.();
   }
 
-  #arrival(idleMs: number | null): Promise<void> {
+  #waitForFeed(idleMs: number | null): Promise<void> {
     return new Promise((resolve) => {
       const wake = (): void => {
         if (timer !== null) clearTimeout(timer);

@@ -12,6 +12,7 @@ import { Timed } from "./timeouts.js";
  * than the caller's. The difference is 10% of the remaining time, up to this maximum.
  */
 const REPLY_MARGIN_MS = 100;
+/** A deadline counts as near within this time, or within a quarter of the request's timeout if that is shorter. */
 const LAST_TRY_MS = 1_000;
 
 /**

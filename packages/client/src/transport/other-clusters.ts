@@ -32,7 +32,7 @@ export class OtherClusters {
 
   /** A MIXED_CLUSTERS error if the endpoints span several clusters and `clusterId` is not set, and null otherwise. */
   get mixture(): RaftKvError | null {
-    return this.#mixtureOf(this.#pool.endpoints.foreign());
+    return this.#mixedClustersError(this.#pool.endpoints.foreign());
   }
 
   /** Returns the reason not to use the node that has sent `welcome`, or null. */
@@ -57,19 +57,24 @@ export class OtherClusters {
   report(): void {
     const reported = this.#reported;
     if (reported === null) return;
-    const news = this.#pool.endpoints.foreign().filter(({ address }) => !reported.has(address));
-    const mixture = this.#mixtureOf(news);
+    const unreportedEndpoints = this.#pool.endpoints
+      .foreign()
+      .filter(({ address }) => !reported.has(address));
+    const mixture = this.#mixedClustersError(unreportedEndpoints);
     if (mixture === null) return;
-    for (const { address } of news) reported.add(address);
+    for (const { address } of unreportedEndpoints) reported.add(address);
     callListener(() => this.#settings.onMixedClusters(mixture));
   }
 
-  #mixtureOf(foreign: readonly Endpoint[]): RaftKvError | null {
+  #mixedClustersError(foreign: readonly Endpoint[]): RaftKvError | null {
     if (foreign.length === 0 || this.#settings.clusterId !== null) return null;
     const { clusterId, endpoints } = this.#pool;
-    const own = this.#pool.firstOpen(({ welcome }) => welcome?.clusterId === clusterId);
-    if (own === null) return null;
-    const first = { address: own.address, said: `node ${own.welcome?.nodeName} is of cluster ${clusterId}` };
+    const ownConnection = this.#pool.firstOpen(({ welcome }) => welcome?.clusterId === clusterId);
+    if (ownConnection === null) return null;
+    const first = {
+      address: ownConnection.address,
+      said: `node ${ownConnection.welcome?.nodeName} is of cluster ${clusterId}`,
+    };
     const message =
       `the endpoints are of more than one cluster (${inWords([first, ...foreign])}): ` +
       "take the wrong ones out, or name the cluster with clusterId";

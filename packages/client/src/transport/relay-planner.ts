@@ -24,10 +24,10 @@ export interface PlannedDial {
 export class RelayPlanner {
   readonly #endpoints: Endpoints;
   /** The time since which the client has had no connection to the leader, or null while it has one. */
-  #missingSince: number | null = null;
+  #leaderMissingSince: number | null = null;
   #failures = 0;
-  #retryAt = 0;
-  #probeAt = 0;
+  #nextRelayAt = 0;
+  #nextDirectAt = 0;
   /** The number of relays dialed so far. Each attempt asks another node. */
   #attempts = 0;
   #lastFailure: EndpointReport | null = null;
@@ -41,32 +41,37 @@ export class RelayPlanner {
    * @param hint the last known leader.
    * @param leader the open connection to that leader, or null.
    */
-  next(hint: LeaderHint | null, leader: Connection | null, all: Iterable<Connection>): PlannedDial | null {
-    if (hint === null || leader === null) return this.#nextRelay(hint, [...all]);
-    this.#missingSince = null;
+  next(
+    hint: LeaderHint | null,
+    leader: Connection | null,
+    connections: Iterable<Connection>,
+  ): PlannedDial | null {
+    if (hint === null || leader === null) return this.#nextRelay(hint, [...connections]);
+    this.#leaderMissingSince = null;
     this.#lastFailure = null;
-    if (!leader.isRelayed || [...all].some((one) => one.isDirectTo(hint.address))) return null;
-    const at = Math.max(this.#probeAt, this.#endpoints.get(hint.address).retryAt);
+    if (!leader.isRelayed || [...connections].some((connection) => connection.isDirectTo(hint.address)))
+      return null;
+    const at = Math.max(this.#nextDirectAt, this.#endpoints.get(hint.address).retryAt);
     return { address: hint.address, isRelayed: false, at };
   }
 
   dialed({ isRelayed }: PlannedDial, now: number): void {
-    this.#probeAt = now + PROBE_MS;
+    this.#nextDirectAt = now + PROBE_MS;
     if (isRelayed) this.#attempts += 1;
   }
 
   failed({ address, answers }: Connection, error: RaftKvError): void {
     if (answers > 0) this.#failures = 0;
-    this.#retryAt = performance.now() + backoffMs(this.#failures, RETRY_MS);
+    this.#nextRelayAt = performance.now() + backoffMs(this.#failures, RETRY_MS);
     this.#failures += 1;
     this.#lastFailure = { address, said: error.message };
   }
 
   /** Starts over for a new leader, whose own address gets the head start again. */
   elected(): void {
-    this.#missingSince = null;
+    this.#leaderMissingSince = null;
     this.#failures = 0;
-    this.#retryAt = 0;
+    this.#nextRelayAt = 0;
   }
 
   /** Adds the failure of the last relay to the report of the address that was asked for it. */
@@ -77,23 +82,29 @@ export class RelayPlanner {
   }
 
   /** Plans a relay while the client has no connection to the leader. Returns null if none would help now. */
-  #nextRelay(hint: LeaderHint | null, all: readonly Connection[]): PlannedDial | null {
-    this.#missingSince ??= performance.now();
-    const open = all.filter((one) => one.isOpen);
-    if (all.some((one) => one.isRelayed && !one.isOpen)) return null;
-    const own = hint === null ? null : this.#endpoints.get(hint.address);
+  #nextRelay(hint: LeaderHint | null, connections: readonly Connection[]): PlannedDial | null {
+    this.#leaderMissingSince ??= performance.now();
+    const openConnections = connections.filter((connection) => connection.isOpen);
+    if (connections.some((connection) => connection.isRelayed && !connection.isOpen)) return null;
+    const leaderEndpoint = hint === null ? null : this.#endpoints.get(hint.address);
     // A leader that is connected but paused, or that has too many clients, would be no different behind a relay.
-    if (own?.isFull === true || open.some(({ welcome }) => welcome?.nodeName === hint?.name)) return null;
+    if (
+      leaderEndpoint?.isFull === true ||
+      openConnections.some(({ welcome }) => welcome?.nodeName === hint?.name)
+    )
+      return null;
     // While no leader is known, only the address of a load balancer can lead to a node that knows more.
-    const nodes = open.filter(
+    const candidates = openConnections.filter(
       ({ address, isRelayed }) => !isRelayed && (hint !== null || this.#endpoints.mayBeShared(address)),
     );
-    const through = nodes[this.#attempts % nodes.length];
-    if (through === undefined) return null;
+    const relay = candidates[this.#attempts % candidates.length];
+    if (relay === undefined) return null;
     // Waiting is useless if the leader's address has never worked, or leads to another node.
     const isHopeless =
-      own !== null && (own.hasAnswered === false || open.some((one) => one.isDirectTo(own.address)));
-    const at = Math.max(this.#retryAt, isHopeless ? 0 : this.#missingSince + DIRECT_FIRST_MS);
-    return { address: through.address, isRelayed: true, at };
+      leaderEndpoint !== null &&
+      (leaderEndpoint.hasAnswered === false ||
+        openConnections.some((connection) => connection.isDirectTo(leaderEndpoint.address)));
+    const at = Math.max(this.#nextRelayAt, isHopeless ? 0 : this.#leaderMissingSince + DIRECT_FIRST_MS);
+    return { address: relay.address, isRelayed: true, at };
   }
 }

@@ -37,7 +37,7 @@ export class EventBatch {
   readonly revision: number;
   readonly moreOfRevision: boolean;
   readonly #events: readonly WireEvent[];
-  readonly #made: (KeyNaming & { readonly transactions: readonly Transaction[] })[] = [];
+  readonly #decodings: (KeyNaming & { readonly transactions: readonly Transaction[] })[] = [];
 
   constructor({ events, revision, moreOfRevision }: WatchEvents) {
     this.#events = events;
@@ -46,10 +46,12 @@ export class EventBatch {
   }
 
   transactions({ asText, prefixBytes }: KeyNaming): readonly Transaction[] {
-    const known = this.#made.find((one) => one.asText === asText && one.prefixBytes === prefixBytes);
-    if (known !== undefined) return known.transactions;
+    const decoding = this.#decodings.find(
+      (naming) => naming.asText === asText && naming.prefixBytes === prefixBytes,
+    );
+    if (decoding !== undefined) return decoding.transactions;
     const transactions = transactionsOf(this.#events, { asText, prefixBytes });
-    this.#made.push({ asText, prefixBytes, transactions });
+    this.#decodings.push({ asText, prefixBytes, transactions });
     return transactions;
   }
 }
@@ -69,8 +71,8 @@ function eventFromWire(event: WireEvent, { asText, prefixBytes }: KeyNaming): Wa
   const revision = event.modRevision;
   const key = keyFromReply(event.key.subarray(prefixBytes), asText);
   // The value is copied so that a retained event does not keep the whole frame in memory (J).
-  const shown = (kv: WireKeyValue): KeyValue => new KeyValue(key, new Uint8Array(kv.value), kv);
-  const previous = event.previous === null ? null : shown(event.previous);
+  const toKeyValue = (kv: WireKeyValue): KeyValue => new KeyValue(key, new Uint8Array(kv.value), kv);
+  const previous = event.previous === null ? null : toKeyValue(event.previous);
   if (event.kind === "delete") return { kind: "delete", revision, key, kv: null, previous };
-  return { kind: "put", revision, key, kv: shown(event), previous };
+  return { kind: "put", revision, key, kv: toKeyValue(event), previous };
 }

@@ -25,13 +25,13 @@ interface Waiting<Item> {
 export class EventIterator<Item> implements AsyncIterableIterator<Item, void, undefined>, ItemConsumer<Item> {
   readonly #source: ItemSource<Item>;
   #items: readonly Item[] = [];
-  #at = 0;
+  #nextIndex = 0;
   #hasEnded = false;
   /** The pending `next` calls, in order. */
   readonly #waiting: Waiting<Item>[] = [];
   /** Whether a `take` is waiting for its answer. */
-  #hasAsked = false;
-  #isAsking = false;
+  #isTakePending = false;
+  #isInRequestLoop = false;
 
   constructor(source: ItemSource<Item>) {
     this.#source = source;
@@ -42,11 +42,11 @@ export class EventIterator<Item> implements AsyncIterableIterator<Item, void, un
   }
 
   next(): Promise<IteratorResult<Item, void>> {
-    if (this.#at < this.#items.length || this.#hasEnded) return Promise.resolve(this.#result());
+    if (this.#nextIndex < this.#items.length || this.#hasEnded) return Promise.resolve(this.#takeResult());
     const answer = new Promise<IteratorResult<Item, void>>((resolve, reject) => {
       this.#waiting.push({ resolve, reject });
     });
-    this.#ask();
+    this.#requestItems();
     return answer;
   }
 
@@ -56,38 +56,38 @@ export class EventIterator<Item> implements AsyncIterableIterator<Item, void, un
   }
 
   took(items: readonly Item[] | null): void {
-    this.#hasAsked = false;
+    this.#isTakePending = false;
     if (items === null) this.#end();
     if (this.#hasEnded || items === null) return;
     this.#items = items;
-    this.#at = 0;
-    while (this.#at < items.length && this.#waiting.length > 0)
-      this.#waiting.shift()?.resolve(this.#result());
-    this.#ask();
+    this.#nextIndex = 0;
+    while (this.#nextIndex < items.length && this.#waiting.length > 0)
+      this.#waiting.shift()?.resolve(this.#takeResult());
+    this.#requestItems();
   }
 
   failed(error: unknown): void {
-    this.#hasAsked = false;
+    this.#isTakePending = false;
     this.#waiting.shift()?.reject(error);
     this.#end();
   }
 
   /** Requests items while a `next` is pending. The loop avoids recursion when the source answers synchronously. */
-  #ask(): void {
-    if (this.#isAsking) return;
-    this.#isAsking = true;
-    while (this.#waiting.length > 0 && !this.#hasAsked) {
-      this.#hasAsked = true;
+  #requestItems(): void {
+    if (this.#isInRequestLoop) return;
+    this.#isInRequestLoop = true;
+    while (this.#waiting.length > 0 && !this.#isTakePending) {
+      this.#isTakePending = true;
       this.#source.take(this);
     }
-    this.#isAsking = false;
+    this.#isInRequestLoop = false;
   }
 
-  #result(): IteratorResult<Item, void> {
+  #takeResult(): IteratorResult<Item, void> {
     if (this.#hasEnded) return { done: true, value: undefined };
-    const value = this.#items[this.#at] as Item;
-    this.#at += 1;
-    if (this.#at === this.#items.length) this.#source.gave();
+    const value = this.#items[this.#nextIndex] as Item;
+    this.#nextIndex += 1;
+    if (this.#nextIndex === this.#items.length) this.#source.gave();
     return { done: false, value };
   }
 

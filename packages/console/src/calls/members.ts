@@ -43,16 +43,16 @@ const users = defineCall({
   kind: "read",
   takes: {},
   async run(user) {
-    const own = await user.read("login", ({ machine, rights }) =>
+    const ownAccount = await user.read("login", ({ machine, rights }) =>
       rights.isRoot ? null : machine.users.numbered(user.login.numberIn(machine.users)),
     );
     const text = (stored: string): string => Buffer.from(stored, "latin1").toString();
     const queries: AuthQuery[] =
-      own === null
+      ownAccount === null
         ? [{ kind: "users" }, { kind: "roles" }]
         : [
-            { kind: "user", name: text(own.name) },
-            ...own.roles.map((role) => ({ kind: "role" as const, name: text(role) })),
+            { kind: "user", name: text(ownAccount.name) },
+            ...ownAccount.roles.map((role) => ({ kind: "role" as const, name: text(role) })),
           ];
     const views = await Promise.all(queries.map((query) => ask(user, query)));
     const roles = views

@@ -27,29 +27,32 @@ export interface Member {
 
 /** Joins the members' own reports with the leader's view of them. `all` begins with this node. */
 export function membersOf(all: readonly MemberVitals[]): Member[] {
-  const answers = all.filter((one) => one.state === "answered");
+  const answers = all.filter((probe) => probe.state === "answered");
   const reports = answers.map(({ vitals }) => vitals);
   // A deposed leader may not know of its successor yet, so only the newest term counts.
   const term = Math.max(...reports.map(({ status }) => status.term));
-  const followers = reports.filter(({ status }) => status.term === term && status.leader !== null);
-  const named = followers[0]?.status.leader;
-  const isOutOfReach = all.some(({ name, state }) => name === named && state === "unreachable");
+  const reportsWithLeader = reports.filter(({ status }) => status.term === term && status.leader !== null);
+  const namedLeader = reportsWithLeader[0]?.status.leader;
+  const isLeaderUnreachable = all.some(({ name, state }) => name === namedLeader && state === "unreachable");
   // A node still names its leader for a while after losing the connection. So a leader that this node cannot reach
   // counts only if another member reports a leader too.
-  const leader = !isOutOfReach || followers.some((report) => report !== reports[0]) ? named : undefined;
-  const leading = reports.find(({ status }) => status.name === leader);
-  const roster = (leading ?? reports[0])?.members ?? [];
+  const leader =
+    !isLeaderUnreachable || reportsWithLeader.some((report) => report !== reports[0])
+      ? namedLeader
+      : undefined;
+  const leaderReport = reports.find(({ status }) => status.name === leader);
+  const roster = (leaderReport ?? reports[0])?.members ?? [];
   const lastIndex = Math.max(...reports.map(({ status }) => status.lastIndex));
   const medianMs = median(answers.map(({ clockAheadMs }) => clockAheadMs));
-  const members = all.map((one): Member => {
-    const { name } = one;
+  const members = all.map((probe): Member => {
+    const { name } = probe;
     const info = roster.find((member) => member.name === name);
-    const vitals = one.state === "answered" ? one.vitals : null;
+    const vitals = probe.state === "answered" ? probe.vitals : null;
     const isCandidate = vitals?.status.role === "candidate" || vitals?.status.role === "preCandidate";
     const role = info?.role ?? "unstarted";
     // A new leader counts the whole log as missing until a member has answered it.
-    const leadersLag = info?.lag === leading?.status.lastIndex ? null : info?.lag;
-    const isSelfCutOff = isOutOfReach && leader !== undefined && one === all[0];
+    const leadersLag = info?.lag === leaderReport?.status.lastIndex ? null : info?.lag;
+    const isSelfCutOff = isLeaderUnreachable && leader !== undefined && probe === all[0];
     const isHeard = name === leader || (isSelfCutOff ? false : (info?.alive ?? null));
     return {
       name,
@@ -58,11 +61,11 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
       role: name === leader ? "leader" : role !== "voter" ? role : isCandidate ? "candidate" : "follower",
       isWitness: info?.witness ?? false,
       isVoter: role === "voter",
-      state: one.state !== "unreachable" ? one.state : isHeard === true ? "cutOff" : "down",
+      state: probe.state !== "unreachable" ? probe.state : isHeard === true ? "cutOff" : "down",
       isHeard,
-      error: one.state === "unreachable" ? one.reason : null,
+      error: probe.state === "unreachable" ? probe.reason : null,
       lag: leadersLag ?? (vitals && lastIndex - vitals.status.lastIndex),
-      clockAheadMs: one.state === "answered" ? one.clockAheadMs - medianMs : null,
+      clockAheadMs: probe.state === "answered" ? probe.clockAheadMs - medianMs : null,
       vitals,
     };
   });

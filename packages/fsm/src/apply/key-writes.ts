@@ -20,16 +20,16 @@ export interface WriteContext {
 /** Returns the put with the value and lease number that will be stored. */
 export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext): TxnPut | Refused {
   const { key, extra, wantPrevious } = put;
-  const reserved =
+  const refusal =
     refuseStreamKey(key, state) ?? (extra?.anyKey === true ? null : refuseChunkLikeKey(key, keys, state));
-  if (reserved !== null) return reserved;
+  if (refusal !== null) return refusal;
   state.streams.vacated.writing(key);
   let { value, lease } = put;
   if (extra !== undefined && (extra.keepValue || extra.keepLease)) {
-    const before = extra.keepValue ? keys.get(key) : keys.peek(key);
-    if (before === null) return refused("KEY_NOT_FOUND");
-    if (extra.keepValue) value = before.value;
-    if (extra.keepLease) lease = before.lease;
+    const previousVersion = extra.keepValue ? keys.get(key) : keys.peek(key);
+    if (previousVersion === null) return refused("KEY_NOT_FOUND");
+    if (extra.keepValue) value = previousVersion.value;
+    if (extra.keepLease) lease = previousVersion.lease;
   }
   if (put.lease !== 0 && !state.leases.has(put.lease))
     return refused("LEASE_NOT_FOUND", { lease: put.lease });
@@ -43,15 +43,16 @@ export function resolveIncrement(
   { key, by, ttlMs }: TxnIncrement,
   { keys, state, logTimeMs }: WriteContext,
 ): { readonly put: TxnPut; readonly sum: number } | Refused {
-  const reserved = refuseStreamKey(key, state) ?? refuseChunkLikeKey(key, keys, state);
-  if (reserved !== null) return reserved;
+  const refusal = refuseStreamKey(key, state) ?? refuseChunkLikeKey(key, keys, state);
+  if (refusal !== null) return refusal;
   state.streams.vacated.writing(key);
-  const before = keys.get(key);
-  const found = before === null ? 0 : parseCounter(before.value);
-  if (found === null) return refused("NOT_A_NUMBER");
-  const sum = found + by;
+  const previousVersion = keys.get(key);
+  const counter = previousVersion === null ? 0 : parseCounter(previousVersion.value);
+  if (counter === null) return refused("NOT_A_NUMBER");
+  const sum = counter + by;
   if (!Number.isSafeInteger(sum)) return refused("COUNTER_OVERFLOW");
-  const lease = before?.lease ?? (ttlMs === 0 ? 0 : dueMark(logTimeMs + state.calendar.skippedMs + ttlMs));
+  const lease =
+    previousVersion?.lease ?? (ttlMs === 0 ? 0 : dueMark(logTimeMs + state.calendar.skippedMs + ttlMs));
   return { put: { kind: "put", key, value: counterText(sum), lease, wantPrevious: false }, sum };
 }
 

@@ -17,26 +17,26 @@ export class KeySet {
 
   /** Whether the set contains the key in source[from, to). */
   has(source: Uint8Array, from = 0, to = source.length): boolean {
-    const range = this.#lastFrom(source, from, to);
+    const range = this.#rangeAtOrBefore(source, from, to);
     return range !== undefined && (range.end === null || compareWith(source, from, to, range.end) < 0);
   }
 
   /** Whether the set contains a whole range. An empty range counts only if its start key is in the set. */
   covers({ start, end }: KeyRange): boolean {
-    return this.has(start) && reaches(this.#lastFrom(start, 0, start.length)?.end ?? null, end);
+    return this.has(start) && reaches(this.#rangeAtOrBefore(start, 0, start.length)?.end ?? null, end);
   }
 
   /** Returns the first stretch of a range that is in the set, or null if there is none. */
   firstPartOf({ start, end }: KeyRange): KeyRange | null {
-    const own = this.#ranges.find((range) => range.end === null || compareBytes(range.end, start) > 0);
-    if (own === undefined) return null;
-    const from = compareBytes(own.start, start) > 0 ? own.start : start;
+    const setRange = this.#ranges.find((range) => range.end === null || compareBytes(range.end, start) > 0);
+    if (setRange === undefined) return null;
+    const from = compareBytes(setRange.start, start) > 0 ? setRange.start : start;
     if (end !== null && compareBytes(from, end) >= 0) return null;
-    return { start: from, end: reaches(own.end, end) ? end : own.end };
+    return { start: from, end: reaches(setRange.end, end) ? end : setRange.end };
   }
 
   /** Returns the last range that starts at or before the key. */
-  #lastFrom(source: Uint8Array, from: number, to: number): KeyRange | undefined {
+  #rangeAtOrBefore(source: Uint8Array, from: number, to: number): KeyRange | undefined {
     let low = 0;
     let high = this.#ranges.length;
     while (low < high) {

@@ -29,29 +29,35 @@ export async function tallyRevisions(
   choose: (change: Version) => "list" | "skip" | "skipKey",
 ): Promise<{ readonly tallies: readonly Tally[]; readonly next: Uint8Array | null }> {
   const page = await latestIn(past, range, fromRevision);
-  let found = new Map<number, Tally>();
+  let byRevision = new Map<number, Tally>();
   let [from, visited] = [fromRevision, 0];
   for (const latest of page.versions) {
     const key = past.keyOf(latest);
-    if (visited >= PAGE_VERSIONS) return { tallies: newest(found, limit), next: key };
+    if (visited >= PAGE_VERSIONS) return { tallies: newest(byRevision, limit), next: key };
     // Below the floor a key has only its live version, which is listed if it is old enough.
     let change = past.back(latest, isDeleted ? past.revision : Math.max(toRevision, past.floor));
-    for (let left = limit; ;) {
+    for (let changesLeft = limit; ;) {
       visited += 1;
       await past.pause();
       if (change === null || change.modRevision < from || change.modRevision > toRevision) break;
+      // A change whose `version` is 0 is a deletion.
       const choice = isDeleted && change.version !== 0 ? "skip" : choose(change);
-      if (choice === "list") count(found, past.withoutValue(change), key);
-      if (isDeleted || choice === "skipKey" || (choice === "list" && --left === 0) || change.previous < from)
+      if (choice === "list") addToTally(byRevision, past.withoutValue(change), key);
+      if (
+        isDeleted ||
+        choice === "skipKey" ||
+        (choice === "list" && --changesLeft === 0) ||
+        change.previous < from
+      )
         break;
       change = past.back(change, change.modRevision - 1);
     }
     // To bound memory, keep only the newest `limit` revisions, and ignore older ones from now on.
-    if (found.size < 2 * limit) continue;
-    found = new Map(newest(found, limit).map((tally) => [tally.change.modRevision, tally]));
-    from = Math.min(...found.keys());
+    if (byRevision.size < 2 * limit) continue;
+    byRevision = new Map(newest(byRevision, limit).map((tally) => [tally.change.modRevision, tally]));
+    from = Math.min(...byRevision.keys());
   }
-  return { tallies: newest(found, limit), next: page.next };
+  return { tallies: newest(byRevision, limit), next: page.next };
 }
 
 /** Like `Past.latestIn`, but looks a single key up directly, because a scan must first sort recently written keys. */
@@ -61,14 +67,14 @@ export function latestIn(past: Past, range: KeyRange, fromRevision: number): Ret
   return Promise.resolve({ versions: last === null ? [] : [last], next: null });
 }
 
-function count(found: Map<number, Tally>, change: Version, key: Uint8Array): void {
-  const tally = found.get(change.modRevision) ?? { change, keys: [], puts: 0, deletes: 0 };
-  found.set(change.modRevision, tally);
+function addToTally(byRevision: Map<number, Tally>, change: Version, key: Uint8Array): void {
+  const tally = byRevision.get(change.modRevision) ?? { change, keys: [], puts: 0, deletes: 0 };
+  byRevision.set(change.modRevision, tally);
   if (tally.keys.length < KEYS_SHOWN) tally.keys.push(key);
   if (change.version === 0) tally.deletes += 1;
   else tally.puts += 1;
 }
 
-function newest(found: ReadonlyMap<number, Tally>, limit: number): Tally[] {
-  return [...found.values()].sort((a, b) => b.change.modRevision - a.change.modRevision).slice(0, limit);
+function newest(byRevision: ReadonlyMap<number, Tally>, limit: number): Tally[] {
+  return [...byRevision.values()].sort((a, b) => b.change.modRevision - a.change.modRevision).slice(0, limit);
 }

@@ -41,9 +41,9 @@ export async function lastDeletion(
 export async function lastRun(latest: Version, { back, isSelected, past }: Search): Promise<Run | null> {
   const last = await back(latest, past.revision);
   if (last === null || isOfLock(past, last)) return null;
-  // The walk goes from new to old. `first` is the oldest selected change so far, and `firstUndone` the oldest one that
-  // was already taken back. `undo` is set while the walk passes the changes which that undo took back.
-  let [first, firstUndone, isOverwritten] = [0, 0, false];
+  // The walk goes from new to old. `firstSelected` is the oldest selected change so far, and `firstUndone` the oldest
+  // one that was already taken back. `undo` is set while the walk passes the changes which that undo took back.
+  let [firstSelected, firstUndone, isOverwritten] = [0, 0, false];
   let undo: Version | null = null;
   for (
     let change: Version | null = last;
@@ -53,47 +53,50 @@ export async function lastRun(latest: Version, { back, isSelected, past }: Searc
     if (undo !== null && isSameState(past, undo, change)) undo = null;
     if (undo !== null) {
       if (isSelected(change)) firstUndone = change.modRevision;
-    } else if (isSelected(change)) first = change.modRevision;
+    } else if (isSelected(change)) firstSelected = change.modRevision;
     else if (isOfUndo(past.stampOf(change))) undo = change;
     else if (isOfExpiry(past.stampOf(change))) continue;
-    else if (first + firstUndone > 0) break;
+    else if (firstSelected + firstUndone > 0) break;
     else isOverwritten = true;
   }
-  if (first === 0) return firstUndone === 0 ? null : { revision: firstUndone };
-  return isOverwritten ? { revision: first } : { revision: first, last: last.modRevision };
+  if (firstSelected === 0) return firstUndone === 0 ? null : { revision: firstUndone };
+  return isOverwritten ? { revision: firstSelected } : { revision: firstSelected, last: last.modRevision };
 }
 
 /**
- * Returns the run for undoing the change `own`. It is that change alone, unless undos have since returned the key to
- * it. The run then extends to the key's last change, so that `own` can still be undone.
+ * Returns the run for undoing the change `target`. It is that change alone, unless undos have since returned the key to
+ * it. The run then extends to the key's last change, so that `target` can still be undone.
  */
-export async function runFrom(own: Version, { back, past }: Search): Promise<Run> {
-  const revision = own.modRevision;
-  const last = past.lastChange(past.keyOf(own), past.revision);
-  if (last === null || !isOfUndo(past.stampOf(last)) || !isSameState(past, own, last)) return { revision };
-  const later: number[] = [];
+export async function runFrom(target: Version, { back, past }: Search): Promise<Run> {
+  const revision = target.modRevision;
+  const last = past.lastChange(past.keyOf(target), past.revision);
+  if (last === null || !isOfUndo(past.stampOf(last)) || !isSameState(past, target, last)) return { revision };
+  const laterRevisions: number[] = [];
   for (
     let next: Version | null = last;
     next?.modRevision !== revision;
     next = await back(next, next.previous)
   )
-    if (next === null || later.push(next.modRevision) > LATER_MAX) return { revision };
+    if (next === null || laterRevisions.push(next.modRevision) > LATER_MAX) return { revision };
   // Replay the later changes on a stack. A write is pushed. An undo pops back to the nearest equal state, which need
-  // not be `own`: it may be a later, intended write of the same value.
-  let inForce = [revision];
-  for (const at of later.reverse()) {
+  // not be `target`: it may be a later, intended write of the same value.
+  let stack = [revision];
+  for (const at of laterRevisions.reverse()) {
     const change = await back(last, at);
     if (change === null) return { revision };
-    const older = isOfUndo(past.stampOf(change)) ? inForce.slice(0, -1) : [];
-    for (let other: Version | null = change; older.length > 0; older.pop()) {
-      other = await back(other, older.at(-1) ?? 0);
+    const poppedStack = isOfUndo(past.stampOf(change)) ? stack.slice(0, -1) : [];
+    for (let other: Version | null = change; poppedStack.length > 0; poppedStack.pop()) {
+      other = await back(other, poppedStack.at(-1) ?? 0);
       if (other === null) return { revision };
       if (isSameState(past, other, change)) break;
     }
-    if (older.length > 0) inForce = older;
-    else inForce.push(at);
+    if (poppedStack.length > 0) stack = poppedStack;
+    else stack.push(at);
   }
-  return inForce.length === 1 && later.length > 0 ? { revision, last: last.modRevision } : { revision };
+  // If only `target` is left on the stack, all later changes have been taken back.
+  return stack.length === 1 && laterRevisions.length > 0
+    ? { revision, last: last.modRevision }
+    : { revision };
 }
 
 function isSameState(past: Past, one: Version, other: Version): boolean {

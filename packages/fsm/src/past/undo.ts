@@ -29,37 +29,37 @@ export interface Judged {
 
 /** Decides what an undo does with one key. It reads only what is the same on every replica (F1). */
 export function judge(change: KeyChange, past: Past, state: MachineState, logTimeMs: number): Judged {
-  const { key, revision, last: expected = revision } = change;
+  const { key, revision, last: expectedRevision = revision } = change;
   let bytes = 0;
   const valueOf = (version: Version): Uint8Array => {
     const value = past.valueOf(version);
     bytes += value.length;
     return value;
   };
-  const only = (verdict: UndoVerdict): Judged => ({ key, verdict, bytes, wanted: null });
-  if (revision <= past.floor) return only("compacted");
+  const withoutWrite = (verdict: UndoVerdict): Judged => ({ key, verdict, bytes, wanted: null });
+  if (revision <= past.floor) return withoutWrite("compacted");
   const last = past.lastChange(key, past.revision);
-  if (last === null || last.modRevision < revision) return only("changed");
-  const [now, before] = [alive(last), alive(past.back(last, revision - 1))];
-  const wanted = before === null ? null : { value: valueOf(before), lease: before.lease };
+  if (last === null || last.modRevision < revision) return withoutWrite("changed");
+  const [currentVersion, priorVersion] = [unlessDeleted(last), unlessDeleted(past.back(last, revision - 1))];
+  const wanted = priorVersion === null ? null : { value: valueOf(priorVersion), lease: priorVersion.lease };
   const isDone =
-    now === null
+    currentVersion === null
       ? wanted === null
-      : now.lease === wanted?.lease && compareBytes(valueOf(now), wanted.value) === 0;
-  if (isDone) return only("done");
+      : currentVersion.lease === wanted?.lease && compareBytes(valueOf(currentVersion), wanted.value) === 0;
+  if (isDone) return withoutWrite("done");
   // A later change normally blocks the undo. An expiry right after the run does not, even after the dry run (F17).
   const hasExpired = last.previous === change.last && isOfExpiry(past.stampOf(last));
-  if (last.modRevision !== expected && !hasExpired) return only("changed");
-  if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return only("stream");
-  if (isLeased(now) || isLeased(before)) return only("lease");
-  const dueMs = dueTimeOf(before?.lease ?? 0);
+  if (last.modRevision !== expectedRevision && !hasExpired) return withoutWrite("changed");
+  if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return withoutWrite("stream");
+  if (isLeased(currentVersion) || isLeased(priorVersion)) return withoutWrite("lease");
+  const dueMs = dueTimeOf(priorVersion?.lease ?? 0);
   // The version to restore has expired. For a run, a key that is already absent is therefore in the wanted state.
   if (dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs)
-    return only(now === null && change.last !== undefined ? "done" : "expired");
+    return withoutWrite(currentVersion === null && change.last !== undefined ? "done" : "expired");
   return { key, verdict: "restore", bytes, wanted };
 }
 
-function alive(version: Version | null): Version | null {
+function unlessDeleted(version: Version | null): Version | null {
   return version?.version === 0 ? null : version;
 }
 
@@ -74,22 +74,24 @@ export async function loadUndo(
   state: MachineState,
   logTimeMs: number,
 ): Promise<readonly Judged[] | Refused> {
-  const judged: Judged[] = [];
+  const judgements: Judged[] = [];
   let [bytes, readBytes] = [0, 0];
   for (const change of changes) {
-    const wrong = wrongRoute(state.catalog, state.groupId, rangeOfKey(change.key));
-    if (wrong !== null) return wrong;
-    const one = judge(change, past, state, logTimeMs);
-    bytes += one.wanted?.value.length ?? 0;
-    readBytes += one.bytes;
+    const routeRefusal = wrongRoute(state.catalog, state.groupId, rangeOfKey(change.key));
+    if (routeRefusal !== null) return routeRefusal;
+    const judgement = judge(change, past, state, logTimeMs);
+    bytes += judgement.wanted?.value.length ?? 0;
+    readBytes += judgement.bytes;
     if ((bytes > UNDO_BYTES_MAX || readBytes > READ_BYTES_MAX) && changes.length > 1)
       return refused("TOO_LARGE", { undoBytesMax: UNDO_BYTES_MAX });
     // Without the run of changes the key would have expired, so it is "restored" with a null `wanted`, which deletes
     // it.
-    judged.push(
-      one.verdict === "expired" && change.last !== undefined ? { ...one, verdict: "restore" } : one,
+    judgements.push(
+      judgement.verdict === "expired" && change.last !== undefined
+        ? { ...judgement, verdict: "restore" }
+        : judgement,
     );
     await past.pause(true);
   }
-  return judged;
+  return judgements;
 }

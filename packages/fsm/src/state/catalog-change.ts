@@ -7,18 +7,18 @@ import type { Refused } from "../command/result.js";
 
 /** Describes what is wrong with the routes, or returns null if they cover every key exactly once, in order. */
 export function routesProblem(routes: readonly RouteChange[]): string | null {
-  let next: Uint8Array | null = new Uint8Array();
+  let expectedStart: Uint8Array | null = new Uint8Array();
   const ids = new Set<number>();
   for (const { routeId, start, end, groupId } of routes) {
-    if (next === null) return "only the last route may be unbounded";
-    if (compareBytes(start, next) !== 0) return "the routes leave a gap or overlap";
+    if (expectedStart === null) return "only the last route may be unbounded";
+    if (compareBytes(start, expectedStart) !== 0) return "the routes leave a gap or overlap";
     if (isEmptyRange({ start, end })) return "a route has an empty range";
     if (groupId < 1) return "a route names no group";
     if (routeId !== 0 && ids.has(routeId)) return `route ${routeId} is listed twice`;
     ids.add(routeId);
-    next = end;
+    expectedStart = end;
   }
-  return next === null ? null : "the last route must be unbounded";
+  return expectedStart === null ? null : "the last route must be unbounded";
 }
 
 /**
@@ -32,13 +32,13 @@ export function changedCatalog(
   const { version } = catalog;
   if (change.expectedVersion !== version) return refused("CATALOG_VERSION_CONFLICT", { version });
   if (routesProblem(change.routes) !== null) return refused("INVALID_ARGUMENT");
-  const before = new Map(catalog.routes.map((route) => [route.routeId, route]));
+  const routesById = new Map(catalog.routes.map((route) => [route.routeId, route]));
   const routes: Route[] = [];
   let { nextRouteId } = catalog;
   for (const { routeId, start, end, groupId } of change.routes) {
     // The keys are copied, because the catalog outlives the entry's buffer.
     const keys = { start: Uint8Array.from(start), end: end === null ? null : Uint8Array.from(end) };
-    const route = before.get(routeId);
+    const route = routesById.get(routeId);
     if (routeId === 0) {
       routes.push({ routeId: nextRouteId, ...keys, groupId, version: 1 });
       nextRouteId += 1;

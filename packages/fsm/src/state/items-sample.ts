@@ -16,8 +16,8 @@ export const SLICE_BYTES = 32 * 1024;
 export class ItemsSample<One extends Item> {
   readonly #items: readonly One[];
   readonly #write: (writer: ByteWriter, item: One) => void;
-  readonly #early = new Map<number, Uint8Array>();
-  #at = 0;
+  readonly #encodedEarly = new Map<number, Uint8Array>();
+  #nextIndex = 0;
 
   constructor(items: Iterable<One>, write: (writer: ByteWriter, item: One) => void) {
     this.#items = [...items];
@@ -26,27 +26,28 @@ export class ItemsSample<One extends Item> {
 
   /** Must be called before an item is changed or removed. */
   changing(item: One): void {
-    const next = this.#items[this.#at];
+    // Nothing needs saving if the item has been encoded already, or was added after the snapshot.
+    const next = this.#items[this.#nextIndex];
     const last = this.#items.at(-1);
     if (next === undefined || last === undefined || item.serial < next.serial || item.serial > last.serial)
       return;
-    if (!this.#early.has(item.serial)) this.#early.set(item.serial, this.#written(item));
+    if (!this.#encodedEarly.has(item.serial)) this.#encodedEarly.set(item.serial, this.#encode(item));
   }
 
   /** Yields the item count, then the items in slices of at least `sliceBytes`. */
   *slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     yield written((writer) => writer.varint(this.#items.length));
-    while (this.#at < this.#items.length) yield this.#slice(sliceBytes);
+    while (this.#nextIndex < this.#items.length) yield this.#slice(sliceBytes);
   }
 
   #slice(sliceBytes: number): Uint8Array {
     const parts: Uint8Array[] = [];
     let bytes = 0;
-    for (; bytes < sliceBytes; this.#at += 1) {
-      const item = this.#items[this.#at];
+    for (; bytes < sliceBytes; this.#nextIndex += 1) {
+      const item = this.#items[this.#nextIndex];
       if (item === undefined) break;
-      const part = this.#early.get(item.serial) ?? this.#written(item);
-      this.#early.delete(item.serial);
+      const part = this.#encodedEarly.get(item.serial) ?? this.#encode(item);
+      this.#encodedEarly.delete(item.serial);
       parts.push(part);
       bytes += part.length;
     }
@@ -59,7 +60,7 @@ export class ItemsSample<One extends Item> {
     return slice;
   }
 
-  #written(item: One): Uint8Array {
+  #encode(item: One): Uint8Array {
     return written((writer) => this.#write(writer, item));
   }
 }

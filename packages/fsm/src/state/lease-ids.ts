@@ -21,7 +21,7 @@ export class LeaseIds {
   /** The handles of dead leases, oldest first. */
   readonly #ended = new Set<Handle>();
   readonly #samples = new ItemsSamples(writeHandle);
-  #serials = 0;
+  #nextSerial = 0;
 
   get size(): number {
     return this.#byLease.size;
@@ -39,6 +39,7 @@ export class LeaseIds {
   ended(lease: number, revision: number, endedMax: number): void {
     const handle = this.#byLease.get(lease);
     if (handle === undefined) return;
+    // The revision is raised to at least 1, because 0 would mean that the lease is alive.
     this.#set(lease, handle.id, Math.max(1, revision));
     for (const oldest of this.#ended) {
       if (this.#ended.size <= endedMax) break;
@@ -67,7 +68,7 @@ export class LeaseIds {
   #set(lease: number, id: bigint, endedAt: number): void {
     const before = this.#byLease.get(lease);
     if (before !== undefined) this.#forget(before);
-    const handle = { serial: this.#serials++, lease, id, endedAt };
+    const handle = { serial: this.#nextSerial++, lease, id, endedAt };
     this.#byLease.set(lease, handle);
     if (endedAt !== 0) this.#ended.add(handle);
   }

@@ -69,6 +69,7 @@ export class Origins {
 
   #begin(revision: number): void {
     const eras = this.#eras;
+    // An era that has no revision yet is replaced.
     if (eras.at(-1)?.first === revision + 1) eras.pop();
     if (eras.length >= ERAS_MAX) this.#mergeClosest();
     eras.push({ first: revision + 1, originMs: 0, isApproximate: false });
@@ -77,10 +78,10 @@ export class Origins {
   /** Merges the two adjacent eras whose origins differ least. */
   #mergeClosest(): void {
     const eras = this.#eras;
-    const steps = eras.slice(1).map((era, at) => Math.abs(era.originMs - (eras[at] as Era).originMs));
-    const kept = steps.indexOf(Math.min(...steps));
-    const [removed] = eras.splice(kept + 1, 1);
-    const hasMoved = (steps[kept] as number) > CLOCK_TOLERANCE_MS;
-    (eras[kept] as Era).isApproximate ||= (removed as Era).isApproximate || hasMoved;
+    const differencesMs = eras.slice(1).map((era, at) => Math.abs(era.originMs - (eras[at] as Era).originMs));
+    const survivorIndex = differencesMs.indexOf(Math.min(...differencesMs));
+    const [absorbedEra] = eras.splice(survivorIndex + 1, 1);
+    const hasMoved = (differencesMs[survivorIndex] as number) > CLOCK_TOLERANCE_MS;
+    (eras[survivorIndex] as Era).isApproximate ||= (absorbedEra as Era).isApproximate || hasMoved;
   }
 }

@@ -60,8 +60,8 @@ export const FORMAT_6_MUTANTS: readonly Mutant[] = [
     "lease <= dueMark(state.elapsedMs + 1)",
   ]),
   mutant("F9", "an increment renews the due time", "apply/key-writes.ts", [
-    "before?.lease ?? (ttlMs === 0 ? 0 :",
-    "(ttlMs === 0 ? (before?.lease ?? 0) :",
+    "previousVersion?.lease ?? (ttlMs === 0 ? 0 :",
+    "(ttlMs === 0 ? (previousVersion?.lease ?? 0) :",
   ]),
   mutant("F9", "a due time compares as a lease", "apply/compare.ts", [
     "isDueMark(entry.lease)",

@@ -31,8 +31,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "knownClient.revision += 0;",
   ]),
   inUndo("F14", "an undo reverses a later deletion", [
-    "expected && !hasExpired",
-    "expected && !hasExpired && now !== null",
+    "expectedRevision && !hasExpired",
+    "expectedRevision && !hasExpired && currentVersion !== null",
   ]),
   inUndo("F14", "an undo reverts the floor's own revision", [
     "revision <= past.floor",
@@ -54,10 +54,13 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "logTimeMs + state.calendar.skippedMs",
     "logTimeMs",
   ]),
-  inUndo("F15", "a version with a lease returns", ["isLeased(now) || isLeased(before)", "isLeased(now)"]),
+  inUndo("F15", "a version with a lease returns", [
+    "isLeased(currentVersion) || isLeased(priorVersion)",
+    "isLeased(currentVersion)",
+  ]),
   inUndo("F15", "an undo deletes a key with a lease", [
-    "isLeased(now) || isLeased(before)",
-    "isLeased(before)",
+    "isLeased(currentVersion) || isLeased(priorVersion)",
+    "isLeased(priorVersion)",
   ]),
   inUndo("F15", "an undo deletes a stream's chunk", [
     "hasChunkShape(key) || state",
@@ -71,7 +74,10 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "if (this.#eras.at(-1)?.originMs !== 0) this.#begin(revision);",
     "if (this.#eras.at(-1)?.originMs === 0) this.agree(this.#eras.at(-2)?.originMs ?? 0);\n    this.#begin(revision);",
   ]),
-  inOrigins("F16", "the least similar origins merge", ["Math.min(...steps)", "Math.max(...steps)"]),
+  inOrigins("F16", "the least similar origins merge", [
+    "Math.min(...differencesMs)",
+    "Math.max(...differencesMs)",
+  ]),
   mutantsIn("state/machine-state.ts", "past")("F16", "a new term keeps the origin of the last one", [
     "this.setOrigin(0, revision);",
     "this.calendar.lapse(this.logTimeMs, revision);",

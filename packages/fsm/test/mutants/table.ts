@@ -103,14 +103,14 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("C5", "what changes before its turn is in the checkpoint as it is then", "state/items-sample.ts", [
-    "    if (!this.#early.has(item.serial)) this.#early.set(item.serial, this.#written(item));\n",
+    "    if (!this.#encodedEarly.has(item.serial)) this.#encodedEarly.set(item.serial, this.#encode(item));\n",
     "",
   ]),
   mutant(
     "C5",
     "what changes twice before its turn is in the checkpoint as it was in between",
     "state/items-sample.ts",
-    ["    if (!this.#early.has(item.serial)) this.#early", "    this.#early"],
+    ["    if (!this.#encodedEarly.has(item.serial)) this.#encodedEarly", "    this.#encodedEarly"],
   ),
   mutant("C5", "the checkpoint has a session that is closed meanwhile as it was last", "state/sessions.ts", [
     "    this.#samples.changing(session);\n    session.dueMs",

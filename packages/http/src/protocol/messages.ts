@@ -61,6 +61,7 @@ export function splitMessages(body: Buffer, contentType: string, countMax: numbe
 /** Concatenates the messages. In JSON mode they form an array, in a buffer that is prefilled with the commas. */
 export function joinMessages(messages: readonly Uint8Array[], contentType: string): Buffer {
   if (!isJson(contentType)) return Buffer.concat(messages);
+  // The array has "[", and then "," or "]" after each message. An empty array still needs its "]".
   const bytes = messages.reduce((sum, { length }) => sum + length, 0) + Math.max(messages.length, 1) + 1;
   const array = Buffer.alloc(bytes, ",");
   let at = 1;

@@ -15,12 +15,12 @@ export async function read(
   query: URLSearchParams,
   request: Incoming,
 ): Promise<Reply> {
-  const [live, given] = [parameter(query, "live"), parameter(query, "offset")];
+  const [live, queryOffset] = [parameter(query, "live"), parameter(query, "offset")];
   if (live !== null && live !== "long-poll" && live !== "sse")
     throw badRequest("live must be long-poll or sse");
-  if (live !== null && given === null) throw badRequest("a live read needs an offset; -1 is the start");
+  if (live !== null && queryOffset === null) throw badRequest("a live read needs an offset; -1 is the start");
   // An EventSource reconnects with its original URL, and sends its real position in this header.
-  const offset = (live === "sse" && request.header("last-event-id")) || (given ?? "-1");
+  const offset = (live === "sse" && request.header("last-event-id")) || (queryOffset ?? "-1");
   const [entry, first] = await retryConflicts(() => firstPage(sources, path, offset));
   const cursor = live === null ? null : nextCursor(query.get("cursor"));
   if (live === "sse") return eventReply(sources, { path, entry, first, cursor, signal: request.signal });

@@ -12,20 +12,20 @@ const INVALID = -1;
 export function scanJson(json: Buffer, onMessage: (start: number, end: number) => void): boolean {
   const text = json.toString("latin1");
   /** The closing bracket of each container that is open. */
-  const open: (number | undefined)[] = [];
+  const closers: (number | undefined)[] = [];
   let at = afterSpace(json, 0);
   const messageDepth = json[at] === OPEN_ARRAY ? 1 : 0;
   let start = at;
   for (;;) {
-    if (open.at(-1) === CLOSE_OBJECT) at = afterName(json, text, at);
+    if (closers.at(-1) === CLOSE_OBJECT) at = afterName(json, text, at);
     if (at === INVALID) return false;
-    if (open.length === messageDepth) start = at;
+    if (closers.length === messageDepth) start = at;
     const byte = json[at];
     if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
       const close = byte === OPEN_ARRAY ? CLOSE_ARRAY : CLOSE_OBJECT;
       at = afterSpace(json, at + 1);
       if (json[at] !== close) {
-        open.push(close);
+        closers.push(close);
         continue;
       }
       at += 1;
@@ -33,11 +33,11 @@ export function scanJson(json: Buffer, onMessage: (start: number, end: number) =
     if (at === INVALID) return false;
     // A value has ended here, and so may the containers around it.
     for (;;) {
-      if (open.length === messageDepth) onMessage(start, at);
+      if (closers.length === messageDepth) onMessage(start, at);
       at = afterSpace(json, at);
-      if (open.length === 0) return at === json.length;
+      if (closers.length === 0) return at === json.length;
       if (json[at] === COMMA) break;
-      if (json[at] !== open.pop()) return false;
+      if (json[at] !== closers.pop()) return false;
       at += 1;
     }
     at = afterSpace(json, at + 1);

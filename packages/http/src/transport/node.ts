@@ -18,19 +18,21 @@ export async function serveNode(
   response: ServerResponse,
   original: Pick<NodeRequest, "protocol"> = request,
 ): Promise<void> {
-  const gone = new AbortController();
+  const disconnection = new AbortController();
   // The client may have left while earlier middleware ran.
-  if (response.destroyed) gone.abort();
-  response.once("close", () => gone.abort());
+  if (response.destroyed) disconnection.abort();
+  response.once("close", () => disconnection.abort());
   try {
-    const { body, headers, status } = await responder.respond(toIncoming(request, original, gone.signal));
+    const { body, headers, status } = await responder.respond(
+      toIncoming(request, original, disconnection.signal),
+    );
     // The rest of a rejected body is discarded. If the socket were closed instead, the client could miss the reply.
     request.resume();
     response.statusCode = status;
     // Once the handler is closed, each connection ends after its reply. A server that shuts down waits for its
     // connections, and would otherwise have to cut one that already carries the next request.
-    const isLast = (): boolean => responder.isClosed && request.httpVersionMajor === 1;
-    if (isLast()) response.setHeader("connection", "close");
+    const isLastReply = (): boolean => responder.isClosed && request.httpVersionMajor === 1;
+    if (isLastReply()) response.setHeader("connection", "close");
     for (const [name, value] of Object.entries(headers)) {
       if (name === "vary") response.appendHeader(name, value);
       else response.setHeader(name, value);
@@ -43,12 +45,12 @@ export async function serveNode(
     for await (const chunk of body) {
       if (response.write(chunk)) continue;
       const stall = setTimeout(() => response.destroy(), responder.stallMs);
-      await once(response, "drain", { signal: gone.signal }).finally(() => clearTimeout(stall));
+      await once(response, "drain", { signal: disconnection.signal }).finally(() => clearTimeout(stall));
     }
     response.end();
-    if (isLast()) request.socket.end();
+    if (isLastReply()) request.socket.end();
   } catch (error) {
-    if (!gone.signal.aborted) warn("a reply for a stream could not be sent", error);
+    if (!disconnection.signal.aborted) warn("a reply for a stream could not be sent", error);
     response.destroy();
   }
 }

@@ -18,14 +18,14 @@ export async function httpRefusal(
   authority: Authority,
   options: NodeOptions,
 ): Promise<RequestRefusal | null> {
-  const hashes = url.pathname === "/v1/status" && url.searchParams.get("hash") === "true";
-  const listed = NEEDS.http[hashes ? "/v1/status?hash=true" : url.pathname] ?? "root";
-  const bySetting = options.statusAccess ?? "anybody";
-  const need = listed === "setting" ? bySetting : (listed as AccessLevel);
+  const wantsHash = url.pathname === "/v1/status" && url.searchParams.get("hash") === "true";
+  const routeAccess = NEEDS.http[wantsHash ? "/v1/status?hash=true" : url.pathname] ?? "root";
+  const statusAccess = options.statusAccess ?? "anybody";
+  const need = routeAccess === "setting" ? statusAccess : (routeAccess as AccessLevel);
   if (need === "anybody") return null;
   // A node without a store, such as a witness, cannot check logins. It has no data to protect either, so it allows the
   // request. If --status-access requires a login, however, such a node rejects the request.
-  if (authority.users() === null) return bySetting === "anybody" ? null : authority.noUsers();
+  if (authority.users() === null) return statusAccess === "anybody" ? null : authority.noUsers();
   if (!authority.enabled) return null;
   const login = await httpUser(request, authority, options, need);
   return login instanceof Login ? null : login;
@@ -46,8 +46,8 @@ export async function httpUser(
   if (!authority.enabled && request.headers.authorization !== undefined) await authority.catchUp();
   const login = await httpLogin(request, authority, options);
   if (!(login instanceof Login)) return login;
-  const behind = authority.authorize(login, need) === null ? null : await authority.catchUp();
-  if (behind !== null && authority.authorize(login, need) !== null) return behind;
+  const catchUpRefusal = authority.authorize(login, need) === null ? null : await authority.catchUp();
+  if (catchUpRefusal !== null && authority.authorize(login, need) !== null) return catchUpRefusal;
   return authority.refusalOf(login, need) ?? login;
 }
 
@@ -82,18 +82,23 @@ async function loginOf(
   authority: Authority,
   expiresAtMs: number,
 ): Promise<Login | RequestRefusal> {
-  const base = authority.ofSocket(socket);
+  const socketLogin = authority.ofSocket(socket);
   const [scheme = "", credentials = ""] = (headers.authorization ?? "").split(/ +/);
   if (scheme.toLowerCase() === "bearer") {
-    const login = await authority.ofTicket(base, credentials);
+    const login = await authority.ofTicket(socketLogin, credentials);
     if (login === null && authority.isAhead(credentials) && !authority.isConfirmed) return NOT_CURRENT;
-    if (login === null) authority.audit.refused(base, WRONG_TICKET);
+    if (login === null) authority.audit.refused(socketLogin, WRONG_TICKET);
     return login ?? WRONG_TICKET;
   }
   const pair = Buffer.from(credentials, "base64");
   const colon = pair.indexOf(COLON);
-  if (scheme.toLowerCase() !== "basic") return base;
-  if (colon === -1) return base.anonymous();
+  if (scheme.toLowerCase() !== "basic") return socketLogin;
+  if (colon === -1) return socketLogin.anonymous();
   const isWanted = (): boolean => !socket.destroyed && performance.now() <= expiresAtMs;
-  return authority.ofPassword(base, pair.toString("utf8", 0, colon), pair.subarray(colon + 1), isWanted);
+  return authority.ofPassword(
+    socketLogin,
+    pair.toString("utf8", 0, colon),
+    pair.subarray(colon + 1),
+    isWanted,
+  );
 }

@@ -12,18 +12,18 @@ export class Login {
   /** The user's number if a password or ticket authenticated the user, otherwise 0. */
   readonly proven: number;
   /** The common name of a verified client certificate, encoded by `storedName`. */
-  readonly #certified: string | null;
+  readonly #commonName: string | null;
   #anonymous: Login | null = null;
 
   constructor(address: string, proven: number, certified: string | null = null) {
     this.address = address;
     this.proven = proven;
-    this.#certified = certified;
+    this.#commonName = certified;
   }
 
   /** A key that is equal for two logins only if they identify the same user. */
   get proof(): number | string {
-    return this.#certified ?? this.proven;
+    return this.#commonName ?? this.proven;
   }
 
   /**
@@ -37,7 +37,7 @@ export class Login {
 
   /** Returns the user's number, or 0 if anonymous. A certificate maps to the current user with the certified name. */
   numberIn(users: UsersView | null): number {
-    return this.#certified === null ? this.proven : (users?.named(this.#certified)?.number ?? 0);
+    return this.#commonName === null ? this.proven : (users?.named(this.#commonName)?.number ?? 0);
   }
 }
 

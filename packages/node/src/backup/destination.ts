@@ -33,8 +33,8 @@ export class Destination {
    * not, because the code that ships the log retries by itself and reports each failure.
    */
   ownFolders(clusterId: string, keptKeyId: () => string | undefined): Record<"folder" | "retrying", Folder> {
-    const over = (location: Location): Folder => new Folder(location, this.#keys, clusterId, keptKeyId);
-    return { folder: over(this.#direct), retrying: over(this.location) };
+    const folderAt = (location: Location): Folder => new Folder(location, this.#keys, clusterId, keptKeyId);
+    return { folder: folderAt(this.#direct), retrying: folderAt(this.location) };
   }
 
   /**
@@ -46,15 +46,15 @@ export class Destination {
     const clusters = await catalogOf(location, "recent");
     const [name, bytes] = [`check-${newId()}`, Buffer.from("raftkv")];
     await location.put(name, bytes);
-    const read = await location.get(name);
+    const readBack = await location.get(name);
     await location.remove([name]);
-    if (read?.equals(bytes) !== true)
+    if (readBack?.equals(bytes) !== true)
       throw new BackupError("BACKUP_DAMAGED", `${location.url} did not return what was stored there`);
-    const own = clusters.findLast(({ clusterId }) => clusterId === (ownClusterId ?? clusterId));
-    const snapshot = own?.snapshots.at(-1);
-    if (own === undefined || snapshot === undefined) return clusters;
+    const cluster = clusters.findLast(({ clusterId }) => clusterId === (ownClusterId ?? clusterId));
+    const snapshot = cluster?.snapshots.at(-1);
+    if (cluster === undefined || snapshot === undefined) return clusters;
     // A leader replaces a damaged snapshot, so that is no reason not to start.
-    await this.folder(own.clusterId)
+    await this.folder(cluster.clusterId)
       .manifest(snapshot)
       .catch((error: unknown) => {
         if (!isDamage(error)) throw error;

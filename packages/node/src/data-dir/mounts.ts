@@ -45,11 +45,13 @@ export function mountedPoints({ mountinfo }: MountTables): ReadonlyMap<string, s
       return { id, parent, device, root: unescaped(root), point: unescaped(point), type };
     });
   const byId = new Map(mounts.map((mount) => [mount.id, mount]));
-  const real = mounts.filter(({ device, parent, point, root }) => {
-    const below = byId.get(parent);
-    return below?.device !== device || join(below.root, relative(below.point, point)) !== root;
+  const realMounts = mounts.filter(({ device, parent, point, root }) => {
+    const parentMount = byId.get(parent);
+    return (
+      parentMount?.device !== device || join(parentMount.root, relative(parentMount.point, point)) !== root
+    );
   });
-  return new Map(real.map(({ point, type }) => [point, type]));
+  return new Map(realMounts.map(({ point, type }) => [point, type]));
 }
 
 export function listedPoints({ fstab }: MountTables): ReadonlySet<string> {

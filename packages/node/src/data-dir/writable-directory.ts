@@ -24,27 +24,27 @@ const READ_AND_WRITE = constants.R_OK | constants.W_OK | constants.X_OK;
  * @throws {ConfigurationError} if this user cannot write there. Errors from a full or failing disk are rethrown.
  */
 export function requireWritable(dataDir: string, setting = "--data-dir"): string {
-  let at = dataDir;
-  while (!existsSync(at)) at = dirname(at);
+  let nearestDir = dataDir;
+  while (!existsSync(nearestDir)) nearestDir = dirname(nearestDir);
   const requireAllowed = (what: string, act: () => void, mayBeMissing: boolean): void => {
     const code = denialOf(act);
     if (code === null || (code === "ENOENT" && mayBeMissing)) return;
     const allowed = `a directory that this user can make and write to: ${what} fails with ${code}`;
     throw new ConfigurationError(setting, dataDir, allowed, { mayPass: code === "EROFS" });
   };
-  const making = at === dataDir ? "making one" : `making one in ${at}`;
-  const probe = join(at, `.raftkv-check-${randomBytes(6).toString("hex")}`);
-  const makeOne = (): void => {
+  const making = nearestDir === dataDir ? "making one" : `making one in ${nearestDir}`;
+  const probe = join(nearestDir, `.raftkv-check-${randomBytes(6).toString("hex")}`);
+  const makeAndRemoveProbe = (): void => {
     mkdirSync(probe);
     rmdirSync(probe);
   };
-  requireAllowed(making, makeOne, false);
+  requireAllowed(making, makeAndRemoveProbe, false);
   for (const name of ["wal", "groups"])
     requireAllowed(`writing to ${name}`, () => accessSync(join(dataDir, name), READ_AND_WRITE), true);
   // Try to open the files, because a node that was once run as root may have left some that this user cannot read.
   for (const name of ["node.json", ...logFiles(dataDir)])
     requireAllowed(`opening ${name}`, () => closeSync(openSync(join(dataDir, name), "r")), true);
-  return at;
+  return nearestDir;
 }
 
 function denialOf(act: () => void): string | null {

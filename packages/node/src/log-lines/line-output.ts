@@ -26,8 +26,8 @@ export class LineOutput {
   #waitingBytes = 0;
   #dropped = 0;
   /** The number of dropped lines that no gap line has reported yet. */
-  #unreported = 0;
-  #retry: Timer | null = null;
+  #unreportedDrops = 0;
+  #retryTimer: Timer | null = null;
 
   constructor(writeNow: WriteNow, waitingBytesMax: number) {
     this.#writeNow = writeNow;
@@ -48,19 +48,19 @@ export class LineOutput {
     while (this.#waitingBytes > this.waitingBytesMax && this.#waiting.length > 1) {
       this.#shift();
       this.#dropped += 1;
-      this.#unreported += 1;
+      this.#unreportedDrops += 1;
     }
   }
 
   /** Writes as much as possible, and schedules a retry for the rest. The timer does not keep the process alive. */
   flush(): Flushed {
     const flushed = this.#writeAll();
-    if (flushed !== "written" && this.#retry === null) {
+    if (flushed !== "written" && this.#retryTimer === null) {
       const again = (): void => {
-        this.#retry = null;
+        this.#retryTimer = null;
         this.flush();
       };
-      this.#retry = setTimeout(again, flushed === "full" ? RETRY_MS : RETRY_FAILED_MS).unref();
+      this.#retryTimer = setTimeout(again, flushed === "full" ? RETRY_MS : RETRY_FAILED_MS).unref();
     }
     return flushed;
   }
@@ -73,15 +73,16 @@ export class LineOutput {
       for (;;) {
         const next =
           this.#remainder ??
-          (this.#unreported > 0 ? Buffer.from(this.gapLine(this.#unreported)) : this.#waiting[0]);
+          (this.#unreportedDrops > 0 ? Buffer.from(this.gapLine(this.#unreportedDrops)) : this.#waiting[0]);
         if (next === undefined) return "written";
-        const taken = this.#writeNow(next);
-        if (taken === 0) return "full";
+        const writtenBytes = this.#writeNow(next);
+        if (writtenBytes === 0) return "full";
+        // A line leaves the queue as soon as its first bytes are written. Any rest of it becomes `#remainder`.
         if (this.#remainder === null) {
-          if (this.#unreported > 0) this.#unreported = 0;
+          if (this.#unreportedDrops > 0) this.#unreportedDrops = 0;
           else this.#shift();
         }
-        this.#remainder = taken < next.length ? next.subarray(taken) : null;
+        this.#remainder = writtenBytes < next.length ? next.subarray(writtenBytes) : null;
       }
     } catch (error) {
       return (error as NodeJS.ErrnoException).code === "EAGAIN" ? "full" : "failed";

@@ -19,12 +19,12 @@ export class EventFanOut {
   /** Whether the client accepts frames that are addressed to several watches. */
   isShared = false;
   #deliveries: Delivery[] = [];
-  readonly #byFirst = new Map<EncodedEvent, Delivery>();
+  readonly #byFirstEvent = new Map<EncodedEvent, Delivery>();
   /**
    * The index of each watch's latest delivery. A watch may join only a delivery with a higher index, so that its events
    * stay in order (F6).
    */
-  readonly #lastOf = new Map<number, number>();
+  readonly #lastIndexByWatch = new Map<number, number>();
   #bytes = 0;
 
   constructor(frameBytes: number) {
@@ -42,11 +42,11 @@ export class EventFanOut {
   add(watchId: number, events: readonly EncodedEvent[], moreOfRevision: boolean): void {
     const [first] = events;
     if (first === undefined) return;
-    const same = this.isShared ? this.#byFirst.get(first) : undefined;
-    if (same !== undefined && this.#canJoin(same, watchId, events, moreOfRevision)) {
+    const candidate = this.isShared ? this.#byFirstEvent.get(first) : undefined;
+    if (candidate !== undefined && this.#canJoin(candidate, watchId, events, moreOfRevision)) {
       this.#bytes += WATCH_ID_BYTES;
-      same.watchIds.push(watchId);
-      this.#lastOf.set(watchId, same.index);
+      candidate.watchIds.push(watchId);
+      this.#lastIndexByWatch.set(watchId, candidate.index);
       return;
     }
     let eventBytes = 0;
@@ -56,15 +56,15 @@ export class EventFanOut {
     this.#deliveries.push(delivery);
     this.#bytes += eventsFrameBytes(1, eventBytes);
     if (!this.isShared) return;
-    this.#byFirst.set(first, delivery);
-    this.#lastOf.set(watchId, index);
+    this.#byFirstEvent.set(first, delivery);
+    this.#lastIndexByWatch.set(watchId, index);
   }
 
   take(): readonly PackedFrame[] {
     const deliveries = this.#deliveries;
     this.#deliveries = [];
-    this.#byFirst.clear();
-    this.#lastOf.clear();
+    this.#byFirstEvent.clear();
+    this.#lastIndexByWatch.clear();
     this.#bytes = 0;
     return deliveries.flatMap(({ watchIds, events, moreOfRevision }) =>
       encodeWatchEvents(watchIds, events, this.#frameBytes, moreOfRevision),
@@ -80,7 +80,7 @@ export class EventFanOut {
     return (
       delivery.moreOfRevision === moreOfRevision &&
       eventsFrameBytes(delivery.watchIds.length + 1, delivery.eventBytes) <= this.#frameBytes &&
-      (this.#lastOf.get(watchId) ?? -1) < delivery.index &&
+      (this.#lastIndexByWatch.get(watchId) ?? -1) < delivery.index &&
       areSame(delivery.events, events)
     );
   }

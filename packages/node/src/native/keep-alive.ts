@@ -18,10 +18,11 @@ export class KeepAlive {
   readonly #progress = new LinkProgress();
   #heardAtMs = performance.now();
   /** The socket's `bytesRead` at the end of the last complete message, plus the bytes of later pings and pongs. */
-  #readAtMessage = 0;
-  #pings = 0;
-  #unansweredPings = 0;
-  #ping: Buffer | null = null;
+  #accountedBytes = 0;
+  #unsolicitedFrames = 0;
+  #pongsExpected = 0;
+  /** The payload of the client's latest ping, or null once it has been answered. */
+  #pingToAnswer: Buffer | null = null;
 
   constructor(webSocket: WebSocket, socket: Socket) {
     this.#webSocket = webSocket;
@@ -29,36 +30,36 @@ export class KeepAlive {
   }
 
   get partialBytes(): number {
-    return Math.max(0, this.#socket.bytesRead - this.#readAtMessage);
+    return Math.max(0, this.#socket.bytesRead - this.#accountedBytes);
   }
 
   heardMessage(): void {
     this.#heardAtMs = performance.now();
-    this.#readAtMessage = this.#socket.bytesRead;
+    this.#accountedBytes = this.#socket.bytesRead;
   }
 
   /** Returns false if the client has sent too many unsolicited pongs. */
   heardPong(data: Buffer): boolean {
-    if (this.#unansweredPings === 0) return this.#heardUnsolicited(data);
-    this.#unansweredPings -= 1;
+    if (this.#pongsExpected === 0) return this.#heardUnsolicited(data);
+    this.#pongsExpected -= 1;
     this.#heardControlFrame(data);
     return true;
   }
 
   /** Returns false if the client has sent too many pings. Otherwise the caller must call `answerPing` later. */
   heardPing(data: Buffer): boolean {
-    this.#ping = data;
+    this.#pingToAnswer = data;
     return this.#heardUnsolicited(data);
   }
 
   answerPing(): void {
-    if (this.#ping !== null) this.#webSocket.pong(this.#ping);
-    this.#ping = null;
+    if (this.#pingToAnswer !== null) this.#webSocket.pong(this.#pingToAnswer);
+    this.#pingToAnswer = null;
   }
 
   /** Resets the count that `PINGS_MAX` limits. Called at each liveness check. */
   allowPings(): void {
-    this.#pings = 0;
+    this.#unsolicitedFrames = 0;
   }
 
   /** Sends a pong to show that the node is alive while it has paused the socket and cannot read pings. */
@@ -67,7 +68,10 @@ export class KeepAlive {
     this.#webSocket.pong();
   }
 
-  /** Returns the reason to drop the client, or null. Pings a client that has been silent for half of `silenceMs`. */
+  /**
+   * Returns the reason to drop the client, or null. Pings a client that has been silent for half of `silenceMs`.
+   * `wasAsleep` means that this process was stalled, which does not count against the client.
+   */
   silence(
     nowMs: number,
     wasAsleep: boolean,
@@ -85,7 +89,7 @@ export class KeepAlive {
     // queue behind that data.
     if (this.#progress.hasMoved(this.#socket)) this.#heardAtMs = nowMs;
     else {
-      this.#unansweredPings += 1;
+      this.#pongsExpected += 1;
       this.#webSocket.ping();
     }
     return null;
@@ -93,12 +97,12 @@ export class KeepAlive {
 
   #heardUnsolicited(data: Buffer): boolean {
     this.#heardControlFrame(data);
-    this.#pings += 1;
-    return this.#pings <= PINGS_MAX;
+    this.#unsolicitedFrames += 1;
+    return this.#unsolicitedFrames <= PINGS_MAX;
   }
 
   #heardControlFrame(data: Buffer): void {
     this.#heardAtMs = performance.now();
-    this.#readAtMessage += CONTROL_HEAD_BYTES + data.length;
+    this.#accountedBytes += CONTROL_HEAD_BYTES + data.length;
   }
 }

@@ -32,6 +32,7 @@ export class KeptRequests {
     if (why !== null) return overloaded(why);
     this.#account.take(bytes);
     const sizes = this.#byId.get(request.requestId);
+    // The smallest size goes last, where `answered` takes it. A reply does not say which request of its id it ends.
     if (sizes === undefined) this.#byId.set(request.requestId, [bytes]);
     else if (bytes < (sizes.at(-1) ?? 0)) sizes.push(bytes);
     else sizes.unshift(bytes);

@@ -39,8 +39,8 @@ export class MemberService {
     const { group } = serving;
     if (request.op === Op.memberList) this.#list(request, group, requester);
     else if (request.op === Op.memberChange)
-      group.members.change(request.change, this.#waiting(request, requester));
-    else group.members.transfer(request.to, this.#waiting(request, requester));
+      group.members.change(request.change, this.#membersRequester(request, requester));
+    else group.members.transfer(request.to, this.#membersRequester(request, requester));
   }
 
   #list(
@@ -73,7 +73,10 @@ export class MemberService {
       });
   }
 
-  #waiting(request: MemberChangeRequest | LeaderTransferRequest, requester: Requester): MembersRequester {
+  #membersRequester(
+    request: MemberChangeRequest | LeaderTransferRequest,
+    requester: Requester,
+  ): MembersRequester {
     const { deadlineMs, op, requestId } = request;
     return {
       expiresAtMs: expiryOf(deadlineMs, this.#options),

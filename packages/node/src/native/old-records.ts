@@ -17,7 +17,7 @@ const WARNINGS_MAX = 100;
  */
 export class OldRecords {
   readonly #serving: () => ServingGroup | null;
-  readonly #warned = new WeakMap<Requester, Set<number>>();
+  readonly #warnedStreams = new WeakMap<Requester, Set<number>>();
 
   constructor(serving: () => ServingGroup | null) {
     this.#serving = serving;
@@ -25,9 +25,10 @@ export class OldRecords {
 
   /** Wraps the requester so that any warning is sent before the command's reply. */
   originFor(command: Command, requester: Requester): WriteOrigin {
-    if (!isDated(command)) return requester;
+    if (!hasTimestamp(command)) return requester;
     return {
       applied: (requestId, result) => {
+        // `ops` is the branch that a transaction has taken, and false for any other command.
         const ops =
           command.kind === "txn" && result.kind === "txn" && (result.succeeded ? command.then : command.else);
         if (result.kind !== "refused") for (const op of ops || [command]) this.#check(op, requester);
@@ -49,9 +50,9 @@ export class OldRecords {
     // Timestamps in a stream never decrease, so an append that is older than `firstTimestampMs` is stored with a later
     // timestamp. Use the later of the two to decide whether the records will be trimmed.
     if (Math.max(timestampMs, stream.firstTimestampMs) >= data.group.time.nowMs() - stream.keepMs) return;
-    const warned = this.#warned.get(requester) ?? new Set();
+    const warned = this.#warnedStreams.get(requester) ?? new Set();
     if (warned.has(stream.id) || warned.size >= WARNINGS_MAX) return;
-    this.#warned.set(requester, warned.add(stream.id));
+    this.#warnedStreams.set(requester, warned.add(stream.id));
     const limit = `the stream "${visible(Buffer.from(name).toString())}" keeps records for ${stream.keepMs} ms`;
     const hint = timestampMs < SECONDS_LIKELY_BELOW ? "; is that a number of seconds, not milliseconds?" : "";
     const message = `${limit}, so those with timestampMs ${timestampMs} are trimmed at once${hint}`;
@@ -59,7 +60,7 @@ export class OldRecords {
   }
 }
 
-function isDated(command: Command | Op): boolean {
+function hasTimestamp(command: Command | Op): boolean {
   if (command.kind === "append") return command.timestampMs !== null;
-  return command.kind === "txn" && (command.then.some(isDated) || command.else.some(isDated));
+  return command.kind === "txn" && (command.then.some(hasTimestamp) || command.else.some(hasTimestamp));
 }

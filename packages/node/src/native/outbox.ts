@@ -7,7 +7,7 @@ import { EventFanOut } from "./event-fan-out.js";
  * possible, and watches that receive the same events share a frame.
  */
 export class Outbox {
-  readonly #frameBytes: number;
+  readonly #frameBytesMax: number;
   #replies: WireReply[] = [];
   #repliesBytes = 0;
   readonly #events: EventFanOut;
@@ -16,7 +16,7 @@ export class Outbox {
 
   /** @param frameBytes the maximum frame size. Only content that cannot be split may exceed it. */
   constructor(frameBytes: number) {
-    this.#frameBytes = frameBytes;
+    this.#frameBytesMax = frameBytes;
     this.#events = new EventFanOut(frameBytes);
   }
 
@@ -73,7 +73,7 @@ export class Outbox {
     const replies = this.#replies;
     this.#replies = [];
     this.#repliesBytes = 0;
-    for (const frame of encodeReplies(replies, this.#frameBytes)) this.#add(frame);
+    for (const frame of encodeReplies(replies, this.#frameBytesMax)) this.#add(frame);
   }
 
   /** Joins the header and the payload into one buffer. `ws` would write them separately. */

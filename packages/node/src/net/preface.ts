@@ -32,20 +32,20 @@ export function divertHttp2(server: Server, options: PrefaceOptions): void {
 function awaitPreface(socket: Socket, options: PrefaceOptions, toParser: () => void): void {
   // A client that negotiated HTTP/2 through ALPN goes to `onHttp2` even if its preface is wrong, because it would not
   // understand an HTTP/1.1 error.
-  const isAgreed = socket instanceof TLSSocket && socket.alpnProtocol === "h2";
+  const hasNegotiatedHttp2 = socket instanceof TLSSocket && socket.alpnProtocol === "h2";
   let head: Buffer | null = null;
   const destroy = (): void => void socket.destroy();
   const stop = (): void => {
     clearTimeout(timer);
-    socket.off("data", look).off("end", destroy).off("close", stop);
+    socket.off("data", onData).off("end", destroy).off("close", stop);
   };
-  const look = (chunk: Buffer): void => {
+  const onData = (chunk: Buffer): void => {
     head = head === null ? chunk : Buffer.concat([head, chunk]);
     const length = Math.min(head.length, PREFACE.length);
     const matches = PREFACE.compare(head, 0, length, 0, length) === 0;
     if (matches && length < PREFACE.length) return;
     stop();
-    if (matches || isAgreed) {
+    if (matches || hasNegotiatedHttp2) {
       options.onHttp2(socket, head);
       return;
     }
@@ -54,15 +54,15 @@ function awaitPreface(socket: Socket, options: PrefaceOptions, toParser: () => v
     // A body that begins in a large first chunk pauses the socket at once. The parser reads the socket's handle directly,
     // and Node.js restarts that handle after this callback, so the whole body would pile up in memory (C7). A listener
     // for "data" makes the parser read through the stream, which does stay paused.
-    if (head.length >= socket.readableHighWaterMark) socket.on("data", look).off("data", look);
+    if (head.length >= socket.readableHighWaterMark) socket.on("data", onData).off("data", onData);
     socket.unshift(head);
   };
-  const late = (): void => {
+  const onTimeout = (): void => {
     stop();
     options.onLate(socket);
   };
   // If this process was stalled, the timer can fire although the bytes have arrived, because Node.js runs timers before
   // it reads sockets. The extra 1 ms timer lets those bytes be read first.
-  let timer = setTimeout(() => (timer = setTimeout(late, 1)), options.withinMs);
-  socket.on("data", look).on("end", destroy).on("error", destroy).on("close", stop);
+  let timer = setTimeout(() => (timer = setTimeout(onTimeout, 1)), options.withinMs);
+  socket.on("data", onData).on("end", destroy).on("error", destroy).on("close", stop);
 }

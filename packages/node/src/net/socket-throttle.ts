@@ -31,7 +31,7 @@ export class SocketThrottle {
   /** When a turn last exceeded `TURN_BYTES` or had paused sockets. */
   #fullAtMs: number;
   #paused: ThrottledSocket[] = [];
-  #isScheduled = false;
+  #isNextTurnScheduled = false;
 
   constructor(nowMs = (): number => performance.now()) {
     this.#nowMs = nowMs;
@@ -45,10 +45,10 @@ export class SocketThrottle {
       socket.turnBytes = 0;
     }
     socket.turnBytes += bytes;
-    if (!this.#isScheduled) {
-      this.#isScheduled = true;
+    if (!this.#isNextTurnScheduled) {
+      this.#isNextTurnScheduled = true;
       if (this.#nowMs() - this.#fullAtMs >= REST_MS) this.#bytesMax = BURST_BYTES;
-      pauseAfterTurn(() => this.#next());
+      pauseAfterTurn(() => this.#startTurn());
     }
     if (this.#bytes <= this.#bytesMax || socket.turnBytes <= SMALL_BYTES) return;
     this.#paused.push(socket);
@@ -56,17 +56,17 @@ export class SocketThrottle {
   }
 
   /** Starts a new turn, and resumes as many paused sockets as one turn has room for. */
-  #next(): void {
+  #startTurn(): void {
     if (this.#bytes > TURN_BYTES || this.#paused.length > 0) this.#fullAtMs = this.#nowMs();
     this.#bytesMax = TURN_BYTES;
     this.#turn += 1;
     this.#bytes = 0;
-    this.#isScheduled = false;
+    this.#isNextTurnScheduled = false;
     if (this.#paused.length === 0) return;
-    const next = this.#paused.splice(0, TURN_BYTES / CHUNK_BYTES);
-    for (const socket of next) socket.hold(false);
+    const socketsToResume = this.#paused.splice(0, TURN_BYTES / CHUNK_BYTES);
+    for (const socket of socketsToResume) socket.hold(false);
     if (this.#paused.length === 0) return;
-    this.#isScheduled = true;
-    pauseAfterTurn(() => this.#next());
+    this.#isNextTurnScheduled = true;
+    pauseAfterTurn(() => this.#startTurn());
   }
 }

@@ -42,31 +42,32 @@ export class CpuThrottle {
   #share = SHARE_MAX;
   #shareMin = SHARE_MIN;
   /** The three clocks' readings at the start of the current window. */
-  #windowMs: number;
+  #windowStartMs: number;
   #windowRanMs: number;
   #windowWaitedMs: number;
-  /** When the last pause ends. `#pausedRanMs` is the CPU time that had been used before that pause. */
-  #pausedMs: number;
-  #pausedRanMs: number;
+  /** When the last pause ends. `#ranMsAtPause` is the CPU time that had been used before that pause. */
+  #pauseEndMs: number;
+  #ranMsAtPause: number;
 
   constructor(clock: ProcessorClock = PROCESS_CLOCK) {
     this.#clock = clock;
-    this.#windowMs = clock.nowMs();
+    this.#windowStartMs = clock.nowMs();
     this.#windowRanMs = clock.ranMs();
     this.#windowWaitedMs = clock.waitedMs();
-    this.#pausedMs = this.#windowMs;
-    this.#pausedRanMs = this.#windowRanMs;
+    this.#pauseEndMs = this.#windowStartMs;
+    this.#ranMsAtPause = this.#windowRanMs;
   }
 
   /** Returns how long to pause after the piece of work that was just done. */
   pauseMs(): number {
     const [nowMs, ranMs] = [this.#clock.nowMs(), this.#clock.ranMs()];
-    if (nowMs - this.#windowMs >= WINDOW_MS) this.#adjustShare(nowMs, ranMs);
+    if (nowMs - this.#windowStartMs >= WINDOW_MS) this.#adjustShare(nowMs, ranMs);
     if (this.#share >= SHARE_MAX) return 0;
-    const dueMs = this.#pausedMs + (ranMs - this.#pausedRanMs) / this.#share;
+    // By `dueMs`, the CPU time used since the last pause will have averaged out to the share.
+    const dueMs = this.#pauseEndMs + (ranMs - this.#ranMsAtPause) / this.#share;
     const pauseMs = Math.min(Math.max(0, dueMs - nowMs), PAUSE_MAX_MS);
-    this.#pausedMs = nowMs + pauseMs;
-    this.#pausedRanMs = ranMs;
+    this.#pauseEndMs = nowMs + pauseMs;
+    this.#ranMsAtPause = ranMs;
     return pauseMs;
   }
 
@@ -87,12 +88,13 @@ export class CpuThrottle {
 
   #adjustShare(nowMs: number, ranMs: number): void {
     const waitedMs = this.#clock.waitedMs();
-    const tookMs = nowMs - this.#windowMs;
-    if (waitedMs - this.#windowWaitedMs > WAITED_MAX * tookMs) {
-      const took = (ranMs - this.#windowRanMs) / tookMs;
-      this.#share = Math.max(Math.min(this.#share, took) / 2, this.#shareMin);
+    const elapsedMs = nowMs - this.#windowStartMs;
+    if (waitedMs - this.#windowWaitedMs > WAITED_MAX * elapsedMs) {
+      // If the process used less than its share, its use is halved instead, so that the cut has an effect.
+      const usedShare = (ranMs - this.#windowRanMs) / elapsedMs;
+      this.#share = Math.max(Math.min(this.#share, usedShare) / 2, this.#shareMin);
     } else this.#share = Math.min(this.#share + SHARE_GROWTH, SHARE_MAX);
-    this.#windowMs = nowMs;
+    this.#windowStartMs = nowMs;
     this.#windowRanMs = ranMs;
     this.#windowWaitedMs = waitedMs;
   }

@@ -45,25 +45,29 @@ export function backupOf(
 }
 
 export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[] {
-  const main = backupOf(statuses);
+  const clusterView = backupOf(statuses);
   const lagOf = ({ lagMs }: BackupStatus): string => `${Math.floor(lagMs / 60_000)} minutes`;
   const concerns: BackupConcern[] = [];
-  const add = (name: string | null, is: string, reason: string, advice: string): void => {
-    const title = `${name ?? "the backup"} ${is}`;
+  const add = (name: string | null, predicate: string, reason: string, advice: string): void => {
+    const title = `${name ?? "the backup"} ${predicate}`;
     if (!concerns.some((concern) => concern.title === title)) concerns.push({ name, title, reason, advice });
   };
   for (const { backupPromise, name } of statuses)
     for (const { kind, message } of backupPromise?.findings ?? []) {
       // A newer node may know further kinds.
-      const [isOfMember, is, advice] = FINDINGS[kind] ?? [false, "is at risk", "Read the leader's log."];
-      add(isOfMember ? name : null, is, message, advice);
+      const [isOfMember, predicate, advice] = FINDINGS[kind] ?? [
+        false,
+        "is at risk",
+        "Read the leader's log.",
+      ];
+      add(isOfMember ? name : null, predicate, message, advice);
     }
-  if (main === null) return concerns;
-  if (main.lagMs > LAG_MS_MAX)
+  if (clusterView === null) return concerns;
+  if (clusterView.lagMs > LAG_MS_MAX)
     add(
       null,
       "is behind",
-      `it lacks the writes of the last ${lagOf(main)}`,
+      `it lacks the writes of the last ${lagOf(clusterView)}`,
       "Check the location and the link to it, and read the leader's log.",
     );
   for (const { backup, history, name, witness } of statuses) {
@@ -83,14 +87,14 @@ export function backupConcerns(statuses: readonly NodeStatus[]): BackupConcern[]
         `${backup.failure.message} (${backup.failure.code})`,
         "It keeps trying, and the cluster keeps serving.",
       );
-    if (main.promise === null && backup.location !== main.location)
+    if (clusterView.promise === null && backup.location !== clusterView.location)
       add(
         name,
         "backs up elsewhere",
-        `its location is ${backup.location}, and not ${main.location}`,
+        `its location is ${backup.location}, and not ${clusterView.location}`,
         SAME_SETTINGS_ADVICE,
       );
-    else if (backup.failure === null && backup.lagMs > LAG_MS_MAX && main.lagMs <= LAG_MS_MAX)
+    else if (backup.failure === null && backup.lagMs > LAG_MS_MAX && clusterView.lagMs <= LAG_MS_MAX)
       add(
         name,
         "does not see the backup grow",

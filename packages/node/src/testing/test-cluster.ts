@@ -76,7 +76,7 @@ export async function startCluster(nodes: TestNodes, timeoutMs: number): Promise
 function clusterOf(nodes: TestNodes, timeoutMs: number): TestCluster {
   const { names } = nodes;
   const endpoint = (name: string): string => formatHostPort(nodes.option(name).advertiseClient);
-  const known = (name: string): string => nodes.option(name).name;
+  const checkedName = (name: string): string => nodes.option(name).name;
   const knownBy = Math.floor(names.length / 2) + 1;
   let closing: Promise<void> | null = null;
   const close = (): Promise<void> => (closing ??= nodes.close());
@@ -84,12 +84,12 @@ function clusterOf(nodes: TestNodes, timeoutMs: number): TestCluster {
     names,
     endpoints: names.map(endpoint),
     endpoint,
-    node: (name) => nodes.running.get(known(name)) ?? null,
+    node: (name) => nodes.running.get(checkedName(name)) ?? null,
     leader: async () => (await nodes.leader({ timeoutMs, knownBy })).name,
-    kill: async (name) => nodes.kill(known(name)),
-    stop: async (name) => nodes.stop(known(name)),
+    kill: async (name) => nodes.kill(checkedName(name)),
+    stop: async (name) => nodes.stop(checkedName(name)),
     async restart(name) {
-      await nodes.stop(known(name));
+      await nodes.stop(checkedName(name));
       await nodes.start(name);
     },
     close,

@@ -12,8 +12,8 @@ export const AUTH: readonly Mutant[] = [
     "request.op === Op.undoCheck && request.query.revision === 0",
   ]),
   mutantsIn("auth/http-guard.ts", "auth/operations")("A1", "a snapshot is for any user", [
-    "(listed as AccessLevel)",
-    '(listed === "root" ? "login" : (listed as AccessLevel))',
+    "(routeAccess as AccessLevel)",
+    '(routeAccess === "root" ? "login" : (routeAccess as AccessLevel))',
   ]),
   mutantsIn("service/connection.ts", "auth/members")(
     "A1",

@@ -23,7 +23,7 @@ export const OUT_OF_STEP: readonly Mutant[] = [
   lagging("service/forward/answered-writes.ts")(
     "C10",
     "a read whose time is over is served without the write",
-    ["one.onLate();", "one.onApplied();"],
+    ["waiter.onLate();", "waiter.onApplied();"],
   ),
   lagging("service/forward/answered-writes.ts")(
     "C10",
@@ -43,7 +43,7 @@ export const OUT_OF_STEP: readonly Mutant[] = [
     "if (unconfirmedRefusal !== null && !isDenied())",
   ]),
   lagging("auth/http-guard.ts")("A2", "a member that did not catch up denies a page", [
-    "if (behind !== null && authority.authorize(login, need) !== null) return behind;",
-    "if (behind !== null && authority.authorize(login, need) === null) return behind;",
+    "if (catchUpRefusal !== null && authority.authorize(login, need) !== null) return catchUpRefusal;",
+    "if (catchUpRefusal !== null && authority.authorize(login, need) === null) return catchUpRefusal;",
   ]),
 ];

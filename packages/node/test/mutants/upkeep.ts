@@ -33,7 +33,7 @@ export const UPKEEP: readonly Mutant[] = [
     "Math.max(...plausible)",
   ]),
   gate("F10", "new commands are proposed before their format is in force", [
-    "mayPass = format <= this.#format",
-    "mayPass = format <= this.#format + 1",
+    "mayPass = format <= this.#formatInForce",
+    "mayPass = format <= this.#formatInForce + 1",
   ]),
 ];

@@ -23,17 +23,17 @@ export function sendHeartbeats(state: RaftState, peers: Iterable<ServerId>): voi
   const dataDurableIndex = leastDataDurable(state);
   if (dataDurableIndex > state.dataDurableIndex) state.dataDurableIndex = dataDurableIndex;
   for (const peer of peers) {
-    const known = progress.get(peer);
-    if (known === undefined || peer === options.id) continue;
+    const peerProgress = progress.get(peer);
+    if (peerProgress === undefined || peer === options.id) continue;
     outbox.send({
       kind: "heartbeatRequest",
       from: options.id,
       to: peer,
       term: state.currentTerm,
       // Capped at matchIndex, because the follower may have conflicting entries above it (R10).
-      commitIndex: logIndex(Math.min(known.matchIndex, state.commitIndex)),
+      commitIndex: logIndex(Math.min(peerProgress.matchIndex, state.commitIndex)),
       readRound: state.leaderReads.lastRound,
-      sentMicros: promiseAsked(state, known),
+      sentMicros: promiseAsked(state, peerProgress),
       dataDurableIndex,
     });
   }

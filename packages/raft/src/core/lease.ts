@@ -65,14 +65,17 @@ export function leaseEndMicros(state: RaftState): number | null {
   const { log, options, progress } = state;
   // The lease settings must be committed, because a restarted server honors only the settings in its own log.
   if (log.configurationIndex > state.commitIndex || !hasCommittedInTerm(state)) return null;
-  const sent = quorumReached(log.configuration, (voter) => {
+  const quorumSentMicros = quorumReached(log.configuration, (voter) => {
     if (voter === options.id) return Infinity;
-    const known = progress.get(voter);
-    return known !== undefined && known.matchIndex >= log.configurationIndex ? known.promisedSentMicros : 0;
+    const voterProgress = progress.get(voter);
+    return voterProgress !== undefined && voterProgress.matchIndex >= log.configurationIndex
+      ? voterProgress.promisedSentMicros
+      : 0;
   });
   // Promises made under the previous lease settings do not count.
-  if (sent <= state.leaseSinceMicros) return null;
-  const from = Math.min(sent, state.nowMicros);
+  if (quorumSentMicros <= state.leaseSinceMicros) return null;
+  // If the leader is a majority by itself, `quorumSentMicros` is Infinity, and the lease runs from now.
+  const from = Math.min(quorumSentMicros, state.nowMicros);
   return from + Math.floor((lease.electionTimeoutMicros * (100 - lease.marginPercent)) / 100);
 }
 
@@ -97,6 +100,7 @@ export function leaseHolds(state: RaftState, grant: ReadGrant, nowMicros: number
 
 /** Records a voter's lease promise for the heartbeat sent at `sentMicros`. */
 export function promised(state: RaftState, voter: ServerId, sentMicros: number): void {
-  const known = state.progress.get(voter);
-  if (known !== undefined && sentMicros > known.promisedSentMicros) known.promisedSentMicros = sentMicros;
+  const voterProgress = state.progress.get(voter);
+  if (voterProgress !== undefined && sentMicros > voterProgress.promisedSentMicros)
+    voterProgress.promisedSentMicros = sentMicros;
 }

@@ -16,23 +16,24 @@ import type { LogIndex, ServerId } from "./types.js";
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;
   // Of the caught-up voters that failed to take over before, the one whose failure is the oldest.
-  let declined: readonly [ServerId, Progress] | null = null;
+  let fallback: readonly [ServerId, Progress] | null = null;
   // Whether some lagging voter can catch up from this log, and whether some voter needs compacted entries.
-  let canHelp = false;
+  let canCatchUp = false;
   let needsCompacted = false;
-  for (const [voter, known] of heardVoters(state)) {
+  for (const [voter, voterProgress] of heardVoters(state)) {
     if (voter === state.options.id || isWitness(state, voter)) continue;
-    if (known.matchIndex === state.log.lastIndex) {
-      if (known.declinedTick === 0) {
+    if (voterProgress.matchIndex === state.log.lastIndex) {
+      if (voterProgress.declinedTick === 0) {
         startTransfer(state, voter, { commanded: false });
         return;
       }
-      if (declined === null || known.declinedTick < declined[1].declinedTick) declined = [voter, known];
-    } else if (known.nextIndex > state.log.base.index) canHelp = true;
+      if (fallback === null || voterProgress.declinedTick < fallback[1].declinedTick)
+        fallback = [voter, voterProgress];
+    } else if (voterProgress.nextIndex > state.log.base.index) canCatchUp = true;
     else needsCompacted = true;
   }
-  if (needsCompacted && !canHelp) leaveToOtherWitness(state);
-  if (declined !== null && state.role === "leader") startTransfer(state, declined[0], { commanded: false });
+  if (needsCompacted && !canCatchUp) leaveToOtherWitness(state);
+  if (fallback !== null && state.role === "leader") startTransfer(state, fallback[0], { commanded: false });
 }
 
 /**
@@ -45,12 +46,13 @@ function leaveToOtherWitness(state: RaftState): void {
   // The leader never updates its own `heardTick`, which therefore still holds the tick of its election.
   const wonTick = progress.get(options.id)?.heardTick ?? ticks;
   if (ticks - wonTick < options.electionTimeoutTicks) return;
-  const witnesses = heardVoters(state)
+  const candidates = heardVoters(state)
     .filter(([id, { declinedTick }]) => isWitness(state, id) || declinedTick > 0)
     .filter(([id, { matchIndex }]) => id !== options.id && matchIndex === log.lastIndex)
     .map(([id]) => id)
     .sort();
-  const next = witnesses.find((id) => id > options.id) ?? witnesses[0];
+  // The servers take turns in the order of their ids, so that each of them gets to lead.
+  const next = candidates.find((id) => id > options.id) ?? candidates[0];
   if (next === undefined) return;
   askToCampaign(state, next);
   becomeFollower(state, state.currentTerm, null);
@@ -60,9 +62,9 @@ function leaveToOtherWitness(state: RaftState): void {
 function heardVoters({ log, options, progress, ticks }: RaftState): (readonly [ServerId, Progress])[] {
   const heard: (readonly [ServerId, Progress])[] = [];
   for (const voter of [...log.configuration.voters, ...log.configuration.outgoing]) {
-    const known = progress.get(voter);
-    if (known !== undefined && ticks - known.heardTick < options.electionTimeoutTicks)
-      heard.push([voter, known]);
+    const voterProgress = progress.get(voter);
+    if (voterProgress !== undefined && ticks - voterProgress.heardTick < options.electionTimeoutTicks)
+      heard.push([voter, voterProgress]);
   }
   return heard;
 }
@@ -88,6 +90,6 @@ export function leastDataDurable(state: RaftState): LogIndex {
 export function witnessCompactable(state: RaftState): LogIndex {
   const { log, options } = state;
   if (!isWitness(state, options.id)) return log.base.index;
-  const known = state.role === "leader" ? leastDataDurable(state) : state.dataDurableIndex;
-  return logIndex(Math.max(log.base.index, Math.min(known, state.appliedIndex)));
+  const durableIndex = state.role === "leader" ? leastDataDurable(state) : state.dataDurableIndex;
+  return logIndex(Math.max(log.base.index, Math.min(durableIndex, state.appliedIndex)));
 }

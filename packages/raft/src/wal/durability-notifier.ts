@@ -20,7 +20,7 @@ export class DurabilityNotifier {
   #durableSeq: number;
   /** Sorted by `seq`. New waiters nearly always belong at the end. */
   #waiters: Waiter[] = [];
-  #ended: Error | null = null;
+  #endError: Error | null = null;
   readonly #onCallbackError: (error: unknown) => void;
 
   /** By default, an exception from a callback is rethrown as an uncaught exception. */
@@ -39,9 +39,9 @@ export class DurabilityNotifier {
   }
 
   wait(seq: number, callback: DurabilityCallback): void {
-    const ended = this.#ended;
-    if (ended !== null || seq <= this.#durableSeq) {
-      queueMicrotask(() => this.#call(callback, ended));
+    const endError = this.#endError;
+    if (endError !== null || seq <= this.#durableSeq) {
+      queueMicrotask(() => this.#call(callback, endError));
       return;
     }
     const waiter = { seq, callback };
@@ -51,15 +51,15 @@ export class DurabilityNotifier {
 
   /** Marks all positions up to `seq` as durable. A lower `seq` than before is ignored. */
   advance(seq: number): void {
-    if (this.#ended !== null || seq <= this.#durableSeq) return;
+    if (this.#endError !== null || seq <= this.#durableSeq) return;
     this.#durableSeq = seq;
     this.#release(this.#firstAbove(seq), null);
   }
 
   /** Fails all current and future waiters. Only the first error is kept. */
   end(error: Error): void {
-    if (this.#ended !== null) return;
-    this.#ended = error;
+    if (this.#endError !== null) return;
+    this.#endError = error;
     this.#release(this.#waiters.length, error);
   }
 

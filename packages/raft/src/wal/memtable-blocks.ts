@@ -27,8 +27,8 @@ export class MemtableBlocks {
   readonly #blocksMax: number;
   readonly #spares: Block[] = [];
   /** The number of standard-size blocks, including spares. */
-  #blocks = 0;
-  #filling: Block = { bytes: Buffer.alloc(0), used: 0, runs: 0 };
+  #blockCount = 0;
+  #currentBlock: Block = { bytes: Buffer.alloc(0), used: 0, runs: 0 };
 
   /** `bytesMax` is the memtable's size limit. Released blocks are pooled up to about that size, and freed beyond it. */
   constructor(bytesMax: number) {
@@ -38,14 +38,14 @@ export class MemtableBlocks {
 
   /** Ensures that the next `copy` has room for at least `bytes`, and returns the available room. */
   roomFor(bytes: number): number {
-    const { bytes: memory, used } = this.#filling;
-    if (used + bytes > memory.length) this.#begin(bytes);
-    return this.#filling.bytes.length - this.#filling.used;
+    const { bytes: memory, used } = this.#currentBlock;
+    if (used + bytes > memory.length) this.#beginBlock(bytes);
+    return this.#currentBlock.bytes.length - this.#currentBlock.used;
   }
 
   /** Appends source[from, to) to the current block and returns that block. The copy ends at `block.used`. */
   copy(source: Buffer, from: number, to: number): Block {
-    const block = this.#filling;
+    const block = this.#currentBlock;
     source.copy(block.bytes, block.used, from, to);
     block.used += to - from;
     return block;
@@ -56,24 +56,25 @@ export class MemtableBlocks {
     block.runs -= 1;
     if (block.runs > 0) return;
     block.used = 0;
-    if (block !== this.#filling) this.#giveBack(block);
+    if (block !== this.#currentBlock) this.#giveBack(block);
   }
 
-  #begin(bytes: number): void {
-    const before = this.#filling;
-    if (bytes > this.#blockBytes) this.#filling = { bytes: Buffer.allocUnsafeSlow(bytes), used: 0, runs: 0 };
-    else this.#filling = this.#spares.pop() ?? this.#allocate();
-    if (before.runs === 0) this.#giveBack(before);
+  #beginBlock(bytes: number): void {
+    const previousBlock = this.#currentBlock;
+    if (bytes > this.#blockBytes)
+      this.#currentBlock = { bytes: Buffer.allocUnsafeSlow(bytes), used: 0, runs: 0 };
+    else this.#currentBlock = this.#spares.pop() ?? this.#allocate();
+    if (previousBlock.runs === 0) this.#giveBack(previousBlock);
   }
 
   #allocate(): Block {
-    this.#blocks += 1;
+    this.#blockCount += 1;
     return { bytes: Buffer.allocUnsafeSlow(this.#blockBytes), used: 0, runs: 0 };
   }
 
   #giveBack(block: Block): void {
     if (block.bytes.length !== this.#blockBytes) return;
-    if (this.#blocks <= this.#blocksMax) this.#spares.push(block);
-    else this.#blocks -= 1;
+    if (this.#blockCount <= this.#blocksMax) this.#spares.push(block);
+    else this.#blockCount -= 1;
   }
 }

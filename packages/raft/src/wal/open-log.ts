@@ -38,9 +38,9 @@ export async function openLog(options: Required<LogWriterOptions>): Promise<Open
     onSynced: options.onSynced,
   });
   try {
-    await begin(appender);
-    const kept = await removeEmpty(fileSystem, dir, recovery.segments);
-    appender.segments.unshift(...kept.map(segmentUse));
+    await writeFirstBatch(appender);
+    const nonEmptySegments = await removeEmpty(fileSystem, dir, recovery.segments);
+    appender.segments.unshift(...nonEmptySegments.map(segmentUse));
   } catch (error) {
     await appender.close();
     throw error;
@@ -48,7 +48,7 @@ export async function openLog(options: Required<LogWriterOptions>): Promise<Open
   return { appender, groups: recovery.groups, lastSeq: recovery.lastSeq };
 }
 
-function begin(appender: WalAppender): Promise<void> {
+function writeFirstBatch(appender: WalAppender): Promise<void> {
   return new Promise((resolve, reject) => {
     appender.append([], (error) => (error === null ? resolve() : reject(error)));
   });

@@ -20,8 +20,8 @@ export class SegmentPreparer {
   isReady = false;
   readonly #options: PreparerOptions;
   #nextNumber: number;
-  /** Never rejects. A failure is thrown later, by `take`. */
-  #prepared: Promise<Prepared> | null = null;
+  /** Never rejects. A failure is thrown later, by `take`. It is null before `prepare`, and again after `take`. */
+  #preparation: Promise<Prepared> | null = null;
 
   constructor(options: PreparerOptions) {
     this.#options = options;
@@ -29,23 +29,23 @@ export class SegmentPreparer {
   }
 
   prepare(): Promise<Prepared> {
-    this.#prepared ??= this.#make();
-    return this.#prepared;
+    this.#preparation ??= this.#make();
+    return this.#preparation;
   }
 
   /** Returns the next segment once it is ready, grown to at least `bytesMin`. */
   async take(bytesMin: number): Promise<OpenSegment> {
-    let prepared = await this.prepare();
-    this.#prepared = null;
-    if ("error" in prepared && (isOutOfFiles(prepared.error) || isOutOfSpace(prepared.error))) {
+    let outcome = await this.prepare();
+    this.#preparation = null;
+    if ("error" in outcome && (isOutOfFiles(outcome.error) || isOutOfSpace(outcome.error))) {
       // The background attempt may have failed hours ago, so try again. This uses a new file, so it does not break the
       // rule that a failed write is never retried (W1).
-      prepared = await this.prepare();
-      this.#prepared = null;
+      outcome = await this.prepare();
+      this.#preparation = null;
     }
     this.isReady = false;
-    if ("error" in prepared) throw prepared.error;
-    const { segment } = prepared;
+    if ("error" in outcome) throw outcome.error;
+    const { segment } = outcome;
     return segment.bytes < bytesMin ? growSegment(segment, bytesMin) : segment;
   }
 
@@ -71,12 +71,12 @@ export class SegmentPreparer {
 
   /** Waits for any preparation in progress. With `remove`, deletes the spares and the unused segment. */
   async close(options: { readonly remove: boolean }): Promise<void> {
-    const prepared = await this.#prepared;
-    this.#prepared = null;
+    const outcome = await this.#preparation;
+    this.#preparation = null;
     if (options.remove)
       for (const spare of this.spares.splice(0)) await this.#options.fileSystem.unlink(spare);
-    if (prepared === null || "error" in prepared) return;
-    await prepared.segment.file.close();
-    if (options.remove) await this.#options.fileSystem.unlink(prepared.segment.path);
+    if (outcome === null || "error" in outcome) return;
+    await outcome.segment.file.close();
+    if (options.remove) await this.#options.fileSystem.unlink(outcome.segment.path);
   }
 }

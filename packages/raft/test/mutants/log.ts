@@ -148,8 +148,8 @@ export const LOG_MUTANTS: readonly Mutant[] = [
     "new DurabilityNotifier(0 * log.lastSeq)",
   ]),
   openLog("W8", "segments and bytes are those of the newest segment alone until it is full", [
-    "    appender.segments.unshift(...kept.map(segmentUse));",
-    "    appender.segments.unshift(...kept.map(segmentUse).slice(-1));",
+    "    appender.segments.unshift(...nonEmptySegments.map(segmentUse));",
+    "    appender.segments.unshift(...nonEmptySegments.map(segmentUse).slice(-1));",
   ]),
   fileSystem("W9", "what the system did not take of a write is never written", [
     "    else if (written >= bytes) done(null);",

@@ -113,8 +113,8 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     "  if (state.transfer !== null || state.ticks >= 0) return;\n",
   ]),
   witness("R24", "a witness compacts what a data member does not have yet", [
-    "  return logIndex(Math.max(log.base.index, Math.min(known, state.appliedIndex)));",
-    "  return logIndex(Math.max(log.base.index, known * 0 + state.appliedIndex));",
+    "  return logIndex(Math.max(log.base.index, Math.min(durableIndex, state.appliedIndex)));",
+    "  return logIndex(Math.max(log.base.index, durableIndex * 0 + state.appliedIndex));",
   ]),
   witness("R24", "a witness compacts what a data member lacks whose removal is not committed", [
     "for (const configuration of state.log.configurationsFrom(state.commitIndex)) {",
@@ -128,8 +128,8 @@ export const MEMBER_MUTANTS: readonly Mutant[] = [
     "R24",
     "a witness that has the base alone, and nothing that the data members lack, keeps one from leading that has it",
     [
-      "  if (needsCompacted && !canHelp) leaveToOtherWitness(state);\n",
-      "  if (needsCompacted && !canHelp && state.ticks < 0) leaveToOtherWitness(state);\n",
+      "  if (needsCompacted && !canCatchUp) leaveToOtherWitness(state);\n",
+      "  if (needsCompacted && !canCatchUp && state.ticks < 0) leaveToOtherWitness(state);\n",
     ],
   ),
   replication("R24", "the base that a witness lost on the way is never sent again", [

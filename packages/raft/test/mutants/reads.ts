@@ -55,8 +55,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     ["[...waiting, ...waitingForMajority]", "waitingForMajority"],
   ),
   lease("R19", "a lease runs from when the answer came (raft-rs #234)", [
-    "  const from = Math.min(sent, state.nowMicros);",
-    "  const from = Math.max(sent, state.nowMicros);",
+    "  const from = Math.min(quorumSentMicros, state.nowMicros);",
+    "  const from = Math.max(quorumSentMicros, state.nowMicros);",
   ]),
   lease("R19", "a lease that has ended is used", [
     "state.nowMicros < end ? end : null",
@@ -83,8 +83,8 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   leaseTested("R19", "what was promised for a shorter timeout makes a lease of the longer one", [
-    "  if (sent <= state.leaseSinceMicros) return null;\n",
-    "  if (sent <= 0) return null;\n",
+    "  if (quorumSentMicros <= state.leaseSinceMicros) return null;\n",
+    "  if (quorumSentMicros <= 0) return null;\n",
   ]),
   leaseTested(
     "R19",

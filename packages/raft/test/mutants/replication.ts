@@ -26,8 +26,8 @@ export const REPLICATION_MUTANTS: readonly Mutant[] = [
     "return Math.ceil(voters / 2);",
   ]),
   heartbeat("R10", "a follower is told to commit what it may have other entries for", [
-    "commitIndex: logIndex(Math.min(known.matchIndex, state.commitIndex)),",
-    "commitIndex: logIndex(Math.max(0 * known.matchIndex, state.commitIndex)),",
+    "commitIndex: logIndex(Math.min(peerProgress.matchIndex, state.commitIndex)),",
+    "commitIndex: logIndex(Math.max(0 * peerProgress.matchIndex, state.commitIndex)),",
   ]),
   appendRequest(
     "R10",

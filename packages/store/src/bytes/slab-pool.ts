@@ -62,6 +62,7 @@ export class SlabPool {
 
 /** Rounds up to one of eight size classes per power of two, which wastes at most a ninth of a slab. */
 function roundedUp(bytes: number): number {
+  // The highest set bit is bit 31 - clz32, and the step is an eighth of its value.
   const step = 1 << Math.max(0, 28 - Math.clz32(bytes));
   return Math.ceil(bytes / step) * step;
 }

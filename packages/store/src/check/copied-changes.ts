@@ -13,54 +13,54 @@ const HEADER = new RecordHeader();
  * in `sub` order, so the change with the highest `sub` so far is held back until its revision is complete.
  */
 export class CopiedChanges {
-  readonly #empty = new EmptyRevisions();
+  readonly #emptyRevisions = new EmptyRevisions();
   /** The last revision that has been classified as empty or non-empty. */
-  #reached: number;
-  readonly #last: number;
-  #held: { key: Buffer; record: Buffer; readonly revision: number; readonly sub: number } | null = null;
+  #classifiedUpTo: number;
+  readonly #sourceRevision: number;
+  #heldChange: { key: Buffer; record: Buffer; readonly revision: number; readonly sub: number } | null = null;
 
   /**
    * Takes the source's position. A revision without changes is recorded as empty only if it is above `floor`, because
    * compaction may have removed the changes of the other revisions.
    */
   constructor({ floor, revision }: { readonly floor: number; readonly revision: number }) {
-    this.#reached = floor;
-    this.#last = revision;
+    this.#classifiedUpTo = floor;
+    this.#sourceRevision = revision;
   }
 
   /** Adds the next unpacked change. The caller must not reuse its bytes until it calls `pause` or `end`. */
   add(batch: DatabaseBatch, key: Buffer, record: Buffer): void {
     const revision = revisionOfChange(key);
     this.passed(revision);
-    if (this.#held?.revision !== revision) this.end(batch);
+    if (this.#heldChange?.revision !== revision) this.end(batch);
     HEADER.read(record, 0, record.length);
-    const [held, { sub }] = [this.#held, HEADER];
-    if (held !== null && held.sub > sub) {
+    const [heldChange, { sub }] = [this.#heldChange, HEADER];
+    if (heldChange !== null && heldChange.sub > sub) {
       putFollowed(batch, key, record);
       return;
     }
-    if (held !== null) putFollowed(batch, held.key, held.record);
-    this.#held = { key, record, revision, sub };
+    if (heldChange !== null) putFollowed(batch, heldChange.key, heldChange.record);
+    this.#heldChange = { key, record, revision, sub };
   }
 
   /** Records that a revision has a change. Changes in packs bypass `add`, so the caller must call this for them. */
   passed(revision: number): void {
-    if (revision <= this.#reached || revision > this.#last) return;
-    this.#empty.add(this.#reached + 1, revision - 1);
-    this.#reached = revision;
+    if (revision <= this.#classifiedUpTo || revision > this.#sourceRevision) return;
+    this.#emptyRevisions.add(this.#classifiedUpTo + 1, revision - 1);
+    this.#classifiedUpTo = revision;
   }
 
   /** Copies the held-back change, so that the caller may reuse its buffer. */
   pause(): void {
-    if (this.#held === null) return;
-    this.#held.key = Buffer.from(this.#held.key);
-    this.#held.record = Buffer.from(this.#held.record);
+    if (this.#heldChange === null) return;
+    this.#heldChange.key = Buffer.from(this.#heldChange.key);
+    this.#heldChange.record = Buffer.from(this.#heldChange.record);
   }
 
   /** Writes the held-back change as the last one of its revision. */
   end(batch: DatabaseBatch): void {
-    if (this.#held !== null) batch.put(this.#held.key, this.#held.record);
-    this.#held = null;
+    if (this.#heldChange !== null) batch.put(this.#heldChange.key, this.#heldChange.record);
+    this.#heldChange = null;
   }
 
   /**
@@ -68,8 +68,8 @@ export class CopiedChanges {
    * source's revision, and the additional revisions then count as empty.
    */
   emptyUpTo(revision: number): EmptyRevisions {
-    this.#empty.add(this.#reached + 1, revision);
-    this.#reached = revision;
-    return this.#empty;
+    this.#emptyRevisions.add(this.#classifiedUpTo + 1, revision);
+    this.#classifiedUpTo = revision;
+    return this.#emptyRevisions;
   }
 }

@@ -17,13 +17,13 @@ export class RecordsAudit {
   readonly #position: Position;
   readonly #location: string;
   readonly #tally: RevisionTally;
-  readonly #marks: SeenRecords;
+  readonly #leaseMarks: SeenRecords;
   readonly #oldChanges: SeenRecords;
   readonly #header = new RecordHeader();
 
   constructor(position: Position, emptyRevisions: EmptyRevisions, location: string, file: SpillFile) {
     const { floor } = position;
-    this.#marks = new SeenRecords(file);
+    this.#leaseMarks = new SeenRecords(file);
     this.#oldChanges = new SeenRecords(file);
     this.#position = position;
     this.#location = location;
@@ -32,8 +32,8 @@ export class RecordsAudit {
 
   /** Adds a record of LevelDB. @throws {StoreCorruptError} a record that should precede this one is missing. */
   add(recordKey: Buffer, record: Buffer): void {
-    if (recordKey[0] === ATTACHED) this.#marks.add(revisionOfChange(recordKey), userKeyOf(recordKey));
-    else this.#change(recordKey, record);
+    if (recordKey[0] === ATTACHED) this.#leaseMarks.add(revisionOfChange(recordKey), userKeyOf(recordKey));
+    else this.#addChange(recordKey, record);
   }
 
   /**
@@ -50,13 +50,13 @@ export class RecordsAudit {
     if (fault !== null) throw damaged(this.#location, key.toString("latin1"), fault);
     if (modRevision > revision) throw undoneVersion(this.#location, Buffer.from(key), modRevision);
     if (version > 0) this.#expectChange(key, modRevision);
-    if (lease === 0 || this.#marks.mayHave(lease, key)) return;
+    if (lease === 0 || this.#leaseMarks.mayHave(lease, key)) return;
     throw missingMark(this.#location, Buffer.from(key), lease);
   }
 
   /** Call this between records, so that the audit's memory does not grow with the store (S15). */
   async spill(): Promise<void> {
-    for (const seen of [this.#marks, this.#oldChanges]) if (seen.isFull) await seen.spill();
+    for (const seen of [this.#leaseMarks, this.#oldChanges]) if (seen.isFull) await seen.spill();
   }
 
   /**
@@ -65,8 +65,8 @@ export class RecordsAudit {
    */
   async *end(): AsyncGenerator<void, void, void> {
     this.#tally.end(this.#position.revision);
-    yield* this.#marks.compare();
-    const lease = this.#marks.missing;
+    yield* this.#leaseMarks.compare();
+    const lease = this.#leaseMarks.missing;
     if (lease !== null) throw new StoreCorruptError(this.#location, `a mark of lease ${lease}`, "none");
     yield* this.#oldChanges.compare();
     const revision = this.#oldChanges.missing;
@@ -75,7 +75,7 @@ export class RecordsAudit {
     throw new StoreCorruptError(this.#location, `a change at revision ${revision}`, "none", { revisions });
   }
 
-  #change(recordKey: Buffer, record: Buffer): void {
+  #addChange(recordKey: Buffer, record: Buffer): void {
     const fault = this.#header.read(record, 0, record.length);
     if (fault !== null) throw damaged(this.#location, userKeyOf(recordKey).toString("latin1"), fault);
     const { modRevision, sub, previous, version } = this.#header;

@@ -15,10 +15,11 @@ export interface TallySource {
  */
 export class RevisionTally {
   readonly #source: TallySource;
+  /** The revision being counted. It starts just before the first one, as if that were complete with 0 changes. */
   #revision: number;
-  #found = 0;
+  #count = 0;
   /** The expected count, or null until the revision's last change has been seen. */
-  #expected: number | null = 0;
+  #expectedCount: number | null = 0;
 
   constructor(from: number, source: TallySource) {
     this.#revision = from - 1;
@@ -33,19 +34,19 @@ export class RevisionTally {
     if (revision !== this.#revision) {
       this.end(revision - 1);
       this.#revision = revision;
-      this.#found = 0;
-      this.#expected = null;
+      this.#count = 0;
+      this.#expectedCount = null;
     }
-    this.#found += 1;
-    if ((flags & FOLLOWED) === 0) this.#expected = sub + 1;
+    this.#count += 1;
+    if ((flags & FOLLOWED) === 0) this.#expectedCount = sub + 1;
   }
 
   /** Checks that all revisions up to `last` are complete. @throws {StoreCorruptError} a change is missing. */
   end(last: number): void {
     const revision = this.#revision;
-    if (this.#found !== this.#expected) {
-      const expected = `${this.#expected ?? `more than ${this.#found}`} changes at revision ${revision}`;
-      throw this.#missing({ from: revision, to: revision }, expected, `${this.#found}`);
+    if (this.#count !== this.#expectedCount) {
+      const expected = `${this.#expectedCount ?? `more than ${this.#count}`} changes at revision ${revision}`;
+      throw this.#missing({ from: revision, to: revision }, expected, `${this.#count}`);
     }
     if (revision >= last) return;
     const from = this.#source.emptyRevisions.skip(revision + 1);

@@ -47,6 +47,7 @@ export class SpillFile {
     await Promise.all([this.#writable?.close(), this.#readable?.close()]);
   }
 
+  /** Returns the file from which the bytes can be read back, or null if they were not written. */
   async #append(bytes: Buffer): Promise<ReadableFile | null> {
     try {
       if (!(await this.hasRoom())) return null;

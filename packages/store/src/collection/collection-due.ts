@@ -27,18 +27,18 @@ export interface CollectionDueOptions {
  */
 export class CollectionDue {
   readonly #options: CollectionDueOptions;
-  /** The revisions of the last two checkpoints. */
-  #before: number;
-  #last: number;
-  #beforeMs = 0;
+  /** The revisions and times of the last two checkpoints. */
+  #previousRevision: number;
+  #lastRevision: number;
+  #previousMs = 0;
   #lastMs = performance.now();
   #isQuiet = false;
   #timer: Timer | null = null;
 
   constructor(options: CollectionDueOptions) {
     this.#options = options;
-    this.#before = options.position.revision;
-    this.#last = options.position.revision;
+    this.#previousRevision = options.position.revision;
+    this.#lastRevision = options.position.revision;
     this.#timer = setTimeout(options.onQuiet, START_MS).unref();
   }
 
@@ -46,9 +46,9 @@ export class CollectionDue {
     const { onQuiet, position, quietMs = QUIET_MS } = this.#options;
     this.stop();
     this.#isQuiet = false;
-    this.#before = this.#last;
-    this.#last = position.revision;
-    this.#beforeMs = this.#lastMs;
+    this.#previousRevision = this.#lastRevision;
+    this.#lastRevision = position.revision;
+    this.#previousMs = this.#lastMs;
     this.#lastMs = performance.now();
     this.#timer = setTimeout(() => {
       this.#isQuiet = true;
@@ -59,14 +59,16 @@ export class CollectionDue {
   /** Revisions written per millisecond between the last two checkpoints, or 0 if the store is idle. */
   get writtenPerMs(): number {
     if (this.#isQuiet) return 0;
-    return (this.#last - this.#before) / Math.max(1, this.#lastMs - this.#beforeMs);
+    return (this.#lastRevision - this.#previousRevision) / Math.max(1, this.#lastMs - this.#previousMs);
   }
 
   /** Returns true if the revisions in (collected, to] should be collected now. */
   async isDue(collected: number, to: number): Promise<boolean> {
-    if (this.#isQuiet || (await this.#bytes(this.#before, this.#last)) < BUSY_BYTES) return true;
-    const others = (await this.#bytes(0, collected)) + (await this.#bytes(to, this.#last));
-    return (await this.#bytes(collected, to)) >= others;
+    if (this.#isQuiet || (await this.#diskBytes(this.#previousRevision, this.#lastRevision)) < BUSY_BYTES)
+      return true;
+    const remainingBytes =
+      (await this.#diskBytes(0, collected)) + (await this.#diskBytes(to, this.#lastRevision));
+    return (await this.#diskBytes(collected, to)) >= remainingBytes;
   }
 
   stop(): void {
@@ -75,7 +77,7 @@ export class CollectionDue {
   }
 
   /** Returns the disk size of the changes in the revisions (from, to]. */
-  #bytes(from: number, to: number): Promise<number> {
+  #diskBytes(from: number, to: number): Promise<number> {
     const { gte, lt } = changesIn(from + 1, Math.max(from, to) + 1);
     return this.#options.database.approximateSize(gte, lt);
   }

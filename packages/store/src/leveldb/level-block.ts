@@ -49,6 +49,8 @@ export class BlockEntry {
       this.read(block, at);
       return compareKeys(this.key, 0, this.keyBytes, key, 0, key.length);
     };
+    // A binary search finds the last restart point before `key`, and a linear search continues from there. The words
+    // after `end` are the restart offsets and their count, so the last offset is the second word from the end.
     let [low, high] = [0, (block.length - end) / 4 - 2];
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
@@ -69,15 +71,16 @@ export class BlockEntry {
   read(block: Buffer, at: number): void {
     const reader = this.#reader;
     reader.open(block, at);
-    const shared = reader.next();
-    const own = reader.next();
+    const sharedBytes = reader.next();
+    const unsharedBytes = reader.next();
     const valueBytes = reader.next();
-    this.valueFrom = reader.at + own;
+    this.valueFrom = reader.at + unsharedBytes;
     this.valueTo = this.valueFrom + valueBytes;
-    if (this.valueTo > block.length || shared > this.key.length) throw new RangeError("a malformed entry");
-    this.key = withRoom(this.key, shared, own);
-    copyBytes(block, reader.at, this.valueFrom, this.key, shared);
-    this.keyBytes = shared + own - KEY_SUFFIX_BYTES;
+    if (this.valueTo > block.length || sharedBytes > this.key.length)
+      throw new RangeError("a malformed entry");
+    this.key = withRoom(this.key, sharedBytes, unsharedBytes);
+    copyBytes(block, reader.at, this.valueFrom, this.key, sharedBytes);
+    this.keyBytes = sharedBytes + unsharedBytes - KEY_SUFFIX_BYTES;
     if (this.keyBytes < 0 || (this.key[this.keyBytes] ?? 0) > IS_VALUE)
       throw new RangeError("a malformed key");
   }

@@ -14,14 +14,14 @@ import { uncompressed } from "./snappy.js";
 export class TableReads {
   readonly #location: string;
   readonly #indexBytesMax: number;
-  readonly #search = new BlockEntry();
+  readonly #entry = new BlockEntry();
   readonly #reader = new VarintReader();
   readonly #scratch = new Scratch();
   /** The index blocks by the number of their table, oldest first. */
   readonly #indexes = new Map<number, Buffer>();
   #indexBytes = 0;
   /** The block read last. A change is looked up under its pack's key and its own, which are usually in one block. */
-  #last: { readonly table: LevelTable; readonly at: number; readonly block: Buffer } | null = null;
+  #lastBlock: { readonly table: LevelTable; readonly at: number; readonly block: Buffer } | null = null;
 
   constructor(location: string, indexBytesMax: number) {
     this.#location = location;
@@ -33,8 +33,8 @@ export class TableReads {
     for (const run of runs) {
       const [table] = overlapping(run, { smallest: key, largest: key });
       const block = table === undefined ? null : this.#blockOf(table, key);
-      if (block === null || this.#search.seek(block, key) !== 0) continue;
-      const { isValue, valueFrom, valueTo } = this.#search;
+      if (block === null || this.#entry.seek(block, key) !== 0) continue;
+      const { isValue, valueFrom, valueTo } = this.#entry;
       return isValue ? Buffer.from(block.subarray(valueFrom, valueTo)) : undefined;
     }
     return undefined;
@@ -42,12 +42,12 @@ export class TableReads {
 
   #blockOf(table: LevelTable, key: Buffer): Buffer | null {
     const index = this.#indexes.get(table.number) ?? this.#readIndex(table);
-    if (this.#search.seek(index, key) < 0) return null;
-    this.#reader.open(index, this.#search.valueFrom);
+    if (this.#entry.seek(index, key) < 0) return null;
+    this.#reader.open(index, this.#entry.valueFrom);
     const at = this.#reader.next();
-    if (this.#last?.table === table && this.#last.at === at) return this.#last.block;
+    if (this.#lastBlock?.table === table && this.#lastBlock.at === at) return this.#lastBlock.block;
     const block = this.#readBlock(table, at, this.#reader.next());
-    this.#last = { table, at, block };
+    this.#lastBlock = { table, at, block };
     return block;
   }
 
@@ -55,8 +55,8 @@ export class TableReads {
     const footer = parseFooter(this.#read(table, table.bytes - FOOTER_BYTES, FOOTER_BYTES));
     if (footer === null) throw new RangeError("a table without a footer");
     const { from, to } = footer.index;
-    const read = this.#readBlock(table, from, to - from);
-    const index = Buffer.allocUnsafeSlow(read.length).fill(read);
+    const scratchBlock = this.#readBlock(table, from, to - from);
+    const index = Buffer.allocUnsafeSlow(scratchBlock.length).fill(scratchBlock);
     this.#indexes.set(table.number, index);
     this.#indexBytes += index.length;
     for (const [number, { length }] of this.#indexes) {
@@ -68,6 +68,7 @@ export class TableReads {
   }
 
   #readBlock(table: LevelTable, at: number, length: number): Buffer {
+    // The byte after a block gives its compression.
     const bytes = this.#read(table, at, length + 1);
     const block = bytes.subarray(0, length);
     return bytes[length] === UNCOMPRESSED ? block : uncompressed(block);
@@ -76,7 +77,8 @@ export class TableReads {
   /** The file is opened each time, which takes microseconds and spares a descriptor for each of thousands of tables. */
   #read(table: LevelTable, at: number, length: number): Buffer {
     if (at + length > table.bytes) throw new RangeError("the block is not in its table");
-    this.#last = null;
+    // The cached block may be a view of the scratch buffer, which is about to be overwritten.
+    this.#lastBlock = null;
     const bytes = this.#scratch.take(length);
     const file = openSync(join(this.#location, levelTableName(table.number)), "r");
     try {

@@ -20,27 +20,27 @@ export class MutableKeyRef implements KeyRef {
  */
 export class KeyList {
   readonly #slabs: Buffer[] = [];
-  /** The index of the slab being filled. Initially there is none, and `#used` forces an allocation. */
-  #slab = -1;
-  #used = SLAB_BYTES + 1;
+  /** The index of the slab being filled. Initially there is none, and `#usedBytes` forces an allocation. */
+  #slabIndex = -1;
+  #usedBytes = SLAB_BYTES + 1;
   #count = 0;
   /** Three numbers per key: its slab, its start offset and its end offset. */
   #bounds = new Uint32Array(3 * KEYS_MIN);
 
   add(source: Buffer, from: number, to: number): void {
     const length = to - from;
-    if (this.#used + length > SLAB_BYTES) {
-      this.#slab += 1;
-      this.#used = 0;
-      const spare = this.#slabs[this.#slab];
+    if (this.#usedBytes + length > SLAB_BYTES) {
+      this.#slabIndex += 1;
+      this.#usedBytes = 0;
+      const spare = this.#slabs[this.#slabIndex];
       if (spare === undefined || spare.length < length)
-        this.#slabs[this.#slab] = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, length));
+        this.#slabs[this.#slabIndex] = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES, length));
     }
-    const slab = this.#slab;
+    const slab = this.#slabIndex;
     const bytes = this.#slabs[slab] as Buffer;
-    const start = this.#used;
+    const start = this.#usedBytes;
     copyBytes(source, from, to, bytes, start);
-    this.#used = start + length;
+    this.#usedBytes = start + length;
     const at = 3 * this.#count;
     if (at === this.#bounds.length) {
       const larger = new Uint32Array(2 * at);
@@ -49,15 +49,15 @@ export class KeyList {
     }
     this.#bounds[at] = slab;
     this.#bounds[at + 1] = start;
-    this.#bounds[at + 2] = this.#used;
+    this.#bounds[at + 2] = this.#usedBytes;
     this.#count += 1;
   }
 
   clear(): void {
-    const large = this.#slabs.findIndex((slab) => slab.length > SLAB_BYTES);
-    this.#slabs.length = Math.min(large < 0 ? this.#slabs.length : large, SLABS_KEPT_MAX);
-    this.#slab = -1;
-    this.#used = SLAB_BYTES + 1;
+    const firstOversized = this.#slabs.findIndex((slab) => slab.length > SLAB_BYTES);
+    this.#slabs.length = Math.min(firstOversized < 0 ? this.#slabs.length : firstOversized, SLABS_KEPT_MAX);
+    this.#slabIndex = -1;
+    this.#usedBytes = SLAB_BYTES + 1;
     this.#count = 0;
   }
 

@@ -66,10 +66,12 @@ export class LatestEntries implements EntrySource {
     const headerTo = endBeforeStamp(source, headerFrom, valueFrom);
     const valueBytes = isInline ? to - valueFrom : 0;
     const recordBytes = headerTo - headerFrom + valueBytes;
+    // The extra byte is the key's prefix, LATEST.
     const keyBytes = 1 + headerFrom - keyFrom;
     const bytes = withRoom(this.bytes, 0, LENGTHS_BYTES_MAX + keyBytes + recordBytes);
     this.bytes = bytes;
     const { offsets } = this;
+    // The record's length is stored plus one, because 0 marks a removal.
     offsets.keyFrom = writeVarint(bytes, writeVarint(bytes, 0, keyBytes), recordBytes + 1);
     offsets.keyTo = offsets.keyFrom + keyBytes;
     offsets.to = offsets.keyTo + recordBytes;

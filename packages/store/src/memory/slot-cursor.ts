@@ -39,6 +39,7 @@ export class SlotCursor {
       heads.shift();
       return slot;
     }
+    // The first cursor has a new key, so one step of an insertion sort puts it in its place.
     let at = 1;
     for (; at < heads.length; at++) {
       const other = heads[at] as RunCursor;
@@ -70,26 +71,26 @@ class RunCursor {
   readonly #run: Uint32Array;
   readonly #step: 1 | -1;
   #at: number;
-  #left: number;
+  #slotsLeft: number;
 
   constructor(keys: KeyList, { run, from, to }: RunPart, step: 1 | -1) {
     this.#keys = keys;
     this.#run = run;
     this.#step = step;
     this.#at = step === 1 ? from : to - 1;
-    this.#left = to - from;
+    this.#slotsLeft = to - from;
   }
 
   next(): boolean {
-    if (this.#left === 0) return false;
+    if (this.#slotsLeft === 0) return false;
     const run = this.#run;
     const at = this.#at;
-    if (this.#left % AHEAD === 0)
+    if (this.#slotsLeft % AHEAD === 0)
       for (let i = 0; i < AHEAD; i++) this.#keys.prefetch(run[at + i * this.#step] as number);
     this.slot = (run[at] as number) | 0;
     this.#keys.locate(this.slot, this.keyRef);
     this.#at = at + this.#step;
-    this.#left -= 1;
+    this.#slotsLeft -= 1;
     return true;
   }
 }

@@ -27,11 +27,11 @@ export class History {
   at(latest: Version, key: Buffer, revision: number): Version | null {
     let version = latest;
     while (version.modRevision > revision) {
-      const older = stepBack(version, revision);
+      const olderRevision = stepBack(version, revision);
       // If version 1, which created the key, is newer than `revision`, the key did not exist at `revision`. Return
       // without reading the deletion before version 1, which may have been garbage-collected (S4).
-      if (older === 0 || (older <= revision && version.version === 1)) return null;
-      version = this.change(version.key, key, older);
+      if (olderRevision === 0 || (olderRevision <= revision && version.version === 1)) return null;
+      version = this.change(version.key, key, olderRevision);
     }
     return version;
   }
@@ -44,9 +44,15 @@ export class History {
 
   /** Returns the version with its value. It tries the cache first, which is ten times faster than LevelDB. */
   withValue(version: Version, key: Buffer): Version {
+    // A negative `valueStart` means that the version came without its value.
     if (version.valueStart >= 0) return version;
-    const known = this.#latest.peek(key);
-    if (known !== null && known.valueStart >= 0 && known.modRevision === version.modRevision) return known;
+    const cachedVersion = this.#latest.peek(key);
+    if (
+      cachedVersion !== null &&
+      cachedVersion.valueStart >= 0 &&
+      cachedVersion.modRevision === version.modRevision
+    )
+      return cachedVersion;
     return this.change(version.key, key, version.modRevision);
   }
 

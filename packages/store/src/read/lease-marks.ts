@@ -57,12 +57,13 @@ export async function listLeaseMarks(
       if (records.length === 0) return { marks, more: false };
       for (const [recordKey] of records) {
         const [lease, key] = [revisionOfChange(recordKey), userKeyOf(recordKey)];
+        // A mark counts only if the key's version at `revision` has that lease.
         const header = source.latest.indexedHeader(key);
-        const found =
+        const keyVersion =
           header !== null && header.modRevision <= revision ? header : peekKey(source, key, revision);
-        if (found?.lease !== lease) continue;
+        if (keyVersion?.lease !== lease) continue;
         if (marks.length === maxKeys) return { marks, more: true };
-        marks.push({ lease, key, modRevision: found.modRevision });
+        marks.push({ lease, key, modRevision: keyVersion.modRevision });
       }
     }
   } finally {

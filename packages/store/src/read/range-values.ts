@@ -11,6 +11,7 @@ export interface RangeSource extends ScanSource {
   readonly scanValueBytesMax: number;
 }
 
+/** The key hashes of the group that `prepare` last prefetched. All instances share this array. */
 const HASHES = new Int32Array(VALUES_AT_ONCE);
 
 /** Fetches the values that are too large to be stored in the tables, from the value cache or from LevelDB. */
@@ -19,9 +20,9 @@ export class RangeValues {
   readonly #entries: KeyValueList;
   /** The memtables' flushed revision when the scan began. */
   readonly #flushedRevision: number;
-  #from = 0;
+  #groupStart = 0;
   /** The number of fetched values that are small enough for a later merge to copy into the tables. */
-  #small = 0;
+  #smallValues = 0;
 
   constructor(source: RangeSource, entries: KeyValueList) {
     this.#source = source;
@@ -39,13 +40,13 @@ export class RangeValues {
       HASHES[i] = latest.hashOf(entries.keySource(at), entries.keyFrom(at), entries.keyTo(at));
     }
     latest.prefetch(HASHES, count);
-    this.#from = from;
+    this.#groupStart = from;
   }
 
   fill(at: number): void {
     const entries = this.#entries;
     const { latest } = this.#source;
-    const hash = HASHES[at - this.#from] as number;
+    const hash = HASHES[at - this.#groupStart] as number;
     const revision = entries.modRevision(at);
     const cached = latest.findValue(
       entries.keySource(at),
@@ -55,23 +56,23 @@ export class RangeValues {
       hash,
     );
     const value = cached ?? this.#read(entries.key(at), revision);
-    if (value.valueEnd - value.valueStart <= this.#source.scanValueBytesMax) this.#small += 1;
+    if (value.valueEnd - value.valueStart <= this.#source.scanValueBytesMax) this.#smallValues += 1;
     entries.setValue(at, value);
   }
 
   /** Reports how many small values were fetched. Many such fetches trigger a merge that copies them into the tables. */
   report(scan: LatestScan): void {
-    if (this.#small > 0) scan.lookedUp(this.#small, new InlinedValues(this.#source));
+    if (this.#smallValues > 0) scan.lookedUp(this.#smallValues, new InlinedValues(this.#source));
   }
 
   #read(key: Buffer, revision: number): ValueRef {
     const { history, latest, memtables } = this.#source;
-    const read = history.change(key.toString("latin1"), key, revision);
+    const version = history.change(key.toString("latin1"), key, revision);
     // `keepScanned` requires the key's latest version. A write since the scan began would either still be in memory or
     // have been flushed, so both cases are ruled out first. `keepValue` makes its own check.
     if (memtables.flushedRevision === this.#flushedRevision && latest.peek(key) === null)
-      latest.keepScanned(read);
-    else latest.keepValue(read);
-    return read;
+      latest.keepScanned(version);
+    else latest.keepValue(version);
+    return version;
   }
 }

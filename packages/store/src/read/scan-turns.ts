@@ -5,13 +5,14 @@ const TURN_MS = 2;
 
 /** The time at which scanning began in this event-loop turn, or null if it has not begun. */
 let beganMs: number | null = null;
-const waiting: (() => void)[] = [];
+const waitingScans: (() => void)[] = [];
+/** Whether a `serve` is scheduled, or its chain of `wakeNext` calls is under way. */
 let isServing = false;
 
 /** Returns true if scans may continue in this event-loop turn. All scans share one time budget. */
 export function isTimeLeft(): boolean {
   if (beganMs === null) {
-    begin();
+    startBudget();
     return true;
   }
   return performance.now() - beganMs < TURN_MS;
@@ -23,15 +24,15 @@ export function isTimeLeft(): boolean {
  */
 export function scanTurn(hasPriority: boolean): Promise<void> {
   return new Promise((resolve) => {
-    if (hasPriority) waiting.unshift(resolve);
-    else waiting.push(resolve);
+    if (hasPriority) waitingScans.unshift(resolve);
+    else waitingScans.push(resolve);
     if (isServing) return;
     isServing = true;
     setImmediate(serve);
   });
 }
 
-function begin(): void {
+function startBudget(): void {
   const began = performance.now();
   beganMs = began;
   setImmediate(() => {
@@ -40,7 +41,7 @@ function begin(): void {
 }
 
 function serve(): void {
-  begin();
+  startBudget();
   wakeNext();
 }
 
@@ -50,12 +51,12 @@ function serve(): void {
  * Node.js runs it only after all other microtasks have finished.
  */
 function wakeNext(): void {
-  const first = waiting.shift();
-  if (first === undefined) {
+  const wake = waitingScans.shift();
+  if (wake === undefined) {
     isServing = false;
     return;
   }
-  first();
+  wake();
   queueMicrotask(() => {
     nextTick(() => {
       if (isTimeLeft()) wakeNext();

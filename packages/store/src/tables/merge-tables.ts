@@ -55,23 +55,23 @@ export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise
   const cursors = tables.map((table, rank) => new TableCursor(table, ALL, { rank, isLong: true }));
   const merged = new MergedCursor(cursors, false);
   const writer = await TableWriter.create(fileSystem, path, entriesMax);
-  let fillBytes = filling?.bytesMax ?? 0;
+  let fillBytesLeft = filling?.bytesMax ?? 0;
   let turnEndMs = performance.now() + TURN_MS;
   try {
     for (let entries = 1; ; entries++) {
       if (!merged.isLoaded) await merged.load();
       const entry = merged.current;
       if (entry === null) return await writer.finish();
-      if (filling !== null && fillBytes > 0 && fill(filling, entry.bytes, entry.offsets)) {
+      if (filling !== null && fillBytesLeft > 0 && fillIfInRange(filling, entry.bytes, entry.offsets)) {
         const { bytes, offsets } = filling.filler;
         writer.add(bytes, 0, offsets);
-        fillBytes -= offsets.to - (entry.offsets.to - entry.from);
+        fillBytesLeft -= offsets.to - (entry.offsets.to - entry.from);
       } else if (!isLast || !entry.offsets.isRemoval) writer.add(entry.bytes, entry.from, entry.offsets);
       merged.advance();
       if (writer.isFull) await writer.writeOut();
-      const isLate =
+      const isTurnOver =
         filling !== null && entries % ENTRIES_PER_CLOCK_CHECK === 0 && performance.now() > turnEndMs;
-      if (entries % ENTRIES_PER_TURN !== 0 && !isLate) continue;
+      if (entries % ENTRIES_PER_TURN !== 0 && !isTurnOver) continue;
       if (!(await pause())) return null;
       turnEndMs = performance.now() + TURN_MS;
     }
@@ -80,7 +80,7 @@ export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise
   }
 }
 
-function fill({ filler, from, to }: Filling, bytes: Buffer, offsets: EntryOffsets): boolean {
+function fillIfInRange({ filler, from, to }: Filling, bytes: Buffer, offsets: EntryOffsets): boolean {
   const { isRemoval, keyFrom, keyTo } = offsets;
   if (isRemoval || compareKeys(bytes, keyFrom, keyTo, from, 0, from.length) < 0) return false;
   return compareKeys(bytes, keyFrom, keyTo, to, 0, to.length) < 0 && filler.fill(bytes, offsets);

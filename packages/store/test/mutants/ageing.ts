@@ -38,7 +38,7 @@ export const MUTANTS_OF_AGEING: readonly Mutant[] = [
   mutantsIn("tables/gaps/gap-cutter.ts", "tables/gaps")(
     "S21",
     "a flushed deletion leaves its gap's revision",
-    ["Math.max(revision, deleted)", "revision"],
+    ["Math.max(revision, deletionRevision)", "revision"],
   ),
   mutantsIn("tables/sorted-tables.ts", "tables/gaps")("S21", "a flush leaves the gaps whole", [
     "this.#gaps = cutter?.remainderOf(this.#gaps) ?? this.#gaps;",

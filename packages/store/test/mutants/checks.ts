@@ -69,7 +69,7 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       "S13",
       "damage passes since the changes of a revision are not counted",
       "check/revision-tally.ts",
-      ["if (this.#found !== this.#expected) {", "if (this.#expected === null) {"],
+      ["if (this.#count !== this.#expectedCount) {", "if (this.#expectedCount === null) {"],
     ),
     mutant("S13", "damage passes for a revision without changes", "check/revision-tally.ts", [
       "if (from > last) return;",
@@ -84,8 +84,8 @@ export const MUTANTS_OF_CHECKS: readonly Mutant[] = [
       "if (version < 0) this.#expectChange(",
     ]),
     mutant("S13", "damage passes into a snapshot as a key without its mark", "check/records-audit.ts", [
-      "if (lease === 0 || this.#marks",
-      "if (lease >= 0 || this.#marks",
+      "if (lease === 0 || this.#leaseMarks",
+      "if (lease >= 0 || this.#leaseMarks",
     ]),
     mutant("S13", "damage passes for a lease with fewer keys", "readable-store.ts", [
       "found >= expectedKeys) return;",

@@ -210,8 +210,8 @@ export const MUTANTS: readonly Mutant[] = [
     ),
   ),
   mutant("S3", "a store without a D file goes on with the records it finds", "open.ts", [
-    "Math.max(0, ...found) + 1;",
-    "Math.max(1, ...found);",
+    "Math.max(0, ...generationsOnDisk) + 1;",
+    "Math.max(1, ...generationsOnDisk);",
   ]),
   mutant("S3", "a clean close makes no checkpoint", "store.ts", [
     "if (this.#failure === null && whenDurable !== null) await",
@@ -304,8 +304,8 @@ export const MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("S4", "a read looks for a deletion that was collected", "read/history.ts", [
-    "if (older === 0 || (older <= revision && version.version === 1)) return null;",
-    "if (older === 0) return null;",
+    "if (olderRevision === 0 || (olderRevision <= revision && version.version === 1)) return null;",
+    "if (olderRevision === 0) return null;",
   ]),
   ...noticedBy(
     "checkpoint/return-to-checkpoint",

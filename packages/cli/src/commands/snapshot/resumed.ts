@@ -19,18 +19,18 @@ export async function* resumed(
   const id = first.headers["raftkv-save-id"];
   let bytes = 0;
   for (let response = first; ;) {
-    const from = bytes;
+    const bytesBefore = bytes;
     try {
-      for await (const piece of inTime(response, timeoutMs)) {
+      for await (const piece of piecesWithTimeout(response, timeoutMs)) {
         bytes += piece.length;
         yield piece;
       }
       return;
     } catch (error) {
       // A connection that delivered no bytes is not retried, or this could loop for ever.
-      if (typeof id !== "string" || bytes === from) throw error;
+      if (typeof id !== "string" || bytes === bytesBefore) throw error;
       const path = `/v1/snapshot?resume=${encodeURIComponent(id)}&from=${bytes}`;
-      const next = await answerTo(() => askAgain(path), timeoutMs);
+      const next = await retryUntilAnswered(() => askAgain(path), timeoutMs);
       if (next?.statusCode !== 206) {
         next?.destroy();
         throw error;
@@ -40,7 +40,7 @@ export async function* resumed(
   }
 }
 
-async function* inTime(response: IncomingMessage, timeoutMs: number): AsyncGenerator<Buffer> {
+async function* piecesWithTimeout(response: IncomingMessage, timeoutMs: number): AsyncGenerator<Buffer> {
   const expectData = (): NodeJS.Timeout =>
     setTimeout(() => response.destroy(new Error(`no data for ${timeoutMs} ms`)), timeoutMs);
   let silence = expectData();
@@ -57,7 +57,7 @@ async function* inTime(response: IncomingMessage, timeoutMs: number): AsyncGener
 }
 
 /** Asks until an answer comes, and returns null once `timeoutMs` have passed. */
-async function answerTo(
+async function retryUntilAnswered(
   ask: () => Promise<IncomingMessage>,
   timeoutMs: number,
 ): Promise<IncomingMessage | null> {

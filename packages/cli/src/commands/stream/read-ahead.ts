@@ -54,6 +54,7 @@ class Backlog {
   async *[Symbol.asyncIterator](): AsyncGenerator<Buffer, void, undefined> {
     while (!this.hasEnded || this.#pieces.length > 0) {
       if (this.#pieces.length === 0) await new Promise<void>((resolve) => (this.#wake = resolve));
+      // Popping from a reversed list frees each piece as soon as it has been consumed.
       const taken = this.#pieces.splice(0).toReversed();
       for (let piece = taken.pop(); piece !== undefined; piece = taken.pop()) {
         this.#bytes -= piece.length + PIECE_BYTES;
@@ -70,17 +71,18 @@ export async function readAhead(input: Readable, isVerbatim: boolean): Promise<A
   const backlog = input instanceof ReadStream ? null : new Backlog(input);
   const lines = recordLines(backlog ?? input, isVerbatim);
   const pieces: Lines[] = [];
-  let next = lines.next();
+  let pendingRead = lines.next();
   // A read error is ignored here, because `rest` throws it later.
-  let piece = await next.catch(() => null);
-  const late = sleep(ENDS_WITHIN_MS, null, { ref: false });
+  let piece = await pendingRead.catch(() => null);
+  const timeout = sleep(ENDS_WITHIN_MS, null, { ref: false });
   while (piece?.done === false && pieces.length < PIECES_MAX) {
     pieces.push(piece.value);
-    next = lines.next();
-    piece = await Promise.race([next.catch(() => null), late]);
+    pendingRead = lines.next();
+    piece = await Promise.race([pendingRead.catch(() => null), timeout]);
   }
+  // The last read is never part of `pieces`, whether or not it has finished, so the rest begins with it.
   async function* rest(): AsyncGenerator<Lines, void, undefined> {
-    const { done, value } = await next;
+    const { done, value } = await pendingRead;
     if (done === true) return;
     yield value;
     yield* lines;

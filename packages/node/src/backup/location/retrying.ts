@@ -16,7 +16,7 @@ export class RetryingLocation implements Location {
   readonly url: string;
   readonly isOrdered: boolean;
   readonly #inner: Location;
-  #retryMs = FIRST_RETRY_MS;
+  #listingRetryMs = FIRST_RETRY_MS;
   #isClosed = false;
 
   constructor(inner: Location) {
@@ -30,21 +30,23 @@ export class RetryingLocation implements Location {
   }
 
   async get(name: string): Promise<Buffer | null> {
-    for (const backOff = this.#backoff(RETRY_MS); ;) {
+    for (const backOff = this.#newBackoff(RETRY_MS); ;) {
       const bytes = await this.#inner.get(name).catch(backOff);
+      // Null is an answer: the object does not exist. Undefined comes from `backOff`, and means "try again".
       if (bytes !== undefined) return bytes;
     }
   }
 
   async *pages(folder: string, listing: Listing = {}): AsyncGenerator<readonly Listed[], void, void> {
     let { after = "" } = listing;
-    for (let backOff = this.#backoff(this.#retryMs); ;) {
+    for (let backOff = this.#newBackoff(this.#listingRetryMs); ;) {
       try {
         for await (const page of this.#inner.pages(folder, { ...listing, after })) {
-          this.#retryMs = RETRY_MS;
+          this.#listingRetryMs = RETRY_MS;
           const last = page.at(-1);
           // An ordered listing can resume after its last name, so each page resets the backoff. Others start over.
-          if (this.isOrdered && last !== undefined) [after, backOff] = [last.name, this.#backoff(RETRY_MS)];
+          if (this.isOrdered && last !== undefined)
+            [after, backOff] = [last.name, this.#newBackoff(RETRY_MS)];
           yield page;
         }
         return;
@@ -64,7 +66,7 @@ export class RetryingLocation implements Location {
   }
 
   /** Returns a function that waits twice as long at each call, or throws its error if no attempt may follow. */
-  #backoff(retryMs: number): (error: unknown) => Promise<undefined> {
+  #newBackoff(retryMs: number): (error: unknown) => Promise<undefined> {
     let untilMs: number | undefined;
     let steps = 1;
     return async (error) => {

@@ -19,8 +19,9 @@ export class ReplicatedRecord {
   readonly clusterId: string;
   readonly #serving: Serving;
   readonly #propose: Propose;
-  #note = { version: 0, text: "" };
-  #stored: BackupRecord | null = null;
+  /** The note that the getter `stored` last saw. `#parsedRecord` caches its parsed text. */
+  #lastNote = { version: 0, text: "" };
+  #parsedRecord: BackupRecord | null = null;
 
   constructor(clusterId: string, serving: Serving, propose: Propose) {
     this.clusterId = clusterId;
@@ -35,9 +36,9 @@ export class ReplicatedRecord {
 
   /** The record as it was last applied, which may be inherited from the cluster that this one was restored from. */
   get stored(): BackupRecord | null {
-    const note = readableData(this.#serving)?.machine.backupNote ?? this.#note;
-    if (note !== this.#note) [this.#note, this.#stored] = [note, parseRecord(note)];
-    return this.#stored;
+    const note = readableData(this.#serving)?.machine.backupNote ?? this.#lastNote;
+    if (note !== this.#lastNote) [this.#lastNote, this.#parsedRecord] = [note, parseRecord(note)];
+    return this.#parsedRecord;
   }
 
   /** This cluster's own record, or null. */
@@ -51,7 +52,7 @@ export class ReplicatedRecord {
       const next = change(this.value);
       const json = JSON.stringify(next);
       if (json === JSON.stringify(this.value)) return true;
-      const note = { version: this.#note.version + 1, text: next === null ? "" : json };
+      const note = { version: this.#lastNote.version + 1, text: next === null ? "" : json };
       if (!this.isWritable || !(await this.#propose({ kind: "backupNote", ...note }))) return false;
       if (json === JSON.stringify(this.value)) return true;
     }

@@ -31,16 +31,17 @@ export async function* changesIn(
   const start = snapshots.findLast(({ timeMs }) => timeMs <= query.sinceMs) ?? snapshots[0];
   if (start === undefined) return;
   // The log has a gap between any two periods, so each period is replayed from a snapshot of its own.
-  const later = periods.filter(({ to }) => to.index >= start.index);
-  const starts = [start, ...later.slice(1).map(({ from }) => from)];
-  const used = [...starts, ...logs.filter(({ index }) => index >= start.index)];
-  const total = used.reduce((sum, { bytes }) => sum + bytes, 0);
-  let done = 0;
-  const onBytes = (bytes: number): void => work.onProgress(Math.min((done += bytes), total), total);
-  for (const [at, snapshot] of starts.entries()) {
-    const before = later[at - 1]?.to;
-    if (before !== undefined)
-      work.onWarning(`the changes between ${markText(before)} and ${markText(snapshot)} are missing`);
+  const replayedPeriods = periods.filter(({ to }) => to.index >= start.index);
+  const periodSnapshots = [start, ...replayedPeriods.slice(1).map(({ from }) => from)];
+  const objectsToRead = [...periodSnapshots, ...logs.filter(({ index }) => index >= start.index)];
+  const totalBytes = objectsToRead.reduce((sum, { bytes }) => sum + bytes, 0);
+  let doneBytes = 0;
+  const onBytes = (bytes: number): void =>
+    work.onProgress(Math.min((doneBytes += bytes), totalBytes), totalBytes);
+  for (const [at, snapshot] of periodSnapshots.entries()) {
+    const previousEnd = replayedPeriods[at - 1]?.to;
+    if (previousEnd !== undefined)
+      work.onWarning(`the changes between ${markText(previousEnd)} and ${markText(snapshot)} are missing`);
     const replay = await Replay.from(folder, snapshot, { ...work, onBytes });
     const damage: BackupError[] = [];
     try {
@@ -53,7 +54,8 @@ export async function* changesIn(
         }
         onBytes(object.bytes);
       }
-      if (damage[0] !== undefined && replay.index < (later[at]?.to.index ?? 0)) throw damage[0];
+      // Objects overlap, so damage matters only if it has kept the replay from reaching the period's end.
+      if (damage[0] !== undefined && replay.index < (replayedPeriods[at]?.to.index ?? 0)) throw damage[0];
     } finally {
       await replay.close();
     }
@@ -87,17 +89,17 @@ async function* summaries(
     next = nextRevision;
     const revisions = new Map<number, Change[]>();
     for (const change of changes.filter(isWanted)) {
-      const together = revisions.get(change.revision) ?? [];
-      revisions.set(change.revision, together);
-      together.push(change);
+      const revisionChanges = revisions.get(change.revision) ?? [];
+      revisions.set(change.revision, revisionChanges);
+      revisionChanges.push(change);
     }
-    for (const [revision, together] of revisions) {
-      const keys = together.slice(0, KEYS_SHOWN).map(({ key }) => Buffer.from(key));
+    for (const [revision, revisionChanges] of revisions) {
+      const keys = revisionChanges.slice(0, KEYS_SHOWN).map(({ key }) => Buffer.from(key));
       const originMs = object.timeMs - machine.logTimeMs;
       const meaning = await machine.past.meaningForOwner(keys[0] as Buffer, revision, originMs);
-      const deletes = together.filter(({ kind }) => kind === "delete").length;
+      const deletes = revisionChanges.filter(({ kind }) => kind === "delete").length;
       if ((meaning.timeMs ?? object.timeMs) >= sinceMs)
-        yield { revision, ...meaning, keys, puts: together.length - deletes, deletes };
+        yield { revision, ...meaning, keys, puts: revisionChanges.length - deletes, deletes };
     }
   }
 }

@@ -30,38 +30,38 @@ export async function* entriesAfter(
   const reads = new Map<number, Promise<Buffer | Error>>();
   /** The checksums of the last entries that were yielded, as far back as a later object can reach. */
   let checksums: number[] = [];
-  let last = start.index;
+  let lastIndex = start.index;
   for (const [at, object] of objects.entries()) {
-    if (object.first > last + 1) return;
+    if (object.first > lastIndex + 1) return;
     for (const [ahead, { name }] of objects.slice(at, at + READ_AHEAD).entries())
       if (!reads.has(at + ahead))
         reads.set(
           at + ahead,
           folder.read(name).catch((error: Error) => error),
         );
-    const read = await (reads.get(at) as Promise<Buffer | Error>);
+    const contents = await (reads.get(at) as Promise<Buffer | Error>);
     reads.delete(at);
-    if (read instanceof Error) {
-      if (!isDamage(read)) throw read;
-      onDamage(read);
+    if (contents instanceof Error) {
+      if (!isDamage(contents)) throw contents;
+      onDamage(contents);
       continue;
     }
-    const all = readFrames(read);
-    // Objects overlap. The first `repeated` entries were seen before, and must match what was seen.
-    const repeated = last + 1 - object.first;
-    checksums = checksums.slice(Math.max(0, checksums.length - repeated));
-    for (const frame of all.slice(0, repeated)) {
-      const known = checksums[checksums.length - 1 - (last - frame.index)];
+    const objectFrames = readFrames(contents);
+    // Objects overlap. The first `overlap` entries were seen before, and must match what was seen.
+    const overlap = lastIndex + 1 - object.first;
+    checksums = checksums.slice(Math.max(0, checksums.length - overlap));
+    for (const frame of objectFrames.slice(0, overlap)) {
+      const earlierChecksum = checksums[checksums.length - 1 - (lastIndex - frame.index)];
       const isOtherTerm = frame.index === start.index && frame.term !== start.term;
-      if (isOtherTerm || (known !== undefined && known !== frameChecksum(frame)))
+      if (isOtherTerm || (earlierChecksum !== undefined && earlierChecksum !== frameChecksum(frame)))
         throw new BackupError(
           "BACKUP_DIVERGED",
           `${folder.clusterId}/${object.name} holds another entry ${frame.index} than the object before it: two copies of the cluster have written here`,
         );
     }
-    const frames = all.slice(repeated);
+    const frames = objectFrames.slice(overlap);
     for (const frame of frames) checksums.push(frameChecksum(frame));
-    last += frames.length;
+    lastIndex += frames.length;
     yield { object, frames };
   }
 }

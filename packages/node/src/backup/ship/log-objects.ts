@@ -60,8 +60,9 @@ export async function firstDifference(
   object: Buffer,
   { first, last }: { readonly first: number; readonly last: number },
 ): Promise<number | null> {
-  const theirs = readFrames(object).filter(({ index }) => index >= first && index <= last);
-  const own = await readEntries(log, theirs[0]?.index ?? 1, theirs.at(-1)?.index ?? 0);
-  const frames = own?.pieces.flatMap((piece) => readFrames(piece)) ?? [];
-  return frames.find((frame, at) => theirs[at]?.bytes.equals(frame.bytes) !== true)?.index ?? null;
+  const objectFrames = readFrames(object).filter(({ index }) => index >= first && index <= last);
+  // If the object has no entry in the range, the defaults make an empty range, and nothing is read.
+  const localEntries = await readEntries(log, objectFrames[0]?.index ?? 1, objectFrames.at(-1)?.index ?? 0);
+  const frames = localEntries?.pieces.flatMap((piece) => readFrames(piece)) ?? [];
+  return frames.find((frame, at) => objectFrames[at]?.bytes.equals(frame.bytes) !== true)?.index ?? null;
 }

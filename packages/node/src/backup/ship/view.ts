@@ -17,45 +17,56 @@ export interface View {
   readonly highestIndex: number;
 }
 
-/** Lists the backup. While the objects that `known` relies on are still there, only newer ones are listed. */
-export async function look(folder: Folder, known: View | null, damaged: readonly string[]): Promise<View> {
+/** Lists the backup. While the objects that `previousView` relies on are still there, only newer ones are listed. */
+export async function look(
+  folder: Folder,
+  previousView: View | null,
+  damaged: readonly string[],
+): Promise<View> {
   const isSound = ({ name }: Stored): boolean => !damaged.includes(name);
-  const newest = (await folder.list("snapshots")).at(-1) ?? null;
-  if (known !== null && known.end !== null && known.snapshot?.name === newest?.name) {
-    const { index } = known.end;
+  const newestSnapshot = (await folder.list("snapshots")).at(-1) ?? null;
+  if (
+    previousView !== null &&
+    previousView.end !== null &&
+    previousView.snapshot?.name === newestSnapshot?.name
+  ) {
+    const { index } = previousView.end;
     const logs = (await folder.list("log", index)).filter(isSound);
-    if (index === newest?.index || logs[0]?.index === index) return withLogs(known, logs);
+    // The previous view still holds if it ends at the snapshot, or if the log object at its end still exists.
+    if (index === newestSnapshot?.index || logs[0]?.index === index) return withLogs(previousView, logs);
   }
   // Reading the manifest also proves that this member has the key.
-  const manifest = await (newest === null || !isSound(newest) ? null : folder.manifest(newest))?.catch(
-    (error: unknown) => {
-      if (!isDamage(error)) throw error;
-    },
-  );
+  const manifest = await (
+    newestSnapshot === null || !isSound(newestSnapshot) ? null : folder.manifest(newestSnapshot)
+  )?.catch((error: unknown) => {
+    if (!isDamage(error)) throw error;
+  });
   const snapshot =
-    newest === null || manifest === undefined ? null : { ...newest, version: manifest.version };
-  const highestIndex = newest?.index ?? 0;
-  const begun = {
+    newestSnapshot === null || manifest === undefined
+      ? null
+      : { ...newestSnapshot, version: manifest.version };
+  const highestIndex = newestSnapshot?.index ?? 0;
+  const snapshotView = {
     snapshot,
-    hasSnapshots: newest !== null,
+    hasSnapshots: newestSnapshot !== null,
     end: snapshot,
     logBytes: 0,
     lastLog: null,
     highestIndex,
   };
-  return withLogs(begun, (await folder.list("log", highestIndex)).filter(isSound));
+  return withLogs(snapshotView, (await folder.list("log", highestIndex)).filter(isSound));
 }
 
 /** Returns the view extended by newly listed or uploaded log objects. */
 export function withLogs(view: View, logs: readonly Stored[]): View {
-  const added = logs.filter(({ index }) => index > view.highestIndex);
+  const newLogs = logs.filter(({ index }) => index > view.highestIndex);
   // An object that ends at the snapshot adds nothing, but a new leader can compare it with its own log (B3).
   const lastLog = logs.findLast(({ index }) => index >= view.highestIndex) ?? view.lastLog;
   return {
     snapshot: view.snapshot,
     hasSnapshots: view.hasSnapshots,
     end: view.end && reach(view.end, logs),
-    logBytes: added.reduce((sum, { bytes }) => sum + bytes, view.logBytes),
+    logBytes: newLogs.reduce((sum, { bytes }) => sum + bytes, view.logBytes),
     lastLog,
     highestIndex: lastLog?.index ?? view.highestIndex,
   };

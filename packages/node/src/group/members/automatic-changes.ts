@@ -12,13 +12,13 @@ import type { KnownMembers, MembersView } from "./view.js";
  * - With --auto, it replaces a silent server if one with an empty data directory answers in its place.
  */
 export class AutomaticChanges {
-  readonly #places: KnownMembers;
+  readonly #knownMembers: KnownMembers;
   readonly #replaceAfterTicks: number | null;
   readonly #learners = new LearnerProgress();
 
   /** @param replaceAfterTicks how long a server must be silent before it is replaced, or null without --auto. */
-  constructor(places: KnownMembers, replaceAfterTicks: number | null) {
-    this.#places = places;
+  constructor(knownMembers: KnownMembers, replaceAfterTicks: number | null) {
+    this.#knownMembers = knownMembers;
     this.#replaceAfterTicks = replaceAfterTicks;
   }
 
@@ -51,18 +51,18 @@ export class AutomaticChanges {
     if (obstacle !== null) return obstacle.message;
     if (isElsewhere)
       return `the new one does not answer at ${entry.peer}: run it there, or change that address with \`raftkv member update\``;
-    if (this.#places.runsWithAuto(leader)) return null;
+    if (this.#knownMembers.runsWithAuto(leader)) return null;
     return `the leader does not run with --auto: run \`raftkv member replace ${name}\``;
   }
 
   #dueFor({ id, name, willVote }: MemberEntry, view: MembersView): MembersChange | Binding | null {
     // A member has no server id until it is bound. It loses the id again if that entry is truncated (R21).
     if (id === null) {
-      const answered = this.#places.answered(name);
+      const answered = this.#knownMembers.answered(name);
       return answered === null ? null : { kind: "bind", name, ...answered };
     }
     // Silence alone removes nobody, because a server that is only down still has its votes and entries (R30).
-    const isLost = this.#isSilent(id, view) && this.#places.successorOf(name) !== null;
+    const isLost = this.#isSilent(id, view) && this.#knownMembers.successorOf(name) !== null;
     if (isLost) return { kind: "replace", name, serverId: id };
     return willVote && this.#learners.keepsUp(id) ? { kind: "promote", name, force: false } : null;
   }

@@ -16,7 +16,7 @@ const IDLE_DELAY_MS = 1;
  */
 export class CommitNotices {
   readonly #emit: (notices: readonly Message[]) => void;
-  readonly #held = new Map<ServerId, CommitNotice>();
+  readonly #delayedNotices = new Map<ServerId, CommitNotice>();
   #isTimerSet = false;
   /** The time at which the last append with entries was sent. `#intervalMs` is the gap between the last two. */
   #sentAtMs = 0;
@@ -29,33 +29,34 @@ export class CommitNotices {
 
   /** Holds back the commit notices among `messages`, and returns the messages to send now, in order. */
   sift(messages: readonly Message[]): readonly Message[] {
-    if (this.#held.size === 0 && !messages.some(isNotice)) {
-      for (const message of messages) this.#sent(message);
+    if (this.#delayedNotices.size === 0 && !messages.some(isNotice)) {
+      for (const message of messages) this.#measureInterval(message);
       return messages;
     }
-    const leaving: Message[] = [];
+    const toSend: Message[] = [];
     for (const message of messages) {
       if (message.kind === "commitNotice") {
-        this.#held.set(message.to, message);
+        this.#delayedNotices.set(message.to, message);
         continue;
       }
-      const held = this.#held.get(message.to);
-      if (held !== undefined) {
+      const notice = this.#delayedNotices.get(message.to);
+      if (notice !== undefined) {
         // The follower cannot serve its read until it has applied the read index, so it needs the notice now.
-        if (message.kind === "readIndexResponse") leaving.push(held);
-        if (message.kind === "readIndexResponse" || replaces(message, held)) this.#held.delete(message.to);
+        if (message.kind === "readIndexResponse") toSend.push(notice);
+        if (message.kind === "readIndexResponse" || replaces(message, notice))
+          this.#delayedNotices.delete(message.to);
       }
-      leaving.push(message);
-      this.#sent(message);
+      toSend.push(message);
+      this.#measureInterval(message);
     }
-    if (this.#held.size > 0 && !this.#isTimerSet) {
+    if (this.#delayedNotices.size > 0 && !this.#isTimerSet) {
       this.#isTimerSet = true;
-      setTimeout(() => this.#fire(), this.#intervalMs < BUSY_DELAY_MS ? BUSY_DELAY_MS : IDLE_DELAY_MS);
+      setTimeout(() => this.#emitDelayed(), this.#intervalMs < BUSY_DELAY_MS ? BUSY_DELAY_MS : IDLE_DELAY_MS);
     }
-    return leaving;
+    return toSend;
   }
 
-  #sent(message: Message): void {
+  #measureInterval(message: Message): void {
     if (message.kind !== "appendRequest" || message.entries.from === message.entries.to) return;
     const nowMs = performance.now();
     // Appends this close together are copies of one batch for different followers, so they count once.
@@ -64,10 +65,10 @@ export class CommitNotices {
     this.#sentAtMs = nowMs;
   }
 
-  #fire(): void {
+  #emitDelayed(): void {
     this.#isTimerSet = false;
-    const notices = [...this.#held.values()];
-    this.#held.clear();
+    const notices = [...this.#delayedNotices.values()];
+    this.#delayedNotices.clear();
     if (notices.length > 0) this.#emit(notices);
   }
 }
@@ -77,8 +78,10 @@ function isNotice({ kind }: Message): boolean {
 }
 
 /** Whether `message` is an append that carries the held notice's commit index, in the same term or a later one. */
-function replaces(message: Message, held: CommitNotice): boolean {
+function replaces(message: Message, notice: CommitNotice): boolean {
   return (
-    message.kind === "appendRequest" && message.term >= held.term && message.commitIndex >= held.commitIndex
+    message.kind === "appendRequest" &&
+    message.term >= notice.term &&
+    message.commitIndex >= notice.commitIndex
   );
 }

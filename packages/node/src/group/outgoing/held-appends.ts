@@ -8,7 +8,7 @@ const TIMER_RESOLUTION_MS = 1;
 const HELD_BYTES_MAX = 256 * 1024;
 const NOTHING: readonly WirePeerMessage[] = [];
 
-interface Held {
+interface Backlog {
   readonly sinceMs: number;
   /** The last index of the oldest held batch. While this index is uncommitted, the commit may need this follower. */
   readonly firstIndex: LogIndex;
@@ -31,7 +31,7 @@ export interface HeldAppendsOptions {
  */
 export class HeldAppends {
   readonly #options: HeldAppendsOptions;
-  readonly #held = new Map<ServerId, Held>();
+  readonly #backlogs = new Map<ServerId, Backlog>();
   #isTimerSet = false;
 
   constructor(options: HeldAppendsOptions) {
@@ -39,30 +39,30 @@ export class HeldAppends {
   }
 
   has(peer: ServerId): boolean {
-    return this.#held.has(peer);
+    return this.#backlogs.has(peer);
   }
 
   /** Holds appends that end at `lastIndex`. If it returns false, the caller must send the held appends, then these. */
   delay(peer: ServerId, wire: readonly WirePeerMessage[], bytes: number, lastIndex: LogIndex): boolean {
     if (this.#options.maxMs === 0) return false;
-    let held = this.#held.get(peer);
-    if ((held?.bytes ?? 0) + bytes > HELD_BYTES_MAX) return false;
-    if (held === undefined) {
-      held = { sinceMs: performance.now(), firstIndex: lastIndex, wire: [], bytes: 0 };
-      this.#held.set(peer, held);
+    let backlog = this.#backlogs.get(peer);
+    if ((backlog?.bytes ?? 0) + bytes > HELD_BYTES_MAX) return false;
+    if (backlog === undefined) {
+      backlog = { sinceMs: performance.now(), firstIndex: lastIndex, wire: [], bytes: 0 };
+      this.#backlogs.set(peer, backlog);
     }
-    held.wire.push(...wire);
-    held.bytes += bytes;
+    backlog.wire.push(...wire);
+    backlog.bytes += bytes;
     this.#scheduleCheck();
     return true;
   }
 
   /** Removes and returns the appends held for `peer`. The caller must send them. */
   take(peer: ServerId): readonly WirePeerMessage[] {
-    const held = this.#held.get(peer);
-    if (held === undefined) return NOTHING;
-    this.#held.delete(peer);
-    return held.wire;
+    const backlog = this.#backlogs.get(peer);
+    if (backlog === undefined) return NOTHING;
+    this.#backlogs.delete(peer);
+    return backlog.wire;
   }
 
   #scheduleCheck(): void {
@@ -75,11 +75,12 @@ export class HeldAppends {
     this.#isTimerSet = false;
     const { commitIndex, maxMs, release } = this.#options;
     const committed = commitIndex();
+    // A timer can fire slightly early. Without this allowance, due appends would wait for one more check.
     const nowMs = performance.now() + TIMER_RESOLUTION_MS;
-    for (const [peer, { firstIndex, sinceMs }] of this.#held) {
-      const isLate = committed < firstIndex && nowMs - sinceMs >= CHECK_MS;
-      if (isLate || nowMs - sinceMs >= maxMs) release(peer);
+    for (const [peer, { firstIndex, sinceMs }] of this.#backlogs) {
+      const isCommitStalled = committed < firstIndex && nowMs - sinceMs >= CHECK_MS;
+      if (isCommitStalled || nowMs - sinceMs >= maxMs) release(peer);
     }
-    if (this.#held.size > 0) this.#scheduleCheck();
+    if (this.#backlogs.size > 0) this.#scheduleCheck();
   }
 }

@@ -29,26 +29,26 @@ export class SnapshotTasks {
    */
   prepare(tasks: readonly SnapshotTask[]): (logSeq: number) => void {
     const { applier, onFailed, snapshots } = this.#options;
-    const begin = tasks.map((task) => {
+    const starters = tasks.map((task) => {
       if (task.kind !== "install") return () => snapshots?.task(task);
-      const suspended = applier.suspend();
+      const applierSuspended = applier.suspend();
       return (logSeq: number) => {
-        this.#install(task.base, suspended, logSeq).catch(onFailed);
+        this.#install(task.base, applierSuspended, logSeq).catch(onFailed);
       };
     });
-    return (logSeq) => begin.forEach((run) => run(logSeq));
+    return (logSeq) => starters.forEach((run) => run(logSeq));
   }
 
   async #install(
     base: Extract<SnapshotTask, { kind: "install" }>["base"],
-    suspended: Promise<void>,
+    applierSuspended: Promise<void>,
     logSeq: number,
   ): Promise<void> {
     const { applier, healing, isStopped, log, onInstalled, snapshots } = this.#options;
     // The snapshot's base must be durable in the log before the store is replaced (S10).
     const mayBegin = async (): Promise<boolean> => {
       await Promise.all([
-        suspended,
+        applierSuspended,
         new Promise<void>((resolve, reject) => {
           log.durability.wait(logSeq, (error) => (error === null ? resolve() : reject(error)));
         }),

@@ -18,11 +18,11 @@ export class KeyExpiry {
    * The position in the expiry index at which scans start. All keys before it have been deleted, and starting here
    * avoids the slow work of skipping them.
    */
-  #from: DueKey = { dueMs: 0, key: NO_KEY };
-  /** The time of the next scan. A new leader scans immediately. */
-  #nextMs = 0;
+  #scanFrom: DueKey = { dueMs: 0, key: NO_KEY };
+  /** The time of the next scan. A new leader scans immediately. It is Infinity while no key is known to have a TTL. */
+  #nextScanMs = 0;
   /** Expired keys that have not been proposed yet. */
-  #due: DueKey[] = [];
+  #dueKeys: DueKey[] = [];
 
   constructor(keys: ExpiringKeys) {
     this.#keys = keys;
@@ -34,10 +34,10 @@ export class KeyExpiry {
    */
   next(nowMs: number, appliedMs: number): Command | null {
     if (this.scan.isRunning) return null;
-    if (this.#due.length > 0) return { kind: "expire", keys: this.#takeDue() };
-    this.#nextMs = Math.min(this.#nextMs, this.#keys.takeEarliestMs());
-    if (this.#nextMs === Infinity) return null;
-    if (this.#nextMs <= nowMs) {
+    if (this.#dueKeys.length > 0) return { kind: "expire", keys: this.#takeDue() };
+    this.#nextScanMs = Math.min(this.#nextScanMs, this.#keys.takeEarliestMs());
+    if (this.#nextScanMs === Infinity) return null;
+    if (this.#nextScanMs <= nowMs) {
       this.scan.start(() => this.#find(nowMs, appliedMs));
       return null;
     }
@@ -46,28 +46,31 @@ export class KeyExpiry {
     // timestamp.
     const intervalMs = Math.min(
       CLOCK_ENTRY_MS_MAX,
-      Math.max(CLOCK_ENTRY_MS_MIN, (this.#nextMs - nowMs) / 100),
+      Math.max(CLOCK_ENTRY_MS_MIN, (this.#nextScanMs - nowMs) / 100),
     );
     return nowMs - appliedMs >= intervalMs ? { kind: "clock" } : null;
   }
 
   #takeDue(): Uint8Array[] {
     let bytes = 0;
-    const end = this.#due.findIndex(
+    const end = this.#dueKeys.findIndex(
       ({ key }, at) => at === ENTRY_KEYS_MAX || ((bytes += key.length) > ENTRY_BYTES_MAX && at > 0),
     );
-    return this.#due.splice(0, end === -1 ? this.#due.length : end).map(({ key }) => key);
+    return this.#dueKeys.splice(0, end === -1 ? this.#dueKeys.length : end).map(({ key }) => key);
   }
 
-  /** Scans for expired keys. Entries not yet applied may add keys due from `appliedMs` on, so `#from` stops there. */
+  /**
+   * Scans for expired keys. Entries not yet applied may add keys due from `appliedMs` on, so `#scanFrom` stops there.
+   */
   async #find(nowMs: number, appliedMs: number): Promise<void> {
-    const { keys } = await this.#keys.between(this.#from, nowMs + 1, SCAN_KEYS_MAX);
+    const { keys } = await this.#keys.between(this.#scanFrom, nowMs + 1, SCAN_KEYS_MAX);
     const [first] = keys;
-    this.#from = first !== undefined && first.dueMs <= appliedMs ? first : { dueMs: appliedMs, key: NO_KEY };
-    this.#due = keys;
-    // Leave `#nextMs` in the past, so that the next scan finds these keys again if their entry is rejected.
+    this.#scanFrom =
+      first !== undefined && first.dueMs <= appliedMs ? first : { dueMs: appliedMs, key: NO_KEY };
+    this.#dueKeys = keys;
+    // Leave `#nextScanMs` in the past, so that the next scan finds these keys again if their entry is rejected.
     if (keys.length > 0) return;
     const later = await this.#keys.between({ dueMs: nowMs + 1, key: NO_KEY }, Infinity, 1);
-    this.#nextMs = later.keys[0]?.dueMs ?? Infinity;
+    this.#nextScanMs = later.keys[0]?.dueMs ?? Infinity;
   }
 }

@@ -11,14 +11,14 @@ export class StreamUpkeep {
   readonly #streams: StreamReads;
   readonly #wallMs: () => number;
   readonly scan = new BackgroundScan();
-  #roundAtMs = -Infinity;
+  #roundStartMs = -Infinity;
   /** When the round finished, or null while it is in progress. */
   #roundEndMs: number | null = null;
   /** The streams that this round has not examined yet. */
-  #names: Uint8Array[] = [];
-  readonly #ready: Command[] = [];
+  #unexaminedNames: Uint8Array[] = [];
+  readonly #readyCommands: Command[] = [];
   /** The streams in this round that may have more chunks to delete than fit in one entry. */
-  #sweeping: Uint8Array[] = [];
+  #unfinishedTrims: Uint8Array[] = [];
 
   constructor(streams: StreamReads, wallMs: () => number) {
     this.#streams = streams;
@@ -28,43 +28,44 @@ export class StreamUpkeep {
   /** Returns the next command, or null. No earlier command may be in flight. `nowMs` is monotonic. */
   next(nowMs: number): Command | null {
     if (this.scan.isRunning) return null;
-    const command = this.#ready.shift();
+    const command = this.#readyCommands.shift();
     if (command?.kind === "streamUpkeep") {
-      this.#sweeping.push(command.name);
+      this.#unfinishedTrims.push(command.name);
       return command;
     }
-    if (this.#names.length === 0) {
+    if (this.#unexaminedNames.length === 0) {
       this.#roundEndMs ??= nowMs;
-      const sinceMs = nowMs - this.#roundAtMs;
-      // A large trim takes many entries. A round proposes only the first entry, and `#sweepOn` proposes the rest in the
-      // gap before the next round. A round over many streams can outlast `ROUND_MS` and leave no gap. So while trims
-      // are unfinished, the gap may last as long as the round did.
-      const sweepsMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundAtMs));
-      const sweep = sinceMs < sweepsMs ? this.#sweepOn() : null;
-      if (sweep !== null || sinceMs < ROUND_MS) return sweep;
-      this.#roundAtMs = nowMs;
+      const sinceStartMs = nowMs - this.#roundStartMs;
+      // A large trim takes many entries. A round proposes only the first entry, and `#continueTrim` proposes the rest
+      // in the gap before the next round. A round over many streams can outlast `ROUND_MS` and leave no gap. So while
+      // trims are unfinished, the gap may last as long as the round did.
+      const roundAndGapMs = Math.max(ROUND_MS, 2 * (this.#roundEndMs - this.#roundStartMs));
+      const sweep = sinceStartMs < roundAndGapMs ? this.#continueTrim() : null;
+      if (sweep !== null || sinceStartMs < ROUND_MS) return sweep;
+      this.#roundStartMs = nowMs;
       this.#roundEndMs = null;
-      this.#sweeping = [];
-      this.#names = this.#streams.needingUpkeep(this.#wallMs());
+      this.#unfinishedTrims = [];
+      this.#unexaminedNames = this.#streams.needingUpkeep(this.#wallMs());
     }
-    if (this.#names.length > 0) this.scan.start(() => this.#workOut(this.#names.splice(0, SCAN_STREAMS_MAX)));
+    if (this.#unexaminedNames.length > 0)
+      this.scan.start(() => this.#prepareCommands(this.#unexaminedNames.splice(0, SCAN_STREAMS_MAX)));
     return null;
   }
 
   /** Returns the next command of a trim that this round left unfinished, or null. */
-  #sweepOn(): Command | null {
-    for (let name = this.#sweeping.at(-1); name !== undefined; name = this.#sweeping.at(-1)) {
+  #continueTrim(): Command | null {
+    for (let name = this.#unfinishedTrims.at(-1); name !== undefined; name = this.#unfinishedTrims.at(-1)) {
       const command = this.#streams.sweep(name, this.#wallMs());
       if (command !== null) return command;
-      this.#sweeping.pop();
+      this.#unfinishedTrims.pop();
     }
     return null;
   }
 
-  async #workOut(names: readonly Uint8Array[]): Promise<void> {
+  async #prepareCommands(names: readonly Uint8Array[]): Promise<void> {
     for (const name of names) {
       const command = await this.#streams.upkeep(name, this.#wallMs());
-      if (command !== null) this.#ready.push(command);
+      if (command !== null) this.#readyCommands.push(command);
     }
   }
 }

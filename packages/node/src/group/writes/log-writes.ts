@@ -20,9 +20,9 @@ export interface LogWritesOptions {
 export class LogWrites {
   readonly #options: LogWritesOptions;
   #lastSeq = 0;
-  #unsynced = 0;
+  #unsyncedWrites = 0;
   /** The ticks spent waiting since the disk last completed a write. */
-  #ticks = 0;
+  #waitedTicks = 0;
 
   constructor(options: LogWritesOptions) {
     this.#options = options;
@@ -35,11 +35,11 @@ export class LogWrites {
 
   /** Whether writes are pending and the disk has completed none for several seconds. */
   get isStalled(): boolean {
-    return this.#ticks > STALLED_TICKS;
+    return this.#waitedTicks > STALLED_TICKS;
   }
 
   tick(): void {
-    if (this.#unsynced > 0) this.#ticks += 1;
+    if (this.#unsyncedWrites > 0) this.#waitedTicks += 1;
   }
 
   write(write: StorageWrite): void {
@@ -54,10 +54,10 @@ export class LogWrites {
     }
     const hasEntries = write.entries.length > 0;
     if (hasEntries) arriving.writing();
-    this.#unsynced += 1;
+    this.#unsyncedWrites += 1;
     log.durability.wait(this.#lastSeq, (error) => {
-      this.#unsynced -= 1;
-      this.#ticks = 0;
+      this.#unsyncedWrites -= 1;
+      this.#waitedTicks = 0;
       if (hasEntries) arriving.synced();
       if (error === null) onPersisted(write);
       else onFailed(error);

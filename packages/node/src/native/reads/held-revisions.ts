@@ -7,7 +7,7 @@ import { performance } from "@raftkv/protocol/timers";
  */
 const IDLE_MS = 60_000;
 /** The maximum lifetime of a hold, so that a client that keeps rereading a revision cannot pin history forever. */
-const HELD_MS = 24 * 60 * 60 * 1_000;
+const LIFETIME_MS_MAX = 24 * 60 * 60 * 1_000;
 /** The maximum number of revisions held per client (C7). */
 const REVISIONS_MAX = 16;
 const CHECK_MS = 1_000;
@@ -57,7 +57,7 @@ export class HeldRevisions<Owner extends object> {
     if (!hasSpare) this.#releaseAll();
     for (const [owner, holds] of this.#holds)
       for (const [revision, { reading, readMs, sinceMs }] of holds)
-        if (nowMs - sinceMs >= HELD_MS || (reading === 0 && nowMs - readMs >= IDLE_MS))
+        if (nowMs - sinceMs >= LIFETIME_MS_MAX || (reading === 0 && nowMs - readMs >= IDLE_MS))
           this.#release(owner, revision);
     // Drop the reference, so that a replaced store can be garbage collected.
     if (this.#holds.size === 0) this.#store = null;
@@ -78,6 +78,7 @@ export class HeldRevisions<Owner extends object> {
       readMs: nowMs,
     };
     this.#holds.set(owner, holds);
+    // Inserting the hold again moves it to the end of the map, as the most recently used.
     holds.delete(revision);
     holds.set(revision, hold);
     const [oldest = revision] = holds.keys();

@@ -56,8 +56,8 @@ async function expiryPage(
   login: Login | undefined,
   context: ReadContext,
 ): Promise<WireReply | RequestRefusal> {
-  const name = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
-  let from: DueKey | undefined = { dueMs: Number(name.readBigUInt64BE()), key: name.subarray(DUE_BYTES) };
+  const cursor = Buffer.from(after ?? new Uint8Array(DUE_BYTES));
+  let from: DueKey | undefined = { dueMs: Number(cursor.readBigUInt64BE()), key: cursor.subarray(DUE_BYTES) };
   const keys: DueKey[] = [];
   // The cursor reveals the first key of the next page, so that key must also be one that the user may read (A3). The
   // scan therefore continues until it has found `PAGE_MAX + 1` readable keys.
@@ -66,9 +66,10 @@ async function expiryPage(
     // Each iteration reads a newer state, so it looks up the permissions again (A2).
     const rights = rightsOf(login, machine.users);
     if (rights === null) return NO_LOGIN;
-    const found: DueKey[] = (await machine.expiring.between(from, Infinity, PAGE_MAX + 2)).keys;
-    from = found.length > PAGE_MAX + 1 ? found.pop() : undefined;
-    keys.push(...found.filter(({ key }) => rights.readable.has(key)));
+    // One further key is read, which is where the next iteration starts.
+    const batch: DueKey[] = (await machine.expiring.between(from, Infinity, PAGE_MAX + 2)).keys;
+    from = batch.length > PAGE_MAX + 1 ? batch.pop() : undefined;
+    keys.push(...batch.filter(({ key }) => rights.readable.has(key)));
   }
   let bytes = 0;
   const end = keys.findIndex(
@@ -83,7 +84,7 @@ async function expiryPage(
 }
 
 function cursorOf({ dueMs, key }: DueKey): Buffer {
-  const name = Buffer.concat([Buffer.alloc(DUE_BYTES), key]);
-  name.writeBigUInt64BE(BigInt(dueMs));
-  return name;
+  const cursor = Buffer.concat([Buffer.alloc(DUE_BYTES), key]);
+  cursor.writeBigUInt64BE(BigInt(dueMs));
+  return cursor;
 }

@@ -4,7 +4,7 @@ import { unavailable } from "../../base/refusals.js";
 
 const NOT_REPLAYED = unavailable("this node has not caught up with its leader since it started");
 
-interface Waiting {
+interface Waiter {
   /** The log index to wait for. 0 means the writes that this node acknowledged before it last restarted. */
   readonly index: number;
   readonly expiresAtMs: number;
@@ -21,7 +21,7 @@ export class AnsweredWrites {
   readonly #serving: () => ServingGroup | null;
   #index = 0;
   #revision = 0;
-  #waiting: Waiting[] = [];
+  #waiters: Waiter[] = [];
 
   constructor(serving: () => ServingGroup | null) {
     this.#serving = serving;
@@ -41,11 +41,11 @@ export class AnsweredWrites {
    * `onLate` instead if the deadline passes first.
    */
   whenApplied(expiresAtMs: number, onApplied: () => void, onLate: () => void): void {
-    if (this.#mayShow(this.#index)) {
+    if (this.#mayServe(this.#index)) {
       onApplied();
       return;
     }
-    this.#waiting.push({ index: this.#index, expiresAtMs, onApplied, onLate });
+    this.#waiters.push({ index: this.#index, expiresAtMs, onApplied, onLate });
     this.#serving()?.group.willRead();
   }
 
@@ -55,27 +55,27 @@ export class AnsweredWrites {
    * The promise resolves with null on success, or with a refusal at the deadline.
    */
   replay(expiresAtMs: number): Promise<RequestRefusal | null> | null {
-    if (this.#mayShow(0)) return null;
+    if (this.#mayServe(0)) return null;
     return new Promise((resolve) => {
       const onLate = (): void => resolve(NOT_REPLAYED);
-      this.#waiting.push({ index: 0, expiresAtMs, onApplied: () => resolve(null), onLate });
+      this.#waiters.push({ index: 0, expiresAtMs, onApplied: () => resolve(null), onLate });
       this.#serving()?.group.willRead();
     });
   }
 
   /** Completes the waits that are satisfied or have expired. Omit `nowMs` if only the applied index has changed. */
   look(nowMs = -Infinity): void {
-    if (this.#waiting.length === 0) return;
-    const waiting = this.#waiting;
-    this.#waiting = [];
-    for (const one of waiting) {
-      if (this.#mayShow(one.index)) one.onApplied();
-      else if (one.expiresAtMs <= nowMs) one.onLate();
-      else this.#waiting.push(one);
+    if (this.#waiters.length === 0) return;
+    const waiters = this.#waiters;
+    this.#waiters = [];
+    for (const waiter of waiters) {
+      if (this.#mayServe(waiter.index)) waiter.onApplied();
+      else if (waiter.expiresAtMs <= nowMs) waiter.onLate();
+      else this.#waiters.push(waiter);
     }
   }
 
-  #mayShow(index: number): boolean {
+  #mayServe(index: number): boolean {
     const group = this.#serving()?.group;
     if (group === undefined || !group.hasData) return true;
     // An `index` of 0 stands for the writes acknowledged before the last restart. The store may lack those writes,

@@ -7,12 +7,17 @@ const LARGE_BYTES = 128 * 1024;
 /** A light client is one that is not throttled and has at most this many requests in progress. */
 const LIGHT_REQUESTS_MAX = 64;
 
-/** Starts one client's requests in order, as the client's share of the node allows (C5, C7). */
+/**
+ * Starts one client's requests in order, as the client's share of the node allows (C5, C7). The client becomes
+ * throttled when a request is large or has to wait, and stays so until all of its requests have ended. `onFull` reports
+ * whether any are waiting.
+ */
 export class ClientShare implements Throttled {
   readonly #window: RequestWindow;
   readonly #onFull: (isFull: boolean) => void;
-  #waiting: { readonly bytes: number; readonly arrivedMs: number; readonly begin: () => void }[] = [];
-  #next = 0;
+  /** The requests from `#head` on are waiting. Those before it have started, and are removed once they make up half. */
+  #queue: { readonly bytes: number; readonly arrivedMs: number; readonly begin: () => void }[] = [];
+  #head = 0;
   #inProgress = 0;
   #isResuming = false;
   #isThrottled = false;
@@ -29,8 +34,8 @@ export class ClientShare implements Throttled {
 
   /** Returns true if the request may start now; call `ended` when it finishes. Otherwise queue it with `wait`. */
   tryStart(bytes: number, arrivedMs: number): boolean {
-    if (this.#waiting.length > 0 || !this.#hasRoomFor(bytes)) return false;
-    this.#began(bytes, arrivedMs);
+    if (this.#queue.length > 0 || !this.#hasRoomFor(bytes)) return false;
+    this.#recordStart(bytes, arrivedMs);
     return true;
   }
 
@@ -38,14 +43,14 @@ export class ClientShare implements Throttled {
   wait(bytes: number, begin: () => void): void {
     this.#isThrottled = true;
     this.#window.waitForThrottle(this);
-    if (this.#waiting.push({ bytes, arrivedMs: performance.now(), begin }) === 1) this.#onFull(true);
+    if (this.#queue.push({ bytes, arrivedMs: performance.now(), begin }) === 1) this.#onFull(true);
   }
 
   ended(): void {
     if (this.#closed) return;
     this.#inProgress -= 1;
     this.#window.ended(1);
-    if (this.#waiting.length > 0) this.resume();
+    if (this.#queue.length > 0) this.resume();
     else if (this.#inProgress === 0) {
       this.#isThrottled = false;
       this.#window.noMore();
@@ -53,27 +58,28 @@ export class ClientShare implements Throttled {
   }
 
   resume(): void {
-    if (this.#isResuming || this.#waiting.length === 0) return;
+    // A request can end within its `begin`, which calls this method again.
+    if (this.#isResuming || this.#queue.length === 0) return;
     this.#isResuming = true;
-    for (let first = this.#waiting[this.#next]; first !== undefined; first = this.#waiting[this.#next]) {
+    for (let first = this.#queue[this.#head]; first !== undefined; first = this.#queue[this.#head]) {
       if (!this.#hasRoomFor(first.bytes)) break;
-      this.#next += 1;
-      this.#began(first.bytes, first.arrivedMs);
+      this.#head += 1;
+      this.#recordStart(first.bytes, first.arrivedMs);
       first.begin();
     }
     this.#isResuming = false;
     if (this.#closed) return;
-    if (this.#next * 2 >= this.#waiting.length) {
-      this.#waiting = this.#waiting.slice(this.#next);
-      this.#next = 0;
+    if (this.#head * 2 >= this.#queue.length) {
+      this.#queue = this.#queue.slice(this.#head);
+      this.#head = 0;
     }
-    if (this.#waiting.length > 0) this.#window.waitForThrottle(this);
+    if (this.#queue.length > 0) this.#window.waitForThrottle(this);
     else this.#onFull(false);
   }
 
   close(): void {
     this.#closed = true;
-    this.#waiting = [];
+    this.#queue = [];
     this.#window.close(this);
   }
 
@@ -85,7 +91,7 @@ export class ClientShare implements Throttled {
     return this.#window.hasRoom;
   }
 
-  #began(bytes: number, arrivedMs: number): void {
+  #recordStart(bytes: number, arrivedMs: number): void {
     this.#inProgress += 1;
     this.#window.frameReceived(bytes);
     this.#window.began(bytes, arrivedMs, 1);

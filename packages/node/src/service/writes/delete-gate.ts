@@ -35,10 +35,11 @@ export class DeleteGate {
   readonly #store: () => Store | null;
   readonly #roomBytes: () => number;
   readonly #admit: (proposal: LogProposal) => void;
-  #last = Promise.resolve();
+  #queueTail = Promise.resolve();
   #waitingBytes = 0;
+  /** The estimated size of the admitted deletions as of `atMs`, from which time it decays (HALF_LIFE_MS). */
   #charged = { bytes: 0, atMs: 0 };
-  #refused = { ranges: "", untilMs: 0 };
+  #lastRefusal = { ranges: "", untilMs: 0 };
 
   constructor(store: () => Store | null, roomBytes: () => number, admit: (proposal: LogProposal) => void) {
     this.#store = store;
@@ -55,9 +56,9 @@ export class DeleteGate {
       return proposal.refused(overloaded("too many writes wait behind a range delete"));
     detachFromFrame(proposal);
     this.#waitingBytes += bytes;
-    this.#last = this.#last.then(async () => {
+    this.#queueTail = this.#queueTail.then(async () => {
       // A store that cannot be read reports that itself.
-      const fits = await this.#charge(rangesOf(proposal.command)).catch(() => true);
+      const fits = await this.#tryCharge(rangesOf(proposal.command)).catch(() => true);
       this.#waitingBytes -= bytes;
       return fits ? this.#admit(proposal) : proposal.refused(TOO_MANY);
     });
@@ -70,11 +71,11 @@ export class DeleteGate {
   }
 
   /** Estimates the space that deleting `ranges` takes. If that fits, adds it to `#charged` and returns true. */
-  async #charge(ranges: KeyRange[]): Promise<boolean> {
+  async #tryCharge(ranges: KeyRange[]): Promise<boolean> {
     const [store, atMs] = [this.#store(), performance.now()];
     if (store === null) return true;
-    const asked = ranges.map(({ end, start }) => `${start.join()}-${end?.join()}`).join(" ");
-    if (asked === this.#refused.ranges && atMs < this.#refused.untilMs) return false;
+    const rangesKey = ranges.map(({ end, start }) => `${start.join()}-${end?.join()}`).join(" ");
+    if (rangesKey === this.#lastRefusal.ranges && atMs < this.#lastRefusal.untilMs) return false;
     let bytes = this.#charged.bytes / 2 ** ((atMs - this.#charged.atMs) / HALF_LIFE_MS);
     for (let range = ranges.pop(); range !== undefined; range = ranges.pop()) {
       const { entries, more } = await store.range({
@@ -85,7 +86,7 @@ export class DeleteGate {
       });
       for (const { key } of entries) bytes += 2 * (key.length + RECORD_BYTES);
       if (bytes > this.#roomBytes()) {
-        this.#refused = { ranges: asked, untilMs: atMs + REFUSAL_SCANS * (performance.now() - atMs) };
+        this.#lastRefusal = { ranges: rangesKey, untilMs: atMs + REFUSAL_SCANS * (performance.now() - atMs) };
         return false;
       }
       const last = entries.at(-1);

@@ -12,7 +12,7 @@ const WAIT_MS_MAX = 4_000;
 /** The limit on the queued writes' total size. They do not count against the node's write budget yet (C2). */
 const WAITING_BYTES_MAX = 32 * 1024 * 1024;
 
-interface Waiting {
+interface QueuedWrite {
   readonly proposal: LogProposal;
   readonly format: number;
   readonly untilMs: number;
@@ -26,10 +26,10 @@ interface Waiting {
 export class FormatGate {
   readonly #serving: () => ServingGroup | null;
   readonly #admit: (proposal: LogProposal) => void;
-  readonly #waiting: Waiting[] = [];
+  readonly #queue: QueuedWrite[] = [];
   #waitingBytes = 0;
   /** The log format that is known to be in force. It never decreases. */
-  #format = LOG_FORMAT_BASE;
+  #formatInForce = LOG_FORMAT_BASE;
 
   constructor(serving: () => ServingGroup | null, admit: (proposal: LogProposal) => void) {
     this.#serving = serving;
@@ -37,7 +37,11 @@ export class FormatGate {
   }
 
   pass(proposal: LogProposal): void {
-    if (this.#format >= LOG_FORMAT || formatNeededBy(proposal) <= Math.max(this.#format, STREAMS_FORMAT - 1))
+    // Only commands of STREAMS_FORMAT or later are ever queued here.
+    if (
+      this.#formatInForce >= LOG_FORMAT ||
+      formatNeededBy(proposal) <= Math.max(this.#formatInForce, STREAMS_FORMAT - 1)
+    )
       this.#admit(proposal);
     else if (this.#waitingBytes > WAITING_BYTES_MAX)
       proposal.refused(overloaded("too many writes wait for the log's format"));
@@ -46,28 +50,28 @@ export class FormatGate {
       // The write waits for at most 80% of its remaining time, so that a refusal reaches the client in time.
       const untilMs = nowMs + Math.min(WAIT_MS_MAX, 0.8 * (proposal.expiresAtMs - nowMs));
       detachFromFrame(proposal);
-      this.#waiting.push({ proposal, format: formatNeededBy(proposal), untilMs });
+      this.#queue.push({ proposal, format: formatNeededBy(proposal), untilMs });
       this.#waitingBytes += proposal.bytes;
       this.tick(nowMs);
     }
   }
 
   get isWaiting(): boolean {
-    return this.#waiting.length > 0;
+    return this.#queue.length > 0;
   }
 
   tick(nowMs: number): void {
-    if (this.#format >= LOG_FORMAT) return;
+    if (this.#formatInForce >= LOG_FORMAT) return;
     const serving = this.#serving();
     const data = readableData(serving);
-    this.#format = Math.max(this.#format, data?.machine.settings.logFormat ?? LOG_FORMAT_BASE);
-    for (const waiting of this.#waiting.splice(0)) {
-      const { format, proposal } = waiting;
+    this.#formatInForce = Math.max(this.#formatInForce, data?.machine.settings.logFormat ?? LOG_FORMAT_BASE);
+    for (const write of this.#queue.splice(0)) {
+      const { format, proposal } = write;
       // A non-leader lets the writes pass, and a later step redirects them to the leader.
-      const mayPass = format <= this.#format || serving?.group.leads === false;
-      const refusal = mayPass ? null : refusalOf(waiting, data, nowMs);
+      const mayPass = format <= this.#formatInForce || serving?.group.leads === false;
+      const refusal = mayPass ? null : refusalOf(write, data, nowMs);
       if (!mayPass && refusal === null) {
-        this.#waiting.push(waiting);
+        this.#queue.push(write);
         continue;
       }
       this.#waitingBytes -= proposal.bytes;
@@ -89,7 +93,7 @@ function formatNeededBy({ command, envelope }: LogProposal): number {
  * - Otherwise the log's format is about to be raised, and the write waits until its deadline.
  */
 function refusalOf(
-  { format, proposal, untilMs }: Waiting,
+  { format, proposal, untilMs }: QueuedWrite,
   data: ServingData | null,
   nowMs: number,
 ): RequestRefusal | null {

@@ -17,17 +17,19 @@ export class GapCutter implements EntrySource {
   readonly #entries: EntrySource;
   readonly #view: TablesView;
   /** The old gaps that the entries have not passed yet, in reverse key order. */
-  readonly #ahead: Gap[];
+  readonly #gapsAhead: Gap[];
   /** The gaps, and pieces of gaps, that the entries have passed and that remain valid. */
-  readonly #left = new Gaps();
-  /** The bound that `#holdsBlock` last computed. A piece of a gap that ends before it contains no whole table block. */
+  readonly #gapsBehind = new Gaps();
+  /**
+   * The bound that `#containsBlock` last computed. A piece of a gap that ends before it contains no whole table block.
+   */
   #blockEnd = "";
 
   constructor(entries: EntrySource, view: TablesView) {
     this.countMax = entries.countMax;
     this.#entries = entries;
     this.#view = view;
-    this.#ahead = view.gaps.all.toReversed();
+    this.#gapsAhead = view.gaps.all.toReversed();
   }
 
   get bytes(): Buffer {
@@ -46,7 +48,7 @@ export class GapCutter implements EntrySource {
     if (!this.#entries.next()) return false;
     const revision = deletedAt(this.#entries);
     if (revision >= 0) this.deletions += 1;
-    if (this.#ahead.length > 0) this.#cut(nameOf(this.#entries), revision);
+    if (this.#gapsAhead.length > 0) this.#cut(nameOf(this.#entries), revision);
     return true;
   }
 
@@ -55,24 +57,26 @@ export class GapCutter implements EntrySource {
    * replaced during the flush, no gap is kept.
    */
   remainderOf(current: Gaps): Gaps {
-    for (const gap of this.#ahead.splice(0).reverse()) this.#left.add(gap);
-    return current === this.#view.gaps ? this.#left : new Gaps();
+    for (const gap of this.#gapsAhead.splice(0).reverse()) this.#gapsBehind.add(gap);
+    return current === this.#view.gaps ? this.#gapsBehind : new Gaps();
   }
 
-  /** Applies one entry to the gap that contains its key, if any. `deleted` is the result of `deletedAt`. */
-  #cut(key: string, deleted: number): void {
-    const ahead = this.#ahead;
+  /** Applies one entry to the gap that contains its key, if any. `deletionRevision` is -1 for a live key. */
+  #cut(key: string, deletionRevision: number): void {
+    const ahead = this.#gapsAhead;
     let gap = ahead.at(-1);
-    for (; gap !== undefined && gap.to <= key; gap = ahead.at(-1)) this.#left.add(ahead.pop() as Gap);
+    for (; gap !== undefined && gap.to <= key; gap = ahead.at(-1)) this.#gapsBehind.add(ahead.pop() as Gap);
     if (gap === undefined || key < gap.from) return;
     ahead.pop();
     const { from, revision, to } = gap;
-    if (deleted >= 0) {
-      ahead.push({ from, to, revision: Math.max(revision, deleted), keys: gap.keys + 1 });
+    if (deletionRevision >= 0) {
+      ahead.push({ from, to, revision: Math.max(revision, deletionRevision), keys: gap.keys + 1 });
       return;
     }
-    const keys = this.#holdsBlock(from, key) ? gap.keys / 2 : 0;
-    if (keys > 0) this.#left.add({ from, to: key, revision, keys });
+    // A live key splits the gap. The number of keys on each side is unknown, so each is estimated at half. If the lower
+    // piece is dropped, the upper piece keeps the whole count.
+    const keys = this.#containsBlock(from, key) ? gap.keys / 2 : 0;
+    if (keys > 0) this.#gapsBehind.add({ from, to: key, revision, keys });
     if (`${key}\0` < to) ahead.push({ from: `${key}\0`, to, revision, keys: Math.max(1, gap.keys - keys) });
   }
 
@@ -80,7 +84,7 @@ export class GapCutter implements EntrySource {
    * Returns true if [from, to) contains a whole block of some table. Smaller pieces of a gap are dropped, because most
    * pieces between new keys are empty and would crowd out the useful gaps.
    */
-  #holdsBlock(from: string, to: string): boolean {
+  #containsBlock(from: string, to: string): boolean {
     if (to < this.#blockEnd) return false;
     const key = Buffer.from(from, "latin1");
     const ends = this.#view.tables.map((table) => table.blockEndAfter(key)?.toString("latin1") ?? END);

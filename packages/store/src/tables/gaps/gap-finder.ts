@@ -20,10 +20,13 @@ export class GapFinder {
   readonly #liveAt: number;
   /** True until the scan has met a live key. */
   #isAtStart = true;
-  /** The current run of deleted keys: its start, its length, its newest deletion, and whether it includes a jump. */
-  #start: string | null = null;
-  #keys = 0;
-  #revision = 0;
+  /**
+   * The current run of deleted keys: its start, its length, its newest deletion, and whether it includes a jump. The
+   * start is null until `#jump` first looks for a gap in this run.
+   */
+  #runStart: string | null = null;
+  #runKeys = 0;
+  #runRevision = 0;
   #hasJumped = false;
 
   constructor(gaps: Gaps, span: Span, liveAt: number) {
@@ -44,33 +47,33 @@ export class GapFinder {
       this.end(entry);
       return null;
     }
-    this.#revision = Math.max(this.#revision, revision);
-    this.#keys += 1;
-    return this.#keys % KEYS_PER_LOOK === 0 ? this.#jump(this.#pointBefore(entry)) : null;
+    this.#runRevision = Math.max(this.#runRevision, revision);
+    this.#runKeys += 1;
+    return this.#runKeys % KEYS_PER_LOOK === 0 ? this.#jump(this.#pointBefore(entry)) : null;
   }
 
   /** Ends the current run just before `entry`. Records it as a gap if it is long enough or extends a known gap. */
   end(entry: TableEntry | null): void {
-    if (this.#start !== null && this.#keys >= (this.#hasJumped ? 1 : GAP_KEYS_MIN)) {
+    if (this.#runStart !== null && this.#runKeys >= (this.#hasJumped ? 1 : GAP_KEYS_MIN)) {
       const { from, reverse, to } = this.#span;
       const end = entry === null ? (reverse ? from : to).toString("latin1") : this.#pointBefore(entry);
-      const [low, high] = reverse ? [end, this.#start] : [this.#start, end];
-      this.#gaps.add({ from: low, to: high, revision: this.#revision, keys: this.#keys });
+      const [low, high] = reverse ? [end, this.#runStart] : [this.#runStart, end];
+      this.#gaps.add({ from: low, to: high, revision: this.#runRevision, keys: this.#runKeys });
     }
     this.#isAtStart = false;
-    this.#start = null;
-    this.#keys = 0;
-    this.#revision = 0;
+    this.#runStart = null;
+    this.#runKeys = 0;
+    this.#runRevision = 0;
     this.#hasJumped = false;
   }
 
   /** Returns the span that remains after the gap at `point`, or null if there is no gap to skip. */
   #jump(point: string): Span | null {
-    this.#start ??= this.#isAtStart ? this.#spanStart() : point;
+    this.#runStart ??= this.#isAtStart ? this.#spanStart() : point;
     const { from, reverse, to } = this.#span;
     const gap = this.#gaps.ahead(point, reverse);
     if (gap === null || gap.revision > this.#liveAt) return null;
-    this.#revision = Math.max(this.#revision, gap.revision);
+    this.#runRevision = Math.max(this.#runRevision, gap.revision);
     this.#hasJumped = true;
     const end = Buffer.from(reverse ? gap.from : gap.to, "latin1");
     return reverse ? { from, to: end, reverse } : { from: end, to, reverse };

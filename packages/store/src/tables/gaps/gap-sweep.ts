@@ -25,7 +25,7 @@ export class GapSweep {
   #entries = 0;
   #deletions = 0;
   /** The key at which the sweep goes on, or null between two sweeps. */
-  #next: Buffer | null = null;
+  #resumeKey: Buffer | null = null;
   #state: "free" | "paused" | "stopped" = "free";
   #running: Promise<void> | null = null;
 
@@ -56,14 +56,16 @@ export class GapSweep {
 
   async #run(): Promise<void> {
     while (
-      this.#next !== null ||
+      this.#resumeKey !== null ||
       this.#deletions >= Math.max(DELETIONS_MIN, DELETIONS_SHARE * this.#entries)
     ) {
       await briefPause(REST_MS);
       if (this.#state !== "free") return;
-      if (this.#next === null) [this.#next, this.#entries, this.#deletions] = [ALL_LATEST.gte, 0, 0];
-      const next = await this.#scanFrom(this.#next);
-      if (this.#state === "free") this.#next = next;
+      if (this.#resumeKey === null)
+        [this.#resumeKey, this.#entries, this.#deletions] = [ALL_LATEST.gte, 0, 0];
+      const next = await this.#scanFrom(this.#resumeKey);
+      // If a flush has paused the sweep meanwhile, the gaps just found may be lost, so this part is scanned again.
+      if (this.#state === "free") this.#resumeKey = next;
     }
   }
 

@@ -68,8 +68,10 @@ export class Gaps {
   }
 
   #dropSmallerHalf(): void {
-    const kept = new Set(this.#gaps.toSorted((a, b) => b.keys - a.keys).slice(0, this.#gaps.length >> 1));
-    this.#gaps = this.#gaps.filter((gap) => kept.has(gap));
+    const largerHalf = new Set(
+      this.#gaps.toSorted((a, b) => b.keys - a.keys).slice(0, this.#gaps.length >> 1),
+    );
+    this.#gaps = this.#gaps.filter((gap) => largerHalf.has(gap));
     this.#bytes = this.#gaps.reduce((sum, gap) => sum + bytesOf(gap), 0);
   }
 

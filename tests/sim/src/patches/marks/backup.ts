@@ -60,7 +60,7 @@ export const BACKUP_MARKS: readonly Mark[] = [
     name: "a replay meets objects of two shippers that overlap",
     file: "node/src/backup/replay/entries.ts",
     before: "for (const frame of frames) checksums.push",
-    when: "repeated > 1 && at > 0",
+    when: "overlap > 1 && at > 0",
   },
   {
     name: "an empty node finds a backup, and joins its cluster",

@@ -66,7 +66,7 @@ export const FORWARDING_MARKS: readonly Mark[] = [
   {
     name: "a read waits for a write that its member has answered",
     file: ANSWERED,
-    before: "this.#waiting.push({ index: this.#index,",
+    before: "this.#waiters.push({ index: this.#index,",
     when: "this.#index > 0",
   },
   {
@@ -77,8 +77,8 @@ export const FORWARDING_MARKS: readonly Mark[] = [
   {
     name: "a member does not apply its answered write in time",
     file: ANSWERED,
-    before: "if (this.#mayShow(one.index))",
-    when: "one.expiresAtMs <= nowMs && !this.#mayShow(one.index)",
+    before: "if (this.#mayServe(waiter.index))",
+    when: "waiter.expiresAtMs <= nowMs && !this.#mayServe(waiter.index)",
   },
   {
     name: "a member without a leader shows state older than its answer",

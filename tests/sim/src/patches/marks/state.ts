@@ -9,8 +9,8 @@ function marksIn(file: string, ...rows: Row[]): Mark[] {
 export const STATE_MARKS: readonly Mark[] = [
   ...marksIn(
     "fsm/src/state/items-sample.ts",
-    ["a stream changes during a checkpoint", "if (!this.#early.has(item.serial))", '"head" in item'],
-    ["a lease changes during a checkpoint", "if (!this.#early.has(item.serial))", '"keys" in item'],
+    ["a stream changes during a checkpoint", "if (!this.#encodedEarly.has(item.serial))", '"head" in item'],
+    ["a lease changes during a checkpoint", "if (!this.#encodedEarly.has(item.serial))", '"keys" in item'],
   ),
   ...marksIn(
     "fsm/src/stream/stream-change.ts",
@@ -76,7 +76,7 @@ export const STATE_MARKS: readonly Mark[] = [
   ),
   ...marksIn("node/src/group/upkeep/key-expiry.ts", [
     "keys expire in several entries",
-    "return this.#due.splice(",
+    "return this.#dueKeys.splice(",
     "end !== -1",
   ]),
   ...marksIn("store/src/checkpoint/flusher.ts", [

@@ -97,7 +97,7 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     rule: "R30",
     says: "silence alone gets a member replaced",
     file: "node/src/group/members/automatic-changes.ts",
-    original: "this.#isSilent(id, view) && this.#places.successorOf(name) !== null",
+    original: "this.#isSilent(id, view) && this.#knownMembers.successorOf(name) !== null",
     replacement: "this.#isSilent(id, view)",
   },
   {

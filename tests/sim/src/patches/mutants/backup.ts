@@ -109,12 +109,12 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
       "this.shipped + 1",
     ]),
     inEntries("B2", "a replay does not compare overlapping entries", [
-      "known !== frameChecksum(frame)",
+      "earlierChecksum !== frameChecksum(frame)",
       "false",
     ]),
     inEntries("B2", "a replay goes on across a gap", [
-      "if (object.first > last + 1) return;",
-      "last = Math.max(last, object.first - 1);",
+      "if (object.first > lastIndex + 1) return;",
+      "lastIndex = Math.max(lastIndex, object.first - 1);",
     ]),
     inShipper("B3", "a leader continues a backup that is ahead of it", [
       "if (highestIndex > commitIndex)",

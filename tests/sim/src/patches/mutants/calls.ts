@@ -12,7 +12,7 @@ export const CALL_MUTANTS: readonly Mutant[] = [
     "keepLease: false,",
   ]),
   mutant("F9", "a put with keepTtl ends the time to live", "fsm/src/apply/key-writes.ts", [
-    "if (extra.keepLease) lease = before.lease;",
+    "if (extra.keepLease) lease = previousVersion.lease;",
     "",
   ]),
   mutant("F9", "timeToLive counts from the last entry", "node/src/native/reads/reads.ts", [

@@ -10,8 +10,8 @@ const STREAM = "etcd/src/watch/watch-stream.ts";
 
 export const FORWARDING_MUTANTS: readonly Mutant[] = [
   mutant("C10", "a read that has waited in vain for its member's write is served", ANSWERED, [
-    "else if (one.expiresAtMs <= nowMs) one.onLate();",
-    "else if (one.expiresAtMs <= nowMs) one.onApplied();",
+    "else if (waiter.expiresAtMs <= nowMs) waiter.onLate();",
+    "else if (waiter.expiresAtMs <= nowMs) waiter.onApplied();",
   ]),
   mutant("C10", "a restarted member forgets the writes that it has answered", ANSWERED, [
     "index > 0 ? index : (group.firstReadIndex ?? Infinity);",

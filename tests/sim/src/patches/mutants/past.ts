@@ -8,7 +8,7 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "encodeInto(call.command, forwardedEnvelope({ user: call.user, client: typeof call.client === 'number' && call.client > 4 ? call.client - 1 : call.client }),",
   ]),
   mutant("F14", "an undo reverses a later change", "fsm/src/past/undo.ts", [
-    '  if (last.modRevision !== expected && !hasExpired) return only("changed");\n',
+    '  if (last.modRevision !== expectedRevision && !hasExpired) return withoutWrite("changed");\n',
     "",
   ]),
   mutant("F14", "the client writes the rest of an undo that has a conflict", "client/src/past/undo.ts", [
@@ -36,8 +36,8 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "else isOverwritten = false;",
   ]),
   mutant("F17", "a revert takes back a good write between two bad ones", "fsm/src/past/selection.ts", [
-    "first + firstUndone > 0) break;",
-    "first + firstUndone > 0) continue;",
+    "firstSelected + firstUndone > 0) break;",
+    "firstSelected + firstUndone > 0) continue;",
   ]),
   mutant("F17", "an expiry ends a run", "fsm/src/past/selection.ts", [
     "(isOfExpiry(past.stampOf(change)))",
@@ -48,7 +48,7 @@ export const PAST_MUTANTS: readonly Mutant[] = [
     "this.client += 0",
   ]),
   mutant("F17", "an undo steps over any other undo", "fsm/src/past/selection.ts", [
-    " || !isSameState(past, own, last)) return { revision };",
+    " || !isSameState(past, target, last)) return { revision };",
     ") return { revision };\n  if (last.modRevision > revision) return { revision, last: last.modRevision };",
   ]),
   mutant("F17", "a revert selects the undos that it should keep", "fsm/src/past/past-reads.ts", [

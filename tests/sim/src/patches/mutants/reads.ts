@@ -88,7 +88,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     "",
   ]),
   mutant("R19", "the leader's lease runs from now instead of from its heartbeat", "raft/src/core/lease.ts", [
-    "Math.min(sent, state.nowMicros)",
-    "Math.max(sent, state.nowMicros)",
+    "Math.min(quorumSentMicros, state.nowMicros)",
+    "Math.max(quorumSentMicros, state.nowMicros)",
   ]),
 ];

@@ -62,8 +62,8 @@ export const UPKEEP_MUTANTS: readonly Mutant[] = [
     rule: "R24",
     says: "a witness that leads never hands over to a member that has caught up",
     file: "raft/src/core/witness.ts",
-    original: "known.matchIndex === state.log.lastIndex",
-    replacement: "known.matchIndex > state.log.lastIndex",
+    original: "voterProgress.matchIndex === state.log.lastIndex",
+    replacement: "voterProgress.matchIndex > state.log.lastIndex",
   },
   {
     rule: "S4",

@@ -14,7 +14,7 @@ export class Requests {
   status = 0;
   /** Why this side ended the call. A response that is cut short reports only "aborted". */
   ended: Error | null = null;
-  readonly #made: ClientRequest[] = [];
+  readonly #requests: ClientRequest[] = [];
   readonly #connections: Connections;
 
   constructor(connections: Connections) {
@@ -34,14 +34,14 @@ export class Requests {
       respond(response);
     });
     request.on("timeout", () => this.end(`the server was silent for ${idleMs / 1000} s`));
-    this.#made.push(request);
+    this.#requests.push(request);
     return request;
   }
 
   /** Destroys the sockets of unfinished requests. A finished request has already handed its socket back. */
   end(why: string): void {
     this.ended ??= new Error(why);
-    for (const request of this.#made) request.destroy(this.ended);
+    for (const request of this.#requests) request.destroy(this.ended);
   }
 }
 
