@@ -3,6 +3,7 @@ import { expect } from "chai";
 import { temporaryDirectory } from "@raftkv/kit";
 import { raftkv } from "../support/captured.js";
 
+// Runs a `raftkv setup` command line, and returns the steps that it tells the operator to take next.
 async function nextSteps(line: string, cwd: string): Promise<string[]> {
   const { code, err, out } = await raftkv([...line.split(" "), "--json"], { cwd });
   expect(code, err).to.equal(0);

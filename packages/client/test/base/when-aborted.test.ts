@@ -2,6 +2,7 @@ import { getEventListeners } from "node:events";
 import { expect } from "chai";
 import { whenAborted } from "../../dist/base/when-aborted.js";
 
+// `whenAborted(signal, listener)` subscribes to an abort, and returns a function that unsubscribes.
 describe("whenAborted", () => {
   it("shares one event listener, and removes it with the last subscriber", () => {
     const { signal } = new AbortController();

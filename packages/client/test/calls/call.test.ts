@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { bytesFault, rangeFault } from "../../dist/calls/call.js";
 
+// `bytesFault` and `rangeFault` check a call's sizes before it is sent. All numbers here are lengths in bytes.
 describe("the limits of a call", () => {
   const limits = { keyBytes: 4, valueBytes: 8 } as never;
   const bytes = (length: number | null) => (length === null ? null : Buffer.alloc(length));
@@ -18,6 +19,7 @@ describe("the limits of a call", () => {
   });
 
   it("allow the bounds of a range one more byte", () => {
+    // The range of a single key ends at that key plus a zero byte, so a bound may have 4 + 1 bytes.
     for (const start of [4, 5, 6])
       for (const end of [null, 5, 6])
         expect(rangeFault({ start: Buffer.alloc(start), end: bytes(end) }, limits)?.code).to.equal(

@@ -4,6 +4,9 @@ import { expect } from "chai";
 import { Claim } from "../../dist/consumer/claim.js";
 import { warningsOf } from "../support/warnings.js";
 
+// Of several running copies of a stream's consumer, the active one has a lease, its `Claim`, and the others stand by.
+// `hold` acquires that lease, and `id` is its id, or 0 without one. The fake client numbers its leases from 1, and
+// fails its next requests with the entries of `errors`.
 describe("Claim (C12)", () => {
   const clock = stoppedClock();
   let claim: Claim;
@@ -75,6 +78,7 @@ describe("Claim (C12)", () => {
 
   it("stands by only for another copy's live lease, and does not guess in an outage", async () => {
     await claim.hold();
+    // The argument is the active copy's lease id: 0 is none, 1 is this copy's, and 2 is another's.
     expect(await Promise.all([0, 1, 2].map((worker) => claim.isHeldByOther(worker)))).to.deep.equal([
       false,
       false,

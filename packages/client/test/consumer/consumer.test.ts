@@ -9,7 +9,12 @@ import { Attempt } from "../../dist/recipes/stm-attempt.js";
 import { LostTransactionError } from "../../dist/recipes/stm.js";
 import { Claim } from "../../dist/consumer/claim.js";
 
+// A `Consumer` handles a stream's records in batches, and commits each batch along with its new position, which is
+// stored in a key. With `follow`, it waits for new records at the stream's end. In the results, "01" is a batch of the
+// records 0 and 1, and "" is a transaction that handled none.
+
 const RECORDS = [0, 1, 2, 3].map((seq) => ({ seq, timestampMs: 0, headers: {}, body: Buffer.alloc(0) }));
+// Fakes the position's key. `next` is the next record to handle, and `worker` is the active copy's lease id, or 0.
 const keyAt = (next: number, worker = 0) => ({
   createRevision: 0,
   version: 1,

@@ -3,16 +3,21 @@ import { expect } from "chai";
 import { PositionKey } from "../../dist/consumer/position-key.js";
 import { textOf } from "../../dist/consumer/position.js";
 
+// `PositionKey` manages the key that stores a consumer's position: the `next` record to handle, and the id of its
+// `stream`. `settle` creates the position, or adjusts it if the stream was recreated or imported.
+
 /** All records of this stream are trimmed, so a position has to be judged without them. */
 const STREAM = { id: 2, first: 5, next: 5, lastTimestampMs: 100 };
 const AT_FIRST = { next: 5, stream: 2, fromTimestampMs: 0 };
+// Encodes a position as a consumer wrote it to this very key, as opposed to a copy that an import made.
 const original = (fields: object) =>
   textOf({ next: 3, timestampMs: null, digest: null, stream: null, fromTimestampMs: null, ...fields }, 0, {
     createRevision: 1,
     version: 1,
   } as never);
 
-/** Settles a key that holds `text`, and returns the position that it holds afterwards. */
+// Settles a key that holds `text`, and returns the position that it holds afterwards.
+// A null `text` or `stream` does not exist. `from` is where a new consumer is asked to start.
 async function settled(text: string | null, stream: object | null, from: object | null = null) {
   let [value, version] = [text, text === null ? 0 : 2];
   const then = ({ op }: { op: { value: Uint8Array } }) => ({
@@ -43,7 +48,7 @@ async function settled(text: string | null, stream: object | null, from: object 
 }
 
 describe("PositionKey (C12)", () => {
-  it("fixes the start before the stream exists", async () => {
+  it("stores the starting position even before the stream exists", async () => {
     for (const [by, next, fromTimestampMs] of [
       ["seq", 7, null],
       ["timestampMs", 0, 7],

@@ -1,7 +1,11 @@
 import { expect } from "chai";
 import { isSame, parsePosition, resumeOf, textOf } from "../../dist/consumer/position.js";
 
+// A position says which record of which stream a consumer handles next. Its text predicts the create revision and
+// version of the key that stores it. If they match, the position is an "original", and otherwise a copy.
+
 const POSITION = { next: 5, timestampMs: 0, digest: "d", stream: 2, fromTimestampMs: null };
+// Worker 7 overwrites version 1 of a key that was created at revision 3, so the text belongs to version 2.
 const TEXT = textOf(POSITION, 7, { createRevision: 3, version: 1 } as never);
 const parsed = (text: string, createRevision = 3, version = 2) =>
   parsePosition({ text: () => text, createRevision, version });
@@ -26,6 +30,7 @@ describe("a consumer's position (C12)", () => {
   });
 
   it("resumes at the first record only if it certainly belongs to another stream", () => {
+    // The stream now has the id 9 and starts at record 1, whereas `POSITION` is at record 5 of stream 2.
     const resumed = (change: object) => resumeOf({ ...parsed(TEXT), ...change }, { first: 1, id: 9 });
     expect(resumed({})).to.deep.equal({ seq: 1 });
     for (const change of [{ stream: 9 }, { stream: null }, { isOriginal: false }])

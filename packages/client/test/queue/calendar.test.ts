@@ -2,6 +2,8 @@ import { codeOf } from "@raftkv/kit";
 import { expect } from "chai";
 import { Calendar } from "../../dist/queue/calendar.js";
 
+// `Calendar` evaluates cron expressions one at a time, and caches the last parsed one. `after` returns a schedule's
+// next time, and `use` runs a callback with the parsed expression.
 describe("Calendar of schedules (C19)", () => {
   const every = (minutes: number) => ({ cron: `*/${minutes} * * * *`, timeZone: "UTC" });
 

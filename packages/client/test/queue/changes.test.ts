@@ -3,6 +3,9 @@ import { expect } from "chai";
 import { pageOf, promoteJob, removeJob, retryJob } from "../../dist/queue/changes.js";
 import { Layout, dueText, encodeJob } from "../../dist/queue/layout.js";
 
+// These functions retry, remove or promote (make due now) a queue's job, and return whether they did. A waiting job is
+// stored in a key called its entry. If its stored id is null, the entry's name serves as its id.
+
 const NOW_MS = 50;
 const stored = (id: string | null) => ({
   key: "key",
@@ -17,6 +20,8 @@ const stored = (id: string | null) => ({
     data: Buffer.from("1"),
   }),
 });
+// Builds the answer to a transaction of gets, with null for a missing key. `removeJob` gets three keys: the pointer
+// from the id to the entry, the entry that is named like the id, and the job's result.
 const finding = (...kvs: (object | null)[]) => ({ results: kvs.map((kv) => ({ kind: "get", kv })) });
 
 /** Returns a queue whose transactions and range reads get the answers in turn. One more request fails the test. */
@@ -30,7 +35,7 @@ function answering(...answers: object[]): never {
   } as never;
 }
 
-describe("the changes to a queue from outside", () => {
+describe("retryJob, removeJob, promoteJob and pageOf", () => {
   it("count a retry only if the dead job was still there", async () => {
     for (const succeeded of [true, false])
       expect(
@@ -77,6 +82,7 @@ describe("the changes to a queue from outside", () => {
   });
 
   it("take as many jobs at once as fit a transaction, from 1 to 128", () => {
+    // Each job counts as 8 operations.
     expect(
       [7, 23, 24, 10_000].map((operationsInTxn) => pageOf({ limits: () => ({ operationsInTxn }) as never })),
     ).to.deep.equal([1, 2, 3, 128]);

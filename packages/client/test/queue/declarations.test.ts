@@ -3,6 +3,8 @@ import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { Declarations } from "../../dist/queue/declarations.js";
 
+// `Declarations` limits how many `queue.schedule()` calls of a client run at once. Here 70 calls are made, and the
+// first that has to wait is aborted. `started` has a function for each started call, which makes it fail.
 describe("Declarations (C19)", () => {
   it("runs 64 at once, gives an aborted one no place, and admits all in an outage", async () => {
     const [declarations, aborting] = [new Declarations(), new AbortController()];
@@ -17,9 +19,11 @@ describe("Declarations (C19)", () => {
     aborting.abort();
     await nextTurn();
     expect(started).to.have.length(64);
+    // An ordinary failure frees one place.
     started[0]?.(new RaftKvError("INVALID_ARGUMENT", ""));
     await nextTurn();
     expect(started).to.have.length(65);
+    // An outage starts all the rest, except the aborted call.
     started[1]?.(new RaftKvError("UNAVAILABLE", ""));
     await nextTurn();
     expect(started).to.have.length(69);

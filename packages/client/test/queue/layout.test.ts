@@ -1,6 +1,10 @@
 import { expect } from "chai";
 import { decodeJob, encodeJob, isInline } from "../../dist/queue/layout.js";
 
+// A job is stored as a JSON header, a newline and its data. The header is `[id, failed, attempts, backoffMs, error,
+// diedAtMs, crashes?, extras?]`. Without `crashes`, all failed attempts count as crashes if there is no error, and none
+// if there is one.
+
 const JOB = {
   id: "a",
   failed: 2,
@@ -46,6 +50,7 @@ describe("a stored job", () => {
   });
 
   it("holds up to a KiB of data, if that leaves room for the header", () => {
+    // Each row has the cluster's limit on a value, and the most data that fits. The header is allowed 600 bytes.
     for (const [valueBytes, most] of [
       [10_000, 1_024],
       [700, 100],

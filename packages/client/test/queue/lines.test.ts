@@ -3,6 +3,11 @@ import { expect } from "chai";
 import { entryName } from "../../dist/queue/layout.js";
 import { isNameInLine, nameAfter, nameInLine, readyAtMsOf } from "../../dist/queue/lines.js";
 
+// A waiting job is stored in a key called its entry, whose "plain" name is `<due time>-<creation time>-<tag>`. A high
+// or low priority adds a prefix, so each priority forms a sorted range, a "line". Other new options add the suffix "+".
+// Workers of 0.3.0 take only plain names.
+
+// The creation time is given in microseconds.
 const madeAt7Ms = (dueMs: number) => entryName(dueMs, 7_000, "0".repeat(16));
 
 describe("the name of an entry in a line (C17)", () => {
@@ -24,7 +29,8 @@ describe("the name of an entry in a line (C17)", () => {
     ]).to.deep.equal(["at 0", "after 1", "after 0"]);
   });
 
-  it("counts from its maker's time if it holds only a delay", () => {
+  it("counts from its creation time if it holds only a delay", () => {
+    // A due time of up to `TTL_MS_MAX` is read as a delay, and a larger one as a Unix time.
     expect([0, TTL_MS_MAX, TTL_MS_MAX + 1].map((ms) => readyAtMsOf(`high/${madeAt7Ms(ms)}`))).to.deep.equal([
       7,
       TTL_MS_MAX + 7,

@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { combine, entryAfter } from "../../dist/recipes/stm-writes.js";
 
+// `combine` merges two writes to one key into a single write, and `entryAfter` returns the key as a write leaves it.
+
 const key = Buffer.from("k");
 const put = (text: string, lease = 0, keepLease = false) =>
   ({ kind: "put", key, value: Buffer.from(text), lease, extra: { keepLease } }) as never;
@@ -11,6 +13,7 @@ const KEEPING_LEASE = put("8", 0, true);
 describe("combine", () => {
   it("has the effect of both writes on a key with the value 10 and lease 7", () => {
     const before = entryAfter(put("10", 7), null);
+    // Each row has two writes, and the value and lease that they leave. Lease 0 means none.
     for (const [first, second, text, lease] of [
       [add(1), add(2), "13", 7],
       [put("5", 3), add(2), "7", 3],

@@ -4,6 +4,10 @@ import { expect } from "chai";
 import { Dispatcher } from "../../dist/requests/dispatcher.js";
 import type { PendingRequest } from "../../dist/requests/pending-request.js";
 
+// `Dispatcher` sends a client's requests, retries them if that is safe, and settles each once. It is told when a
+// connection breaks (`lost`), when another node leads (`superseded`), and when the cluster was replaced (`gone`). The
+// fake connection records the id of each copy in `sent`, and `reply` answers the last copy.
+
 const DOWN = new RaftKvError("UNAVAILABLE", "down");
 const WRITE = { isWrite: true };
 const READ = { isWrite: false };
@@ -95,6 +99,8 @@ describe("Dispatcher", () => {
 
   it("logs in again after whoami only if it has credentials and lacks a needed user", async () => {
     const logins = { logIn: async () => DOWN };
+    // Each row has the client's credentials, the reply (whether authentication is on, and the user), and the outcome.
+    // Every login fails with `DOWN`, so that code shows that one was tried.
     for (const [own, enabled, user, code] of [
       [logins, true, null, DOWN.code],
       [null, true, null, "none"],

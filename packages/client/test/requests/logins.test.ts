@@ -2,6 +2,10 @@ import { Op, REPLY_ERROR, RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Logins } from "../../dist/requests/logins.js";
 
+// `Logins` authenticates a client's connections, here as "ann". From cheapest to dearest, the proofs are the
+// connection's existing login, a ticket from an earlier login (here "issued"), and the password. The second argument of
+// `Logins.logIn` marks a renewal. A fake connection that has run out of replies acts as lost.
+
 const ACCEPTED = { op: Op.login, enabled: true, user: "ann", ticket: "issued", ttlMs: 60_000 };
 const REFUSED = { op: REPLY_ERROR, code: "LOGIN_FAILED", message: "" };
 const NOBODY = { ...ACCEPTED, user: null, ticket: null };
@@ -51,6 +55,7 @@ describe("Logins", () => {
       { ...NOBODY, enabled: false },
       { ...ACCEPTED, user: "bob", ticket: "bob's" },
     ];
+    // Each row lists the node's replies. All but the last make the client try the next proof.
     for (const replies of [
       [ACCEPTED],
       [noTicket, noTicket],
@@ -81,6 +86,7 @@ describe("Logins", () => {
   });
 
   it("closes a connection on which an older node may take it for another user (A5)", async () => {
+    // The node refuses the password, and then says that the connection belongs to `user`. `version` is its protocol's.
     for (const [hasTls, version, user, hasCertificate, closes] of [
       [true, 4, "bob", true, true],
       [true, 5, "bob", true, false],

@@ -1,6 +1,9 @@
 import { expect } from "chai";
 import { PendingRequest } from "../../dist/requests/pending-request.js";
 
+// A `PendingRequest` is a client's unsettled request. It is in flight while it has a `connection`.
+
+// Builds a request whose deadline is at 10,000 ms, and overrides its state with `fields`.
 const dueAt10s = (call: object, fields = {}, timeoutMs = 400) =>
   Object.assign(
     new PendingRequest(
@@ -53,6 +56,7 @@ describe("PendingRequest (C1)", () => {
   });
 
   it("gives the node a deadline that is a tenth earlier, by at most 100 ms, and never 0", () => {
+    // The node gets the remaining time less a margin: 10,000 - 100, then 100 - 10, and then the minimum of 1.
     const request = dueAt10s({ toWire: (_: number, deadlineMs: number) => deadlineMs });
     expect([0, 9_900, 10_000].map((nowMs) => request.toWire(nowMs))).to.deep.equal([9_900, 90, 1]);
   });

@@ -3,6 +3,8 @@ import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { Resumptions } from "../../dist/requests/resumptions.js";
 
+// `Resumptions` resumes the callers of answered requests one at a time. In between it calls `keepUp`, which renews
+// leases, so that callers that block the event loop do not let a lease expire.
 describe("Resumptions (C15)", () => {
   const clock = stoppedClock();
 
@@ -12,6 +14,7 @@ describe("Resumptions (C15)", () => {
     resumptions.keepUp = () => {
       if (events.at(-1) !== "renew") events.push("renew");
     };
+    // Each caller blocks for 20 ms, so the second one exceeds the turn's limit.
     for (const name of "abcd")
       resumptions.add(() => {
         events.push(name);

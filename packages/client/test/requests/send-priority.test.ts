@@ -1,6 +1,9 @@
 import { expect } from "chai";
 import { SendPriority } from "../../dist/requests/send-priority.js";
 
+// After a socket was congested, `SendPriority` sorts the waiting requests: reads, then small writes, then bulk data.
+// `noteCongestion` takes the last request that still fitted, or null.
+
 const request = (name: string, call: object, fields = {}) => ({
   name,
   id: 0,
@@ -14,6 +17,8 @@ const [READ, SMALL, BULK] = [
   request("bulk", { isBulk: true }),
 ];
 
+// Returns the order in which five requests would be sent. One with a `chain` is an appender's batch, and one with an id
+// other than 0 has been sent before.
 function orderOf(priority: SendPriority): string {
   const waiting = [
     BULK,

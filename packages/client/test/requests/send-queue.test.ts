@@ -3,9 +3,15 @@ import { expect } from "chai";
 import type { PendingRequest } from "../../dist/requests/pending-request.js";
 import { SendQueue } from "../../dist/requests/send-queue.js";
 
+// `SendQueue` keeps a client's requests until a connection can take them. It gives each an id, and adds writes to the
+// session, by which the cluster detects duplicates. An appender's batches share a `chain`, and each names its
+// predecessor in `after`.
+
 const WRITE = { isWrite: true };
 const CHAIN = { failure: null };
 
+// Builds a queue with one fake connection. `sent` has the ids of the sent requests. `events` has the codes of failed
+// requests, and the queue's attempts to "open" a session, to "seek" a node or to "disconnect".
 function newQueue(usesSessions = true) {
   const sent: number[] = [];
   const events: string[] = [];
@@ -60,6 +66,8 @@ describe("SendQueue", () => {
       { ...WRITE, isOutsideSessions: true },
       WRITE,
     ].map((call) => send(call));
+    // The idempotent write above is numbered like a read. Of the next three, only the resent write goes out: the others
+    // have settled or expired.
     send(WRITE, { id: 1 });
     send(WRITE, { ended: true });
     send(WRITE, { isOver: () => true });

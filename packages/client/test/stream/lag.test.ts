@@ -1,6 +1,9 @@
 import { expect } from "chai";
 import { lagOf } from "../../dist/stream/lag.js";
 
+// `lagOf` says how far a consumer is behind a stream's end. `records` is 10 minus its position, and `behindMs` is 500
+// minus the time of the first record that it has yet to handle.
+
 /** Returns the lag in a stream whose last record is number 9, of time 500. A read from the position yields `found`. */
 function lagAt(
   position: unknown,

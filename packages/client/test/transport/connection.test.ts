@@ -13,6 +13,10 @@ import { expect } from "chai";
 import { WebSocketServer } from "ws";
 import { Connection } from "../../dist/transport/connection.js";
 
+// `Connection` is a client's WebSocket to one node. It sends a hello, is open after the node's welcome, and packs
+// requests into frames. `state` resolves with "open", or with the code of the error that prevented that.
+
+// Every request is sent as this put of 100,000 bytes.
 const WIRE = [1, Op.put, 0, Buffer.from("k"), Buffer.alloc(100_000), 0, false] as never;
 const request = (id: number, isWrite = false, session: object | null = null) =>
   ({ id, call: { isWrite }, session, toWire: () => WIRE }) as never;
@@ -86,7 +90,7 @@ describe("Connection", () => {
     ]);
   });
 
-  it("logs in only at a node that has users", async () => {
+  it("logs in only at a node whose protocol version supports users", async () => {
     for (const [version, count] of [
       [VERSION_OF_STREAMS - 1, 0],
       [VERSION_OF_STREAMS, 1],

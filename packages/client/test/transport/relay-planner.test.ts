@@ -2,7 +2,11 @@ import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { RelayPlanner } from "../../dist/transport/relay-planner.js";
 
+// A client that cannot reach the leader asks another node to relay its connection. `RelayPlanner.next` takes the known
+// leader, the connection to it (or null) and all connections. It returns which address to dial `at` what time, or null.
+
 const HINT = { name: "leader", address: "leader" } as never;
+// Fakes a connection to `address`, at which the node `nodeName` has answered.
 const to = (address: string, { isRelayed = false, isOpen = true, nodeName = address } = {}) =>
   ({
     address,
@@ -11,6 +15,7 @@ const to = (address: string, { isRelayed = false, isOpen = true, nodeName = addr
     welcome: { nodeName },
     isDirectTo: (other: string) => !isRelayed && other === address,
   }) as never;
+// `leader` is what the client knows about the leader's address. Only "balancer" may lead to several nodes.
 const newPlanner = (leader = {}) =>
   new RelayPlanner({
     get: (address: string) => ({ address, retryAt: 0, ...leader }),
@@ -21,6 +26,8 @@ describe("RelayPlanner (C13)", () => {
   const clock = stoppedClock();
 
   it("gives each leader's own address a head start, unless that address is hopeless", () => {
+    // The head start is 400 ms, from time 0 and then from the election at 100. An address is hopeless if it leads to
+    // another node or has never answered.
     const planner = newPlanner();
     planner.next(HINT, null, []);
     clock.nowMs = 100;
@@ -57,6 +64,7 @@ describe("RelayPlanner (C13)", () => {
 
   it("waits longer after each failure, unless the relay had answered", () => {
     const planner = newPlanner({ hasAnswered: false });
+    // Each row is one more failure: how many answers that relay had delivered, and the longest random backoff.
     for (const [answers, longestMs] of [
       [0, 50],
       [0, 100],

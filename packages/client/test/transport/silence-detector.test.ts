@@ -3,6 +3,8 @@ import { expect } from "chai";
 import { SilenceDetector } from "../../dist/transport/silence-detector.js";
 import { manualInterval } from "../support/manual-interval.js";
 
+// `SilenceDetector` notices a peer that has vanished without closing the connection. `stream` fakes the socket's byte
+// counters.
 describe("SilenceDetector", () => {
   const clock = stoppedClock();
 
@@ -28,6 +30,7 @@ describe("SilenceDetector", () => {
   });
 
   it("does not blame the peer if a check is late by more than its period", () => {
+    // Checks are due every 25 ms. The one at 101 is 26 ms late, so the silence is counted anew from there.
     expect(watching(null)(50, 101, 151)).to.deep.equal(["ping 50", "ping 151"]);
   });
 
@@ -39,6 +42,7 @@ describe("SilenceDetector", () => {
     const stream = { bytesRead: 0, bytesWritten: 9, writableLength: 9 };
     const checkAt = watching(stream);
     checkAt(25);
+    // The check at 50 sees that a byte has left the send buffer, so the silence counts from 50 + 100.
     stream.writableLength = 8;
     expect(checkAt(50, 100, 150, 200, 250)).to.deep.equal(["ping 200", "gone 250"]);
   });

@@ -3,6 +3,9 @@ import { expect } from "chai";
 import { listenForOutages } from "../../dist/watch/watch-outage.js";
 import { manualInterval } from "../support/manual-interval.js";
 
+// `listenForOutages` reports when no node has served a watch for some time, and when service resumes. "down 2" means
+// that the outage was reported at the check with index 2.
+
 /** Runs one check per character, where "+" means served, with a limit of three checks. Returns the reports. */
 function reportsOf(checks: string, change: object = {}) {
   const reports: string[] = [];

@@ -3,6 +3,9 @@ import { decideTxn } from "../../dist/apply/txn.js";
 import { MachineState } from "../../dist/state/machine-state.js";
 import { bytes, get, put, txn } from "../support/machine.js";
 
+// `decideTxn` executes a transaction that reads ranges. For a get, `run` returns the keys found, whether there are
+// `more`, and their total `count` if it is known. Otherwise it returns "done" or the code of the refusal.
+
 /** The keys a, b and c have the one-byte values 3, 1 and 2, and were written in that order. */
 const STORED = Object.entries({ a: "3", b: "1", c: "2" }).map(([key, value], at) => ({
   key: bytes(key),
@@ -12,6 +15,7 @@ const STORED = Object.entries({ a: "3", b: "1", c: "2" }).map(([key, value], at)
   version: 1,
   lease: key === "a" ? 7 : 0,
 }));
+// In an answer, an entry counts as its key and value plus a fixed overhead.
 const ENTRY_BYTES = 2 + 32;
 const find = (key: Uint8Array) => STORED.find((entry) => Buffer.compare(entry.key, key) === 0) ?? null;
 

@@ -2,6 +2,9 @@ import type { KeyRange } from "@raftkv/protocol/model";
 import { expect } from "chai";
 import { KeySet } from "../../dist/auth/key-set.js";
 
+// A `KeySet` is a union of key ranges. The test compares it with a plain list (`own`) of the sample keys in those
+// ranges. A null `end` is unbounded, and `firstPartOf` returns the first stretch of a range that lies in the set.
+
 const KEYS = ["a", "aa", "b", "c"].map((key) => Buffer.from(key));
 const RANGES = KEYS.flatMap((start, at) => [...KEYS.slice(at + 1), null].map((end) => ({ start, end })));
 const keysIn = ({ start, end }: KeyRange) =>
@@ -12,6 +15,7 @@ describe("KeySet", () => {
     for (const one of RANGES)
       for (const other of RANGES) {
         const [set, own] = [new KeySet([one, other]), [...keysIn(one), ...keysIn(other)]];
+        // `has` takes a buffer and the key's offsets in it, so the key is padded on both sides.
         for (const key of KEYS)
           expect(set.has(Buffer.from(`z${key.toString()}z`), 1, key.length + 1)).to.equal(own.includes(key));
         for (const range of RANGES) {

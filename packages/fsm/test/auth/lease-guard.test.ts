@@ -1,6 +1,10 @@
 import { expect } from "chai";
 import { LeaseGuard } from "../../dist/auth/lease-guard.js";
 
+// To use a lease, a user must be allowed to write all of its keys. `LeaseGuard.forbidden` returns the leases that fail
+// this check, and `isKnownToPass` says whether the check can be skipped.
+
+// The ids of a lease without keys, of one with the keys a and b, and of one that does not exist.
 const [EMPTY, USED, UNKNOWN] = [1, 2, 3];
 const writerOf = (...keys: string[]) =>
   ({ isRoot: false, writable: { has: (key: Buffer) => keys.includes(key.toString()) } }) as never;

@@ -3,6 +3,9 @@ import { judge, loadUndo } from "../../dist/past/undo.js";
 import { dueMark } from "../../dist/state/lease-numbers.js";
 import { keyHistory } from "../support/key-history.js";
 
+// `judge` decides what an undo does with one key. Its verdict is "restore", "done" if the key already has its earlier
+// state, or the reason why it cannot be restored. `loadUndo` judges all keys of an undo.
+
 const STATE = {
   streams: { ownerOf: (key: Buffer) => (key.includes("owned") ? {} : null) },
   calendar: { skippedMs: 10 },

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { LeaseIds } from "../../dist/state/lease-ids.js";
 
+// A client may choose a lease id that does not fit beside a key. Keys then store a substitute number.
 // A handle maps a lease's number to its id, here the negated number. `ended` takes the lease, the revision at which it
 // ended, and how many handles of ended leases to keep.
 describe("LeaseIds", () => {

@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { VacatedNames } from "../../dist/stream/vacated-names.js";
 
+// `VacatedNames` remembers deleted streams whose range has no ordinary keys, so that creating them again needs no scan.
+// `add` takes the stream's name and its number of chunks.
 describe("VacatedNames", () => {
   it("remembers a long stream until a key is written in its range", () => {
     const [names, name] = [new VacatedNames(), Buffer.from("s")];

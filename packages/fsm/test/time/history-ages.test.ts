@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { HistoryAges } from "../../dist/time/history-ages.js";
 
+// `HistoryAges` maps past times to revisions, so that history can be compacted by age. `note(timeMs, revision)` adds a
+// sample, and `revisionAt` returns 0 if it has none that is old enough.
 describe("HistoryAges", () => {
   it("samples the last revision of each tenth of a second", () => {
     const ages = new HistoryAges();

@@ -5,6 +5,9 @@ import { NOT_ROOT, NO_LOGIN } from "../../dist/auth/refusals.js";
 import { ANN, NOBODY, ROOT, twoUsers } from "./two-users.js";
 import { standIn } from "../support/stand-in.js";
 
+// These functions return a refusal, or null if access is allowed. `twoUsers` fakes a user table with root and the
+// ordinary user ann. `ROOT`, `ANN` and the anonymous `NOBODY` are logins.
+
 /** Returns users who pass every check of keys except `denied`. */
 function usersDenied(denied: string) {
   const denial = { code: "PERMISSION_DENIED", facts: { read: 1 }, key: Buffer.from("k") };

@@ -3,6 +3,8 @@ import { isForwardedUnauthenticated, isUnauthenticated } from "../../dist/auth/b
 import { twoUsers } from "./two-users.js";
 import { standIn } from "../support/stand-in.js";
 
+// The leader uses these checks to keep writes without a valid user out of the log. Users are given by number, and 0 is
+// anonymous. In the table `twoUsers`, ann is 3, and the last number given out is 4.
 describe("isUnauthenticated", () => {
   it("holds for nobody and for a deleted user, but not for one who may just have been added", () => {
     const [nobody, ann, deleted, next] = [0, 3, 4, 5];

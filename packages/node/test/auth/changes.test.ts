@@ -3,6 +3,8 @@ import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import { checkSettings, validateChange } from "../../dist/auth/changes.js";
 import { standIn } from "../support/stand-in.js";
 
+// Both functions check a change to users or roles: `validateChange` its form, and `checkSettings` whether this node's
+// settings allow it.
 describe("validateChange", () => {
   const codeOf = (change: object) => validateChange(standIn({ name: "n", ...change }))?.code ?? "valid";
 

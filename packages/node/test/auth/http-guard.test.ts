@@ -15,6 +15,10 @@ import {
 import { ANN, NOBODY, ROOT, twoUsers } from "./two-users.js";
 import { standIn } from "../support/stand-in.js";
 
+// `httpRefusal` returns why an HTTP request is refused, or null. `httpUser` returns its login or a refusal. Both ask
+// the node's `Authority`, faked here, whose `users` are null without a store. `catchUp` updates the users from the
+// leader, `isConfirmed` says that this worked, and `isAhead` that a ticket (a login token) is newer than they are.
+
 /** The connection's certificate is ann's. Root has the ticket "good" and the password "a:b". */
 function authorityWith(more = {}): Authority {
   const check = (login: Login, need: AccessLevel) => authorize(need, login, twoUsers());

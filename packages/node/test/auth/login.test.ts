@@ -5,6 +5,10 @@ import { OwnLogin, loginOfSocket } from "../../dist/auth/login.js";
 import { ANN, twoUsers } from "./two-users.js";
 import { standIn } from "../support/stand-in.js";
 
+// A `Login` is the identity behind a request, and `numberIn` finds its user's number in a user table, or 0 for nobody.
+// `OwnLogin` is the identity of the node's own writes.
+
+// Returns the login of a TLS client whose certificate has the common name `CN`, and was verified if `authorized`.
 function loginWith(CN: unknown, authorized = true) {
   const socket = {
     authorized,

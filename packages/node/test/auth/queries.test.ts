@@ -4,6 +4,7 @@ import { NOT_ROOT, NO_LOGIN } from "../../dist/auth/refusals.js";
 import { ANN, ROOT, twoUsers } from "./two-users.js";
 import { standIn } from "../support/stand-in.js";
 
+// `answerQuery` answers a login's query about users and roles. `twoUsers` has root, and ann with the role "app".
 describe("answerQuery", () => {
   const users = twoUsers();
 

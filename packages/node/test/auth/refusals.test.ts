@@ -2,6 +2,8 @@ import { expect } from "chai";
 import { NOT_ROOT, NO_LOGIN, changeRefusalOf, denialOf, isDenial } from "../../dist/auth/refusals.js";
 import { standIn } from "../support/stand-in.js";
 
+// These functions turn the state machine's refusals into messages. `facts` holds the details as numbers, with 1 for a
+// flag that is set.
 describe("denialOf (A3)", () => {
   const denied = (facts: object, key?: Buffer) =>
     denialOf(standIn({ code: "PERMISSION_DENIED", facts, key }));

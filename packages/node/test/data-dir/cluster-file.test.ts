@@ -4,6 +4,8 @@ import { temporaryDirectory } from "@raftkv/kit";
 import { expect } from "chai";
 import { ClusterFile, hasHadCluster, readClusterFile } from "../../dist/data-dir/cluster-file.js";
 
+// `ClusterFile` records a node's cluster outside the data directory, so that the record survives a lost disk.
+
 const RECORD = { clusterId: "id", members: [{ name: "a", peer: "localhost:1", witness: false }] } as never;
 
 describe("ClusterFile", () => {
@@ -12,6 +14,7 @@ describe("ClusterFile", () => {
     const file = new ClusterFile(options as never, (warning) => expect.fail(warning));
     file.keep(RECORD, false, 1);
     expect([hasHadCluster(options), readClusterFile(options)]).to.deep.equal([false, null]);
+    // The rows are successive updates. The stored revision is rounded down to a multiple of 1e9.
     for (const [hasLeader, revision, stored] of [
       [true, 1e9 - 1, 0],
       [false, 1e9 + 1, 1e9],

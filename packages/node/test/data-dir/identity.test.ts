@@ -12,6 +12,9 @@ import {
   standbysOf,
 } from "../../dist/data-dir/identity.js";
 
+// A node's identity is the record in its node.json: its name, its ids and its cluster's members. `store` writes the
+// record of node "a" with some fields changed, and `options` builds the options with which the node starts.
+
 const listed = (name: string, witness = false) => ({ name, witness, host: "127.0.0.1", port: 1 });
 const RECORD = newRecord("a", [listed("a"), listed("b"), listed("w", true)], {});
 const RESTORED = { index: 1, term: 1, source: "snapshot" };
@@ -82,6 +85,8 @@ describe("A node's identity", () => {
   });
 
   it("adopts a corrected list only before forming, unless it was restored or starts in another mode", () => {
+    // Each row has changes to the record and to the options. The corrected member list makes "a" a witness, so
+    // `opensAsWitness` shows whether it was adopted.
     for (const [stored, given, isAdopted] of [
       [{}, {}, true],
       [{}, { start: "init" }, true],
@@ -100,6 +105,7 @@ describe("A node's identity", () => {
   });
 
   it("has standbys only if a voter with data is left (B15)", () => {
+    // A standby is a founder of a restored cluster that begins as a learner. The witness "w" has no data.
     const among = (...standbys: string[]) =>
       standbysOf({ ...RECORD, restored: { ...RESTORED, standbys } }).map(({ name }) => name);
     expect([among("b"), among("a", "b")]).to.deep.equal([["b"], []]);

@@ -1,6 +1,9 @@
 import { expect } from "chai";
 import { HandOver } from "../../dist/group/hand-over.js";
 
+// `HandOver` tries to transfer leadership away from a leader whose disk is full or stalled. Here the disk is healthy
+// only in the second `staysAt`.
+
 /** Ticks once a second, and returns the seconds at which a transfer was tried. */
 function attempts(seconds: number, { leads = true, staysAt = -1 } = {}): number[] {
   const tried: number[] = [];

@@ -3,6 +3,10 @@ import { incoming } from "../../dist/group/incoming.js";
 import { ENTRY_BYTES, entriesOf } from "./encoded-entries.js";
 import { standIn } from "../support/stand-in.js";
 
+// `incoming` converts a peer's message for the Raft core, or returns null to drop it. A witness has no data.
+
+// Receives entries from index 5 on, with `entryBytesMax` of disk space. The entry that reaches this limit is still
+// taken. Returns the bytes charged to the disk, and the index from which entries were staged for writing.
 function append(entries: Buffer, entryBytesMax: number) {
   const seen = { spent: 0, stagedFrom: 0 };
   const group = {

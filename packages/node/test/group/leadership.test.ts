@@ -2,6 +2,8 @@ import { expect } from "chai";
 import { Leadership } from "../../dist/group/leadership.js";
 import { standIn } from "../support/stand-in.js";
 
+// `Leadership` tracks the leader that the Raft core reports, and announces changes. "B1" is leader B in term 1.
+
 /** Reports each [role, term, leader] in turn. */
 function after(...states: [string, number, string | null][]) {
   const announced: unknown[] = [];
@@ -43,6 +45,7 @@ describe("Leadership", () => {
       ["follower", 3, null],
       ["leader", 4, "A"],
     );
+    // It stood in the terms 1, 2 and 4, and won the last two.
     expect(leadership.elections).to.deep.equal({ stood: 3, won: 2 });
   });
 });

@@ -4,6 +4,7 @@ import { leave } from "../../dist/group/leave.js";
 import { manualTimers } from "../support/manual-timers.js";
 import { standIn } from "../support/stand-in.js";
 
+// `leave` prepares a planned stop: it transfers leadership if it can, and waits for pending writes.
 describe("leave", () => {
   const pass = manualTimers();
 

@@ -2,6 +2,10 @@ import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Batcher } from "../../../dist/queue/worker/batcher.js";
 
+// `Batcher` commits a queue worker's operations ("steps") in as few transactions as possible. Each transaction checks
+// that the key of the worker's "epoch", its time under one lease, still exists. Steps are named by letters, so a `sent`
+// of ["ab", "c"] means two transactions. `succeeds` plays the cluster's answer to each.
+
 const PUT = { kind: "put" };
 const step = (name: string, fields = {}, op: object = PUT) =>
   ({ operation: { name, op }, ...fields }) as never;
@@ -37,6 +41,7 @@ async function commitAll(steps: never[], succeeds = (_names: string[]) => true) 
 
 describe("Batcher", () => {
   it("fills transactions to the limit, counting its own compare and all nested parts", async () => {
+    // This step counts as four operations, so with the batcher's compare it fills a transaction.
     const nested = { kind: "txn", compares: [{}], then: [PUT], else: [PUT] };
     expect(
       (await commitAll([step("a", {}, nested), ..."bcdef".split("").map((name) => step(name))])).sent,

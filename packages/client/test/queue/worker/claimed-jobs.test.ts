@@ -4,6 +4,10 @@ import { expect } from "chai";
 import { entryName } from "../../../dist/queue/layout.js";
 import { ClaimedJobs } from "../../../dist/queue/worker/claimed-jobs.js";
 
+// Workers compete for a queue's jobs ("entries") by writing claims, and the first claim on an entry's version wins.
+// `ClaimedJobs` tracks one worker's claims. `claim` writes one, while `claimed`, `changed` and `delayed` pass on what
+// the worker's watch has seen. `deleteSpent` deletes the claims that are no longer needed.
+
 const entryNamed = (name: string) => ({ name, revision: 5, version: `${name} 5`, value: new Uint8Array() });
 const ENTRY = entryNamed(entryName(1, 1, "0".repeat(16)));
 const OWN = { key: "claim/own/1", epoch: "own", versions: [ENTRY.version] };
@@ -11,6 +15,7 @@ const RIVAL = { ...OWN, key: "claim/rival/1", epoch: "rival" };
 
 describe("ClaimedJobs", () => {
   let jobs: ClaimedJobs;
+  // The key of each written claim, "delete" for each deleted one, and what became of the entry.
   let events: string[];
   let refusal: Error | null;
   const claim = (entries = [ENTRY]) => jobs.claim(entries, () => false);
@@ -36,6 +41,7 @@ describe("ClaimedJobs", () => {
   });
 
   it("claims an entry once, and reserved ones apart from plain ones (C17)", async () => {
+    // A "+" reserves an entry for workers newer than 0.3.0. Claims on such entries go under "claimed/".
     await claim([ENTRY, entryNamed(`${ENTRY.name}+`)]);
     await claim();
     expect([events, jobs.undecided]).to.deep.equal([["claimed/own/1", "claim/own/2"], 2]);

@@ -5,8 +5,13 @@ import { expect } from "chai";
 import { Layout, NO_DATA, decodeJob, encodeJob } from "../../../dist/queue/layout.js";
 import { HeldJob } from "../../../dist/queue/worker/held-job.js";
 
+// `HeldJob` is a job that a worker has claimed, with the transactions that end its attempt. To "bury" a job is to move
+// it to the dead jobs, and `recover` records an attempt whose worker crashed. A job's "entry" is its key under `due`,
+// and large data lies apart under `payload`. `failed` counts the earlier failures, of three allowed attempts.
+
 const LAYOUT = new Layout("q");
 const COMMITTED = { kind: "txn", succeeded: true, results: [] };
+// The answer if the entry has changed since it was claimed.
 const GONE = { ...COMMITTED, succeeded: false };
 const TOO_LARGE = new RaftKvError("TOO_LARGE", "");
 

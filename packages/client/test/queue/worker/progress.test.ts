@@ -1,6 +1,10 @@
 import { expect } from "chai";
 import { Progress } from "../../../dist/queue/worker/progress.js";
 
+// `Progress` stores the latest progress that a running job reports, in a key of its own.
+
+// Fakes one attempt at a job. `steps` records its writes and error reports. With `fails`, each put throws. With
+// `isAborted`, the worker's epoch (its time under one lease) has ended.
 function attempt({ isAborted = false, fails = false } = {}) {
   const steps: string[] = [];
   const epoch = {
@@ -23,6 +27,7 @@ function attempt({ isAborted = false, fails = false } = {}) {
 describe("Progress", () => {
   it("takes up to 1,024 bytes, holds back a second report, and deletes its key at the end", async () => {
     const { progress, steps } = attempt();
+    // The value is stored as JSON, whose quotes add two bytes.
     expect(() => progress.set("x".repeat(1_023))).to.throw("1025 bytes");
     progress.set("x".repeat(1_022));
     progress.set(2);

@@ -6,6 +6,9 @@ import { expect } from "chai";
 import { WorkerEpoch } from "../../../dist/queue/worker/worker-epoch.js";
 import { Claims } from "../../../dist/queue/claims.js";
 
+// A `WorkerEpoch` is the work that a queue's worker does under one lease. To "drain" is to wind that work down.
+// Aborting `loss` simulates the loss of the lease. `acts` records what the epoch does, and the messages of the errors
+// that it reports.
 describe("WorkerEpoch", () => {
   stoppedClock();
   let loss: AbortController;
@@ -47,7 +50,7 @@ describe("WorkerEpoch", () => {
     expect(acts).to.deep.equal(["stop renewing", "abort job", "lost"]);
   });
 
-  it("reads again at once after a compaction, but rests after a failure", async () => {
+  it("reads again at once after a compaction, but waits after a failure", async () => {
     const { acts } = begin("COMPACTED", "PERMISSION_DENIED");
     await settle();
     expect(acts).to.deep.equal(["read", "read", "PERMISSION_DENIED"]);

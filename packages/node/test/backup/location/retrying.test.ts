@@ -3,6 +3,7 @@ import { expect } from "chai";
 import { RetryingLocation } from "../../../dist/backup/location/retrying.js";
 import { BackupError } from "../../../dist/backup/errors.js";
 
+// `RetryingLocation` wraps a backup's storage, and retries reads during an outage.
 describe("RetryingLocation", () => {
   it("returns null for a missing object", async () => {
     expect(await new RetryingLocation({ get: async () => null } as never).get("name")).to.equal(null);
@@ -13,6 +14,7 @@ describe("RetryingLocation", () => {
       ["BACKUP_DIVERGED", false],
       ["BACKUP_UNAVAILABLE", true],
     ] as const) {
+      // Only the first read fails, so a retry would hide the error.
       const errors = [new BackupError(code, "once")];
       const get = async () => (errors.length > 0 ? Promise.reject(errors.pop()) : null);
       const location = new RetryingLocation({ get, close() {} } as never);

@@ -5,7 +5,10 @@ import { OBJECT_BYTES } from "../../../dist/backup/format/folder.js";
 import { fillsObject, firstDifference, readEntries } from "../../../dist/backup/ship/log-objects.js";
 import { encodedEntries, logInMemory } from "../../support/log-in-memory.js";
 
+// A backup stores the Raft log in "log objects" of about `OBJECT_BYTES`. `readEntries(log, first, last)` reads the
+// entries for one object, and `encodedEntries(first, last, body)` builds entries for the test.
 describe("the log objects of a backup", () => {
+  // The log has two segments, and entry 1 is compacted.
   const log = logInMemory([encodedEntries(1, 4), encodedEntries(5, 8)], { base: 1 });
 
   it("hold exactly the entries asked for, across reads and segments", async () => {
@@ -44,6 +47,7 @@ describe("the log objects of a backup", () => {
   });
 
   it("count as filled once an unshipped entry lies before the log's tail", () => {
+    // The tail that fits one object starts at index 10. `shipped` is the last index in the backup.
     expect([8, 9].map((shipped) => fillsObject({ tailStart: () => 10 } as never, shipped))).to.deep.equal([
       true,
       false,

@@ -2,6 +2,8 @@ import { expect } from "chai";
 import { oldestNeeded, prune } from "../../../dist/backup/ship/prune.js";
 import { sortable } from "../../../dist/backup/format/names.js";
 
+// `oldestNeeded` picks the oldest snapshot that a backup must keep, and `prune` deletes the objects before it. A
+// snapshot consists of a manifest under "snapshots/" and its data under "parts/".
 describe("oldestNeeded", () => {
   it("finds the newest snapshot from before the retention period, but never the newest of all (B7)", () => {
     // Takes the snapshots' times. It is now 100, and the retention period is 10.
@@ -16,6 +18,7 @@ describe("oldestNeeded", () => {
 });
 
 describe("prune", () => {
+  // Names in the backup's own formats, at index 1. The kept snapshot is at index 5.
   const OURS = [`${sortable(1)}-1-1-1-1-0000000a`, `${sortable(1)}-0000000a-1`];
   // Prunes a folder whose listings all return `names`. `isReleased` is the answer when `prune` asks whether it may
   // delete.

@@ -2,6 +2,8 @@ import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { SerialTask } from "../../../dist/backup/ship/serial-task.js";
 
+// `SerialTask` runs one backup task at a time. The constructor's last argument is the pause after a failure in
+// milliseconds, and `isFree(nowMs)` says whether the next task may start.
 describe("SerialTask", () => {
   const clock = stoppedClock();
   const logger = { info() {}, error() {} } as never;

@@ -5,6 +5,7 @@ import { RunMark } from "../../../dist/group/healing/run-mark.js";
 import { scratchDirectory } from "../../support/scratch-directory.js";
 import { SILENT } from "../../support/silent-logger.js";
 
+// `RunMark` keeps a file named "running" while the node runs, by which the next start detects a crash.
 describe("RunMark", () => {
   const directory = scratchDirectory();
 

@@ -3,6 +3,7 @@ import { LearnerProgress } from "../../../dist/group/members/learner-progress.js
 import { idOf, viewWith } from "./views.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `LearnerProgress` decides from periodic checks whether a learner keeps up well enough to be promoted.
 describe("LearnerProgress (R22)", () => {
   let progress: LearnerProgress;
 
@@ -10,6 +11,7 @@ describe("LearnerProgress (R22)", () => {
     progress = new LearnerProgress();
   });
 
+  // Runs further checks while learner "d" is `lag` entries behind the leader's 100. The allowed lag is 10.
   function keepsUpAfter(checks: number, { lag = 0, state = "replicate", learners = "d" } = {}): boolean {
     const view = viewWith(
       { learners },
@@ -20,6 +22,7 @@ describe("LearnerProgress (R22)", () => {
   }
 
   it("trusts a learner that has all entries of the previous check five times in a row", () => {
+    // The first check has no previous one to compare with, so six are needed.
     expect(keepsUpAfter(5)).to.equal(false);
     expect(keepsUpAfter(1)).to.equal(true);
     expect(keepsUpAfter(1, { lag: 1 })).to.equal(false);

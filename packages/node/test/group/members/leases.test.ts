@@ -2,6 +2,9 @@ import { expect } from "chai";
 import { isSameLease, leasesOf, leasesRefusal } from "../../../dist/group/members/leases.js";
 import { standIn } from "../../support/stand-in.js";
 
+// Leader leases need log format 3. `inForce` is the log's current format, and `ofAll` is the newest that all members
+// support. Null means unknown.
+
 const LEASE = { electionTimeoutMicros: 500_000, marginPercent: 10 };
 
 describe("leasesRefusal (R8)", () => {
@@ -30,6 +33,7 @@ describe("isSameLease", () => {
 
 describe("leasesOf", () => {
   it("reports the settings and the whole milliseconds that are left", () => {
+    // `leasesOf` takes the current time in microseconds: 9,900 - 2,000 leaves 7 whole milliseconds.
     const status = { configuration: { lease: LEASE }, leaseEndMicros: 9_900 };
     expect(leasesOf(standIn(status), 2_000)).to.deep.equal({
       settings: { electionTimeoutMs: 500, marginPercent: 10 },

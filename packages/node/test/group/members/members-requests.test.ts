@@ -6,6 +6,10 @@ import { viewWith } from "./views.js";
 import type { Roles } from "./views.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `Members` carries out membership changes and leadership transfers one at a time. The voters are a, b and c. In the
+// expected strings, a camelCase word is a command to the Raft core, "done" or an error code is an answer to the
+// requester, and "" means that nothing happened.
+
 /** The leader "a" of term 1, whose core the test plays. Index 5 is committed, and requests expire at 1,000 ms. */
 class Leader {
   readonly #actions: string[] = [];
@@ -78,6 +82,7 @@ class Leader {
     return this.turn();
   }
 
+  // Lets the core refuse a command. Returns whether `Members` was waiting for that command.
   refuse(command: string, reason: string): boolean {
     return this.members.refused(standIn({ command, reason }));
   }
@@ -197,6 +202,7 @@ describe("Members' requests (R20, R21, C1)", () => {
   });
 
   it("binds an added member once, and without a deadline", () => {
+    // To "bind" is to record the id of the server that answers at an added member's address.
     leader = new Leader({ unstarted: "d" });
     leader.turn({ configurationIndex: 6 });
     expect([leader.tick(0), leader.tick(100), leader.turn({ commitIndex: 6 })]).to.deep.equal(["", "", ""]);

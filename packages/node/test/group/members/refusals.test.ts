@@ -2,6 +2,8 @@ import { expect } from "chai";
 import { targetOf } from "../../../dist/group/members/refusals.js";
 import { viewWith } from "./views.js";
 
+// `targetOf` returns the server id of the member that is to take over leadership, or a refusal. Each letter is a
+// member, whose id is that letter in upper case, and "a" leads.
 describe("targetOf (R20)", () => {
   const view = viewWith({ voters: "abcw", witnesses: "aw", down: "c", learners: "l", unstarted: "u" });
 

@@ -3,6 +3,8 @@ import { membersOf, roleOf, viewOf } from "../../../dist/group/members/view.js";
 import { idOf, viewWith } from "./views.js";
 import { standIn } from "../../support/stand-in.js";
 
+// A view is what a node knows about the members. In `viewWith`, each letter is a member, whose server id is that letter
+// in upper case. An "unstarted" member has no server yet, and `willVote` marks one that is to be promoted.
 describe("viewOf", () => {
   it("takes liveness and lag from the core, and client addresses from handshakes", () => {
     const progress = [{ id: "B", matchIndex: 7, recentlyActive: true }];
@@ -21,6 +23,7 @@ describe("viewOf", () => {
     const ids = ["a", "b", "c"].map(idOf);
     expect(view.leads).to.equal(true);
     expect(ids.map((id) => view.isAlive(id))).to.deep.equal([true, true, false]);
+    // The log ends at 9. A is the leader, B has matched 7, and nothing is known of C.
     expect(ids.map((id) => view.lagOf(id))).to.deep.equal([0, 2, 9]);
     expect(view.directory.members.map(({ client }) => client)).to.deep.equal(["new", null]);
   });

@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { s3Error } from "../../../../dist/backup/location/s3/errors.js";
 
+// `s3Error` turns a failed S3 request into a backup error. It takes the start of the message, the HTTP status, the
+// details of the failure, and the secrets to blank out.
 describe("s3Error", () => {
   it("finds the cause in the status or in either spelling of the code", () => {
     for (const [status, answer, code] of [
