@@ -3,7 +3,12 @@ import { NOT_CONFIRMED, readRefusal, readableData, watchRefusal } from "../../di
 import type { ServingGroup } from "../../dist/group/serving.js";
 import { standIn } from "../support/stand-in.js";
 
+// These functions decide whether a node can serve reads and watches, and say why not.
+
 const whyNot = () => "still starting";
+// Fakes a healthy member whose log ends at 5. Null in its place is a node that has not started. A witness lacks
+// `hasData`, `store` is null during an installation, and a `missedIndex` beyond the log means entries dropped for lack
+// of space.
 const serving = (group = {}, more = {}): ServingGroup =>
   standIn({
     group: { hasData: true, missedIndex: 0, status: { lastIndex: 5 }, ...group },

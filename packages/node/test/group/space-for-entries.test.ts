@@ -2,6 +2,8 @@ import { expect } from "chai";
 import { entriesWithin, needsRoom } from "../../dist/group/space-for-entries.js";
 import { ENTRY_BYTES, entriesOf } from "./encoded-entries.js";
 
+// These functions limit a leader's append on a follower that is short of disk space. `entriesWithin` cuts it to the
+// available bytes, and `needsRoom` says whether a full disk must drop it. Each entry here has `ENTRY_BYTES`.
 describe("entriesWithin", () => {
   const countWithin = (bytes: number) =>
     entriesWithin(entriesOf("noop", "noop", "noop"), bytes).length / ENTRY_BYTES;

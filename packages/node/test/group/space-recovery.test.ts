@@ -6,6 +6,11 @@ import { ROOM } from "../../dist/base/room.js";
 import type { RoomReport } from "../../dist/base/room.js";
 import { standIn } from "../support/stand-in.js";
 
+// `SpaceRecovery` frees space on full disks. It takes checkpoints, which compact the log, and has a full ("stranded")
+// member replace its store with the leader's smaller one. In the fixture, `admits` is false on a full disk, `lacksRoom`
+// means that a snapshot did not fit, and `othersApplied` has the other members' applied indexes. `leaderBytes` is the
+// size of the leader's store, and NaN means that no size is reported.
+
 /** Builds a follower of "L" with a store of 100 bytes, 20 free bytes and a log that ends at 10. */
 function member({ admits = true, lacksRoom = false, othersApplied = [11, 11], status = {} } = {}) {
   const actions: string[] = [];
@@ -87,6 +92,8 @@ describe("SpaceRecovery (W15)", () => {
     const { recovery, reports, tick } = member({
       status: { progress: [{ id: "B" }, { id: "C" }, { id: "D" }, { id: "E", state: "snapshot" }] },
     });
+    // B is 10 bytes short, and would gain 11 from this store of 100 bytes. C would gain only 10, D still has some room,
+    // and E already gets a snapshot. Reporting B as unreachable makes the Raft core probe it again.
     const full = { room: ROOM.none, headroomBytes: -10, storeBytes: 111 };
     reports
       .set("B", full)
@@ -113,6 +120,7 @@ describe("SpaceRecovery (W15)", () => {
   });
 
   it("gives up its store only for a newer snapshot that fits, and that a majority of at least two has", async () => {
+    // The snapshot must be smaller than 120 bytes: the store's 100 and the 20 that are free.
     async function afterFailedRetry(options: Parameters<typeof member>[0], leaderBytes = 119) {
       const { tick } = member({ lacksRoom: true, ...options });
       await tick({ leaderBytes });

@@ -1,6 +1,9 @@
 import { expect } from "chai";
 import { guardAgainstPages, guardKeys } from "../../dist/http/browsers.js";
 
+// These guards keep a foreign web page from reaching the node through a visitor's browser. `guardKeys` covers /kv, and
+// `guardAgainstPages` the node's own endpoints. Both return a refusal, or null.
+
 /** The headers of a browser's request under a Host that the node does not know, as in DNS rebinding. */
 const FOREIGN_NAME = { host: "other.example", "sec-fetch-site": "none" };
 const requestWith = (headers: object, encrypted = false) =>

@@ -1,6 +1,8 @@
 import { expect } from "chai";
 import { httpRoutes } from "../../dist/http/http-routes.js";
 
+// `httpRoutes` serves the node's own HTTP endpoints: probes, status, snapshots and administration.
+
 /** Returns the routes of a healthy leader without users, and the parts that a test may change. */
 function leader() {
   const time = {

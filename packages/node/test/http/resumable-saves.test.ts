@@ -4,6 +4,9 @@ import { nextTurn } from "@raftkv/protocol/timers";
 import { expect } from "chai";
 import { ResumableSaves } from "../../dist/http/resumable-saves.js";
 
+// A "save" is the download of a snapshot over HTTP. `ResumableSaves` lets a client continue one at a byte offset after
+// losing its connection. Each step given to `start` is a piece to send, an error to throw, or "drop".
+
 class FakeResponse extends EventEmitter {
   readonly req = { socket: new EventEmitter() };
   readonly pieces: Uint8Array[] = [];
@@ -64,6 +67,7 @@ describe("ResumableSaves", () => {
   });
 
   it("continues an interrupted save at any byte that it has produced", async () => {
+    // The save pauses after "cd", the first piece that it cannot send, so it has produced four bytes.
     for (let from = 0; from <= 4; from += 1) {
       const { id, text } = await start(saves, "ab", "drop", "cd", "ef");
       expect(text).to.equal("ab");

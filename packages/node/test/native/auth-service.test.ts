@@ -6,6 +6,10 @@ import { Login } from "../../dist/auth/login.js";
 import { NOT_CURRENT, NO_LOGIN, WRONG_TICKET } from "../../dist/auth/refusals.js";
 import { AuthService } from "../../dist/native/auth-service.js";
 
+// `AuthService` serves logins and changes of users. A login's "proof" is a password, a ticket from an earlier login, or
+// the connection's present identity. The fake authority checks proofs: `isAhead` means that a ticket is newer than its
+// users, `isConfirmed` that a leader has confirmed those, and `isVoid` that the connection's login is no longer valid.
+
 const PASSWORD = { kind: "password", name: "bob" };
 
 /** Returns the service of a leader whose authority accepts no proof, unless the arguments say otherwise. */
@@ -64,6 +68,7 @@ describe("AuthService", () => {
 
   it("keeps a certificate's user after a failed login only if that user was named (A5)", async () => {
     const { logIn, requester } = serving();
+    // This login comes from a certificate for "ann". A `proof` of 0 is anonymous.
     requester.login = new Login("", 0, "ann");
     await logIn(PASSWORD);
     expect(requester.login.proof).to.equal(0);
@@ -123,6 +128,7 @@ describe("AuthService", () => {
     expect(guarded({}, {}, Op.memberList)).to.deep.equal(["served"]);
     expect(guarded({ leads: false })).to.deep.equal(["NOT_LEADER"]);
     expect(guarded({ leads: false }, { users: () => ({ enabled: false }) })).to.deep.equal(["served"]);
+    // The store has applied only entries of term 1, so a leader of term 2 may have outdated permissions.
     expect(guarded({ term: 2 })).to.deep.equal(["read", "DENIED"]);
     expect(guarded({ term: 2 }, {}, Op.leaderLeasesShow)).to.deep.equal(["DENIED"]);
     expect(guarded({ term: 2, hasData: false })[0]).to.be.oneOf(["NOT_LEADER", "UNAVAILABLE"]);

@@ -11,6 +11,9 @@ import {
 import { expect } from "chai";
 import { ClientConnection } from "../../dist/native/connection.js";
 
+// `ClientConnection` is the node's side of a client's WebSocket. `greet` sends the client's hello, with its newest
+// protocol version. Among the recorded actions, "schedule" is a request to write the replies at the end of the turn.
+
 const sockets: EventEmitter[] = [];
 const ignore = () => {};
 
@@ -132,6 +135,7 @@ describe("ClientConnection", () => {
 
   it("drops a silent client, but not before its hello or while it is paused", () => {
     const { connection, greet, take } = accepted();
+    // Runs the periodic check with a silence limit of 100 ms. `hold` pauses and resumes reading.
     const lookAt = (ms: number) => {
       connection.look(ms, false, 100);
       return take();

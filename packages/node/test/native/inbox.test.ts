@@ -3,6 +3,9 @@ import { DEFAULT_LIMITS, ProtocolError, encodeRequests, watchCancelRequest } fro
 import { expect } from "chai";
 import { Inbox } from "../../dist/native/inbox.js";
 
+// `Inbox` queues one client's requests, and starts them in order. `sent(1)` reports one reply, which makes room for the
+// next request. In `seen`, "4 within 50" means that request 4 started with 50 ms left.
+
 /** Returns an inbox whose client may have one request in progress. */
 function narrowInbox() {
   const seen: string[] = [];
@@ -30,6 +33,8 @@ function narrowInbox() {
   return { inbox, seen };
 }
 
+// Encodes one request per deadline, numbered from 1. A deadline of 0 means none, so a request that is just due gets 1
+// ms.
 const frameWith = (...deadlinesMs: number[]) =>
   Buffer.from(encodeRequests(deadlinesMs.map((ms, at) => watchCancelRequest(at + 1, ms, 1))));
 

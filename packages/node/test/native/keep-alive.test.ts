@@ -33,6 +33,7 @@ describe("KeepAlive", () => {
 
   it("does not count a ping as part of an incomplete message, and answers it once", () => {
     const { keepAlive, sent, socket } = client();
+    // The ping takes 8 of these bytes: 6 for its header and mask, and 2 of data.
     socket.bytesRead = 9;
     keepAlive.heardPing(DATA);
     expect(keepAlive.partialBytes).to.equal(1);

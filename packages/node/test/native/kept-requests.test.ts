@@ -2,6 +2,8 @@ import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { KeptRequests } from "../../dist/native/kept-requests.js";
 
+// `KeptRequests` copies a request's buffers, so that a slow request does not keep its whole frame in memory. It charges
+// the copies to the client's account, which here has room for 10 bytes. `keep` returns a refusal, or null.
 describe("KeptRequests (C7)", () => {
   let used: number;
   let kept: KeptRequests;

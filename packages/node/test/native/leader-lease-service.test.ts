@@ -2,6 +2,9 @@ import { Op } from "@raftkv/protocol";
 import { expect } from "chai";
 import { LeaderLeaseService } from "../../dist/native/leader-lease-service.js";
 
+// `LeaderLeaseService` shows and changes the settings of leader leases. A null `group` is a node that is still
+// starting.
+
 /** Serves a request, and returns the codes of the refusals and the lease settings that were proposed. */
 function effectsOf(request: object, group: object | null): unknown[] {
   const effects: unknown[] = [];
@@ -23,6 +26,8 @@ function effectsOf(request: object, group: object | null): unknown[] {
 
 describe("LeaderLeaseService (R19)", () => {
   it("proposes only a lease that outlasts the time between two heartbeats", () => {
+    // A margin of 90% leaves 100 ms of the election timeout, no more than the heartbeat interval. Null turns leases
+    // off.
     expect(
       [null, 89, 90].flatMap((marginPercent) => effectsOf({ op: Op.leaderLeasesSet, marginPercent }, {})),
     ).to.deep.equal([null, { electionTimeoutMicros: 1_000_000, marginPercent: 89 }, "LEASES_REFUSED"]);

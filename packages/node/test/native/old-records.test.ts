@@ -1,6 +1,9 @@
 import { expect } from "chai";
 import { OldRecords } from "../../dist/native/old-records.js";
 
+// `OldRecords` warns a client that appends records which are already older than their stream's retention period.
+// `warns` applies a command with the given result, and returns whether the client was warned.
+
 const append = (timestampMs: number | null) => ({ kind: "append", name: Buffer.from("s"), timestampMs });
 
 /** Returns a connection to a stream that keeps the records from time 900 on. */

@@ -3,6 +3,9 @@ import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { ConnectionGate } from "../../dist/net/connection-gate.js";
 
+// `ConnectionGate` limits HTTP requests, and connections that are "waiting": neither admitted as a client nor being
+// served. `look(nowMs)` is its periodic check.
+
 class FakeSocket extends EventEmitter {
   destroyed = false;
   writable = true;

@@ -2,6 +2,10 @@ import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { ConnectionMonitor } from "../../dist/net/connection-monitor.js";
 
+// `ConnectionMonitor` bounds the memory of all client connections: their unread replies (`unsentBytes`) and incomplete
+// requests (`partialBytes`). `look(nowMs, intervalMs)` is its periodic check, and between checks `sent` and `received`
+// add to estimates. It is "crowded" when unread replies exceed half their limit.
+
 /** Monitors connections that hold the given bytes. Both limits are 100. */
 function monitoring(kind: "unsentBytes" | "partialBytes", sizes: readonly number[]) {
   const dropped: number[] = [];
@@ -71,6 +75,7 @@ describe("ConnectionMonitor (C7)", () => {
 
   it("reports a stall if a check is late by over an interval and a quarter of the silence", () => {
     const { monitor, stalls } = monitoring("unsentBytes", [0]);
+    // Checks may be 10 + 10 + 400 / 4 = 120 ms apart. These gaps are 120, 121 and 10.
     for (const nowMs of [120, 241, 251]) monitor.look(nowMs, 10);
     expect(stalls).to.deep.equal([false, true, false]);
   });

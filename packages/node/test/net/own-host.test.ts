@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { isOwnHost } from "../../dist/net/own-host.js";
 
+// `isOwnHost` checks a request's Host header against the node's configured names, to prevent DNS rebinding.
 describe("isOwnHost", () => {
   const options = {
     advertiseClient: { host: "advertised" },

@@ -1,6 +1,9 @@
 import { expect } from "chai";
 import { SocketThrottle } from "../../dist/net/socket-throttle.js";
 
+// `SocketThrottle` limits the bytes read from all client sockets in one turn of the event loop. `isHeld` means that it
+// has paused the fake socket. A turn is "full" once its limit is used up.
+
 const KIB = 1024;
 const newSocket = () => ({
   turn: 0,

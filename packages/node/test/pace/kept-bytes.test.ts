@@ -2,6 +2,10 @@ import { expect } from "chai";
 import { KeptBytes } from "../../dist/pace/kept-bytes.js";
 import type { KeptAccount } from "../../dist/pace/kept-bytes.js";
 
+// `KeptBytes` limits the memory that requests in progress and watches occupy. Each client has an account, which `take`
+// charges and `give` refunds.
+
+// Asserts that the account has room for exactly this many more bytes.
 function expectRoom(account: KeptAccount, bytes: number): void {
   expect(account.whyNoRoom(bytes)).to.equal(null);
   expect(account.whyNoRoom(bytes + 1)).to.include("--max-kept-bytes");

@@ -9,6 +9,9 @@ import type { LaneOptions } from "../../dist/peer/lane.js";
 import { manualTimers } from "../support/manual-timers.js";
 import { SILENT } from "../support/silent-logger.js";
 
+// A `LaneConnection` is an outgoing connection to a peer for one kind of traffic, a "lane". It is up once the peer has
+// answered its hello with a welcome. The test plays the peer. `meet` returns the node's objection to the peer, or null.
+
 const IDENTITY = {
   clusterId: null,
   name: "a",
@@ -125,6 +128,7 @@ describe("LaneConnection's states", () => {
     await dial();
     await say(welcome());
     await passAnswering(3);
+    // Pings go out after 1, 2 and 3 seconds, and the lane gives up when the fourth is due.
     pass(3_999);
     expect(lane.lastError).to.equal(null);
     pass(1);
@@ -140,6 +144,7 @@ describe("LaneConnection's states", () => {
       await dial({ lane: kind });
       await say(welcome());
       await passAnswering(11);
+      // A resting lane sends only every tenth ping, which adds one to the first four.
       expect(pings).to.equal(rests ? 5 : 11);
       lane.redialIfResting();
       expect(lane.send(welcome())).to.equal(!rests);

@@ -2,6 +2,10 @@ import { expect } from "chai";
 import type { NodeRecord } from "../../dist/data-dir/identity.js";
 import { PeerRefusals } from "../../dist/peer/formation/peer-refusals.js";
 
+// `PeerRefusals` picks the refusal that a node's health probes report. `refusedCluster` and `welcomedCluster` record
+// this node's verdict on a cluster, and `refusedBy` a peer's refusal of this node. REPLACING means that the leader is
+// going to give this node the place of a member that lost its data.
+
 const EMPTY = { clusterId: null, start: "init", members: [] } as unknown as NodeRecord;
 
 describe("PeerRefusals of an empty node with --auto", () => {

@@ -5,6 +5,8 @@ import { Watermarks } from "../../dist/peer/watermarks.js";
 import { scratchDirectory } from "../support/scratch-directory.js";
 import { standIn } from "../support/stand-in.js";
 
+// `Watermarks` detects a data directory that was replaced by an older copy, since peers remember how far it had come.
+
 const mark = (serverId: string, term: number, index: number) => ({ serverId, term, index });
 
 describe("Watermarks (R27)", () => {
@@ -42,6 +44,7 @@ describe("Watermarks (R27)", () => {
 
   it("finds lost state if a peer remembers a later term or a longer log", () => {
     const watermarks = open();
+    // In its handshake, B lists the watermarks that it remembers as `floors`. A has recovered term 2 and index 10.
     const meet = (term: number, index: number) =>
       watermarks.meet({
         name: "b",

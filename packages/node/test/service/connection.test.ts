@@ -9,6 +9,10 @@ import { ANN, twoUsers } from "../auth/two-users.js";
 import { put } from "../support/service-calls.js";
 import { standIn } from "../support/stand-in.js";
 
+// `Connection` executes one client's requests with the permissions of its login. The fakes collect started `writes` and
+// `reads` without running them. `window` is the client's share of the node, and "failed" is counted in the traffic
+// statistics.
+
 /** Connects the user ann. `done` returns what the node's parts and the client have seen since its last call. */
 function connect({ isServing = true, hasRoom = true } = {}) {
   const actions: string[] = [];
@@ -131,6 +135,7 @@ describe("Connection", () => {
 
   it("limits the watches of all its groups together (C7)", () => {
     const { watch } = connect();
+    // An accepted watch returns the current revision. Each `watch()` opens a new group of watches.
     expect(watch()).to.equal(3);
     expect(watch()).to.include({ code: "TOO_LARGE", limit: 1 });
   });

@@ -3,6 +3,8 @@ import { CompactedError, FutureRevisionError } from "@raftkv/store";
 import { refusalOf, revisionRefusal } from "../../dist/service/refusals.js";
 import { standIn } from "../support/stand-in.js";
 
+// `refusalOf` turns a refusal of the state machine, a code with numeric `facts`, into the error for the client.
+
 const stream = { name: Buffer.from("log") };
 const refusal = (code: string, facts = {}, more = {}) => refusalOf(standIn({ code, facts, ...more }));
 
@@ -31,6 +33,7 @@ describe("refusalOf", () => {
 
 describe("revisionRefusal (S8)", () => {
   it("gives the nearest readable revision, and leaves other errors alone", () => {
+    // Each error takes the requested revision, and then the compaction floor or the current revision.
     expect(revisionRefusal(new CompactedError(1, 3))).to.include({ code: "COMPACTED", floor: 3 });
     expect(revisionRefusal(new FutureRevisionError(9, 5))).to.include({
       code: "FUTURE_REVISION",

@@ -60,6 +60,7 @@ describe("ClaimedJobs", () => {
 
   it("loses to an earlier claim, and deletes its own again if a late copy arrives", async () => {
     await claim();
+    // `spread(2)` is the number of jobs among which the worker picks two. After a loss, it is at least 64.
     expect(jobs.contention.spread(2)).to.equal(2);
     for (const seen of [RIVAL, OWN]) {
       jobs.claimed(seen as never);

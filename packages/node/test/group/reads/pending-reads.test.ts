@@ -4,6 +4,10 @@ import { PendingReads } from "../../../dist/group/reads/pending-reads.js";
 import type { ReadPermit, ReadRequest } from "../../../dist/group/reads/pending-reads.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `PendingReads` keeps linearizable reads until the store has applied their read index. A granted read gets a "permit",
+// which must still be valid when it replies. A read may skip the wait if the unapplied entries do not affect its
+// `subject` (what it reads), or if a "survey" of the other members shows that none has applied more.
+
 /** Builds a member that has applied index 5. While its store is stalled, reads with a subject may pass. */
 function member() {
   const answers: string[] = [];
@@ -34,6 +38,8 @@ function member() {
     refused: (isLate) => answers.push(`${name} ${isLate === true ? "late" : "refused"}`),
     ...fields,
   });
+  // Adds a read, to which the Raft core gives the read index `index`. With `leaseEndMicros`, a leader lease confirmed
+  // it.
   function read(name: string, index: number, fields = {}, leaseEndMicros: number | null = null): void {
     reads.add(request(name, fields));
     reads.granted(standIn({ readId: reads.takeTurn().readId, index, term: 1, leaseEndMicros }), logIndex(5));
@@ -87,6 +93,8 @@ describe("PendingReads (R18)", () => {
   it("trusts only a survey of the read's term that began after the read (R29)", () => {
     const { answers, read, reads, state } = member();
     read("a", 6);
+    // Each row has a survey's round and term, and the number of grants so far. The read is of term 1, and round 2 is
+    // the first after it.
     for (const [round, term, granted] of [
       [1, 1, 0],
       [2, 2, 0],

@@ -3,6 +3,8 @@ import { expect } from "chai";
 import { Readers } from "../../../dist/group/reads/readers.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `Readers` tracks whether clients use this replica, in which case committed entries are applied without delay. A store
+// has an `onChanges` listener while a client watches.
 describe("Readers", () => {
   const clock = stoppedClock();
 

@@ -4,6 +4,9 @@ import { logIndex } from "raft-ts";
 import { UnappliedEntries } from "../../../dist/group/reads/unapplied-entries.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `UnappliedEntries` decides which reads need not wait for entries that are committed but not yet applied. The commands
+// here name the key "m", and `get` fakes the store's lookup of a key.
+
 const key = Buffer.from("m");
 
 /** Returns which gets of a, m and z must wait for one unapplied entry. A null command is a no-op entry. */

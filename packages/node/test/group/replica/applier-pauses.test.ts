@@ -5,6 +5,9 @@ import { Applier } from "../../../dist/group/replica/applier.js";
 import { manualTimers } from "../../support/manual-timers.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `Applier` feeds committed entries to the state machine in batches. It is suspended while a snapshot is installed, and
+// `resume` takes that snapshot's index. `commit(n)` commits up to index n, and `applied()` returns the applied index.
+
 /** Builds an applier that no client waits for. Reads from its log fail with `error`, if one is given. */
 function member(error?: Error) {
   const failures: unknown[] = [];

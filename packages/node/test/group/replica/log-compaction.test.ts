@@ -3,6 +3,9 @@ import { logIndex } from "raft-ts";
 import { LogCompaction } from "../../../dist/group/replica/log-compaction.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `LogCompaction` drops old log entries after a checkpoint of the store, but keeps a tail whose size `policy` sets. A
+// follower is "stranded" if its disk is too full to take entries, so that it needs a snapshot anyway.
+
 const TIGHT = { hasSpare: () => false };
 const FULL = { ...TIGHT, isFull: () => true };
 

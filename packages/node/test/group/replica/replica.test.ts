@@ -8,6 +8,9 @@ import { logIndex } from "raft-ts";
 import { Replica } from "../../../dist/group/replica/replica.js";
 import { scratchDirectory } from "../../support/scratch-directory.js";
 
+// A `Replica` is a node's store and state machine. `exchange(index)` replaces them with a received snapshot of that
+// index. No test here provides such a snapshot.
+
 const damage = new StoreCorruptError("1.ldb", "a table", "noise");
 
 describe("Replica (S10, S12)", () => {

@@ -2,6 +2,8 @@ import { expect } from "chai";
 import { logIndex } from "raft-ts";
 import { WitnessApplier } from "../../../dist/group/replica/witness-applier.js";
 
+// A witness has no state machine, so its applier only counts. This one starts at index 2. `add` takes committed
+// entries, excluding `to`, and `resume` takes the index of an installed snapshot.
 describe("WitnessApplier (R24)", () => {
   it("counts committed entries as applied, and never goes back", () => {
     const reports: object[] = [];

@@ -2,6 +2,9 @@ import { expect } from "chai";
 import { Arrival } from "../../../dist/group/snapshot/arrival.js";
 import { SILENT } from "../../support/silent-logger.js";
 
+// `Arrival` describes the progress of an incoming snapshot, here of an estimated 10 MiB. Each row has the amount
+// received, the time since the start, and the expected text.
+
 const MIB = 1024 * 1024;
 
 describe("Arrival", () => {

@@ -7,6 +7,9 @@ import { scratchDirectory } from "../../support/scratch-directory.js";
 import { SILENT } from "../../support/silent-logger.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `GroupSnapshots` sends, receives and installs a member's snapshots. A "healing" snapshot replaces a damaged store,
+// and a "save" is a client's download. The member has committed index 9, and the snapshot `BASE` is at 10.
+
 const LEADER = serverId("a");
 const BASE = { index: 10, configuration: { voters: [LEADER], outgoing: [], learners: [], witnesses: [] } };
 
@@ -41,6 +44,7 @@ describe("GroupSnapshots (R23, S10)", () => {
     );
   });
 
+  // `announce` is the Raft core's order to receive the snapshot, and `begin` is the sender's first message.
   const announce = () => snapshots.task(standIn({ kind: "receive", from: LEADER, term: 1, base: BASE }));
   const begin = (term: number) =>
     snapshots.message(LEADER, standIn({ kind: "begin", term, transfer: 1, base: BASE }));
@@ -73,6 +77,8 @@ describe("GroupSnapshots (R23, S10)", () => {
   });
 
   it("limits the saves at one time, and closes a forbidden one unsent (C7)", async () => {
+    // The first callback sends the snapshot, and the second forbids that. The result is false if too many saves are
+    // running.
     const save = () =>
       snapshots.save(
         standIn({}),

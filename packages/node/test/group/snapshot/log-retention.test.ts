@@ -3,6 +3,9 @@ import type { ServerId } from "raft-ts";
 import { LogRetention } from "../../../dist/group/snapshot/log-retention.js";
 import { standIn } from "../../support/stand-in.js";
 
+// A member that receives a snapshot sends "keepLog" to the others, so that they keep the entries after it. `lowest` is
+// the lowest index so requested. `tick` takes the snapshot that this member is receiving, or null. The last argument of
+// `tick` and `received` is the time.
 describe("LogRetention (R35)", () => {
   it("holds the log for each member until it falls silent", () => {
     const retention = new LogRetention(standIn({ idleMs: 100 }));
@@ -28,6 +31,7 @@ describe("LogRetention (R35)", () => {
       }),
     );
     const configuration = { voters: ["A", "B", "W"], witnesses: ["W"], learners: [], outgoing: [] };
+    // "S7 B7" means that the sender S and the member B were asked to keep the entries after index 7.
     for (const [nowMs, expected] of [
       [100, "S7 B7"],
       [599, ""],

@@ -10,6 +10,11 @@ import { scratchDirectory } from "../../support/scratch-directory.js";
 import { SILENT } from "../../support/silent-logger.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `SnapshotReceiver` downloads a snapshot. After the leader has announced one, the receiver sends "fetch". The leader
+// answers with "begin" and numbered chunks, a stream that `transfer` identifies. The receiver acknowledges each chunk,
+// and "offers" the complete snapshot to the Raft core. `release(nowMs)` says that the core no longer awaits it, as when
+// the leader is deposed. A "healing" snapshot replaces a damaged store.
+
 const IDLE_MS = 5_000;
 
 async function chunksOfEmptyStore(): Promise<Buffer[]> {

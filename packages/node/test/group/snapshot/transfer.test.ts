@@ -3,6 +3,9 @@ import { nextTurn } from "@raftkv/protocol/timers";
 import { Transfer } from "../../../dist/group/snapshot/transfer.js";
 import { standIn } from "../../support/stand-in.js";
 
+// A `Transfer` streams one snapshot to one follower. `acknowledged` and `resume` take the next chunk that the follower
+// needs, and the time. A transfer `isFresh` until a chunk is acknowledged.
+
 /** Begins a stream of ten chunks. `sent` returns the numbers of those sent since its last call. */
 function stream(chunk = async (number: number) => (number < 10 ? Buffer.alloc(1) : null)) {
   const numbers: (number | undefined)[] = [];

@@ -3,6 +3,9 @@ import { CLOCK_TOLERANCE_MS } from "@raftkv/fsm";
 import { agreedOffset, describeError, isOff } from "../../../dist/group/time/clock-readings.js";
 import { standIn } from "../../support/stand-in.js";
 
+// A reading is the interval in which a member's clock offset lies. `agreedOffset` returns an offset that matches a
+// majority's readings within the tolerance, or null. `outgoing` has the old voters of a joint configuration.
+
 const FAR = 100 * CLOCK_TOLERANCE_MS;
 
 /** The leader's own offset is 0. Voters are given as strings of one-letter ids. */

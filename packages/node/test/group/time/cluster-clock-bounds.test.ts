@@ -4,6 +4,10 @@ import { ClusterClock } from "../../../dist/group/time/cluster-clock.js";
 import { SILENT } from "../../support/silent-logger.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `ClusterClock` polls the voters' wall clocks for a time on which a majority agrees, and `isSettled` once a poll has a
+// result. `nowMs` takes the last entry's time, and returns the timestamp for the next. In `time`, `passedMs` advances
+// all clocks, `jumpMs` only the wall clock, and `suspendedMs` all but the monotonic clock.
+
 /** Builds the leader A, which has begun its first poll at 50,000 on its wall clock. */
 function leader(...others: string[]) {
   const time = { passedMs: 0, jumpMs: 0, suspendedMs: 0 };
@@ -41,6 +45,7 @@ describe("ClusterClock's tolerance of one second (F11)", () => {
       const { clock, time } = leader();
       Object.assign(time, { jumpMs: ms, suspendedMs: 9_000 });
       clock.tick(0);
+      // The offset is wall time minus monotonic time: 50,000 + 9,000 + 1,000.
       expect(clock.agreedOffsetMs).to.equal(isTolerated ? 60_000 : null);
     });
 

@@ -4,6 +4,9 @@ import { HistoryMonitor } from "../../../dist/group/upkeep/history-monitor.js";
 import { withSetClock } from "../../support/set-clock.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `HistoryMonitor` reports how long old revisions are kept (a `keepMs` of 0 is for ever), and warns if they fill the
+// store. `counts` says how often it measured the fake store's sizes, sampled its old versions, and warned.
+
 const MIB = 1024 * 1024;
 
 function monitorOf({ historyBytes = 16 * MIB, latestBytes = 1, settings = {} } = {}) {
@@ -51,7 +54,7 @@ describe("HistoryMonitor", () => {
     }
   });
 
-  it("measures after ten seconds and then each minute, or sooner for a watcher", () =>
+  it("measures after ten seconds and then each minute, or after ten seconds again if it is hurried", () =>
     withSetClock(async (pass) => {
       const { counts, monitor } = monitorOf();
 

@@ -3,10 +3,13 @@ import { nextTurn } from "@raftkv/protocol/timers";
 import { KeyExpiry } from "../../../dist/group/upkeep/key-expiry.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `KeyExpiry` deletes expired keys through log entries of limited size.
+
 /** Returns how many keys the first entry deletes, if keys of these sizes have expired. */
 async function deletedFirst(sizes: number[]): Promise<number> {
   const keys = sizes.map((size) => ({ dueMs: 1, key: new Uint8Array(size) }));
   const expiry = new KeyExpiry(standIn({ takeEarliestMs: () => 1, between: () => ({ keys }) }));
+  // The first call starts a search in the background, and the second returns the resulting command.
   expiry.next(1, 1);
   await nextTurn();
   const command = expiry.next(1, 1);

@@ -4,6 +4,9 @@ import { PendingWrites } from "../../../dist/group/writes/pending-writes.js";
 import { proposalOf, told } from "../../support/proposals.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `PendingWrites` has the writes that are in the log but not yet answered. `applied` takes an entry's index, term and
+// result, and a callback for a write whose place another entry took. `origin` is a fake client that records `answers`.
+
 /** Appends the writes 1, 2 and 3 at those indexes in term 1. They expire at 100, 200 and 300 ms. */
 function threeWrites() {
   const { answers, origin } = told();
@@ -38,6 +41,7 @@ describe("PendingWrites (C1)", () => {
 
   it("looks for expired writes every 50 ms, and gives up the rest when the node stops", () => {
     const { answers, pending } = threeWrites();
+    // Write 2 expires at 200, but the check after the one at 199 is not due until 249.
     for (const [nowMs, left] of [
       [100, 2],
       [199, 2],

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { Target, percentEncoded } from "../../../dist/http/kv/target.js";
 
+// `Target` parses the URL of a request to /kv/KEY into the key and its parameters. `allow` names the valid parameters.
 describe("Target", () => {
   it("preserves every byte of a key, and reads a plus as a space only in the query", () => {
     const key = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));

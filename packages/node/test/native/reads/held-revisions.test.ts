@@ -2,6 +2,9 @@ import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { HeldRevisions } from "../../../dist/native/reads/held-revisions.js";
 
+// `HeldRevisions` protects a revision from compaction while a client pages through it. The fake store lists the
+// protected revisions in `held`. `tick` takes the time, and whether the disk has spare space.
+
 function newStore(rangeList = async (): Promise<unknown> => null) {
   const held: number[] = [];
   return {
@@ -29,6 +32,7 @@ describe("HeldRevisions (S8)", () => {
     clock.nowMs = 5_000;
     await read(1);
     holds.tick(64_000, true);
+    // `tick` does not move the clock, so this read also happens at 5,000.
     await read(2);
     expect(store.held).to.deep.equal([1, 2]);
     holds.tick(65_000, true);

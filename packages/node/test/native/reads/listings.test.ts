@@ -4,6 +4,9 @@ import { NO_LOGIN } from "../../../dist/auth/refusals.js";
 import { listingReply } from "../../../dist/native/reads/listings.js";
 import { TOO_LATE } from "../../../dist/service/reads/read-path.js";
 
+// `listingReply` returns a page of the keys that have a TTL, and a cursor to pass as `after` for the next page. The
+// user may read every key but `HIDDEN`. The current time is 30: the log time of 20 plus 10 skipped.
+
 const [SHOWN, HIDDEN] = [Buffer.from("shown"), Buffer.from("hidden")];
 const RIGHTS = { readable: { has: (key: Buffer) => key !== HIDDEN } };
 

@@ -3,6 +3,9 @@ import { MEMBERS_MAX } from "@raftkv/protocol";
 import { ForeignMembers, foreignWarning } from "../../../dist/peer/formation/foreign-members.js";
 import { withSetClock } from "../../support/set-clock.js";
 
+// A foreign member is a node that is listed as a member, but belongs to another cluster. `met` records a sighting of
+// one, and returns whether it is new.
+
 const foreign = (name: string, clusterId = "two") => ({ name, clusterId, peer: `${name}:1` });
 
 describe("ForeignMembers (R33)", () => {

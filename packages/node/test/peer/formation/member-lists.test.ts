@@ -8,6 +8,9 @@ import {
 import { member } from "./records.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `member("a")` has the server id "A" and the client address "a:2". `membersIndex` is the log index of a member list.
+// `withUncommitted` merges the committed list, its first argument, with a newer one.
+
 const [a, b] = [member("a"), member("b")];
 
 describe("lists, which checks whether a peer's member list includes a server", () => {

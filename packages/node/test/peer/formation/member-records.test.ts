@@ -3,6 +3,9 @@ import { withKnownClients, withPeer } from "../../../dist/peer/formation/member-
 import { member } from "./records.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `withKnownClients` updates a member list with the client addresses that the members advertised. `withPeer` updates it
+// from one peer's handshake, and returns null if nothing changes. `member("a")` has the server id "A" and the client
+// address "a:2".
 describe("withKnownClients", () => {
   it("takes a client address only from the same server", () => {
     const listed = [member("a"), member("b"), member("c", { serverId: null })];

@@ -5,6 +5,9 @@ import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
 import { twoUsers } from "../../auth/two-users.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `ForwardHandler` executes the writes that another member forwards. A write's "envelope" names its user (3 is ann, 0
+// is anonymous) and its client, by label or number. `hasStamps` says whether the log records the authors of changes.
+
 /** Returns the envelope with which a write is admitted, or the code of its refusal. */
 function forward({
   kind = "leaseRevoke",

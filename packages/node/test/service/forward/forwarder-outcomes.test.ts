@@ -11,6 +11,10 @@ import { Forwarder } from "../../../dist/service/forward/forwarder.js";
 import { put } from "../../support/service-calls.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `Forwarder` sends a member's calls to the leader, and resends them until they are answered or expire. The test plays
+// the leader with `answer` and `refuse`. A "lane" is the connection to the leader, and `wayLost` reports that it broke.
+// A "light" client has only few and small requests in progress.
+
 const refused = (code: string, facts = {}) => ({ kind: "refused", code, facts });
 /** The first call that a forwarder sends for a write opens its session. */
 const OPENING = { id: 1 };

@@ -3,6 +3,8 @@ import { OwnSession } from "../../../dist/service/forward/own-session.js";
 import type { WriteCall } from "../../../dist/service/forward/call.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `OwnSession` is the session, here with id 7, in which a node forwards writes so that each takes effect once. All
+// writes with a number below `answeredBelow` have ended.
 describe("OwnSession (F3)", () => {
   it("numbers its writes, and confirms only those below the oldest open one", () => {
     const session = new OwnSession(7);
@@ -11,6 +13,7 @@ describe("OwnSession (F3)", () => {
       session.add(call);
       expect(call).to.deep.equal({ session: 7, number });
     }
+    // The writes end in the order 2, 1, 3.
     for (const [number, answeredBelow] of [
       [2, 1],
       [1, 3],

@@ -5,6 +5,9 @@ import { ElectionWait } from "../../../dist/service/reads/election-wait.js";
 import { manualTimers } from "../../support/manual-timers.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `ElectionWait` repeats a read that was refused for lack of a leader. `retries` takes the reason for the refusal, and
+// returns whether the read will be repeated.
+
 function leaderless() {
   const service = { leader: null as object | null, options: { requestTimeoutMs: 100 } };
   const wait = new ElectionWait(standIn(service));

@@ -7,6 +7,10 @@ import type { Reader } from "../../../dist/service/reads/read-path.js";
 import { withSetClock } from "../../support/set-clock.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `ReadPath` has a read confirmed by the leader, authorizes and runs it, and sends the result. Linearizable reads wait
+// in `unconfirmed` until the test grants them a "permit". If that is no longer valid, as when the leader's lease has
+// ended, the read must be confirmed again by a majority.
+
 const ignore = () => undefined;
 
 function newNode() {

@@ -2,6 +2,10 @@ import { expect } from "chai";
 import { ClientShare } from "../../../dist/service/scheduling/client-share.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `ClientShare` starts one client's requests in order, while the fake scheduler's `window` has room. `tryStart(bytes,
+// arrivedMs)` starts one at once if it can, `wait(bytes, start)` queues one, and `ended` finishes one. The share
+// reports "full" while requests wait, and is "light" while it has only few and small ones.
+
 function clientWithRoomFor(requests: number) {
   const events: string[] = [];
   const window = {

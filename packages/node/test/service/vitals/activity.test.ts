@@ -7,6 +7,8 @@ import { standIn } from "../../support/stand-in.js";
 describe("Activity", () => {
   const clock = stoppedClock();
 
+  // `after` changes the member's state, lets time pass, and returns the activity with the last second's sample.
+  // `events` returns the texts of the marks, without the first, which is the node's start.
   function node() {
     const counts = { reads: 0, received: 0 };
     const timings = { read: { buckets: [0] }, write: { buckets: [0] } };

@@ -8,6 +8,9 @@ import { manualTimers } from "../../support/manual-timers.js";
 import { SILENT } from "../../support/silent-logger.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `VitalsExchange` polls the other members for their "vitals", a report on their status and load. `gather(seconds)`
+// asks all members, and `of(id)` asks one. Both wait 400 ms for an answer. `answer` replies in the name of b.
+
 const B = serverId("B");
 const report = (fields = {}) => ({
   status: { name: "b" },
@@ -101,6 +104,7 @@ describe("VitalsExchange's polls", () => {
       }),
     );
     expect((await asked)?.whyNotServing).to.equal("hidden");
+    // The peer's clock is 3,600 s ahead, so its second 3,700 is second 100 here.
     expect((await asked)?.samples[0]?.second).to.be.closeTo(100, 60);
   });
 

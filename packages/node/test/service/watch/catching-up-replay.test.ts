@@ -6,6 +6,10 @@ import { CatchingUp } from "../../../dist/service/watch/catching-up.js";
 import { Watcher } from "../../../dist/service/watch/watcher.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `CatchingUp` replays history to watchers that are behind. A replay ends as "live" if the watcher has caught up, as
+// "full" if its client has more than 10 unsent bytes, or as "compacted". `takesFloor` lets a watcher start at the
+// floor.
+
 const KEY = Buffer.from("k");
 
 /** Builds a store with revisions 3 to 6, of which 6 is not published. Revision 3 is its compaction floor. */

@@ -4,6 +4,9 @@ import type { Change } from "@raftkv/store";
 import { ChangeEvents, eventBytes } from "../../../dist/service/watch/change-events.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `ChangeEvents` turns a store's changes into watch events, and caches them. The second argument of `of` and `decoded`
+// asks for the previous value. The change is at revision 9, and the fake store has `KEY` at revision 8.
+
 const KEY = {
   key: Buffer.from("k"),
   value: Buffer.from("old"),

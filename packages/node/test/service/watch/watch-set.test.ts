@@ -3,6 +3,10 @@ import { WatchSet } from "../../../dist/service/watch/watch-set.js";
 import type { EventForm, WatchParameters } from "../../../dist/service/watch/watcher.js";
 import { standIn } from "../../support/stand-in.js";
 
+// A `WatchSet` is a group of watches whose events go to one receiver. `open` returns the current revision, or a
+// refusal. `begun` has the watches that it started on the fake node, each with the callbacks (`form`) that the node
+// would call.
+
 /**
  * Builds a set on a node that has published revision 5, and has acknowledged a write at 7. In `events`, 1 and -1 are
  * changes of the number of watches.
@@ -68,6 +72,7 @@ describe("WatchSet", () => {
     set.cancel(9);
     open(9);
     await Promise.resolve();
+    // The node knows the first watch by the set's own number, 1, and not by the client's id, 9.
     expect(events.splice(0)).to.deep.equal([1, -1, 1, "cancel 1"]);
     const heard = begun.map(({ form }) => {
       form.tell([], false);

@@ -3,6 +3,9 @@ import type { Change } from "@raftkv/store";
 import { Watcher, keptBytesOf } from "../../../dist/service/watch/watcher.js";
 import { standIn } from "../../support/stand-in.js";
 
+// A `Watcher` is one watch's filter and position. The position is a revision and `sub`, a change's place within it.
+// Events go to a "sink" (the client's connection) in messages called pieces, and a "mark" is a progress notification.
+
 const rangeTo = (end: string | null) => ({
   start: Buffer.from("a"),
   end: end === null ? null : Buffer.from(end),
@@ -25,6 +28,7 @@ function newWatcher(request = {}, eventBytes = 128 * 1024) {
     standIn(form),
     10,
   );
+  // Delivers one change per listed revision, up to the array index `to`. Returns the index at which it stopped.
   const deliver = (revisions: number[], to?: number) =>
     watcher.deliver(
       revisions.map((revision) => change(revision)),
@@ -69,6 +73,7 @@ describe("Watcher (F6)", () => {
   });
 
   it("keeps its range, and counts a single key once", () => {
+    // The ranges start at "a", so the first is that single key. `keptBytesOf` counts the bytes of the bounds.
     const ranges = ["a\0", "bcd", null].map(rangeTo);
     for (const range of ranges) expect(newWatcher({ range }).watcher.range).to.deep.equal(range);
     expect(ranges.map(keptBytesOf)).to.deep.equal([1, 4, 1]);

@@ -6,6 +6,10 @@ import { ANN, NOBODY, twoUsers } from "../../auth/two-users.js";
 import { ScriptedStore } from "../../support/watched-store.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `Watches` serves all watches of a node. A watch is "blocked" when its client (the `sink`) has too much unread, and
+// later catches up from history. `seen` lists the revisions that it got, and each `write` publishes one, counting from
+// 1.
+
 const ALL_KEYS = { start: Buffer.from("a"), end: null };
 
 /** Builds a node whose clients may leave 10 bytes unread. */
@@ -68,6 +72,7 @@ describe("Watches (F6)", () => {
   it("replays a snapshot's changes only to the watches that start within it", async () => {
     const { store, watch, watches } = node();
     const all = [1, 2, 3].map((fromRevision) => watch({ fromRevision }));
+    // Two revisions appear without being published, as when a snapshot is installed.
     store.apply([[["k", null]], [["k", null]]]);
     watches.applied();
     expect(watches.behind).to.equal(2);

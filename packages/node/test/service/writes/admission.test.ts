@@ -6,6 +6,10 @@ import { WriteBudget } from "../../../dist/service/writes/write-budget.js";
 import { proposalOf, told } from "../../support/proposals.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `WriteAdmission` decides on the leader whether a write may enter the log. `room` is what the disk still takes: all
+// `writes`, only `deletes` and upkeep, or only `upkeep` such as compactions. `origin` is a fake client, and "2
+// OVERLOADED" in `answers` is its reply to request 2. Requests expire at 1,000 ms.
+
 /** Builds a leader whose budget holds one write. `admit` sends deletes of one key, of 40 bytes each. */
 function leader(room: Room = ROOM.writes) {
   const { answers, origin } = told();

@@ -3,6 +3,10 @@ import { CalendarGate } from "../../../dist/service/writes/calendar-gate.js";
 import { QUEUE_BYTES, gatedWrites } from "./gated-writes.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `CalendarGate` queues writes that need the cluster's time until a new leader knows it (`isSettled`). `write()` makes
+// such a write, an increment with a TTL, whose deadline is at 100 ms. `outcomes()` returns the kinds of the admitted
+// writes and the codes of the refused ones since its last call.
+
 const NEW_LEADER = { leads: true, hasData: true, time: { isSettled: false, nowMs: () => 7 } };
 
 function gateOf(group: object | null = NEW_LEADER) {
@@ -31,6 +35,7 @@ describe("CalendarGate's queue (F11)", () => {
 
   it("refuses writes beyond 32 MiB and at their deadline, and then has room again (C2)", () => {
     const { gate, outcomes, write } = gateOf();
+    // The second write takes the queue over its limit, so the third is refused.
     for (const bytes of [QUEUE_BYTES, 1, 1]) gate.pass(write({ bytes }));
     gate.tick(99);
     expect(outcomes()).to.equal("OVERLOADED");

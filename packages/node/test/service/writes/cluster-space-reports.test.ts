@@ -5,6 +5,9 @@ import type { RoomReport } from "../../../dist/base/room.js";
 import { ClusterSpace } from "../../../dist/service/writes/cluster-space.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `ClusterSpace` reports this member's disk space, and tracks what both the leader and a majority can store. The level
+// `room` falls from all `writes` to `deletes` to mere `upkeep`. "Headroom" is the number of bytes left for writes.
+
 const ROOMY = { room: ROOM.writes, headroomBytes: 1_000 };
 
 /** Builds the leader A. A follower without a report runs an earlier release, and answers polls with `older.vitals`. */
@@ -72,6 +75,8 @@ describe("ClusterSpace's reports (W14)", () => {
     }
   });
 
+  // Writes need 110 bytes: `neededBytes` and one segment. On a full disk, deletes need 80, midway between the
+  // thresholds.
   for (const [diskFreeBytes, diskFull, room] of [
     [110, false, "writes"],
     [109, false, "deletes"],
@@ -93,7 +98,7 @@ describe("ClusterSpace's reports (W14)", () => {
     const { older, space, tick } = leader({ B: null });
     older.vitals = { status: { diskFreeBytes: 480 } };
     await Promise.all([tick(), tick()]);
-    // A write takes three times its size.
+    // A write takes three times its size, so 10 bytes take exactly 480 / 16.
     space.spend(10);
     await tick(999);
     expect(older.polls).to.equal(1);

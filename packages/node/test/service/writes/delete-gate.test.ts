@@ -6,6 +6,10 @@ import { WAITING_BYTES_MAX } from "../../../dist/service/writes/calendar-gate.js
 import { withSetClock } from "../../support/set-clock.js";
 import { standIn } from "../../support/stand-in.js";
 
+// Deleting keys writes history. On a nearly full disk, `DeleteGate` therefore scans a range first, and refuses the
+// delete if that history would exceed `roomBytes`. An outcome is the kind of an admitted command, or the code of a
+// refusal.
+
 const KEYS = ["a", "b", "c", "d"].map((key) => Buffer.from(key));
 
 /** Each of the four keys costs two records of 17 bytes. */
@@ -49,6 +53,7 @@ function gateWith(roomBytes: number, onPage = (): void => undefined) {
 describe("DeleteGate (W12)", () => {
   it("admits at once whatever needs no scan", () => {
     for (const [roomBytes, command] of [
+      // 8 KiB of room for each stored key counts as ample.
       [4 * 8_192, DELETE_ALL],
       [0, DELETE_ONE],
       [0, { ...DELETE_ALL, isLarge: true }],

@@ -4,6 +4,10 @@ import { FormatGate } from "../../../dist/service/writes/format-gate.js";
 import { QUEUE_BYTES, gatedWrites } from "./gated-writes.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `FormatGate` queues a write that needs a newer log format than the one in effect. `formatOfAll` is the newest that
+// all members support. `write()` makes such a write, whose deadline is at 100 ms. `outcomes()` returns the kinds of the
+// admitted writes and the codes of the refused ones since its last call.
+
 /** Builds the gate of a leader whose log has format 1. */
 function gateOf(formatOfAll: number | null, more = {}) {
   const writes = gatedWrites();
@@ -20,6 +24,7 @@ describe("FormatGate's queue (F10)", () => {
 
   it("refuses writes beyond 32 MiB (C2)", () => {
     const { gate, outcomes, write } = gateOf(null);
+    // The second write takes the queue over its limit, so the third is refused.
     for (const bytes of [QUEUE_BYTES, 1, 1]) gate.pass(write({ bytes }));
     expect(outcomes()).to.equal("OVERLOADED");
   });

@@ -3,6 +3,9 @@ import { roomNeededBy } from "../../../dist/service/writes/room-needed.js";
 import { ROOM } from "../../../dist/base/room.js";
 import { standIn } from "../../support/stand-in.js";
 
+// `roomNeededBy` returns the level of free disk space that a command needs. As a disk fills, `writes` are refused
+// first, then `deletes`, and `upkeep` last. `hasStream` says whether the command's stream exists already.
+
 const needOf = (command: object, hasStream = false) => roomNeededBy(standIn(command), () => hasStream);
 
 describe("roomNeededBy (W12)", () => {

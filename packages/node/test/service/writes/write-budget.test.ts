@@ -2,6 +2,9 @@ import { expect } from "chai";
 import { WriteBudget } from "../../../dist/service/writes/write-budget.js";
 import type { BudgetedWrite } from "../../../dist/service/writes/write-budget.js";
 
+// `WriteBudget` limits the bytes of the writes in flight, here to 10. `reserve` asks for a permit, and `give` returns
+// it.
+
 /** Builds a budget that the write "first" has used up, and for which "second" waits until 100 ms. */
 function exhausted() {
   const budget = new WriteBudget(10);
