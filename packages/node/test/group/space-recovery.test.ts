@@ -93,7 +93,7 @@ describe("SpaceRecovery (W15)", () => {
       status: { progress: [{ id: "B" }, { id: "C" }, { id: "D" }, { id: "E", state: "snapshot" }] },
     });
     // B is 10 bytes short, and would gain 11 from this store of 100 bytes. C would gain only 10, D still has some room,
-    // and E already gets a snapshot. Reporting B as unreachable makes the Raft core probe it again.
+    // and E already gets a snapshot. Reporting B as unreachable lets the Raft core notice that it needs one.
     const full = { room: ROOM.none, headroomBytes: -10, storeBytes: 111 };
     reports
       .set("B", full)

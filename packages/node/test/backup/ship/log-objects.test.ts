@@ -47,7 +47,7 @@ describe("the log objects of a backup", () => {
   });
 
   it("count as filled once an unshipped entry lies before the log's tail", () => {
-    // The tail that fits one object starts at index 10. `shipped` is the last index in the backup.
+    // The tail that nearly fills an object starts at index 10. `shipped` is the last index in the backup.
     expect([8, 9].map((shipped) => fillsObject({ tailStart: () => 10 } as never, shipped))).to.deep.equal([
       true,
       false,

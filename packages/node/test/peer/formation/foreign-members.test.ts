@@ -3,8 +3,8 @@ import { MEMBERS_MAX } from "@raftkv/protocol";
 import { ForeignMembers, foreignWarning } from "../../../dist/peer/formation/foreign-members.js";
 import { withSetClock } from "../../support/set-clock.js";
 
-// A foreign member is a node that is listed as a member, but belongs to another cluster. `met` records a sighting of
-// one, and returns whether it is new.
+// A foreign member is a node of another cluster that this node lists as a member, or that lists this node. `met`
+// records a sighting of one, and returns whether it is new.
 
 const foreign = (name: string, clusterId = "two") => ({ name, clusterId, peer: `${name}:1` });
 
