@@ -38,10 +38,11 @@ export abstract class ServedCall implements Call<unknown> {
   onDrain: (() => void) | null = null;
   onRefused: ((status: Status) => void) | null = null;
   readonly #served: ServedRoute;
+  /** Receives the requests of a duplex call. It is null for other calls, and once the requests have ended. */
   #listener: RequestListener<unknown> | null = null;
   #isPaused = false;
   /** The memory charged for the latest request, until the call ends or the next request arrives. */
-  #requestKeptBytes = 0;
+  #chargedBytes = 0;
 
   constructor(served: ServedRoute, deadlineMs: number) {
     this.#served = served;
@@ -97,14 +98,14 @@ export abstract class ServedCall implements Call<unknown> {
     this.connection.worked(CALL_WORK_BYTES);
     this.#releaseMemoryLater();
     this.#close(status);
-    if (onCancel !== null) this.#run(onCancel);
+    if (onCancel !== null) this.#runCatching(onCancel);
   }
 
   /** Starts the call. The handler of a duplex call runs now, before the first request. */
   open(): void {
     const { open } = this.#served.route;
     if (this.method.kind !== "unary") this.connection.worked(CALL_WORK_BYTES);
-    if (open !== null) this.#run(() => (this.#listener = open(this)));
+    if (open !== null) this.#runCatching(() => (this.#listener = open(this)));
   }
 
   /** Returns whether a request may be dispatched now. If not, `pump` is called when it is worth trying again. */
@@ -120,7 +121,7 @@ export abstract class ServedCall implements Call<unknown> {
       return;
     }
     try {
-      if (!this.#keep(request)) return;
+      if (!this.#chargeMemory(request)) return;
       const { handle } = this.#served.route;
       if (handle === null) this.#listener?.onRequest(request);
       else handle(request, this);
@@ -132,23 +133,23 @@ export abstract class ServedCall implements Call<unknown> {
   protected requestsEnded(): void {
     const listener = this.#listener;
     this.#listener = null;
-    if (listener !== null && !this.isOver) this.#run(() => listener.onEnd());
+    if (listener !== null && !this.isOver) this.#runCatching(() => listener.onEnd());
   }
 
   protected drained(): void {
-    if (this.onDrain !== null) this.#run(this.onDrain);
+    if (this.onDrain !== null) this.#runCatching(this.onDrain);
     if (this.#listener !== null) this.pump();
   }
 
   /** Checks a request's size and charges its memory before any service sees it (C7). Returns false if rejected. */
-  #keep(request: unknown): boolean {
+  #chargeMemory(request: unknown): boolean {
     const { kept, shared } = this.connection;
     const { bytes, isTooLarge } = new KeptRequest(this.method, request, shared.limits.fields);
     this.#releaseMemory();
     const whyNoRoom = isTooLarge ? null : kept.whyNoRoom(bytes);
     if (!isTooLarge && whyNoRoom === null) {
       kept.take(bytes);
-      this.#requestKeptBytes = bytes;
+      this.#chargedBytes = bytes;
       return true;
     }
     const status = whyNoRoom === null ? REQUEST_TOO_LARGE : ownError(STATUS.resourceExhausted, whyNoRoom);
@@ -158,20 +159,20 @@ export abstract class ServedCall implements Call<unknown> {
   }
 
   #releaseMemory(): void {
-    this.connection.kept.give(this.#requestKeptBytes);
-    this.#requestKeptBytes = 0;
+    this.connection.kept.give(this.#chargedBytes);
+    this.#chargedBytes = 0;
   }
 
   /** Delays the release, because a canceled request may stay in the node's queues until the request timeout. */
   #releaseMemoryLater(): void {
-    const bytes = this.#requestKeptBytes;
+    const bytes = this.#chargedBytes;
     if (bytes < LINGERING_BYTES_MIN) return;
-    this.#requestKeptBytes = 0;
+    this.#chargedBytes = 0;
     const { kept, shared } = this.connection;
     setTimeout(() => kept.give(bytes), shared.limits.requestTimeoutMs).unref();
   }
 
-  #run(callback: () => unknown): void {
+  #runCatching(callback: () => unknown): void {
     try {
       callback();
     } catch (error) {

@@ -18,15 +18,16 @@ const UNUSED_MS = 60_000;
  */
 export class WideWindow {
   readonly #streams: Streams;
-  readonly #bytes: number;
+  readonly #wideBytes: number;
   readonly #permits: { free: number };
   #state: "narrow" | "wide" | "draining" | "closed" = "narrow";
   #usedAtMs = 0;
+  /** Since when `isIgnored` has seen the narrowing unacknowledged while the server reads, or Infinity. */
   #unansweredSinceMs = Infinity;
 
   constructor(streams: Streams, bytes: number, permits: { free: number }) {
     this.#streams = streams;
-    this.#bytes = bytes;
+    this.#wideBytes = bytes;
     this.#permits = permits;
   }
 
@@ -34,7 +35,7 @@ export class WideWindow {
   use(nowMs: number): void {
     this.#usedAtMs = nowMs;
     if (this.#state !== "narrow" || this.#permits.free === 0 || this.#streams.roundTripMs < FAR_MS) return;
-    if (!this.#streams.widen(this.#bytes)) return;
+    if (!this.#streams.widen(this.#wideBytes)) return;
     this.#permits.free -= 1;
     this.#state = "wide";
   }

@@ -18,11 +18,11 @@ export class RangeScan {
   /** The store's revision when the scan began. It differs from `revision` for a historical read. */
   readonly latestRevision: number;
   readonly #caller: Caller;
-  readonly #held: HeldRevision;
+  readonly #pinnedRevision: HeldRevision;
 
-  private constructor(caller: Caller, held: HeldRevision, latestRevision: number) {
+  private constructor(caller: Caller, pinnedRevision: HeldRevision, latestRevision: number) {
     this.#caller = caller;
-    this.#held = held;
+    this.#pinnedRevision = pinnedRevision;
     this.latestRevision = latestRevision;
   }
 
@@ -43,11 +43,11 @@ export class RangeScan {
   }
 
   get revision(): number {
-    return this.#held.revision;
+    return this.#pinnedRevision.revision;
   }
 
   release(): void {
-    this.#held.release();
+    this.#pinnedRevision.release();
   }
 
   async count(range: KeyRange): Promise<number> {
@@ -56,20 +56,20 @@ export class RangeScan {
 
   /** Passes up to `query.limit` entries to `take`. Returns the rest of the range, or null if no more keys match. */
   async each(range: KeyRange, query: ScanQuery, take: TakePage): Promise<KeyRange | null> {
-    let left = query.limit ?? Infinity;
+    let entriesLeft = query.limit ?? Infinity;
     for (let rest = range; ;) {
-      const limit = Math.min(left, PAGE_KEYS);
+      const limit = Math.min(entriesLeft, PAGE_KEYS);
       const page = { ...query, range: rest, limit, maxBytes: PAGE_BYTES };
       const { entries, more } = await this.page(page);
-      left -= entries.length;
-      await take(entries, !more || left === 0, page);
+      entriesLeft -= entries.length;
+      await take(entries, !more || entriesLeft === 0, page);
       if (!more) return null;
-      const last = lastKeyOf(entries);
+      const lastKey = lastKeyOf(entries);
       rest =
         query.order === "descending"
-          ? { start: rest.start, end: last }
-          : { start: singleKey(last).end ?? last, end: rest.end };
-      if (left === 0) return rest;
+          ? { start: rest.start, end: lastKey }
+          : { start: singleKey(lastKey).end ?? lastKey, end: rest.end };
+      if (entriesLeft === 0) return rest;
     }
   }
 
@@ -79,7 +79,7 @@ export class RangeScan {
     const run = (): KeyValue[] => {
       const entries: KeyValue[] = [];
       for (const key of keys) {
-        const entry = (keysOnly ? this.#held.peek(key) : this.#held.get(key)) as KeyValue;
+        const entry = (keysOnly ? this.#pinnedRevision.peek(key) : this.#pinnedRevision.get(key)) as KeyValue;
         bytes += entryBytes(entry);
         if (entries.push(entry) === GETS_MAX || bytes >= PAGE_BYTES) break;
       }
@@ -101,7 +101,7 @@ export class RangeScan {
       linearizable: false,
       isLarge: true,
       needs: query.range,
-      run: () => this.#held.rangeList({ ...query, isWanted: () => !caller.isCanceled }),
+      run: () => this.#pinnedRevision.rangeList({ ...query, isWanted: () => !caller.isCanceled }),
       bytesOf: ({ entries }) => bytesOf(entries),
     });
   }
@@ -119,6 +119,7 @@ function bytesOf({ length, numbers }: RangeList["entries"]): number {
   return bytes;
 }
 
+/** Copies the last key. Each entry has two `sources`, of which the first is the buffer with its key. */
 function lastKeyOf({ length, numbers, sources }: RangeList["entries"]): Uint8Array {
   const at = length - 1;
   return Buffer.from((sources[2 * at] as Buffer).subarray(numbers[8 * at], numbers[8 * at + 1]));

@@ -5,6 +5,7 @@ const SHARED_BYTES = 64 * 1024 * 1024;
 
 export interface Reservation {
   bytes: number;
+  /** Resumes a response that waits for memory. It is null while the response is not waiting. */
   proceed: (() => void) | null;
 }
 
@@ -23,7 +24,8 @@ export class ResponseMemory {
   readonly #sharedBytes: number;
   /** The responses that are being built, oldest first. */
   readonly #growing = new Set<Reservation>();
-  #bytes = 0;
+  #reservedBytes = 0;
+  /** The part of `#reservedBytes` that belongs to responses that are built, but not released yet. */
   #finishedBytes = 0;
 
   constructor(answerBytesMax: number, keptBytesMax: number) {
@@ -35,7 +37,7 @@ export class ResponseMemory {
   }
 
   mayKeep(bytes: number): boolean {
-    return this.#bytes + bytes <= this.keptBytesMax;
+    return this.#reservedBytes + bytes <= this.keptBytesMax;
   }
 
   reserve(): Reservation {
@@ -45,14 +47,14 @@ export class ResponseMemory {
   }
 
   resize(reservation: Reservation, bytes: number): void {
-    this.#bytes += bytes - reservation.bytes;
+    this.#reservedBytes += bytes - reservation.bytes;
     reservation.bytes = bytes;
   }
 
   /** Returns whether the response may read another page. If not, `reservation.proceed` is called when it may. */
   mayGrow(reservation: Reservation): boolean {
     const [oldest] = this.#growing;
-    if (reservation !== oldest) return this.#bytes <= this.#sharedBytes;
+    if (reservation !== oldest) return this.#reservedBytes <= this.#sharedBytes;
     // The oldest response counts only the memory of finished responses, which is freed once they are sent. Counting
     // unfinished responses would deadlock, because they are themselves waiting for the oldest.
     return this.#finishedBytes <= this.#finishedBytesMax;
@@ -72,13 +74,13 @@ export class ResponseMemory {
   }
 
   #wake(): void {
-    for (const other of this.#growing) {
-      if (!this.mayGrow(other)) return;
-      if (other.proceed === null) continue;
+    for (const reservation of this.#growing) {
+      if (!this.mayGrow(reservation)) return;
+      if (reservation.proceed === null) continue;
       // Reserve memory for this response's next page now, so that the waiting responses do not all resume at once.
-      this.resize(other, other.bytes + PAGE_BYTES);
-      other.proceed();
-      other.proceed = null;
+      this.resize(reservation, reservation.bytes + PAGE_BYTES);
+      reservation.proceed();
+      reservation.proceed = null;
     }
   }
 }

@@ -21,8 +21,8 @@ export class SortedRuns<Element> {
   readonly #limit: RunLimit<Element>;
   /** The sorted runs in arrival order. Each is more than twice as large as the next. */
   readonly #runs: Run<Element>[] = [];
-  /** The last element of a run that has reached the limit. */
-  #bound: Element | undefined;
+  /** The last element of a run that has reached the limit, if any has. Nothing that sorts after it is needed. */
+  #cutoff: Element | undefined;
 
   constructor(compare: (a: Element, b: Element) => number, limit: RunLimit<Element>) {
     this.#compare = compare;
@@ -34,12 +34,12 @@ export class SortedRuns<Element> {
   }
 
   get isFull(): boolean {
-    return this.#bound !== undefined;
+    return this.#cutoff !== undefined;
   }
 
   /** Returns false if the element would sort beyond the limit. */
   mayKeep(element: Element): boolean {
-    return this.#bound === undefined || this.#compare(element, this.#bound) < 0;
+    return this.#cutoff === undefined || this.#compare(element, this.#cutoff) < 0;
   }
 
   async add(page: Element[]): Promise<void> {
@@ -62,12 +62,12 @@ export class SortedRuns<Element> {
     for (let i = 0, j = 0; i < earlier.length || j < later.length;) {
       const [a, b] = [earlier[i] as Element, later[j] as Element];
       const takesEarlier = j === later.length || (i < earlier.length && this.#compare(a, b) <= 0);
-      const taken = takesEarlier ? a : b;
+      const element = takesEarlier ? a : b;
       if (takesEarlier) i += 1;
       else j += 1;
-      bytes += this.#limit.bytesOf(taken);
-      if (elements.push(taken) >= this.#limit.count || bytes >= this.#limit.bytes) {
-        if (this.mayKeep(taken)) this.#bound = taken;
+      bytes += this.#limit.bytesOf(element);
+      if (elements.push(element) >= this.#limit.count || bytes >= this.#limit.bytes) {
+        if (this.mayKeep(element)) this.#cutoff = element;
         break;
       }
       if (elements.length % MERGED_PER_TURN === 0) await nextTurn();

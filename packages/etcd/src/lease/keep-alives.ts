@@ -25,8 +25,9 @@ interface Renewal {
 export class KeepAlives {
   readonly #member: LocalMember;
   readonly #waiting: Renewal[] = [];
+  /** The latest unanswered renewal of each lease. */
   readonly #unanswered = new Map<Id, Renewal>();
-  #isBusy = false;
+  #isBatchUnderWay = false;
 
   constructor(member: LocalMember) {
     this.#member = member;
@@ -54,31 +55,31 @@ export class KeepAlives {
   }
 
   #sendSoon(): void {
-    if (this.#isBusy || this.#waiting.length === 0) return;
-    this.#isBusy = true;
+    if (this.#isBatchUnderWay || this.#waiting.length === 0) return;
+    this.#isBatchUnderWay = true;
     setImmediate(() => this.#send());
   }
 
   /** Writes one log entry per user, so that each entry is authorized against its own login (A2). */
   #send(): void {
-    const taken = this.#waiting.splice(0, this.#member.node.limits.operationsInTxn);
+    const batch = this.#waiting.splice(0, this.#member.node.limits.operationsInTxn);
     const byUser = new Map<Login["proof"], { readonly login: Login; readonly renewals: Renewal[] }>();
-    for (const renewal of taken) {
+    for (const renewal of batch) {
       const { login } = renewal;
-      const own = byUser.get(login.proof) ?? { login, renewals: [] };
-      byUser.set(login.proof, own);
+      const userBatch = byUser.get(login.proof) ?? { login, renewals: [] };
+      byUser.set(login.proof, userBatch);
       // Skip the renewals of a disconnected client, because the client may expect its lease to expire now.
-      if (!renewal.stream.call.isOver) own.renewals.push(renewal);
+      if (!renewal.stream.call.isOver) userBatch.renewals.push(renewal);
     }
-    let left = byUser.size;
+    let usersLeft = byUser.size;
     const ended = (): void => {
-      left -= 1;
-      if (left > 0) return;
-      for (const renewal of taken) {
+      usersLeft -= 1;
+      if (usersLeft > 0) return;
+      for (const renewal of batch) {
         if (this.#unanswered.get(renewal.id) === renewal) this.#unanswered.delete(renewal.id);
         for (const resolve of renewal.onAnswered) resolve();
       }
-      this.#isBusy = false;
+      this.#isBatchUnderWay = false;
       this.#sendSoon();
     };
     for (const { login, renewals } of byUser.values()) this.#renew(login, renewals, ended);
@@ -117,49 +118,50 @@ export class KeepAlives {
   }
 }
 
+/** One client's stream. It is paused while answers pile up, and ends only when no request is left unanswered. */
 class KeepAliveStream {
   readonly call: Call<LeaseKeepAliveResponse>;
   #unanswered = 0;
-  #hasRoom = true;
+  #hasRoomToSend = true;
   #isPaused = false;
-  #hasEnded = false;
+  #hasClientEnded = false;
   #isDenied = false;
 
   constructor(call: Call<LeaseKeepAliveResponse>) {
     this.call = call;
     call.onDrain = () => {
-      this.#hasRoom = true;
-      this.#regulate();
+      this.#hasRoomToSend = true;
+      this.#endOrAdjustFlow();
     };
   }
 
   asked(): void {
     this.#unanswered += 1;
-    this.#regulate();
+    this.#endOrAdjustFlow();
   }
 
   answer(response: LeaseKeepAliveResponse): void {
     this.#unanswered -= 1;
-    this.#hasRoom = this.call.send(response);
-    this.#regulate();
+    this.#hasRoomToSend = this.call.send(response);
+    this.#endOrAdjustFlow();
   }
 
   /** Fails the stream, but only after answering the pending renewals of the client's other leases. */
   deny(): void {
     this.#unanswered -= 1;
     this.#isDenied = true;
-    this.#regulate();
+    this.#endOrAdjustFlow();
   }
 
   ended(): void {
-    this.#hasEnded = true;
-    this.#regulate();
+    this.#hasClientEnded = true;
+    this.#endOrAdjustFlow();
   }
 
-  #regulate(): void {
+  #endOrAdjustFlow(): void {
     if (this.#isDenied && this.#unanswered === 0) this.call.fail(PERMISSION_DENIED);
-    else if (this.#hasEnded && this.#unanswered === 0) this.call.end();
-    const mustPause = this.#isDenied || !this.#hasRoom || this.#unanswered >= UNANSWERED_MAX;
+    else if (this.#hasClientEnded && this.#unanswered === 0) this.call.end();
+    const mustPause = this.#isDenied || !this.#hasRoomToSend || this.#unanswered >= UNANSWERED_MAX;
     if (mustPause === this.#isPaused) return;
     this.#isPaused = mustPause;
     if (mustPause) this.call.pause();

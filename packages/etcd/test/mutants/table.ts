@@ -31,7 +31,7 @@ export const MUTANTS: readonly Mutant[] = [
     ["refuse(ID_NOT_KNOWN)", "[refuse, ID_NOT_KNOWN]"],
   ),
   guarded("auth/login-gate.ts")("A1", "any user may do what is for root", [
-    "auth.refusalOf(login, need)",
+    "auth.refusalOf(login, requirement)",
     'auth.refusalOf(login, "login")',
   ]),
   guarded("kv/one-key.ts")("A1", "a get is judged by another key", [

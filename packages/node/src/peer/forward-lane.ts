@@ -26,7 +26,8 @@ export interface ForwardEnds {
 export class ForwardLane {
   readonly #dialling: Dialling;
   readonly #ends: () => ForwardEnds;
-  #found: { readonly address: string; readonly version: number } | null = null;
+  /** The member's address and protocol version, or null while the control lane is down. */
+  #controlLanePeer: { readonly address: string; readonly version: number } | null = null;
   #connection: LaneConnection | null = null;
 
   constructor(dialling: Dialling, ends: () => ForwardEnds) {
@@ -36,14 +37,14 @@ export class ForwardLane {
 
   /** Whether the member runs a version that does not support this lane. */
   get isUnknownThere(): boolean {
-    return this.#found !== null && this.#found.version < PEER_VERSION_OF_FORWARD;
+    return this.#controlLanePeer !== null && this.#controlLanePeer.version < PEER_VERSION_OF_FORWARD;
   }
 
   /** Returns whether frames can be sent now. If not, the lane is dialled if possible, and `onUp` reports success. */
   open(): boolean {
     if (this.#connection !== null) return this.#connection.up;
-    if (this.#found === null || this.isUnknownThere) return false;
-    const { address } = this.#found;
+    if (this.#controlLanePeer === null || this.isUnknownThere) return false;
+    const { address } = this.#controlLanePeer;
     const { meet, peerName } = this.#dialling;
     this.#connection = new LaneConnection({
       ...this.#dialling,
@@ -64,20 +65,20 @@ export class ForwardLane {
 
   /** Opens a separate connection for one relayed client. Returns null while the control lane is down. */
   relay(upgrade: RelayedUpgrade): Socket | null {
-    const address = parseHostPort(this.#found?.address ?? "");
+    const address = parseHostPort(this.#controlLanePeer?.address ?? "");
     return address === null ? null : dialRelay(address, this.#dialling, upgrade);
   }
 
   /** Records that the control lane is connected to `address`, with this version of the peer protocol. */
   found(address: string, version: number): void {
     this.close();
-    this.#found = { address, version };
+    this.#controlLanePeer = { address, version };
   }
 
   /** Closes the lane. It is not dialled again until the next call to `found`. */
   close(): void {
     const connection = this.#connection;
-    this.#found = null;
+    this.#controlLanePeer = null;
     this.#connection = null;
     if (connection === null) return;
     connection.close();

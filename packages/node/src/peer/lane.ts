@@ -59,10 +59,13 @@ function zeroMask(mask: Buffer): void {
  */
 export class LaneConnection {
   readonly #options: LaneOptions;
+  /** The socket of the current attempt or connection. It is null between attempts. */
   #socket: WebSocket | null = null;
   /** The socket underneath the WebSocket, once the upgrade has completed. */
-  #stream: Socket | null = null;
+  #rawSocket: Socket | null = null;
+  /** Whether the welcome on the current socket has been accepted. */
   #up = false;
+  /** Whether `close` was called, which ends the reconnecting. */
   #closed = false;
   #retryMs = RETRY_MS_MIN;
   #retryTimer: Timer | null = null;
@@ -100,7 +103,7 @@ export class LaneConnection {
     if (socket === null) return;
     this.#socket = socket;
     socket.on("upgrade", (response) => {
-      if (socket === this.#socket) this.#stream = response.socket;
+      if (socket === this.#socket) this.#rawSocket = response.socket;
     });
     socket.on("open", () => {
       const { identity, lane, peerName } = this.#options;
@@ -115,7 +118,7 @@ export class LaneConnection {
       );
       this.#startPings(socket);
     });
-    socket.on("message", (data) => this.#answered(socket, data as Buffer));
+    socket.on("message", (data) => this.#onMessage(socket, data as Buffer));
     socket.on("pong", () => {
       this.#pingsUnanswered = 0;
       this.#hasSkippedPings = false;
@@ -151,12 +154,12 @@ export class LaneConnection {
 
   /** Returns false if the frame was dropped. Raft tolerates lost messages. */
   send(frame: PackedFrame): boolean {
-    if (!this.#up || this.#socket === null || this.#stream === null) return false;
+    if (!this.#up || this.#socket === null || this.#rawSocket === null) return false;
     if (this.#socket.readyState !== WebSocket.OPEN || this.#socket.bufferedAmount > BUFFERED_BYTES_MAX)
       return false;
     this.#unusedPeriods = 0;
     // Write the header and the frame together. `ws` would use two writes.
-    this.#stream.write(withHead(frame, true));
+    this.#rawSocket.write(withHead(frame, true));
     return true;
   }
 
@@ -170,7 +173,7 @@ export class LaneConnection {
     this.#socket?.terminate();
   }
 
-  /** Drops the connection if it has skipped pings since its last pong, because it would be late to notice that the peer is gone. */
+  /** Redials if pings were skipped since the last pong, because a dead peer would then be noticed late. */
   redialIfResting(): void {
     if (this.#hasSkippedPings) this.redial();
   }
@@ -198,11 +201,11 @@ export class LaneConnection {
    */
   get #mayRest(): boolean {
     const { lane } = this.#options;
-    const isConfirmed = this.#unusedPeriods > PINGS_UNANSWERED_MAX + 1 && this.#pingsUnanswered === 0;
-    return isConfirmed && this.#up && (lane === "bulk" || lane === "snapshot");
+    const isIdleAndAlive = this.#unusedPeriods > PINGS_UNANSWERED_MAX + 1 && this.#pingsUnanswered === 0;
+    return isIdleAndAlive && this.#up && (lane === "bulk" || lane === "snapshot");
   }
 
-  #answered(socket: WebSocket, data: Buffer): void {
+  #onMessage(socket: WebSocket, data: Buffer): void {
     if (socket !== this.#socket || this.#closed || this.#wasRefused) return;
     try {
       if (this.#up) {
@@ -256,7 +259,7 @@ export class LaneConnection {
       }
       // On a slow link a ping may be stuck behind data, so missing pongs do not count while data is moving. The count
       // restarts below zero, which gives the kernel's buffers extra time to drain afterwards.
-      if (this.#stream !== null && progress.hasMoved(this.#stream)) {
+      if (this.#rawSocket !== null && progress.hasMoved(this.#rawSocket)) {
         this.#pingsUnanswered = -PINGS_UNANSWERED_MAX;
         this.#unusedPeriods = 0;
       }
@@ -273,7 +276,7 @@ export class LaneConnection {
   #lost(socket: WebSocket): void {
     if (socket !== this.#socket) return;
     this.#socket = null;
-    this.#stream = null;
+    this.#rawSocket = null;
     this.#hasSkippedPings = false;
     this.#pingTimer?.stop();
     const wasUp = this.#up;

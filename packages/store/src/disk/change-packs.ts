@@ -52,13 +52,18 @@ export function barrierKey(revision: number): Buffer {
  * ignores such marks, so it may return a change that was already collected.
  */
 export function getChange(records: Pick<Records, "getSync" | "location">, key: Buffer): Buffer | undefined {
-  const inPack = packKey(revisionOfChange(key));
-  const pack = records.getSync(inPack);
+  const keyOfPack = packKey(revisionOfChange(key));
+  const pack = records.getSync(keyOfPack);
   const packed =
-    pack !== undefined && isPack(inPack, pack) ? findPacked(pack, key, records.location) : undefined;
+    pack !== undefined && isPack(keyOfPack, pack) ? findPacked(pack, key, records.location) : undefined;
   if (packed !== undefined) return packed;
-  const own = records.getSync(key);
-  return own === undefined || isMark(own) || isPack(key, own) || isNote(key, own) ? undefined : own;
+  const separateRecord = records.getSync(key);
+  return separateRecord === undefined ||
+    isMark(separateRecord) ||
+    isPack(key, separateRecord) ||
+    isNote(key, separateRecord)
+    ? undefined
+    : separateRecord;
 }
 
 /** Finds the change with `key` in a pack, which has at most one change per revision. */
@@ -92,12 +97,14 @@ export function unpacked(level: LevelDatabase, options: IteratorOptions): Databa
   const { gte, lt } = options;
   if (lt.compare(ALL_CHANGES.gte) <= 0) return level.iterator(options);
   invariant(!options.reverse, "changes are read in ascending order");
-  const isWithin = gte[0] === CHANGE && gte.length >= CHANGE_PREFIX_BYTES;
+  const startsAtChange = gte[0] === CHANGE && gte.length >= CHANGE_PREFIX_BYTES;
   // The read normally starts at the key of the pack that may contain `gte`. If no such pack exists, it starts at `gte`
   // itself, so that a caller who resumes inside a large revision does not read that revision from its start again.
   const hasPack = (key: Buffer): boolean => isPack(key, level.getSync(key) ?? NO_KEY);
-  const isLoose = isWithin && gte.length > CHANGE_PREFIX_BYTES && !hasPack(packKey(revisionOfChange(gte)));
-  const range = isWithin && !isLoose ? { ...options, gte: packKey(revisionOfChange(gte)) } : options;
+  const startsOutsidePack =
+    startsAtChange && gte.length > CHANGE_PREFIX_BYTES && !hasPack(packKey(revisionOfChange(gte)));
+  const range =
+    startsAtChange && !startsOutsidePack ? { ...options, gte: packKey(revisionOfChange(gte)) } : options;
   return expanded(level.iterator(range), level.location, options);
 }
 
@@ -110,18 +117,18 @@ export function expanded(
   const blocks = new Blocks(stored, location);
   return {
     nextv: async (count) => {
-      const found: Entry[] = [];
+      const entries: Entry[] = [];
       // Return what is already loaded rather than read more, so that a large `count` cannot exhaust memory.
       while (
-        found.length < count &&
-        (blocks.isLoaded || (found.length === 0 && (await blocks.load(count))))
+        entries.length < count &&
+        (blocks.isLoaded || (entries.length === 0 && (await blocks.load(count))))
       ) {
         for (const entry of blocks.take()) {
           const [key] = entry;
-          if (!isBefore(key, gte) && isBefore(key, lt)) found.push(entry);
+          if (!isBefore(key, gte) && isBefore(key, lt)) entries.push(entry);
         }
       }
-      return found;
+      return entries;
     },
     close: () => blocks.close(),
   };
@@ -176,10 +183,12 @@ export async function* repacked(
           bytes += key.length;
         }
         if (pack === null) continue;
-        const left = Buffer.concat(unpack(pack[1], level.location, removals).map(([, , whole]) => whole));
-        if (left.length === 0) batch.del(pack[0]);
-        else batch.put(pack[0], left);
-        bytes += left.length;
+        const remainingPack = Buffer.concat(
+          unpack(pack[1], level.location, removals).map(([, , whole]) => whole),
+        );
+        if (remainingPack.length === 0) batch.del(pack[0]);
+        else batch.put(pack[0], remainingPack);
+        bytes += remainingPack.length;
       }
       if (batch === null || bytes < BATCH_BYTES) continue;
       const full: DatabaseBatch = batch;
@@ -204,16 +213,16 @@ function unpack(
   location: string,
   removals: readonly Entry[] = [],
 ): [key: Buffer, record: Buffer, whole: Buffer][] {
-  const found: [Buffer, Buffer, Buffer][] = [];
+  const entries: [Buffer, Buffer, Buffer][] = [];
   const ref = new ChangeRef();
   for (let at = 0; at < pack.length; at = ref.to) {
     readPacked(pack, at, ref, location);
     const { recordKeyFrom, headerFrom, to } = ref;
     const key = pack.subarray(recordKeyFrom, headerFrom);
     if (removals.some(([removed]) => removed.equals(key))) continue;
-    found.push([key, pack.subarray(headerFrom, to), pack.subarray(at, to)]);
+    entries.push([key, pack.subarray(headerFrom, to), pack.subarray(at, to)]);
   }
-  return found;
+  return entries;
 }
 
 function isLive([key, record]: Entry): boolean {
@@ -227,9 +236,9 @@ function isLive([key, record]: Entry): boolean {
 class Blocks {
   readonly #iterator: DatabaseIterator;
   readonly #location: string;
-  #read: Entry[] = [];
-  #at = 0;
-  #end = 0;
+  #loadedEntries: Entry[] = [];
+  #blockStart = 0;
+  #blockEnd = 0;
   #hasEnded = false;
 
   constructor(iterator: DatabaseIterator, location: string) {
@@ -238,7 +247,7 @@ class Blocks {
   }
 
   get isLoaded(): boolean {
-    return this.#end > this.#at;
+    return this.#blockEnd > this.#blockStart;
   }
 
   /** Reads until the next block is in memory. Returns false at the end of the range. */
@@ -246,9 +255,9 @@ class Blocks {
     while (!this.isLoaded && !this.#hasEnded) {
       const more = await this.#iterator.nextv(count);
       this.#hasEnded = more.length === 0;
-      this.#read = this.#read.slice(this.#at);
-      for (const entry of more) if (!isNote(entry[0], entry[1])) this.#read.push(entry);
-      this.#at = 0;
+      this.#loadedEntries = this.#loadedEntries.slice(this.#blockStart);
+      for (const entry of more) if (!isNote(entry[0], entry[1])) this.#loadedEntries.push(entry);
+      this.#blockStart = 0;
       this.#findEnd();
     }
     return this.isLoaded;
@@ -256,16 +265,19 @@ class Blocks {
 
   /** The pack of the current block, or null if the block is a single record. */
   get pack(): Entry | null {
-    const first = this.#read[this.#at];
+    const first = this.#loadedEntries[this.#blockStart];
     return first !== undefined && isPack(first[0], first[1]) ? first : null;
   }
 
   get records(): readonly Entry[] {
-    return this.#read.slice(this.pack === null ? this.#at : this.#at + 1, this.#end);
+    return this.#loadedEntries.slice(
+      this.pack === null ? this.#blockStart : this.#blockStart + 1,
+      this.#blockEnd,
+    );
   }
 
   pass(): void {
-    this.#at = this.#end;
+    this.#blockStart = this.#blockEnd;
     this.#findEnd();
   }
 
@@ -280,18 +292,20 @@ class Blocks {
     return live.length === 0 ? changes : [...changes, ...live].sort(([a], [b]) => a.compare(b));
   }
 
-  /** Sets `#end` to the end of the current block, or to `#at` if the block is not fully loaded yet. */
+  /** Sets `#blockEnd` to the end of the current block, or to `#blockStart` if the block is not fully loaded yet. */
   #findEnd(): void {
     const { pack } = this;
-    let end = this.#at;
-    if (pack === null) end = Math.min(this.#at + 1, this.#read.length);
+    let end = this.#blockStart;
+    if (pack === null) end = Math.min(this.#blockStart + 1, this.#loadedEntries.length);
     else {
-      const behind = revisionOfChange(pack[0]) + PACK_REVISIONS;
-      const isIn = ([key]: Entry): boolean => key[0] === CHANGE && revisionOfChange(key) < behind;
-      for (end += 1; end < this.#read.length && isIn(this.#read[end] as Entry);) end += 1;
-      if (end === this.#read.length && !this.#hasEnded) end = this.#at;
+      const nextPackRevision = revisionOfChange(pack[0]) + PACK_REVISIONS;
+      const isInBlock = ([key]: Entry): boolean =>
+        key[0] === CHANGE && revisionOfChange(key) < nextPackRevision;
+      for (end += 1; end < this.#loadedEntries.length && isInBlock(this.#loadedEntries[end] as Entry);)
+        end += 1;
+      if (end === this.#loadedEntries.length && !this.#hasEnded) end = this.#blockStart;
     }
-    this.#end = end;
+    this.#blockEnd = end;
   }
 
   async close(): Promise<void> {

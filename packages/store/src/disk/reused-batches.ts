@@ -31,8 +31,8 @@ export interface NativeBatchSource {
  * inherited `_put` would silently do nothing.
  */
 export function isReusable(batch: object): batch is NativeBatch {
-  const own: object = Object.getPrototypeOf(batch);
-  return ["_put", "_del", "_clear", "_write"].every((name) => Object.hasOwn(own, name));
+  const prototype: object = Object.getPrototypeOf(batch);
+  return ["_put", "_del", "_clear", "_write"].every((name) => Object.hasOwn(prototype, name));
 }
 
 /** A pool of LevelDB batches. At 15,000 puts/s it saves about 200 MiB and a twelfth of the store's CPU time. */
@@ -78,16 +78,16 @@ class ReusedBatch implements DatabaseBatch {
 
   put(key: Buffer, value: Buffer): void {
     this.#bytes += key.length + value.length;
-    this.#open()._put(key, value);
+    this.#requireNative()._put(key, value);
   }
 
   del(key: Buffer): void {
     this.#bytes += key.length;
-    this.#open()._del(key);
+    this.#requireNative()._del(key);
   }
 
   async write(options: { sync: boolean }): Promise<void> {
-    const native = this.#open();
+    const native = this.#requireNative();
     this.#native = null;
     invariant(this.#source.isOpen(), "a batch is written to a database that is open");
     try {
@@ -105,7 +105,7 @@ class ReusedBatch implements DatabaseBatch {
     if (native !== null) await this.#giveBack(native, this.#bytes);
   }
 
-  #open(): NativeBatch {
+  #requireNative(): NativeBatch {
     invariant(this.#native !== null, "a batch is filled before it is written or closed");
     return this.#native;
   }

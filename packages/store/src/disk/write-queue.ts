@@ -52,23 +52,25 @@ export class WriteQueue {
   /** Called when a write fails. The store sets it before the first write. */
   onFailure: (error: Error) => void = () => undefined;
   readonly #changes = new ChangeRun();
+  /** The batch that takes new changes, or null until one is needed. */
   #filling: PendingBatch | null = null;
+  /** The batch that LevelDB is writing, or null. */
   #writing: PendingBatch | null = null;
   /** Batches that belong to no log entry. They are written in order, before `#filling`. */
   readonly #aside: PendingBatch[] = [];
   /** True between `open` and `handOver`, when `#filling` may end with an incomplete entry. */
   #entryOpen = false;
-  #waiting: (() => void)[] = [];
+  #handOverWaiters: (() => void)[] = [];
   #writtenRevision: number;
   /** The revision of the last change added to the queue. */
-  #takenRevision: number;
+  #queuedRevision: number;
   #failure: Error | null = null;
   #timer: Timer | null = null;
 
   constructor(database: Database, options: { revision: number; unwrittenBytesMax: number }) {
     this.#database = database;
     this.#writtenRevision = options.revision;
-    this.#takenRevision = options.revision;
+    this.#queuedRevision = options.revision;
     this.#unwrittenBytesMax = options.unwrittenBytesMax;
   }
 
@@ -93,7 +95,7 @@ export class WriteQueue {
 
   /** Resolves when the open entry is handed over or the store fails (S5). */
   handedOver(): Promise<void> {
-    return new Promise((resolve) => this.#waiting.push(resolve));
+    return new Promise((resolve) => this.#handOverWaiters.push(resolve));
   }
 
   /** Adds a record to the lease index. The queue keeps `key`, so the caller must not modify it. */
@@ -101,9 +103,9 @@ export class WriteQueue {
     invariant(this.#entryOpen, "a record belongs to an entry that was begun (S5)");
     const { attached, batch } = this.#pending();
     batch.put(key, MARK);
-    const others = attached.get(lease);
-    if (others === undefined) attached.set(lease, [key]);
-    else others.push(key);
+    const leaseKeys = attached.get(lease);
+    if (leaseKeys === undefined) attached.set(lease, [key]);
+    else leaseKeys.push(key);
   }
 
   /** Returns the lease's index keys that are not in LevelDB yet. Some may have been detached again since. */
@@ -122,7 +124,7 @@ export class WriteQueue {
     const pending = this.#pending();
     this.#changes.add(pending.batch, ref, revision, sub, superseded);
     pending.lastRevision = revision;
-    this.#takenRevision = revision;
+    this.#queuedRevision = revision;
     pending.bytes += ref.to - ref.from;
   }
 
@@ -145,7 +147,7 @@ export class WriteQueue {
     const done = sync ? pending.whenDone() : null;
     this.#schedule();
     if (sync) return done;
-    return this.unwrittenBytes > this.#unwrittenBytesMax ? this.#room() : null;
+    return this.unwrittenBytes > this.#unwrittenBytesMax ? this.#waitForRoom() : null;
   }
 
   /** Resolves when LevelDB has everything that was handed over before the call. */
@@ -190,7 +192,7 @@ export class WriteQueue {
   async barrier(): Promise<void> {
     while (this.#entryOpen) await this.handedOver();
     const pending = this.#pending();
-    if (pending.lastRevision === null) pending.batch.del(barrierKey(this.#takenRevision));
+    if (pending.lastRevision === null) pending.batch.del(barrierKey(this.#queuedRevision));
     await this.handOver(true);
   }
 
@@ -212,7 +214,7 @@ export class WriteQueue {
 
   #endEntry(): void {
     this.#entryOpen = false;
-    if (this.#waiting.length > 0) for (const resolve of this.#waiting.splice(0)) resolve();
+    if (this.#handOverWaiters.length > 0) for (const resolve of this.#handOverWaiters.splice(0)) resolve();
   }
 
   #putAside(pending: PendingBatch): Promise<void> {
@@ -235,6 +237,7 @@ export class WriteQueue {
     }
     const pending = this.#filling;
     if (pending === null || this.#entryOpen) return;
+    // `done` exists only if a caller is waiting for the batch.
     const due = pending.done !== null || pending.bytes >= Math.min(WRITE_BYTES_MIN, this.#unwrittenBytesMax);
     if (due) this.#writeNext();
     else this.#timer ??= setTimeout(() => this.#delayPassed(), WRITE_DELAY_MS);
@@ -280,7 +283,7 @@ export class WriteQueue {
     this.#schedule();
   }
 
-  async #room(): Promise<void> {
+  async #waitForRoom(): Promise<void> {
     while (this.unwrittenBytes > this.#unwrittenBytesMax) {
       if (this.#writing === null) return;
       await this.#writing.whenDone();

@@ -274,8 +274,8 @@ export const MUTANTS: readonly Mutant[] = [
   ),
   mutant("S8", "notes stay for good", "collection/dead-changes.ts", ["        removals.del(note);\n", ""]),
   mutant("S3", "notes are taken for changes", "disk/change-packs.ts", [
-    "if (!isNote(entry[0], entry[1])) this.#read.push(entry);",
-    "this.#read.push(entry);",
+    "if (!isNote(entry[0], entry[1])) this.#loadedEntries.push(entry);",
+    "this.#loadedEntries.push(entry);",
   ]),
   mutant("S3", "a value that was handed out is written over", "memory/value-slabs.ts", [
     "    slab.isLent = true;\n",

@@ -43,29 +43,32 @@ export class Backlog {
 
   /** Takes jobs as `LineView.take` does. The random choice never lets a job overtake one of a higher priority. */
   take({ among, count, due, nowMs }: Choice & { nowMs: number }, admits: (entry: Entry) => boolean): Entry[] {
-    const taken: Entry[] = [];
-    let left = due;
+    const entries: Entry[] = [];
+    let dueLeft = due;
     for (const line of this.#lines) {
-      const own = Math.min(left, line.countDue(nowMs));
-      taken.push(
-        ...line.take({ count: count - taken.length, among: Math.min(among, own), due: own }, admits),
+      const dueInLine = Math.min(dueLeft, line.countDue(nowMs));
+      entries.push(
+        ...line.take(
+          { count: count - entries.length, among: Math.min(among, dueInLine), due: dueInLine },
+          admits,
+        ),
       );
-      left -= own;
+      dueLeft -= dueInLine;
     }
-    return taken;
+    return entries;
   }
 
   /** Returns the jobs that `take` would return without a random choice, and leaves them in view. */
   peek({ count, due, nowMs }: Choice & { nowMs: number }, admits: (entry: Entry) => boolean): Entry[] {
-    const found: Entry[] = [];
-    let left = due;
+    const entries: Entry[] = [];
+    let dueLeft = due;
     for (const line of this.#lines) {
-      const own = Math.min(left, line.countDue(nowMs));
-      for (let at = 0; at < own && found.length < count; at += 1)
-        if (admits(line.at(at))) found.push(line.at(at));
-      left -= own;
+      const dueInLine = Math.min(dueLeft, line.countDue(nowMs));
+      for (let at = 0; at < dueInLine && entries.length < count; at += 1)
+        if (admits(line.at(at))) entries.push(line.at(at));
+      dueLeft -= dueInLine;
     }
-    return found;
+    return entries;
   }
 
   claimed(claim: Claim): void {

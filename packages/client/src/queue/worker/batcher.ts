@@ -16,7 +16,7 @@ export interface Step {
   readonly isNeedless?: (mayHaveBeenApplied: boolean) => boolean;
 }
 
-interface Pending {
+interface PendingStep {
   readonly step: Step;
   mayHaveBeenApplied: boolean;
   readonly resolve: (result: OperationResult) => void;
@@ -34,7 +34,7 @@ interface Owner {
 }
 
 interface Batch {
-  readonly members: Pending[];
+  readonly members: PendingStep[];
   readonly written: Set<string>;
   operations: number;
 }
@@ -51,7 +51,7 @@ export class Batcher {
   readonly #context: QueueContext;
   readonly #owner: Owner;
   readonly #isAlive: Compare;
-  #pending: Pending[] = [];
+  #pending: PendingStep[] = [];
 
   constructor(context: QueueContext, owner: Owner) {
     this.#context = context;
@@ -73,10 +73,12 @@ export class Batcher {
     for (const pending of this.#pending.splice(0)) {
       const { keys, operation } = pending.step;
       const operations = weightOf(operation.op);
-      const used = keys === undefined ? [] : [...keys.keys()];
+      const usedKeys = keys === undefined ? [] : [...keys.keys()];
       // All compares of a transaction see the state before it, so a step must not use a key that an earlier one writes.
-      const fits = (other: Batch): boolean =>
-        other.operations + operations <= operationsMax && !used.some((key) => other.written.has(key));
+      const fits = (candidate: Batch): boolean =>
+        candidate.operations + operations <= operationsMax &&
+        !usedKeys.some((key) => candidate.written.has(key));
+      // A new batch starts at one operation, which is the compare `#isAlive`.
       let batch = batches.find(fits);
       if (batch === undefined) batches.push((batch = { members: [], written: new Set(), operations: 1 }));
       batch.members.push(pending);
@@ -86,17 +88,17 @@ export class Batcher {
     for (const { members } of batches) void this.#send(members, 0);
   }
 
-  async #send(members: readonly Pending[], tries: number): Promise<void> {
+  async #send(members: readonly PendingStep[], tries: number): Promise<void> {
     const { abandon, signal } = this.#owner;
     try {
       // The short pause ignores the signal, because Node.js warns when many batches listen to it.
       if (tries > 0) await pause(tries, null);
       const operations = members.map(({ step }) => step.operation);
-      const all = this.#context.client
+      const transaction = this.#context.client
         .txn()
         .if(this.#isAlive)
         .then(...operations);
-      const { results, succeeded } = await all.commit({ signal });
+      const { results, succeeded } = await transaction.commit({ signal });
       if (!succeeded) {
         abandon(leaseEnded());
         signal.throwIfAborted();
@@ -107,7 +109,7 @@ export class Batcher {
     }
   }
 
-  #failed(members: readonly Pending[], tries: number, error: unknown): void {
+  #failed(members: readonly PendingStep[], tries: number, error: unknown): void {
     const { report, signal } = this.#owner;
     if (signal.aborted) {
       for (const { reject } of members) reject(signal.reason);
@@ -115,7 +117,7 @@ export class Batcher {
       report(error);
       const { code, outcomeKnown } = error as RaftKvError;
       // A full disk still takes deletes, so the steps that store nothing are sent apart from the others.
-      const [storing, others]: [Pending[], Pending[]] = [[], []];
+      const [storing, others]: [PendingStep[], PendingStep[]] = [[], []];
       for (const member of members) {
         const { isNeedless, operation } = member.step;
         member.mayHaveBeenApplied ||= !outcomeKnown;

@@ -53,9 +53,9 @@ export class ClaimedJobs {
   readonly #onWon: OnWon;
   readonly #byName = new Map<string, ClaimedEntry>();
   /** The keys of claims that hold nothing any more. They are deleted along with the next claim. */
-  readonly #spent = new Set<string>();
+  readonly #spentClaimKeys = new Set<string>();
   /** The keys of the claims that are unanswered, or still have an entry that is neither lost nor gone. */
-  readonly #open = new Set<string>();
+  readonly #openClaimKeys = new Set<string>();
   /** The number in the last claim's key. It is a time in microseconds, which shows since when the jobs are active. */
   #sequence = 0;
 
@@ -67,7 +67,7 @@ export class ClaimedJobs {
   }
 
   get isEmpty(): boolean {
-    return this.#open.size === 0;
+    return this.#openClaimKeys.size === 0;
   }
 
   /** Returns whether the entry is claimed, and not yet known to be lost or gone. */
@@ -86,17 +86,21 @@ export class ClaimedJobs {
     const { claim, claimed } = this.#context.layout;
     // Jobs with newer options are claimed under `claimed`, which 0.3.0 does not read. If a worker of 0.3.0 recovered
     // such a job after a crash, it would drop the fields that it does not know (C17).
-    const reserved = entries.filter(({ name }) => !isEntryName(name));
-    const plain = reserved.length === 0 ? entries : entries.filter(({ name }) => isEntryName(name));
-    await Promise.all([this.#claim(claimed, reserved, isDraining), this.#claim(claim, plain, isDraining)]);
+    const newerEntries = entries.filter(({ name }) => !isEntryName(name));
+    const plainEntries =
+      newerEntries.length === 0 ? entries : entries.filter(({ name }) => isEntryName(name));
+    await Promise.all([
+      this.#writeClaim(claimed, newerEntries, isDraining),
+      this.#writeClaim(claim, plainEntries, isDraining),
+    ]);
   }
 
-  async #claim(prefix: string, entries: readonly Entry[], isDraining: () => boolean): Promise<void> {
+  async #writeClaim(prefix: string, entries: readonly Entry[], isDraining: () => boolean): Promise<void> {
     if (entries.length === 0) return;
     this.#sequence = Math.max(this.#sequence + 1, this.#context.clock.shownMs * 1000);
     const [key, size] = [`${prefix}${this.#epoch}/${this.#sequence}`, entries.length];
     const claim = { key, size, sentMs: performance.now(), open: size + 1 };
-    this.#open.add(key);
+    this.#openClaimKeys.add(key);
     this.undecided += size;
     for (const entry of entries) this.#byName.set(entry.name, { entry, claim, run: null, isHeldBack: false });
     void this.deleteSpent();
@@ -105,10 +109,12 @@ export class ClaimedJobs {
     try {
       await this.#batcher.commit({ operation, isNeedless });
     } catch (error) {
+      // The batcher gives up in an outage only if `isNeedless` holds, so the claim was then never applied.
       if (!isOutage(error)) throw error;
-      for (const holding of this.#byName.values()) if (holding.claim === claim) this.#drop(holding);
+      for (const claimedEntry of this.#byName.values())
+        if (claimedEntry.claim === claim) this.#drop(claimedEntry);
     }
-    this.#settle(claim);
+    this.#countDown(claim);
   }
 
   /**
@@ -116,55 +122,60 @@ export class ClaimedJobs {
    */
   claimed({ key, epoch, versions }: Claim): void {
     // A late copy of a claim may arrive after the claim has been deleted.
-    if (epoch === this.#epoch && !this.#open.has(key)) this.#spent.add(key);
+    if (epoch === this.#epoch && !this.#openClaimKeys.has(key)) this.#spentClaimKeys.add(key);
     if (this.undecided === 0) return;
     const nowMs = performance.now();
     for (const version of versions) {
-      const holding = this.#byName.get(nameOf(version));
-      if (holding?.run !== null || holding.entry.version !== version) continue;
-      const { claim, entry } = holding;
+      const claimedEntry = this.#byName.get(nameOf(version));
+      // Only this worker's undecided entries matter, and only in the version that the claim lists.
+      if (claimedEntry?.run !== null || claimedEntry.entry.version !== version) continue;
+      const { claim, entry } = claimedEntry;
       const isLost = key !== claim.key;
       this.contention.record(isLost, claim.size, nowMs - claim.sentMs);
-      if (isLost) this.#drop(holding);
-      else [holding.run, this.undecided] = [this.#onWon(entry, holding.isHeldBack), this.undecided - 1];
+      if (isLost) this.#drop(claimedEntry);
+      else
+        [claimedEntry.run, this.undecided] = [
+          this.#onWon(entry, claimedEntry.isHeldBack),
+          this.undecided - 1,
+        ];
     }
   }
 
   /** Notes that an entry was deleted or rewritten at `revision`. */
   changed(name: string, revision: number): void {
-    const holding = this.#byName.get(name);
+    const claimedEntry = this.#byName.get(name);
     // The entry may come from a page that was ahead of the watch.
-    if (holding !== undefined && revision > holding.entry.revision) this.#drop(holding);
+    if (claimedEntry !== undefined && revision > claimedEntry.entry.revision) this.#drop(claimedEntry);
   }
 
   /** Notes that an entry's key under `delay` was written at `revision`. */
   delayed(name: string, revision: number): void {
-    const holding = this.#byName.get(name);
-    if (holding !== undefined && revision > holding.entry.revision) holding.isHeldBack = true;
+    const claimedEntry = this.#byName.get(name);
+    if (claimedEntry !== undefined && revision > claimedEntry.entry.revision) claimedEntry.isHeldBack = true;
   }
 
   /** Deletes the spent claims, without retries. The next call tries again, or other workers do after this epoch. */
   async deleteSpent(): Promise<void> {
     const remove = (key: string): Promise<unknown> => {
-      this.#spent.delete(key);
+      this.#spentClaimKeys.delete(key);
       const step = { operation: del(key), isNeedless: () => true };
-      return this.#batcher.commit(step).catch(() => this.#spent.add(key));
+      return this.#batcher.commit(step).catch(() => this.#spentClaimKeys.add(key));
     };
-    await Promise.all([...this.#spent].map(remove));
+    await Promise.all([...this.#spentClaimKeys].map(remove));
   }
 
   #drop({ claim, entry, run }: ClaimedEntry): void {
     this.#byName.delete(entry.name);
     if (run === null) this.undecided -= 1;
     else run.entryGone();
-    this.#settle(claim);
+    this.#countDown(claim);
   }
 
-  #settle(claim: OwnClaim): void {
+  #countDown(claim: OwnClaim): void {
     claim.open -= 1;
     if (claim.open > 0) return;
-    this.#open.delete(claim.key);
-    this.#spent.add(claim.key);
+    this.#openClaimKeys.delete(claim.key);
+    this.#spentClaimKeys.add(claim.key);
   }
 }
 

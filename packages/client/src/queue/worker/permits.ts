@@ -12,7 +12,7 @@ const SPARE_MS = 60_000;
  */
 const HOLD_MS_MAX = 5_000;
 /** How often an exhausted counter is polled for returned permits. Only "long" windows, above this, return any. */
-const LOOK_MS = 1_000;
+const POLL_MS = 1_000;
 /**
  * The timeout of a request in a window longer than this. It is generous because an unknown outcome loses the permits.
  */
@@ -29,10 +29,10 @@ const REQUEST_MS = 120_000;
 export class Permits {
   readonly #context: QueueContext;
   readonly #rate: Rate;
-  /** The number of the window that `#left`, `#isExhausted` and `#surplus` describe. It may be a future one. */
+  /** The number of the window that `#permitsLeft`, `#isExhausted` and `#surplus` describe. It may be a future one. */
   #window = -1;
   /** The permits that were granted and are not used yet. */
-  #left = 0;
+  #permitsLeft = 0;
   /** Whether the counter of the window has reached the limit. */
   #isExhausted = false;
   /** The part of the window's counter that this epoch has added and will not use. */
@@ -41,7 +41,7 @@ export class Permits {
   #asksAhead = false;
   #request: Promise<void> | null = null;
   /** The time of `performance.now()` at which an exhausted counter is read again. */
-  #lookAtMs = Infinity;
+  #pollAtMs = Infinity;
   /** The cluster's time at the last request. */
   #askedAtMs = 0;
   /** The durations of the last two requests if their permits came too late, and otherwise 0. */
@@ -53,12 +53,12 @@ export class Permits {
   }
 
   get available(): number {
-    return this.#window === this.#windowAfter(0) ? this.#left : 0;
+    return this.#window === this.#windowAfter(0) ? this.#permitsLeft : 0;
   }
 
   /** Whether no permit is left, and no new window begins within `HOLD_MS_MAX`. */
   get isUsedUp(): boolean {
-    return this.#isSpent && this.#window >= this.#windowAfter(HOLD_MS_MAX);
+    return this.#isExhaustedWithNoneLeft && this.#window >= this.#windowAfter(HOLD_MS_MAX);
   }
 
   /**
@@ -67,20 +67,27 @@ export class Permits {
    */
   waitMs({ isHolding }: { readonly isHolding: boolean }): number {
     this.#forgetAfterReset();
-    this.#asksAhead = isHolding && this.#isSpent && !this.isUsedUp;
+    this.#asksAhead = isHolding && this.#isExhaustedWithNoneLeft && !this.isUsedUp;
     if (this.#asksAhead) return 0;
-    const now = this.#windowAfter(0);
-    const next = this.#window === now && this.#isExhausted ? now + 1 : this.#window;
-    if (next <= now) return 0;
-    const lookMs =
-      this.#isLong && this.#window === now ? Math.max(0, this.#lookAtMs - performance.now()) : Infinity;
+    const currentWindow = this.#windowAfter(0);
+    const usableWindow =
+      this.#window === currentWindow && this.#isExhausted ? currentWindow + 1 : this.#window;
+    if (usableWindow <= currentWindow) return 0;
+    const untilPollMs =
+      this.#hasLongWindows && this.#window === currentWindow
+        ? Math.max(0, this.#pollAtMs - performance.now())
+        : Infinity;
     // The estimate of the cluster's time may jump, so the wait is at most one window.
-    return Math.min(lookMs, this.#rate.perMs, next * this.#rate.perMs - this.#context.clock.earliestMs + 1);
+    return Math.min(
+      untilPollMs,
+      this.#rate.perMs,
+      usableWindow * this.#rate.perMs - this.#context.clock.earliestMs + 1,
+    );
   }
 
   use(): boolean {
     if (this.available === 0) return false;
-    this.#left -= 1;
+    this.#permitsLeft -= 1;
     return true;
   }
 
@@ -91,28 +98,28 @@ export class Permits {
 
   /** Gives back all permits but `needed`. Returns null if there are none, or if a request is on its way. */
   giveBack(needed: number): Promise<void> | null {
-    if (!this.#isLong || this.#request !== null || this.#window < this.#windowAfter(0)) return null;
-    const kept = Math.min(this.#left, needed);
-    const count = this.#surplus + this.#left - kept;
-    [this.#left, this.#surplus] = [kept, 0];
+    if (!this.#hasLongWindows || this.#request !== null || this.#window < this.#windowAfter(0)) return null;
+    const keptPermits = Math.min(this.#permitsLeft, needed);
+    const count = this.#surplus + this.#permitsLeft - keptPermits;
+    [this.#permitsLeft, this.#surplus] = [keptPermits, 0];
     return count === 0 ? null : this.#track(this.#giveBack(count));
   }
 
   /** Gives back all permits, with those that are on their way. It never rejects. */
   async close(): Promise<void> {
-    if (this.#isLong) await this.#request?.catch(() => {});
+    if (this.#hasLongWindows) await this.#request?.catch(() => {});
     await this.giveBack(0)?.catch(() => {});
   }
 
   #track(request: Promise<void>): Promise<void> {
     return (this.#request = request.finally(() => {
-      [this.#request, this.#lookAtMs] = [null, performance.now() + LOOK_MS];
+      [this.#request, this.#pollAtMs] = [null, performance.now() + POLL_MS];
     }));
   }
 
   async #giveBack(count: number): Promise<void> {
     try {
-      this.#isExhausted = (await this.#add(this.#window, -count)) >= this.#rate.max;
+      this.#isExhausted = (await this.#addToCounter(this.#window, -count)) >= this.#rate.max;
     } catch (error) {
       // Permits that were given back twice would exceed the rate.
       if ((error as Partial<RaftKvError>).outcomeKnown === true) this.#surplus += count;
@@ -121,7 +128,7 @@ export class Permits {
   }
 
   /** Resolves with the counter's new value. */
-  async #add(window: number, by: number): Promise<number> {
+  async #addToCounter(window: number, by: number): Promise<number> {
     const [{ client, layout }, { perMs }] = [this.#context, this.#rate];
     const ttlSeconds = Math.min(2 * perMs + SPARE_MS, TTL_MS_MAX) / 1000;
     const counting = client.txn().then(increment(layout.counter(perMs, window), { by, ttlSeconds }));
@@ -135,16 +142,25 @@ export class Permits {
     await clock.refresh();
     this.#forgetAfterReset();
     this.#askedAtMs = clock.earliestMs;
-    if (this.#isLong && this.#isExhausted && !this.#asksAhead && this.#window === this.#windowAfter(0)) {
+    if (
+      this.#hasLongWindows &&
+      this.#isExhausted &&
+      !this.#asksAhead &&
+      this.#window === this.#windowAfter(0)
+    ) {
+      // Only poll the counter, to see whether another worker has given permits back.
       this.#isExhausted = Number((await client.get(layout.counter(perMs, this.#window)))?.text()) >= max;
       return;
     }
     // A worker whose requests take longer than a window would never get a permit in time, so it asks ahead.
-    const reached = this.#windowAfter(Math.min(...this.#lateMs));
-    const [window, sentMs] = [Math.max(reached, this.#isSpent ? this.#window + 1 : 0), performance.now()];
-    const total = await this.#add(window, count);
+    const windowAtReply = this.#windowAfter(Math.min(...this.#lateMs));
+    const [window, sentMs] = [
+      Math.max(windowAtReply, this.#isExhaustedWithNoneLeft ? this.#window + 1 : 0),
+      performance.now(),
+    ];
+    const total = await this.#addToCounter(window, count);
     const granted = Math.max(0, Math.min(count, max - (total - count)));
-    this.#left = granted + (window === this.#window ? this.#left : 0);
+    this.#permitsLeft = granted + (window === this.#window ? this.#permitsLeft : 0);
     this.#surplus = count - granted + (window === this.#window ? this.#surplus : 0);
     [this.#window, this.#isExhausted] = [window, total >= max];
     this.#lateMs = [this.#lateMs[1], window < this.#windowAfter(0) ? performance.now() - sentMs : 0];
@@ -153,17 +169,18 @@ export class Permits {
   /** An operator may set the queue's time back, and the epoch must then not wait for the window that it had reached. */
   #forgetAfterReset(): void {
     if (this.#context.clock.earliestMs >= this.#askedAtMs - HOLD_MS_MAX) return;
-    [this.#window, this.#left, this.#isExhausted] = [-1, 0, false];
+    [this.#window, this.#permitsLeft, this.#isExhausted] = [-1, 0, false];
   }
 
-  get #isLong(): boolean {
-    return this.#rate.perMs > LOOK_MS;
+  get #hasLongWindows(): boolean {
+    return this.#rate.perMs > POLL_MS;
   }
 
-  get #isSpent(): boolean {
-    return this.#isExhausted && this.#left === 0;
+  get #isExhaustedWithNoneLeft(): boolean {
+    return this.#isExhausted && this.#permitsLeft === 0;
   }
 
+  /** Returns the number of the window that it will be in `ms`. With 0, that is the current window. */
   #windowAfter(ms: number): number {
     return Math.floor((this.#context.clock.earliestMs + ms) / this.#rate.perMs);
   }

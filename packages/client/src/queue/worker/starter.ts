@@ -27,9 +27,9 @@ export class Starter {
   readonly #running: Running;
   readonly #permits: Permits | null;
   /** The jobs that have been won, and wait for their handlers to start. */
-  readonly #next: JobRun[] = [];
+  readonly #readyRuns: JobRun[] = [];
   /** The number of won jobs whose data is still being read. */
-  #loading = 0;
+  #loadingCount = 0;
   #restTurns = 0;
   /** Whether the renewal that the next handler has waited for has just succeeded. */
   #isRenewed = false;
@@ -42,7 +42,7 @@ export class Starter {
 
   /** The number of won jobs whose handlers have not started. */
   get pending(): number {
-    return this.#loading + this.#next.length;
+    return this.#loadingCount + this.#readyRuns.length;
   }
 
   /** Accepts a won job. With `isHeldBack`, `queue.promote` may be moving the job, so it is returned instead of run. */
@@ -50,13 +50,13 @@ export class Starter {
     const run = new JobRun(this.#epoch, entry);
     if (isHeldBack) void run.giveBack();
     else if (run.hasPayload) void this.#load(run);
-    else this.#next.push(run);
+    else this.#readyRuns.push(run);
     return run;
   }
 
   /** Returns the jobs that wait for their handlers to the queue, without counting an attempt. */
   giveBack(): void {
-    for (const run of this.#next.splice(0)) void run.giveBack();
+    for (const run of this.#readyRuns.splice(0)) void run.giveBack();
   }
 
   start(): void {
@@ -70,13 +70,13 @@ export class Starter {
     // enough.
     const leftMsMin = this.#isRenewed ? 0 : lease.ttlMs * LEASE_SHARE_MIN;
     this.#isRenewed = false;
-    while (this.#next.length > 0 && this.#running.runs.size < concurrency) {
+    while (this.#readyRuns.length > 0 && this.#running.runs.size < concurrency) {
       if (lease.remainingMs <= leftMsMin) return this.#awaitRenewal();
-      const needsPermit = this.#next[0]?.isVoid === false;
+      const needsPermit = this.#readyRuns[0]?.isVoid === false;
       // The job's rate permit has expired since the claim. If no new one is coming soon, the waiting jobs are returned.
       if (needsPermit && this.#permits?.use() === false)
         return this.#permits.isUsedUp ? this.giveBack() : undefined;
-      void this.#run(this.#next.shift() as JobRun);
+      void this.#run(this.#readyRuns.shift() as JobRun);
       if (performance.now() <= endMs) continue;
       this.#restTurns = STARTING.restTurns;
       return wake();
@@ -85,10 +85,10 @@ export class Starter {
 
   /** The data is read first, so that every handler passes the checks of `start` right before it starts. */
   async #load(run: JobRun): Promise<void> {
-    this.#loading += 1;
+    this.#loadingCount += 1;
     await run.loadPayload();
-    this.#loading -= 1;
-    this.#next.push(run);
+    this.#loadingCount -= 1;
+    this.#readyRuns.push(run);
     this.#epoch.wake();
   }
 

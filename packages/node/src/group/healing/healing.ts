@@ -48,6 +48,7 @@ export interface HealingOptions {
 export class Healing {
   readonly #options: HealingOptions;
   readonly #sources: Sources;
+  /** The damage that is being healed, or null if no healing is under way. */
   #damage: StoreCorruptError | null = null;
   /** The damage that the last healing repaired. Reads still running on the old store may report it again. */
   #healedDamage: StoreCorruptError | null = null;
@@ -64,7 +65,7 @@ export class Healing {
     this.#options = options;
     const { idleMs, raft, replica } = options;
     this.#sources = new Sources({
-      members: () => this.#others(),
+      members: () => this.#otherDataMembers(),
       leader: () => raft.status().leader,
       idleMs,
     });
@@ -124,15 +125,15 @@ export class Healing {
       return;
     }
     try {
-      if (nowMs >= this.#noteAtMs) this.#note(damage);
+      if (nowMs >= this.#noteAtMs) this.#saveDamageNote(damage);
     } catch (failure) {
       onFailed(failure);
       return;
     }
-    this.#remind(nowMs);
+    this.#warnIfStillHealing(nowMs);
     if (snapshots.awaitsLeader) return;
     const base = snapshots.healingBase;
-    if (base === null || base.index < this.#leastIndex()) this.#ask(nowMs);
+    if (base === null || base.index < this.#leastIndex()) this.#requestSnapshot(nowMs);
     else if (this.#options.raft.mayRestoreStore(base.index)) this.#install(base).catch(onFailed);
   }
 
@@ -163,7 +164,7 @@ export class Healing {
       logger.error({ code: damage.code }, `the received snapshot is damaged too: ${damage.message}`);
       this.#damage = damage;
       this.#sources.reset();
-      this.#note(damage);
+      this.#saveDamageNote(damage);
     }
     return damage === null;
   }
@@ -196,7 +197,7 @@ export class Healing {
       return;
     }
     logger.error({ code: damage.code }, `this node has stopped serving: ${this.reason}`);
-    if (!this.#note(damage))
+    if (!this.#saveDamageNote(damage))
       logger.warn("the disk has no room for damaged.json or for a snapshot: free some space");
   }
 
@@ -205,7 +206,7 @@ export class Healing {
    * cluster may need this server's vote (R26). If the node restarts without the file, it finds the damage again, since
    * every read is verified (S11).
    */
-  #note(damage: StoreCorruptError): boolean {
+  #saveDamageNote(damage: StoreCorruptError): boolean {
     const { directory, generation } = this.#options.replica;
     const isSaved = saveDamageNote(directory, generation, damage);
     this.#noteAtMs = isSaved ? Infinity : performance.now() + NOTE_AGAIN_MS;
@@ -218,17 +219,17 @@ export class Healing {
     return logIndex(Math.max(raft.status().appliedIndex, applier.appliedIndex, replica.appliedIndex));
   }
 
-  #others(): ServerId[] {
+  #otherDataMembers(): ServerId[] {
     const { raft, self } = this.#options;
     return dataMembers(raft.configuration).filter((member) => member !== self);
   }
 
   /** A server that has just joined has an empty configuration, and learns of the other members from the leader's log. */
   #isAlone(): boolean {
-    return this.#options.raft.configuration.voters.length > 0 && this.#others().length === 0;
+    return this.#options.raft.configuration.voters.length > 0 && this.#otherDataMembers().length === 0;
   }
 
-  #ask(nowMs: number): void {
+  #requestSnapshot(nowMs: number): void {
     const { snapshots } = this.#options;
     // Do not switch to another sender while received chunks wait for the local disk. The delay is not the sender's
     // fault.
@@ -248,7 +249,7 @@ export class Healing {
     if (isInstalled && this.replaced(base.index)) onInstalled(base.index);
   }
 
-  #remind(nowMs: number): void {
+  #warnIfStillHealing(nowMs: number): void {
     if (nowMs - this.#remindedMs < REMIND_MS) return;
     this.#remindedMs = nowMs;
     const index = this.#leastIndex();

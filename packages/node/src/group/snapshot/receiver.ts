@@ -9,8 +9,12 @@
 //
 // A failed write, a full disk, a sender that is gone, and `discard` all lead back to idle.
 //
-// An election changes what is wanted, but not the state. The deposed leader's stream goes on, and stands in for the
-// snapshot that the next leader announces, provided that it reaches that one's index (R23).
+// A transfer starts with an announcement, which names a sender, a term and the lowest usable index. It comes from the
+// leader by way of the Raft core, or, with `HEALING_TERM`, from the "healing" that replaces a damaged store.
+//
+// An election "releases" the stream: the core stops awaiting it, but the deposed leader goes on sending. The stream
+// stands in for the snapshot that the next leader announces, provided that it reaches the announced index (R23). Two
+// announcements then matter: `Incoming.wanted` began the stream, and `#latestAnnouncement` is the new leader's.
 import { discardSnapshot, receiveSnapshot } from "@raftkv/store";
 import type { SnapshotWriter, StoreOptions } from "@raftkv/store";
 import type { LogBase, ServerId, SnapshotTask, Term } from "raft-ts";
@@ -56,12 +60,13 @@ export interface ReceivedSnapshot {
 }
 
 /** A leader's announcement of a snapshot, or this member's own request for one. */
-type Wanted = Extract<SnapshotTask, { kind: "receive" }>;
+type Announcement = Extract<SnapshotTask, { kind: "receive" }>;
 
 /** One stream of chunks from one sender. */
 interface Incoming {
   /** The announcement that began the stream, which names its sender. */
-  readonly wanted: Wanted;
+  readonly wanted: Announcement;
+  /** The sender's id for the stream. */
   readonly transfer: number;
   readonly base: LogBase;
   /** Null until the new LevelDB has been created. */
@@ -72,10 +77,11 @@ interface Incoming {
   unfinished: number;
   /** When the CPU throttle was last loosened. */
   hurriedMs: number;
+  /** Tracks the progress of the stream. */
   readonly arrival: Arrival;
   /** Whether the sender has said, since its last chunk, that no clients are active. */
   isSenderQuiet: boolean;
-  /** Whether the sender had said so of the chunk that is being written. */
+  /** The value that `isSenderQuiet` had on arrival of the chunk that is being written. */
   isChunkQuiet: boolean;
   readonly beganMs: number;
   /** When the sender's silence began. Time spent waiting for the local disk does not count as silence. */
@@ -88,14 +94,15 @@ interface Incoming {
 type State =
   | { readonly name: "idle" }
   | { readonly name: "receiving" | "durable"; readonly incoming: Incoming }
-  | { readonly name: "offered"; readonly incoming: Incoming; readonly offeredFor: Wanted };
+  | { readonly name: "offered"; readonly incoming: Incoming; readonly offeredFor: Announcement };
 
 const IDLE: State = { name: "idle" };
 
 export class SnapshotReceiver {
   readonly #options: SnapshotReceiverOptions;
   #state: State = IDLE;
-  #wanted: Wanted | null = null;
+  /** Names the snapshot that this member needs. It is null if none is needed, or once one has been offered. */
+  #latestAnnouncement: Announcement | null = null;
   /**
    * Whether the received files must not be deleted. This is true during an installation and after a cancelled one,
    * because the log may already start at this snapshot (S10).
@@ -103,11 +110,12 @@ export class SnapshotReceiver {
   #mustKeepFiles = false;
   /** The end of the queue of disk operations. They run one at a time, installations included. */
   #diskQueue: Promise<void> = Promise.resolve();
-  #fetchedMs = 0;
+  /** When a fetch was last sent, or last answered with `begin` or a chunk. */
+  #lastFetchActivityMs = 0;
   /** No fetch is sent before this time. */
   #retryAtMs = 0;
   #lacksRoom = false;
-  #received = 0;
+  #installedCount = 0;
   #receivedBytes = 0;
 
   constructor(options: SnapshotReceiverOptions) {
@@ -116,12 +124,12 @@ export class SnapshotReceiver {
 
   /** The number of snapshots installed. */
   get received(): number {
-    return this.#received;
+    return this.#installedCount;
   }
 
   /** Whether the wanted snapshot is not being fetched, because the disk has no room for it. */
   get lacksRoom(): boolean {
-    return this.#lacksRoom && this.#wanted !== null && this.#incoming === null;
+    return this.#lacksRoom && this.#latestAnnouncement !== null && this.#incoming === null;
   }
 
   /** Ends the wait that follows a lack of room. */
@@ -149,7 +157,7 @@ export class SnapshotReceiver {
   get arriving(): ReceivedSnapshot | null {
     const incoming = this.#incoming;
     if (incoming === null || incoming.wanted.term === HEALING_TERM) return null;
-    const { from, term } = this.#wanted ?? incoming.wanted;
+    const { from, term } = this.#latestAnnouncement ?? incoming.wanted;
     return { from, term, base: incoming.base };
   }
 
@@ -165,8 +173,9 @@ export class SnapshotReceiver {
   }
 
   /** Starts fetching a snapshot, unless the one that is arriving will do. */
-  begin(wanted: Wanted, nowMs: number): void {
-    this.#wanted = wanted;
+  begin(wanted: Announcement, nowMs: number): void {
+    this.#latestAnnouncement = wanted;
+    // The new announcement supersedes a snapshot that was offered to the healing and is not installed yet.
     if (this.healingBase !== null) this.#state = IDLE;
     if (this.#incoming !== null && canServe(this.#incoming, wanted)) return;
     this.#drop();
@@ -176,12 +185,12 @@ export class SnapshotReceiver {
   /** The core no longer awaits the snapshot. One that is arriving goes on, since the next leader may announce one. */
   release(nowMs: number): void {
     if (this.#incoming === null || this.arriving === null) return this.discard();
-    this.#wanted = null;
+    this.#latestAnnouncement = null;
     this.#incoming.releasedMs = nowMs;
   }
 
   discard(): void {
-    this.#wanted = null;
+    this.#latestAnnouncement = null;
     this.#drop();
     this.#state = IDLE;
     void this.#queue(async () => {
@@ -190,12 +199,13 @@ export class SnapshotReceiver {
   }
 
   message(from: ServerId, message: TransferMessage, nowMs: number): void {
-    const source = this.#source();
-    if (source === null || !isSender(source, from, message.term)) return;
-    if (message.kind === "begin" && source === this.#wanted) return this.#begun(source, message, nowMs);
+    const announcement = this.#announcementToFetch();
+    if (announcement === null || !isSender(announcement, from, message.term)) return;
+    if (message.kind === "begin" && announcement === this.#latestAnnouncement)
+      return this.#startStream(announcement, message, nowMs);
     const incoming = this.#incoming;
     if (incoming === null) return;
-    if (message.kind === "chunk") this.#chunk(incoming, message, nowMs);
+    if (message.kind === "chunk") this.#receiveChunk(incoming, message, nowMs);
     else if (message.kind === "size") incoming.arrival.estimatedBytes = message.bytes;
     else if (message.kind === "quiet") incoming.isSenderQuiet = true;
   }
@@ -203,11 +213,11 @@ export class SnapshotReceiver {
   tick(nowMs: number): void {
     if (this.#state.name === "durable") this.#offer(this.#state.incoming);
     if (this.#incoming !== null) this.#dropIfAbandoned(this.#incoming, nowMs);
-    const source = this.#source();
-    if (source === null) return;
+    const announcement = this.#announcementToFetch();
+    if (announcement === null) return;
     // Do not fetch more while chunks are still queued for the disk.
-    if ((this.#incoming?.queued ?? 0) > 0 || nowMs - this.#fetchedMs < FETCH_AGAIN_MS) return;
-    this.#fetch(source, nowMs);
+    if ((this.#incoming?.queued ?? 0) > 0 || nowMs - this.#lastFetchActivityMs < FETCH_AGAIN_MS) return;
+    this.#fetch(announcement, nowMs);
   }
 
   /**
@@ -215,21 +225,21 @@ export class SnapshotReceiver {
    * cancelled. Later operations wait for the installation, because the log may already refer to this snapshot (S10).
    */
   install(install: () => Promise<boolean>): Promise<boolean> {
-    this.#wanted = null;
+    this.#latestAnnouncement = null;
     const state = this.#state;
     if (state.name === "offered") this.#state = IDLE;
     return this.#queue(async () => {
       this.#mustKeepFiles = true;
       if (!(await install())) return false;
       this.#mustKeepFiles = false;
-      this.#received += 1;
+      this.#installedCount += 1;
       if (state.name === "offered") this.#reportInstalled(state.incoming, state.offeredFor);
       return true;
     });
   }
 
   async stop(): Promise<void> {
-    this.#wanted = null;
+    this.#latestAnnouncement = null;
     this.#drop();
     await this.#diskQueue;
   }
@@ -240,15 +250,15 @@ export class SnapshotReceiver {
     return state.name === "receiving" || state.name === "durable" ? state.incoming : null;
   }
 
-  /** Returns the announcement of the member whose chunks are accepted now, or null. */
-  #source(): Wanted | null {
+  /** Returns the announcement whose sender supplies the chunks, or null. A released stream keeps its first sender. */
+  #announcementToFetch(): Announcement | null {
     const incoming = this.#incoming;
-    return incoming === null || incoming.releasedMs === null ? this.#awaited() : incoming.wanted;
+    return incoming === null || incoming.releasedMs === null ? this.#validAnnouncement() : incoming.wanted;
   }
 
-  /** Returns what is wanted, unless the core has moved on since it said so. */
-  #awaited(): Wanted | null {
-    const wanted = this.#wanted;
+  /** Returns the latest announcement if a snapshot from its sender and term is still expected, and otherwise null. */
+  #validAnnouncement(): Announcement | null {
+    const wanted = this.#latestAnnouncement;
     return wanted !== null && this.#options.expects(wanted.from, wanted.term) ? wanted : null;
   }
 
@@ -260,11 +270,11 @@ export class SnapshotReceiver {
     const { idleMs } = this.#options;
     const isUnwanted = nowMs - releasedMs >= idleMs;
     const isSenderGone = nowMs - heardMs >= senderTimeoutMs({ ranMs: heardMs - beganMs, idleMs });
-    if (this.#wanted === null ? isUnwanted : isSenderGone) this.#drop();
+    if (this.#latestAnnouncement === null ? isUnwanted : isSenderGone) this.#drop();
   }
 
   /** Asks for the rest of the stream, or for a new one. */
-  #fetch({ base, from, term }: Wanted, nowMs: number): void {
+  #fetch({ base, from, term }: Announcement, nowMs: number): void {
     const { hasRoom, send } = this.#options;
     const incoming = this.#incoming;
     this.#lacksRoom = nowMs < this.#retryAtMs || !hasRoom(0);
@@ -272,14 +282,14 @@ export class SnapshotReceiver {
       if (incoming?.writer?.complete === false) this.#dropForRoom(nowMs);
       return;
     }
-    this.#fetchedMs = nowMs;
+    this.#lastFetchActivityMs = nowMs;
     if (incoming !== null)
       send(from, { kind: "fetch", term, transfer: incoming.transfer, next: incoming.writer?.next ?? 0 });
     else if (term === HEALING_TERM) send(from, { kind: "healRequest", term, leastIndex: base.index });
     else send(from, { kind: "fetch", term, transfer: NO_STREAM, next: 0 });
   }
 
-  #begun(wanted: Wanted, message: TransferMessage & { kind: "begin" }, nowMs: number): void {
+  #startStream(wanted: Announcement, message: TransferMessage & { kind: "begin" }, nowMs: number): void {
     if (message.base.index < wanted.base.index || this.#incoming?.transfer === message.transfer) return;
     this.#drop();
     const incoming: Incoming = {
@@ -299,7 +309,7 @@ export class SnapshotReceiver {
       releasedMs: null,
     };
     this.#state = { name: "receiving", incoming };
-    this.#fetchedMs = nowMs;
+    this.#lastFetchActivityMs = nowMs;
     const { index } = message.base;
     this.#options.logger.info({ index }, `receiving a snapshot of index ${index}`);
     this.#queueFor(incoming, async () => {
@@ -310,12 +320,12 @@ export class SnapshotReceiver {
     });
   }
 
-  #chunk(incoming: Incoming, message: TransferMessage & { kind: "chunk" }, nowMs: number): void {
+  #receiveChunk(incoming: Incoming, message: TransferMessage & { kind: "chunk" }, nowMs: number): void {
     if (incoming.transfer !== message.transfer) return;
     const { isSenderQuiet } = incoming;
     incoming.isSenderQuiet = false;
     if (incoming.queued >= QUEUED_CHUNKS_MAX) return;
-    this.#fetchedMs = nowMs;
+    this.#lastFetchActivityMs = nowMs;
     incoming.heardMs = incoming.lastChunkMs = nowMs;
     this.#queueFor(incoming, async () => {
       const { writer } = incoming;
@@ -360,16 +370,16 @@ export class SnapshotReceiver {
     this.#offer(incoming);
   }
 
-  /** Hands a durable snapshot to the core, as soon as that awaits one. */
+  /** Hands a durable snapshot to the core, if the core awaits one. Otherwise `tick` tries again. */
   #offer(incoming: Incoming): void {
-    const offeredFor = this.#awaited();
+    const offeredFor = this.#validAnnouncement();
     if (offeredFor === null) return;
-    this.#wanted = null;
+    this.#latestAnnouncement = null;
     this.#state = { name: "offered", incoming, offeredFor };
     this.#options.onReceived({ from: offeredFor.from, term: offeredFor.term, base: incoming.base });
   }
 
-  #reportInstalled({ transfer, wanted }: Incoming, offeredFor: Wanted): void {
+  #reportInstalled({ transfer, wanted }: Incoming, offeredFor: Announcement): void {
     const { send } = this.#options;
     send(wanted.from, { kind: "done", term: wanted.term, transfer });
     if (offeredFor.term !== wanted.term)
@@ -426,11 +436,11 @@ export class SnapshotReceiver {
 }
 
 /** Whether the stream reaches the wanted index, and is either the announcer's own or left over from an earlier term. */
-function canServe(incoming: Incoming, wanted: Wanted): boolean {
+function canServe(incoming: Incoming, wanted: Announcement): boolean {
   if (incoming.base.index < wanted.base.index) return false;
   return incoming.releasedMs !== null || isSender(incoming.wanted, wanted.from, wanted.term);
 }
 
-function isSender(wanted: Wanted, from: ServerId, term: Term): boolean {
+function isSender(wanted: Announcement, from: ServerId, term: Term): boolean {
   return wanted.from === from && wanted.term === term;
 }

@@ -31,6 +31,7 @@ interface Follower {
   transfer: Transfer | null;
   /** Whether this member still leads in the announcement's term. */
   isLeading: boolean;
+  /** Whether the store's snapshot is being opened for a new stream. */
   opening: boolean;
   heardMs: number;
   announcedMs: number;
@@ -44,7 +45,7 @@ interface Follower {
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
   readonly #followers = new Map<ServerId, Follower>();
-  #transfers = 0;
+  #lastTransferId = 0;
   #sent = 0;
   #sentBytes = 0;
 
@@ -67,16 +68,19 @@ export class SnapshotSender {
     return follower === undefined ? null : (follower.transfer?.base ?? follower.announced.base).index;
   }
 
+  /** Notes the announcements among the core's messages. An open stream is kept if it reaches the announced index. */
   announced(messages: readonly Message[], nowMs: number): void {
     for (const message of messages) {
       if (message.kind !== "installSnapshot" || !message.withData) continue;
-      const before = this.#followers.get(message.to);
-      const transfer = before?.transfer ?? null;
-      const kept = transfer !== null && transfer.base.index >= message.base.index ? transfer : null;
-      if (before !== undefined && before.transfer !== kept) this.#close(before);
+      const previousFollower = this.#followers.get(message.to);
+      const transfer = previousFollower?.transfer ?? null;
+      const reusableTransfer =
+        transfer !== null && transfer.base.index >= message.base.index ? transfer : null;
+      if (previousFollower !== undefined && previousFollower.transfer !== reusableTransfer)
+        this.#close(previousFollower);
       this.#followers.set(message.to, {
         announced: message,
-        transfer: kept,
+        transfer: reusableTransfer,
         isLeading: true,
         opening: false,
         heardMs: nowMs,
@@ -88,6 +92,7 @@ export class SnapshotSender {
   received(from: ServerId, message: TransferMessage, nowMs: number): void {
     const follower = this.#followers.get(from);
     if (follower === undefined) return;
+    // `streamOfTerm` is the open stream if the message has its term, and `transfer` if the message has its id too.
     const streamOfTerm = follower.transfer?.term === message.term ? follower.transfer : null;
     const transfer = "transfer" in message && streamOfTerm?.id === message.transfer ? streamOfTerm : null;
     const answersAnnouncement = follower.isLeading && follower.announced.term === message.term;
@@ -181,8 +186,8 @@ export class SnapshotSender {
     const base = this.#options.baseAt(logIndex(index));
     invariant(base?.term === term, "what is applied stands in the log, or is its base (S4)");
     invariant(index >= announced.base.index, "the store covers what the log has dropped (S4)");
-    this.#transfers += 1;
-    const id = this.#transfers;
+    this.#lastTransferId += 1;
+    const id = this.#lastTransferId;
     this.#options.logger.info(
       { peer: announced.to, index, transfer: id },
       `sending a snapshot of index ${index} to ${announced.to}`,

@@ -21,6 +21,7 @@ export interface TransferOptions {
   readonly base: LogBase;
   readonly bandwidth: Bandwidth;
   readonly isQuiet: () => boolean;
+  /** When the follower's request arrived. */
   readonly askedMs: number;
   readonly send: (body: SnapshotBody) => void;
   readonly onSent: (bytes: number) => void;
@@ -30,8 +31,8 @@ export interface TransferOptions {
 /** Streams one snapshot to one follower, as fast as the window and the bandwidth limit allow. */
 export class Transfer {
   readonly #options: TransferOptions;
-  #acknowledged = 0;
-  #next = 0;
+  #acknowledgedChunks = 0;
+  #nextChunkToSend = 0;
   #sending = false;
   #closed = false;
   /** The time of the last acknowledgement. */
@@ -60,13 +61,13 @@ export class Transfer {
 
   /** Whether no chunk has been acknowledged yet, so that a follower can still start this stream from the beginning. */
   get isFresh(): boolean {
-    return this.#acknowledged === 0;
+    return this.#acknowledgedChunks === 0;
   }
 
   /** Sends the stream's id and base, followed by its chunks from the start. */
   begin(): void {
     this.#options.send({ kind: "begin", base: this.#options.base });
-    this.#next = 0;
+    this.#nextChunkToSend = 0;
     this.#send();
   }
 
@@ -88,7 +89,7 @@ export class Transfer {
     if (nowMs - Math.max(this.#heardMs, this.#resentMs) < this.#resendTimeoutMs) return;
     this.#resentMs = nowMs;
     this.#setResendTimeout(2 * this.#resendTimeoutMs);
-    this.#next = this.#acknowledged;
+    this.#nextChunkToSend = this.#acknowledgedChunks;
     this.#send();
   }
 
@@ -98,9 +99,9 @@ export class Transfer {
   }
 
   #advance(next: number): void {
-    if (next <= this.#acknowledged) return;
-    this.#acknowledged = Math.min(next, this.#next);
-    this.#options.reader.release(this.#acknowledged);
+    if (next <= this.#acknowledgedChunks) return;
+    this.#acknowledgedChunks = Math.min(next, this.#nextChunkToSend);
+    this.#options.reader.release(this.#acknowledgedChunks);
     this.#send();
   }
 
@@ -122,16 +123,16 @@ export class Transfer {
 
   async #sendWindow(): Promise<void> {
     const { bandwidth, isQuiet, onSent, reader, send } = this.#options;
-    while (!this.#closed && this.#next < this.#acknowledged + WINDOW_CHUNKS) {
-      const number = this.#next;
+    while (!this.#closed && this.#nextChunkToSend < this.#acknowledgedChunks + WINDOW_CHUNKS) {
+      const number = this.#nextChunkToSend;
       const bytes = await reader.chunk(number);
       if (bytes === null) return;
       const waitMs = bandwidth.take(bytes.length, performance.now(), { isQuiet: isQuiet() });
       if (waitMs > 0) await pause(waitMs, { ref: false });
       if (this.#closed) return;
       // The stream may have been rewound during the wait.
-      if (this.#next !== number) continue;
-      this.#next += 1;
+      if (this.#nextChunkToSend !== number) continue;
+      this.#nextChunkToSend += 1;
       send({ kind: "chunk", number, bytes });
       onSent(bytes.length);
     }

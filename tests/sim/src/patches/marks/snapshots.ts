@@ -27,7 +27,7 @@ export const SNAPSHOT_MARKS: readonly Mark[] = [
     name: "a snapshot's transfer resumes in the middle",
     file: "node/src/group/snapshot/transfer.ts",
     before: "this.#resentMs = nowMs;",
-    when: "this.#acknowledged > 0",
+    when: "this.#acknowledgedChunks > 0",
   },
   {
     name: "a snapshot's chunk is written",
