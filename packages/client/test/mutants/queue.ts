@@ -17,8 +17,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "keepMs !== 0 && scheduledAtMs",
   ]),
   ofOrder("worker/claimed-jobs")("C17", "0.3.0 sees the claim on a reserved job", [
-    "this.#claim(claimed, reserved",
-    "this.#claim(claim || claimed, reserved",
+    "this.#writeClaim(claimed, newerEntries",
+    "this.#writeClaim(claim || claimed, newerEntries",
   ]),
   ofOrder("worker/worker-epoch")("C18", "a job whose claim came after the pause begins", [
     "this.#isPaused || this.#deadline !== null",
@@ -50,8 +50,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "max + 1 - (total - count)",
   ]),
   ofOrder("worker/permits")("C20", "a permit outlasts its window", [
-    "this.#window === this.#windowAfter(0) ? this.#left : 0",
-    "this.#left",
+    "this.#window === this.#windowAfter(0) ? this.#permitsLeft : 0",
+    "this.#permitsLeft",
   ]),
   ofOrder("worker/permits")("C20", "a job whose permit has ended is always given back", [
     "HOLD_MS_MAX = 5_000",
@@ -62,12 +62,12 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
     "this.#permits !== null && wanted < 0",
   ]),
   ofRuns("worker/permits")("C20", "unused permits are not given back", [
-    "this.#surplus + this.#left - kept",
+    "this.#surplus + this.#permitsLeft - keptPermits",
     "this.#surplus",
   ]),
   ofRuns("worker/permits")("C20", "refused permits stay on the counter", [
-    "this.#surplus + this.#left - kept",
-    "this.#left - kept",
+    "this.#surplus + this.#permitsLeft - keptPermits",
+    "this.#permitsLeft - keptPermits",
   ]),
   ofRuns("worker/starter")("C21", "a job begins during its promotion", [
     "if (isHeldBack)",

@@ -58,10 +58,14 @@ export function checkedPut({ member }: Caller, key: Buffer, value: Buffer, lease
  */
 export async function withWaiter<Result>(
   caller: Caller,
-  { lease: given, name, value }: { readonly name: Buffer; readonly lease: Id; readonly value: Buffer },
+  {
+    lease: requestedLease,
+    name,
+    value,
+  }: { readonly name: Buffer; readonly lease: Id; readonly value: Buffer },
   wait: (waiter: Waiter, hasOtherValue: boolean) => Promise<Result>,
 ): Promise<Result> {
-  const lease = given === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : given;
+  const lease = requestedLease === 0 ? (await grant(caller, 0, TTL_SECONDS)).ID : requestedLease;
   const prefix = prefixOf(name);
   const key = concatUnpooled(prefix, lease.toString(16));
   // Use a detached caller, so that the writes complete even if the call is canceled. Otherwise the key could be left
@@ -86,9 +90,9 @@ async function enqueue(caller: Caller, key: Buffer, value: Buffer, lease: Id) {
     then,
     else: [get],
   });
-  const found = results[0]?.kind === "get" ? results[0].entries[0] : undefined;
-  const hasOtherValue = found !== undefined && !value.equals(found.value);
-  return { createRevision: found?.createRevision ?? revision, hasOtherValue, revision };
+  const existingEntry = results[0]?.kind === "get" ? results[0].entries[0] : undefined;
+  const hasOtherValue = existingEntry !== undefined && !value.equals(existingEntry.value);
+  return { createRevision: existingEntry?.createRevision ?? revision, hasOtherValue, revision };
 }
 
 /** Deletes the key unless it has been recreated since `createRevision`. Returns the store's revision. */
@@ -131,8 +135,8 @@ export async function readQueueEnds(
   try {
     let entries: Entry[] = [];
     await scan.each(prefixRange(prefix), { maxCreateRevision }, async (page) => {
-      const all = [...entries, ...page.toArray()].sort((a, b) => a.createRevision - b.createRevision);
-      entries = all.length > 3 ? [...all.slice(0, 1), ...all.slice(-2)] : all;
+      const byAge = [...entries, ...page.toArray()].sort((a, b) => a.createRevision - b.createRevision);
+      entries = byAge.length > 3 ? [...byAge.slice(0, 1), ...byAge.slice(-2)] : byAge;
     });
     return { entries, revision: scan.revision };
   } finally {

@@ -33,7 +33,9 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
   #received: ByteQueue | null = null;
   /** The length of the first buffered message including its prefix, or `PREFIX_BYTES` until the prefix is complete. */
   #wantedBytes = PREFIX_BYTES;
+  /** The memory of this call's headers and buffer, as last reported to the connection. */
   #keptBytes = 0;
+  /** Whether the arriving message exceeds the usual window, so that it needs admission by `longMessages`. */
   #isLong = false;
   #hasResponded = false;
 
@@ -61,10 +63,10 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
 
   onData(bytes: Buffer, from: number, to: number, isEnd: boolean): void {
     const length = to - from - PREFIX_BYTES;
-    const isAllOfIt =
+    const isWholeRequest =
       isEnd && this.#received === null && length >= 0 && bytes.readUInt32BE(from + 1) === length;
-    if (isAllOfIt && this.method.kind !== "duplex" && this.#fits(length) && this.mayDispatch()) {
-      this.#message(bytes[from] as number, bytes.subarray(from + PREFIX_BYTES, to));
+    if (isWholeRequest && this.method.kind !== "duplex" && this.#fits(length) && this.mayDispatch()) {
+      this.#decodeAndDispatch(bytes[from] as number, bytes.subarray(from + PREFIX_BYTES, to));
       return;
     }
     if (this.isOver) return;
@@ -95,7 +97,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
       this.#leaveLong();
       if (this.method.kind !== "duplex") this.#received = null;
       else this.connection.worked(MESSAGE_WORK_BYTES);
-      this.#message(bytes[0] as number, bytes.subarray(PREFIX_BYTES));
+      this.#decodeAndDispatch(bytes[0] as number, bytes.subarray(PREFIX_BYTES));
     }
     this.#countKept();
     if (this.#received === null || received.length >= this.#wantedBytes) return;
@@ -159,13 +161,14 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return false;
   }
 
+  /** Returns whether a message of this size is allowed, and cancels the call if not. */
   #fits(bytes: number): boolean {
     const { messageBytes } = this.connection.shared.limits;
     if (bytes > messageBytes) this.cancel(messageTooLarge(bytes, messageBytes));
     return bytes <= messageBytes;
   }
 
-  #message(flag: number, packed: Buffer): void {
+  #decodeAndDispatch(flag: number, packed: Buffer): void {
     const { limits } = this.connection.shared;
     let bytes = packed;
     let request: unknown;
@@ -215,9 +218,9 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     const headerBytes = Math.max(0, this.#head.bytes - USUAL_HEADER_BYTES);
     const bytes = this.isOver ? 0 : headerBytes + (this.#received?.capacity ?? 0);
     if (bytes === this.#keptBytes) return;
-    const grown = bytes - this.#keptBytes;
+    const addedBytes = bytes - this.#keptBytes;
     this.#keptBytes = bytes;
-    this.connection.buffered(grown);
+    this.connection.buffered(addedBytes);
   }
 }
 

@@ -32,7 +32,8 @@ export class Sender {
   readonly #onSent: (stream: Stream) => void;
   /** The streams that have queued data and may have window left, in round-robin order. */
   readonly #ready = new Set<Stream>();
-  #window = FIRST_WINDOW_BYTES;
+  #connectionWindow = FIRST_WINDOW_BYTES;
+  /** The initial window of every stream. A stream's current window is this plus its `sendCredit`. */
   #streamWindow = FIRST_WINDOW_BYTES;
 
   /** `onSent` is called when a stream's last frame has been written. */
@@ -48,7 +49,7 @@ export class Sender {
     if (sent === bytes.length) return !stream.wantsDrain;
     const rest = bytes.subarray(sent);
     (stream.queue ??= []).push(isBorrowed ? new Uint8Array(rest) : rest);
-    this.#count(stream, rest.length);
+    this.#countQueued(stream, rest.length);
     this.#ready.add(stream);
     if (stream.queuedBytes >= QUEUE_BYTES_MAX) stream.wantsDrain = true;
     return !stream.wantsDrain;
@@ -62,15 +63,15 @@ export class Sender {
 
   forget(stream: Stream): void {
     if (stream.queue === null) return;
-    this.#count(stream, -stream.queuedBytes);
+    this.#countQueued(stream, -stream.queuedBytes);
     stream.queue = null;
     this.#ready.delete(stream);
   }
 
   /** Enlarges the connection's send window. @throws {ConnectionError} */
   widen(bytes: number): void {
-    this.#window += bytes;
-    if (this.#window > WINDOW_BYTES_MAX) throw windowTooLarge();
+    this.#connectionWindow += bytes;
+    if (this.#connectionWindow > WINDOW_BYTES_MAX) throw windowTooLarge();
   }
 
   widenStream(stream: Stream, bytes: number): boolean {
@@ -97,7 +98,7 @@ export class Sender {
   }
 
   get #hasRoom(): boolean {
-    return this.#window > 0 && this.#writer.unsentBytes < SOCKET_BYTES_MAX;
+    return this.#connectionWindow > 0 && this.#writer.unsentBytes < SOCKET_BYTES_MAX;
   }
 
   /** Sends at most one frame, and returns whether the stream should stay in the ready set. */
@@ -105,12 +106,13 @@ export class Sender {
     const queue = stream.queue as Uint8Array[];
     const first = queue[stream.queueAt] as Uint8Array;
     const sent = this.#send(stream, first, FRAME_BYTES_MAX);
-    this.#count(stream, -sent);
+    this.#countQueued(stream, -sent);
     if (sent < first.length) {
       queue[stream.queueAt] = first.subarray(sent);
       return sent > 0;
     }
     stream.queueAt += 1;
+    // Sent buffers are removed only once they make up half of the queue, so that the cost per buffer stays constant.
     if (2 * stream.queueAt >= queue.length) {
       queue.splice(0, stream.queueAt);
       stream.queueAt = 0;
@@ -129,7 +131,7 @@ export class Sender {
     const to = Math.min(bytes.length, bytesMax, this.#streamWindow + stream.sendCredit);
     let at = 0;
     while (at < to && this.#hasRoom) {
-      const length = Math.min(to - at, FRAME_BYTES_MAX, this.#window);
+      const length = Math.min(to - at, FRAME_BYTES_MAX, this.#connectionWindow);
       this.#writer.frame(
         FRAME.data,
         0,
@@ -138,7 +140,7 @@ export class Sender {
       );
       at += length;
       this.dataFrames += 1;
-      this.#window -= length;
+      this.#connectionWindow -= length;
       if (length >= EARNING_BYTES_MIN || at === bytes.length) this.#budget.earn(CONTROL_FRAMES_FOR_DATA);
     }
     stream.sendCredit -= at;
@@ -152,7 +154,7 @@ export class Sender {
     this.#onSent(stream);
   }
 
-  #count(stream: Stream, bytes: number): void {
+  #countQueued(stream: Stream, bytes: number): void {
     stream.queuedBytes += bytes;
     this.queuedBytes += bytes;
     if (stream.trailers !== null) this.endedBytes += bytes;

@@ -29,7 +29,7 @@ export class RangeAnswer {
   #keptBytes = 0;
   #isFirstRange = true;
   /** False until `grow` has seen the current range's first page. A range that must wait at that page discards it. */
-  #isAdmitted = false;
+  #isPastFirstPage = false;
 
   constructor(caller: Caller, memory: ResponseMemory) {
     this.ids = new StableLeaseIds(caller.member);
@@ -44,17 +44,17 @@ export class RangeAnswer {
    */
   async collect(scan: RangeScan, read: () => Promise<Uint8Array>): Promise<Piece[]> {
     this.#scans.push(scan);
-    const before = [this.#bytes, this.#keptBytes] as const;
+    const sizesBefore = [this.#bytes, this.#keptBytes] as const;
     this.#isFirstRange = this.#bytes === 0;
-    this.#isAdmitted = false;
-    const last = await read().catch(async (error: unknown) => {
+    this.#isPastFirstPage = false;
+    const lastPiece = await read().catch(async (error: unknown) => {
       if (error !== NO_MEMORY) throw error;
-      [this.#pieces, this.#bytes, this.#keptBytes] = [[], ...before];
+      [this.#pieces, this.#bytes, this.#keptBytes] = [[], ...sizesBefore];
       await this.grow(false);
       return read();
     });
     if (this.#keptBytes === this.#bytes) scan.release();
-    return [...this.#pieces.splice(0), last];
+    return [...this.#pieces.splice(0), lastPiece];
   }
 
   /** Keeps the piece if there is memory for it. Otherwise only its length is kept, and `again` reads it for sending. */
@@ -71,16 +71,17 @@ export class RangeAnswer {
    * @param sortedBytes the size of the entries that a sort holds and has not encoded yet.
    */
   async grow(isLast: boolean, sortedBytes = 0): Promise<void> {
-    const [memory, reservation, isAdmitted] = [this.#memory, this.#reservation, this.#isAdmitted];
-    this.#isAdmitted = true;
+    const [memory, reservation, isPastFirstPage] = [this.#memory, this.#reservation, this.#isPastFirstPage];
+    this.#isPastFirstPage = true;
     if (Math.max(this.#bytes, this.#keptBytes + sortedBytes) > memory.answerBytesMax)
       tooLarge(memory.answerBytesMax);
+    // The last term reserves a page for reading the dropped pieces again.
     memory.resize(
       reservation,
       this.#keptBytes + sortedBytes + Math.min(PAGE_BYTES, this.#bytes - this.#keptBytes),
     );
     if ((isLast && this.#isFirstRange) || memory.mayGrow(reservation)) return;
-    if (!isAdmitted) throw NO_MEMORY;
+    if (!isPastFirstPage) throw NO_MEMORY;
     await this.#caller.wait<void>((resolve) => {
       reservation.proceed = resolve;
     });

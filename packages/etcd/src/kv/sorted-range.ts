@@ -29,30 +29,34 @@ export async function addSorted(
   const { answer, range, request, scan } = job;
   const limit = clamped(request.limit) || Infinity;
   const compare = comparatorOf(request);
-  let last: Entry | undefined;
+  let lastAdded: Entry | undefined;
   const isAfterLast = (entry: Entry): boolean =>
-    last === undefined || (compare(entry, last) || Buffer.compare(entry.key, last.key)) > 0;
-  for (let given = 0; ;) {
+    lastAdded === undefined || (compare(entry, lastAdded) || Buffer.compare(entry.key, lastAdded.key)) > 0;
+  for (let addedCount = 0; ;) {
     // Later passes leave out the values unless they sort by them, so that many more entries fit.
-    const keysOnly = (request.keys_only || given > 0) && request.sort_target !== SORT_TARGET.VALUE;
+    const keysOnly = (request.keys_only || addedCount > 0) && request.sort_target !== SORT_TARGET.VALUE;
     const query = {
       ...filterOf(request),
       keysOnly,
       limit: sortsFirstKeysOnly(request) ? limit + 1 : Infinity,
     };
-    const runs = new SortedRuns(compare, { count: limit - given, bytes: windowBytes, bytesOf: entryBytes });
+    const runs = new SortedRuns(compare, {
+      count: limit - addedCount,
+      bytes: windowBytes,
+      bytesOf: entryBytes,
+    });
     let seen = 0;
     const rest = await scan.each(range, query, async (entries, isLast) => {
       seen += entries.length;
-      const wanted = entries.toArray().filter((entry) => isAfterLast(entry) && runs.mayKeep(entry));
-      await runs.add(runs.isFull ? wanted.map(withOwnMemory) : wanted);
+      const candidates = entries.toArray().filter((entry) => isAfterLast(entry) && runs.mayKeep(entry));
+      await runs.add(runs.isFull ? candidates.map(withOwnMemory) : candidates);
       await answer.grow(isLast, runs.bytes);
     });
     const sorted = await runs.finish();
     await addPieces(job, sorted, keysOnly && !request.keys_only);
-    given += sorted.length;
-    last = sorted.at(-1);
-    if (given >= Math.min(limit, seen)) return { seen, sawAll: rest === null };
+    addedCount += sorted.length;
+    lastAdded = sorted.at(-1);
+    if (addedCount >= Math.min(limit, seen)) return { seen, sawAll: rest === null };
   }
 }
 

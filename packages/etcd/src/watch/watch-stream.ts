@@ -68,10 +68,11 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #progressWanted: number[] = [];
   #nextId = 0;
   #nextNumber = 1;
-  #isPaused = false;
+  /** True while the client is not reading responses. Either this or `#isAwaitingCatchUp` pauses the requests. */
+  #isBackpressured = false;
   #isSendScheduled = false;
   /** True while a new watch waits for this member to catch up. Later requests on the stream wait too. */
-  #isWaiting = false;
+  #isAwaitingCatchUp = false;
   /** Whether the stream was opened with a valid token or while authentication was off. */
   readonly #wasAdmitted: boolean;
 
@@ -86,8 +87,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     call.onRefused = (status) =>
       this.#refuse(status === REQUEST_TOO_LARGE ? this.#keyTooLong : status.message);
     call.onDrain = () => {
-      if (this.#isPaused && !this.#isWaiting) call.resume();
-      this.#isPaused = false;
+      if (this.#isBackpressured && !this.#isAwaitingCatchUp) call.resume();
+      this.#isBackpressured = false;
     };
   }
 
@@ -118,7 +119,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     for (const event of events) {
       const { revision } = event.change;
       if (splits && revision !== watch.heldRevision && revision > watch.createdRevision)
-        this.#sendHeld(watch, watch.heldRevision);
+        this.#sendBuffered(watch, watch.heldRevision);
       const encoded = encodedEvent(event, this.#ids);
       watch.held.push(encoded);
       watch.heldBytes += encoded.length;
@@ -129,14 +130,14 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     // Send nothing until the revision is complete, even if fragments are allowed. A revision's fragments must be sent
     // back to back, because etcd's Go client would drop another watch's response that arrived between them.
     if (moreOfRevision) return;
-    if (watch.heldRevision > watch.createdRevision) this.#sendHeld(watch, watch.heldRevision);
+    if (watch.heldRevision > watch.createdRevision) this.#sendBuffered(watch, watch.heldRevision);
     else this.#sendAtEndOfTurn(watch);
   }
 
   compacted(number: number, floor: number): void {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
-    if (!watch.isMidRevision) this.#sendHeld(watch, watch.heldRevision);
+    if (!watch.isMidRevision) this.#sendBuffered(watch, watch.heldRevision);
     this.#forget(watch);
     const header = this.#host.member.header(0);
     this.#call.send({ header, watch_id: watch.id, canceled: true, compact_revision: floor });
@@ -149,7 +150,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   denied(number: number, refusal: Pick<RequestRefusal, "code" | "message">): void {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
-    if (!watch.isMidRevision) this.#sendHeld(watch, watch.heldRevision);
+    if (!watch.isMidRevision) this.#sendBuffered(watch, watch.heldRevision);
     if (this.#failForLogin(refusal.code)) return;
     this.#call.fail(PERMISSION_LOST);
     this.#close();
@@ -180,7 +181,8 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   notifyProgress(): number {
     this.#sendCaughtUp();
     for (const watch of this.#byId.values()) {
-      const isDue = watch.wantsProgress && !watch.hadEvent && watch.held.length === 0 && !this.#isPaused;
+      const isDue =
+        watch.wantsProgress && !watch.hadEvent && watch.held.length === 0 && !this.#isBackpressured;
       watch.hadEvent = false;
       const revision = isDue ? (this.#watches.seenThrough(watch.number) ?? 0) : 0;
       const { member } = this.#host;
@@ -191,6 +193,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     return this.#byId.size;
   }
 
+  /** `hasWaited` marks the retry by `#createLater`, and `lagError` is set if the catch-up before it failed. */
   #create(request: WatchCreateRequest, hasWaited = false, lagError: RequestRefusal | null = null): void {
     const { member } = this.#host;
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
@@ -209,6 +212,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       noPut: request.filters.includes(FILTER_TYPE.NOPUT),
       noDelete: request.filters.includes(FILTER_TYPE.NODELETE),
     });
+    // `opened` is the revision at which the watch was created, or else a refusal.
     if (typeof opened !== "number") {
       if (opened.code === "TOO_LARGE") this.#refuse(`raftkv: ${opened.message}`);
       else if (
@@ -266,13 +270,13 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   }
 
   #waitFor(caughtUp: Promise<RequestRefusal | null>, proceed: (error: RequestRefusal | null) => void): void {
-    this.#isWaiting = true;
+    this.#isAwaitingCatchUp = true;
     this.#call.pause();
     caughtUp
       .then((lagError) => {
-        this.#isWaiting = false;
+        this.#isAwaitingCatchUp = false;
         if (!this.#call.isOver) proceed(lagError);
-        return this.#isPaused || this.#isWaiting ? undefined : this.#call.resume();
+        return this.#isBackpressured || this.#isAwaitingCatchUp ? undefined : this.#call.resume();
       })
       .catch((error: unknown) => this.#host.member.node.fail(error));
   }
@@ -349,14 +353,14 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
       if (watch.isMidRevision) continue;
       // The header carries the revision that this watch has reached. Unlike etcd, we do not report the store's latest
       // revision, because a client that resumed from there would skip the events that have not been sent yet.
-      this.#sendHeld(watch, Math.max(watch.heldRevision, seen));
+      this.#sendBuffered(watch, Math.max(watch.heldRevision, seen));
     }
   }
 
-  #sendHeld(watch: OpenWatch, revision: number): void {
+  #sendBuffered(watch: OpenWatch, revision: number): void {
     const { held, id } = watch;
     if (held.length === 0) return;
-    this.#release(watch);
+    this.#clearBuffer(watch);
     const { member } = this.#host;
     const header = member.header(revision);
     if (!watch.wantsFragments) {
@@ -370,19 +374,19 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
 
   /** Sends a response, and stops reading requests while the client is not reading responses (C7). */
   #answer(response: Init<WatchResponse>): void {
-    if (this.#call.send(response) || this.#isPaused) return;
-    this.#isPaused = true;
+    if (this.#call.send(response) || this.#isBackpressured) return;
+    this.#isBackpressured = true;
     this.#call.pause();
   }
 
-  #release(watch: OpenWatch): void {
+  #clearBuffer(watch: OpenWatch): void {
     this.#host.held.bytes -= watch.heldBytes;
     watch.heldBytes = 0;
     watch.held = [];
   }
 
   #forget(watch: OpenWatch): void {
-    this.#release(watch);
+    this.#clearBuffer(watch);
     this.#byId.delete(watch.id);
     this.#byNumber.delete(watch.number);
     this.#notStarted.delete(watch);

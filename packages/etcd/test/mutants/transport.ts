@@ -34,7 +34,12 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
       "this.listBytes > this.#listBytesMax",
       "false",
     ],
-    ["more is sent than the connection's window allows", "http2/sender.ts", "this.#window -= length;", ""],
+    [
+      "more is sent than the connection's window allows",
+      "http2/sender.ts",
+      "this.#connectionWindow -= length;",
+      "",
+    ],
     [
       "requests are handed over while replies lie unread",
       "calls/served-connection.ts",

@@ -34,15 +34,15 @@ export interface WatermarksOptions {
  */
 export class Watermarks {
   readonly #options: WatermarksOptions;
-  readonly #others: Map<string, LogFloor>;
+  readonly #peerWatermarks: Map<string, LogFloor>;
   #own: LogFloor;
-  #isChanged = false;
+  #hasUnsavedChanges = false;
   #savedAtMs: number | null = null;
   #saving = Promise.resolve();
 
   constructor(options: WatermarksOptions) {
     this.#options = options;
-    this.#others = new Map(
+    this.#peerWatermarks = new Map(
       readWatermarks(options.dataDir).map((watermark) => [watermark.serverId, watermark]),
     );
     this.#own = { serverId: options.serverId, term: 0, index: 0 };
@@ -67,11 +67,11 @@ export class Watermarks {
 
   /** Records the watermark that a server reported for itself. */
   heard({ index, serverId, term }: LogFloor): void {
-    const before = this.#others.get(serverId) ?? { serverId, term: 0, index: 0 };
+    const before = this.#peerWatermarks.get(serverId) ?? { serverId, term: 0, index: 0 };
     const watermark = raised(before, term, index);
     if (watermark === before) return;
-    this.#others.set(serverId, watermark);
-    this.#isChanged = true;
+    this.#peerWatermarks.set(serverId, watermark);
+    this.#hasUnsavedChanges = true;
   }
 
   /** Handles the watermarks in a handshake. Returns the evidence if this server has lost state, otherwise null. */
@@ -81,8 +81,8 @@ export class Watermarks {
     serverId: peer,
   }: Pick<PeerIdentity, "floors" | "name" | "serverId">): string | null {
     const { recovered, serverId: own, status } = this.#options;
-    const its = floors.find(({ serverId }) => serverId === peer);
-    if (its !== undefined) this.heard(its);
+    const peerWatermark = floors.find(({ serverId }) => serverId === peer);
+    if (peerWatermark !== undefined) this.heard(peerWatermark);
     const { index = 0, term = 0 } = floors.find(({ serverId }) => serverId === own) ?? {};
     const { currentTerm, lastIndex } = status() ?? recovered;
     if (currentTerm < term) return `it is in term ${currentTerm}, and ${name} remembers it in term ${term}`;
@@ -107,14 +107,14 @@ export class Watermarks {
     const { commitIndex = 0, progress = [] } = status() ?? {};
     for (const { id, matchIndex } of progress)
       if (id !== own) this.heard({ serverId: id, term: 0, index: Math.min(matchIndex, commitIndex) });
-    if (this.#isChanged)
+    if (this.#hasUnsavedChanges)
       this.#saving = this.#saving.then(() => saveWatermarks(dataDir, this.#ofMembers())).catch(onNotSaved);
-    this.#isChanged = false;
+    this.#hasUnsavedChanges = false;
     return this.#saving;
   }
 
   #ofMembers(): LogFloor[] {
-    return [...this.#others.values()].filter(({ serverId }) => this.#options.isMember(serverId));
+    return [...this.#peerWatermarks.values()].filter(({ serverId }) => this.#options.isMember(serverId));
   }
 }
 

@@ -139,7 +139,7 @@ export const MUTANTS: readonly Mutant[] = [
   mutantsIn("group/healing/sources.ts", "group/healing/sources")(
     "R26",
     "a dropped connection makes a healing begin anew",
-    ["if (this.#hasStarted) this.#givenUpAtMs", "if (waitMs < 0) this.#givenUpAtMs"],
+    ["if (this.#hasStreamStarted) this.#giveUpAtMs", "if (waitMs < 0) this.#giveUpAtMs"],
   ),
   healing("S12", "the damaged store serves again after a restart", [
     "const isSaved = saveDamageNote(directory, generation, damage);",

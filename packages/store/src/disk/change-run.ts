@@ -25,8 +25,9 @@ export class ChangeRun {
   #bytes: Buffer = Buffer.alloc(0);
   #from = 0;
   #to = 0;
-  #revisions = 0;
-  #last = 0;
+  #heldBackCount = 0;
+  #lastRevision = 0;
+  /** Whether the first held-back change can be packed, and has a pack's first revision. */
   #mayBePack = false;
   /** The buffer for a pack whose changes are not contiguous in memory. */
   readonly #joined = Buffer.allocUnsafeSlow(PACK_BYTES_MAX);
@@ -45,9 +46,9 @@ export class ChangeRun {
     if (canBePacked && this.#canExtendPack(revision, to - from)) {
       if (bytes === this.#bytes && from === this.#to) this.#to = to;
       else this.#join(ref);
-      this.#superseded[this.#revisions] = superseded;
-      this.#revisions += 1;
-      this.#last = revision;
+      this.#superseded[this.#heldBackCount] = superseded;
+      this.#heldBackCount += 1;
+      this.#lastRevision = revision;
       return;
     }
     // A revision with several changes is never packed. It could have 100,000 changes, and a pack is always read whole.
@@ -57,8 +58,8 @@ export class ChangeRun {
     this.#bytes = bytes;
     this.#from = from;
     this.#to = to;
-    this.#revisions = 1;
-    this.#last = revision;
+    this.#heldBackCount = 1;
+    this.#lastRevision = revision;
     this.#superseded[0] = superseded;
   }
 
@@ -69,7 +70,7 @@ export class ChangeRun {
   }
 
   #endPack(batch: DatabaseBatch): void {
-    if (this.#revisions < PACK_REVISIONS) {
+    if (this.#heldBackCount < PACK_REVISIONS) {
       this.#putEach(batch, false);
       return;
     }
@@ -77,8 +78,8 @@ export class ChangeRun {
     const keyFrom = this.#from + LENGTHS_BYTES;
     copyBytes(this.#bytes, keyFrom, keyFrom + CHANGE_PREFIX_BYTES, key, 0);
     batch.put(key, this.#bytes.subarray(this.#from, this.#to));
-    this.#revisions = 0;
-    const first = this.#last + 1 - PACK_REVISIONS;
+    this.#heldBackCount = 0;
+    const first = this.#lastRevision + 1 - PACK_REVISIONS;
     this.#notes.add(batch, first, this.#to - this.#from, this.#superseded);
   }
 
@@ -96,17 +97,17 @@ export class ChangeRun {
   #canExtendPack(revision: number, bytes: number): boolean {
     return (
       this.#mayBePack &&
-      this.#revisions > 0 &&
-      this.#revisions < PACK_REVISIONS &&
-      revision === this.#last + 1 &&
+      this.#heldBackCount > 0 &&
+      this.#heldBackCount < PACK_REVISIONS &&
+      revision === this.#lastRevision + 1 &&
       this.#to - this.#from + bytes <= PACK_BYTES_MAX
     );
   }
 
   /** Writes the held-back changes unpacked. If `isFollowed` is set, the last change gets the `FOLLOWED` flag. */
   #putEach(batch: DatabaseBatch, isFollowed: boolean): void {
-    if (this.#revisions === 0) return;
-    this.#revisions = 0;
+    if (this.#heldBackCount === 0) return;
+    this.#heldBackCount = 0;
     const ref = this.#ref;
     for (let at = this.#from; at < this.#to; at = ref.to) {
       ref.read(this.#bytes, at);

@@ -43,7 +43,7 @@ export class LevelUpkeep {
   readonly #level: GatedLevel;
   readonly #tables: LevelTables;
   #merges: TableMerge[] = [];
-  #dueFlushes = 0;
+  #inspectAtFlushes = 0;
 
   constructor(level: GatedLevel) {
     this.#level = level;
@@ -51,7 +51,7 @@ export class LevelUpkeep {
   }
 
   get isDue(): boolean {
-    return this.#merges.length > 0 || this.#level.flushes >= this.#dueFlushes;
+    return this.#merges.length > 0 || this.#level.flushes >= this.#inspectAtFlushes;
   }
 
   /**
@@ -73,13 +73,16 @@ export class LevelUpkeep {
     const tables = runs.flat();
     this.#merges = planTableMerges(runs);
     // Inspect again sooner if merges are planned, because they leave small tables and log lines of their own.
-    this.#dueFlushes =
+    this.#inspectAtFlushes =
       this.#level.flushes + TABLES_MIN + (this.#merges.length > 0 ? 0 : tables.length / TABLES_PER_FLUSH);
-    const listed = tables.reduce(
+    const freshManifestBytes = tables.reduce(
       (sum, { largest, smallest }) => sum + smallest.length + largest.length + LISTED_BYTES,
       0,
     );
-    if ((await this.#logsBytes()) <= LOGS_BYTES_MAX + LOGS_RATIO_MAX * listed || !(await hasRoomFor(listed)))
+    if (
+      (await this.#logsBytes()) <= LOGS_BYTES_MAX + LOGS_RATIO_MAX * freshManifestBytes ||
+      !(await hasRoomFor(freshManifestBytes))
+    )
       return;
     await this.#level.reopen(this.#readerOfFiles());
   }
@@ -91,7 +94,7 @@ export class LevelUpkeep {
   async rewrite({ largest, smallest }: KeySpan): Promise<void> {
     const [start, end] = [unusedKeyNear(smallest, 0x00), unusedKeyNear(largest, 0xff)];
     // An older iterator keeps LevelDB from dropping the two deletions before they have reached the deepest level.
-    const older = this.#level.iterator({
+    const olderIterator = this.#level.iterator({
       gte: EMPTY_RANGE.start,
       lt: EMPTY_RANGE.end,
       reverse: false,
@@ -101,15 +104,15 @@ export class LevelUpkeep {
       await this.#level.deleteIsolated([start, end]);
       await this.#level.compactRange(smallest.subarray(0, BOUND_BYTES_MAX), end);
     } finally {
-      await older.close();
+      await olderIterator.close();
     }
   }
 
   async #logsBytes(): Promise<number> {
     const { location } = this.#level;
     const paths = [await manifestPath(location), join(location, "LOG")];
-    const found = await Promise.all(paths.map((path) => stat(path).catch(() => ({ size: 0 }))));
-    return found.reduce((sum, { size }) => sum + size, 0);
+    const fileStats = await Promise.all(paths.map((path) => stat(path).catch(() => ({ size: 0 }))));
+    return fileStats.reduce((sum, { size }) => sum + size, 0);
   }
 
   /**

@@ -36,15 +36,16 @@ export class SnapshotReader {
   readonly #onClosed: () => void;
   readonly #onError: (error: unknown) => unknown;
   readonly #hash = createHash("sha256");
-  readonly #kept = new Map<number, Buffer>();
+  readonly #unreleasedChunks = new Map<number, Buffer>();
   readonly #headMade: Promise<void>;
   /** The unsent part of the head, which is the encoded checkpoint at the start of the snapshot. */
   #head: Buffer = Buffer.alloc(0);
-  #made = 0;
-  #released = 0;
+  #chunksMade = 0;
+  #chunksReleased = 0;
   #records = 0;
   #ended = false;
-  #last: Promise<unknown> = Promise.resolve();
+  /** Resolves when the latest call of `chunk` has ended. The calls run one at a time. */
+  #lastRequest: Promise<unknown> = Promise.resolve();
   #closed = false;
   #failure: Error | null = null;
 
@@ -69,21 +70,21 @@ export class SnapshotReader {
    * @throws LevelDB's errors, including when the store has been closed.
    */
   chunk(number: number): Promise<Buffer | null> {
-    const got = this.#last
+    const request = this.#lastRequest
       .then(() => this.#chunk(number))
       .catch((error: unknown) => {
         throw this.#onError(error);
       });
-    this.#last = got.catch((error: unknown) => {
+    this.#lastRequest = request.catch((error: unknown) => {
       this.#failure ??= asError(error);
     });
-    return got;
+    return request;
   }
 
   /** Frees the chunks below `number`, which must not be requested again. */
   release(number: number): void {
-    for (; this.#released < Math.min(number, this.#made); this.#released += 1) {
-      this.#kept.delete(this.#released);
+    for (; this.#chunksReleased < Math.min(number, this.#chunksMade); this.#chunksReleased += 1) {
+      this.#unreleasedChunks.delete(this.#chunksReleased);
     }
   }
 
@@ -99,8 +100,8 @@ export class SnapshotReader {
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    await this.#last;
-    this.#kept.clear();
+    await this.#lastRequest;
+    this.#unreleasedChunks.clear();
     try {
       await this.#source.close();
     } finally {
@@ -109,30 +110,30 @@ export class SnapshotReader {
   }
 
   async #chunk(number: number): Promise<Buffer | null> {
-    invariant(number >= this.#released, "a released chunk is not requested again");
+    invariant(number >= this.#chunksReleased, "a released chunk is not requested again");
     // After a failure, the records of the failed chunk cannot be read again. Continuing would produce a snapshot that
     // looks valid but lacks them.
     if (this.#failure !== null) throw this.#failure;
-    while (number >= this.#made && !this.#ended && !this.#closed) {
-      const chunk = await this.#make();
-      this.#kept.set(this.#made, chunk);
-      this.#made += 1;
+    while (number >= this.#chunksMade && !this.#ended && !this.#closed) {
+      const chunk = await this.#makeNextChunk();
+      this.#unreleasedChunks.set(this.#chunksMade, chunk);
+      this.#chunksMade += 1;
     }
-    return this.#kept.get(number) ?? null;
+    return this.#unreleasedChunks.get(number) ?? null;
   }
 
-  async #make(): Promise<Buffer> {
+  async #makeNextChunk(): Promise<Buffer> {
     await this.#headMade;
     if (this.#head.length > 0) {
       const piece = this.#head.subarray(0, CHUNK_BYTES_TARGET);
       this.#head = this.#head.subarray(CHUNK_BYTES_TARGET);
-      return this.#hashed(encodeChunk("head", this.#made, piece, this.#isStamped));
+      return this.#hashed(encodeChunk("head", this.#chunksMade, piece, this.#isStamped));
     }
     const body = await this.#source.next();
     if (body === null) return this.#end();
     const { bytes, records } = body;
     this.#records += records;
-    return this.#hashed(encodeChunk("records", this.#made, bytes, this.#isStamped));
+    return this.#hashed(encodeChunk("records", this.#chunksMade, bytes, this.#isStamped));
   }
 
   #hashed(chunk: Buffer): Buffer {
@@ -142,7 +143,12 @@ export class SnapshotReader {
 
   #end(): Buffer {
     this.#ended = true;
-    return encodeChunk("end", this.#made, encodeEnd(this.#records, this.#hash.digest()), this.#isStamped);
+    return encodeChunk(
+      "end",
+      this.#chunksMade,
+      encodeEnd(this.#records, this.#hash.digest()),
+      this.#isStamped,
+    );
   }
 }
 

@@ -26,9 +26,12 @@ export async function receiveSnapshot(
   options: Partial<StoreOptions> & Pick<TablesOptions, "betweenTurns"> = {},
   disk: StoreDisk = REAL_DISK,
 ): Promise<SnapshotWriter> {
-  const usual = storeOptions(options);
-  const forCopy = { ...usual, writeBufferBytes: WRITE_BUFFER_FACTOR * usual.writeBufferBytes };
-  const { database, generation } = await createNextGeneration(directory, forCopy, disk);
+  const usualOptions = storeOptions(options);
+  const copyOptions = {
+    ...usualOptions,
+    writeBufferBytes: WRITE_BUFFER_FACTOR * usualOptions.writeBufferBytes,
+  };
+  const { database, generation } = await createNextGeneration(directory, copyOptions, disk);
   return new SnapshotWriter({ directory, database, generation, disk });
 }
 
@@ -46,7 +49,7 @@ interface Target {
 export class SnapshotWriter {
   readonly #target: Target;
   readonly #check = new SnapshotCheck();
-  #copied: CopiedChanges | null = null;
+  #copiedChanges: CopiedChanges | null = null;
   #closed = false;
 
   constructor(target: Target) {
@@ -86,8 +89,8 @@ export class SnapshotWriter {
         if (isChange(key)) this.#changes().add(batchOf(false), key, value);
         else batchOf(isLatestKey(key)).put(key, value);
       });
-      if (this.#check.complete) this.#copied?.end(batchOf(false));
-      else this.#copied?.pause();
+      if (this.#check.complete) this.#copiedChanges?.end(batchOf(false));
+      else this.#copiedChanges?.pause();
     } catch (error) {
       for (const batch of batches.values()) await batch.close();
       throw error;
@@ -102,9 +105,9 @@ export class SnapshotWriter {
   async finish(change: (head: Checkpoint) => Checkpoint = (same) => same): Promise<Checkpoint> {
     const { database, directory, disk, generation } = this.#target;
     invariant(this.complete && this.#check.head !== null, "a snapshot is finished only after its last chunk");
-    const changed = change(this.#check.head);
-    const empty = this.#changes().emptyUpTo(changed.revision);
-    const head = { ...changed, generation, ...empty.ofCheckpoint(changed.floor) };
+    const adjustedHead = change(this.#check.head);
+    const empty = this.#changes().emptyUpTo(adjustedHead.revision);
+    const head = { ...adjustedHead, generation, ...empty.ofCheckpoint(adjustedHead.floor) };
     await makeAllDurable(database, disk.fileSystem);
     await this.#close();
     await writeIncoming(disk.fileSystem, directory, head);
@@ -119,7 +122,7 @@ export class SnapshotWriter {
 
   #changes(): CopiedChanges {
     invariant(this.#check.head !== null, "the head of a snapshot comes before its records");
-    return (this.#copied ??= new CopiedChanges(this.#check.head));
+    return (this.#copiedChanges ??= new CopiedChanges(this.#check.head));
   }
 
   async #close(): Promise<void> {

@@ -43,18 +43,21 @@ export class JobRun implements Controls {
   #stop: AbortController | null = null;
   /** Whether the end of the job is on its way, or has been committed. */
   #isCommitting = false;
-  #isGone = false;
+  #isEntryGone = false;
   /** Whether the job is no longer this run's to end, because it was removed or the epoch is over. */
   #isVoid = false;
   /** Why the run does not wait for its handler any longer, and whether the attempt then counts. */
-  #cut: { readonly reason: unknown; readonly isFailure: boolean } | null = null;
+  #cutShortBy: { readonly reason: unknown; readonly isFailure: boolean } | null = null;
   /** This is set while the run waits for its handler. */
   #stopWaiting: ((reason: unknown) => void) | null = null;
   #timer: Timer | null = null;
+  /** The delay that the handler passed to `postpone`, or null if it has not called that. */
   #postponedMs: number | null = null;
+  /** The commit's wait for this client's other transactions on the same keys, if any. */
   #deferral: Deferral | null = null;
   #progress: Progress | null = null;
-  #message: JobAttemptMessage | null = null;
+  /** The message for the diagnostics channels, or null if they had no subscriber when the run began. */
+  #diagnostics: JobAttemptMessage | null = null;
   #outcome: JobOutcome = "interrupted";
 
   constructor(epoch: RunContext, entry: Entry) {
@@ -99,15 +102,15 @@ export class JobRun implements Controls {
    * Aborts the handler and stops waiting for it. A commit in flight is awaited first, since it may end the job (C18).
    */
   cutShort(reason: unknown, { isFailure }: { readonly isFailure: boolean }): void {
-    this.#cut ??= { reason, isFailure };
+    this.#cutShortBy ??= { reason, isFailure };
     if (this.#isCommitting) return this.#deferral?.end();
-    (this.#stop ??= new AbortController()).abort(this.#cut.reason);
-    this.#stopWaiting?.(this.#cut.reason);
+    (this.#stop ??= new AbortController()).abort(this.#cutShortBy.reason);
+    this.#stopWaiting?.(this.#cutShortBy.reason);
   }
 
   /** Called when the job's entry is deleted or rewritten. During a commit, that commit is the likely cause. */
   entryGone(): void {
-    this.#isGone = true;
+    this.#isEntryGone = true;
     this.#deferral?.end();
     if (this.#isCommitting || this.#isVoid) return;
     this.abort(new RaftKvError("KEY_NOT_FOUND", "the job was removed"));
@@ -142,24 +145,25 @@ export class JobRun implements Controls {
     } catch (error) {
       this.#leaveHandler();
       this.#epoch.renewals.keepUp();
-      if (this.#message !== null) this.#message.error = error;
-      if (!this.#isVoid) await (this.#cut?.isFailure === false ? this.giveBack() : this.#fail(error));
+      if (this.#diagnostics !== null) this.#diagnostics.error = error;
+      if (!this.#isVoid) await (this.#cutShortBy?.isFailure === false ? this.giveBack() : this.#fail(error));
     }
     void this.#progress?.close();
-    if (this.#message !== null) JOB_END.publish(Object.assign(this.#message, { outcome: this.#outcome }));
+    if (this.#diagnostics !== null)
+      JOB_END.publish(Object.assign(this.#diagnostics, { outcome: this.#outcome }));
   }
 
   #begin(): void {
     const { context, timeLimitMs } = this.#epoch;
     if (timeLimitMs !== null) {
-      const late = () =>
+      const timeoutError = () =>
         new RaftKvError("TIMEOUT", `the attempt has reached its time limit of ${timeLimitMs} ms`);
-      this.#timer = setTimeout(() => this.cutShort(late(), { isFailure: true }), timeLimitMs);
+      this.#timer = setTimeout(() => this.cutShort(timeoutError(), { isFailure: true }), timeLimitMs);
     }
     if (!JOB_START.hasSubscribers && !JOB_END.hasSubscribers) return;
     const { attempt, id, stored } = this.#job;
     const [queue, trace] = [context.name, { ...stored.extras?.trace }];
-    this.#message = {
+    this.#diagnostics = {
       queue,
       id,
       attempt,
@@ -168,7 +172,7 @@ export class JobRun implements Controls {
       outcome: null,
       error: undefined,
     };
-    JOB_START.publish(this.#message);
+    JOB_START.publish(this.#diagnostics);
   }
 
   #leaveHandler(): void {
@@ -184,7 +188,7 @@ export class JobRun implements Controls {
       // The data is parsed for each run, because a handler may change it.
       const job = new HandlerJob(this.#job, decodeJson(data, schema, "the job's data"), this);
       renewals.keepUp();
-      return this.#message === null ? handler(job, tx) : this.#message.around(() => handler(job, tx));
+      return this.#diagnostics === null ? handler(job, tx) : this.#diagnostics.around(() => handler(job, tx));
     };
     return transact(context.stm, call, {
       timeoutMs: CONFLICTS_MS,
@@ -209,17 +213,17 @@ export class JobRun implements Controls {
     this.#isCommitting = true;
     try {
       if (delayMs === null && giveWay !== null && (await (this.#deferral = giveWay()).isOutdated)) {
-        this.#resume();
+        this.#applyInterruptions();
         return false;
       }
       const ending = await (delayMs === null
         ? this.#job.finish(tx, changes, result)
         : this.#job.postpone(delayMs));
       if (ending === "committed") this.#outcome = delayMs === null ? "done" : "postponed";
-      if (ending === "conflict") this.#resume();
+      if (ending === "conflict") this.#applyInterruptions();
       return ending !== "conflict";
     } catch (error) {
-      this.#resume();
+      this.#applyInterruptions();
       throw error;
     }
   }
@@ -240,7 +244,7 @@ export class JobRun implements Controls {
       return (await end()) === "committed";
     } catch (error) {
       // Only the end of the lease can now return the job to the queue.
-      if (!this.#isGone) this.#epoch.abandon(error);
+      if (!this.#isEntryGone) this.#epoch.abandon(error);
       return false;
     }
   }
@@ -251,9 +255,9 @@ export class JobRun implements Controls {
   }
 
   /** Applies the interruptions that were deferred during a commit that has failed. */
-  #resume(): void {
+  #applyInterruptions(): void {
     [this.#isCommitting, this.#deferral] = [false, null];
-    if (this.#isGone) this.entryGone();
-    if (this.#cut !== null) this.cutShort(this.#cut.reason, this.#cut);
+    if (this.#isEntryGone) this.entryGone();
+    if (this.#cutShortBy !== null) this.cutShort(this.#cutShortBy.reason, this.#cutShortBy);
   }
 }

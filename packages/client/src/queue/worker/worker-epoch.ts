@@ -56,6 +56,9 @@ function notReturned(): RaftKvError {
  * - `Starter` runs their handlers.
  *
  * The epoch also adds the jobs of due schedules, and recovers "orphans", the claims of dead workers.
+ *
+ * It ends in one of two ways. After `drain`, it claims nothing more, and `#finish` runs once its jobs have ended. If it
+ * loses its lease or cannot go on, `#abandon` ends it at once. Both abort `#stop`.
  */
 export class WorkerEpoch {
   /** Resolves when the lease is lost or given up, or when the jobs are finished after `drain`. */
@@ -70,20 +73,24 @@ export class WorkerEpoch {
   readonly #isolation: Isolation;
   readonly #permits: Permits | null;
   readonly #starter: Starter;
+  /** Null while no watch is running. */
   #view: View | null = null;
+  /** Whether `#follow` is reading a view or watching it. */
   #isFollowing = false;
   #mayHaveOrphans = false;
   #failures = 0;
+  /** The epoch looks for no new work before this time, after a failure or while it hesitates to claim. */
   #restUntilMs = 0;
   /** Whether the queue is paused. It is kept here so that it stays known while `#view` is null. */
   #isPaused = false;
   #isPauseIgnored = false;
+  /** Whether the next claim has already had its random wait. */
   #hasHesitated = false;
   #isReadingClock = false;
   #isDraining = false;
   /** Set once the `graceMs` of `close` has passed. It limits the time for returning the jobs. */
   #deadline: Timer | null = null;
-  #isScheduled = false;
+  #isAdvanceScheduled = false;
   #timer: Timer | null = null;
   #wakeAtMs = Infinity;
 
@@ -126,10 +133,10 @@ export class WorkerEpoch {
 
   /** Everything that happens in one event-loop turn is dealt with together, so that claims come in batches. */
   wake(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
+    if (this.#isAdvanceScheduled) return;
+    this.#isAdvanceScheduled = true;
     setImmediate(() => {
-      this.#isScheduled = false;
+      this.#isAdvanceScheduled = false;
       this.#advance();
     });
   }
@@ -146,12 +153,13 @@ export class WorkerEpoch {
       return void this.#finish();
     const restMs = this.#restUntilMs - performance.now();
     if (restMs > 0) this.#wakeIn(restMs);
-    else if (!this.#isFollowing) this.#await(this.#follow());
-    else if (this.#view !== null) this.#attend(this.#view);
+    else if (!this.#isFollowing) this.#wakeAfter(this.#follow());
+    else if (this.#view !== null) this.#findWork(this.#view);
   }
 
-  #attend(view: View): void {
+  #findWork(view: View): void {
     if (this.#mayHaveOrphans && !this.#isDraining) this.#recoverOrphans(view);
+    // Asking for no further jobs gives the spare permits back.
     if (this.#isPaused || this.#isDraining) return void this.#permitted(0);
     const { backlog, scheduleRunner } = view;
     const nowMs = this.#shared.context.clock.earliestMs;
@@ -166,12 +174,12 @@ export class WorkerEpoch {
     const { contention, undecided } = this.#claimedJobs;
     let room = concurrency - undecided - this.#starter.pending;
     for (const run of this.#running.runs) if (!run.isEnding) room -= 1;
-    const fitting = Math.max(1, Math.floor(context.limits().valueBytes / CLAIM_BYTES_PER_ENTRY));
-    const places = Math.max(0, Math.min(room, fitting, CLAIM_ENTRIES_MAX));
+    const entriesPerValue = Math.max(1, Math.floor(context.limits().valueBytes / CLAIM_BYTES_PER_ENTRY));
+    const places = Math.max(0, Math.min(room, entriesPerValue, CLAIM_ENTRIES_MAX));
     const spread = contention.spread(Math.max(places, 1));
     const read = (wanted: number): void => {
       for (const reading of backlog.read(wanted, nowMs, { signal, timeoutMs: READ_TIMEOUT_MS }))
-        this.#await(reading);
+        this.#wakeAfter(reading);
     };
     read(spread + READ_AHEAD);
     const due = backlog.countDue(nowMs);
@@ -205,14 +213,14 @@ export class WorkerEpoch {
   /** Returns how many of `wanted` further jobs the rate allows now, and asks for permits or gives them back. */
   #permitted(wanted: number): number {
     if (this.#permits === null) return wanted;
-    const held = this.#claimedJobs.undecided + this.#starter.pending;
-    const returning = this.#permits.giveBack(held + wanted);
-    if (returning !== null) this.#await(returning);
-    const spare = this.#permits.available - held;
+    const unstartedJobs = this.#claimedJobs.undecided + this.#starter.pending;
+    const returning = this.#permits.giveBack(unstartedJobs + wanted);
+    if (returning !== null) this.#wakeAfter(returning);
+    const spare = this.#permits.available - unstartedJobs;
     if (spare >= wanted || this.#isPaused) return wanted;
     const waitMs = this.#permits.waitMs({ isHolding: this.#starter.pending > 0 });
     const asking = waitMs > 0 ? null : this.#permits.ask(wanted - spare);
-    if (asking !== null) this.#await(asking);
+    if (asking !== null) this.#wakeAfter(asking);
     if (waitMs > 0) this.#wakeIn(waitMs);
     return Math.max(0, spare);
   }
@@ -225,7 +233,7 @@ export class WorkerEpoch {
     if (clock.isFresh) return this.#wakeIn(ms);
     if (this.#isReadingClock) return;
     this.#isReadingClock = true;
-    this.#await(clock.refresh().finally(() => (this.#isReadingClock = false)));
+    this.#wakeAfter(clock.refresh().finally(() => (this.#isReadingClock = false)));
   }
 
   async #claim(entries: readonly Entry[]): Promise<void> {
@@ -242,7 +250,7 @@ export class WorkerEpoch {
     const { claims, recovering } = view;
     this.#mayHaveOrphans = false;
     for (const claim of claims.all())
-      if (!claims.isAlive(claim.epoch) && !recovering.has(claim)) this.#await(this.#recover(view, claim));
+      if (!claims.isAlive(claim.epoch) && !recovering.has(claim)) this.#wakeAfter(this.#recover(view, claim));
   }
 
   /** Returns the jobs of a dead worker's claim to the queue, and then deletes the claim. */
@@ -290,13 +298,13 @@ export class WorkerEpoch {
   async #readView(): Promise<View> {
     const { context, signal } = this.#shared;
     const claims = await Claims.read(context, { signal, timeoutMs: READ_TIMEOUT_MS });
-    const then = { signal, revision: claims.revision };
-    const scheduleRunner = await ScheduleRunner.read(this.#shared, then);
-    const own = this.#claimedJobs.entries();
-    const versions = own.map(({ version }) => version);
-    const left = await readVersions(context, versions, then);
-    const names = new Set(left.map(({ name }) => name));
-    for (const { name } of own) if (!names.has(name)) this.#claimedJobs.changed(name, claims.revision);
+    const atRevision = { signal, revision: claims.revision };
+    const scheduleRunner = await ScheduleRunner.read(this.#shared, atRevision);
+    const ownEntries = this.#claimedJobs.entries();
+    const versions = ownEntries.map(({ version }) => version);
+    const survivors = await readVersions(context, versions, atRevision);
+    const names = new Set(survivors.map(({ name }) => name));
+    for (const { name } of ownEntries) if (!names.has(name)) this.#claimedJobs.changed(name, claims.revision);
     // A promotion may have begun while no watch was running.
     for (const name of names) this.#claimedJobs.delayed(name, claims.revision);
     for (const claim of claims.all()) this.#claimedJobs.claimed(claim);
@@ -333,7 +341,7 @@ export class WorkerEpoch {
     this.wake();
   }
 
-  #await(request: Promise<void>): void {
+  #wakeAfter(request: Promise<void>): void {
     request.then(
       () => this.wake(),
       (error: unknown) => this.#failed(error),

@@ -20,10 +20,11 @@ export interface SourcesOptions {
 export class Sources {
   readonly #options: SourcesOptions;
   readonly #tried = new Set<ServerId>();
+  /** The member whose snapshot is awaited, or null if another may be asked. */
   #current: ServerId | null = null;
   #askedMs = -Infinity;
-  #givenUpAtMs = 0;
-  #hasStarted = false;
+  #giveUpAtMs = 0;
+  #hasStreamStarted = false;
   #idleFactor = 1;
 
   constructor(options: SourcesOptions) {
@@ -33,34 +34,34 @@ export class Sources {
   /** Returns the member to ask now, or null while the previous request has not timed out. */
   next(nowMs: number): ServerId | null {
     if (nowMs - this.#askedMs < PAUSE_MS) return null;
-    if (this.#current !== null && nowMs < this.#givenUpAtMs) return null;
+    if (this.#current !== null && nowMs < this.#giveUpAtMs) return null;
     // A sender with a low bandwidth limit can pause between two chunks for longer than the idle timeout. Every other
     // sender would pause too, so the timeout doubles until a stream gets through.
-    if (this.#current !== null && this.#hasStarted)
+    if (this.#current !== null && this.#hasStreamStarted)
       this.#idleFactor = Math.min(2 * this.#idleFactor, IDLE_FACTOR_MAX);
-    this.#hasStarted = false;
+    this.#hasStreamStarted = false;
     const members = this.#options.members();
     if (members.every((member) => this.#tried.has(member))) this.#tried.clear();
-    const left = members.filter((member) => !this.#tried.has(member));
+    const untriedMembers = members.filter((member) => !this.#tried.has(member));
     const leader = this.#options.leader();
-    this.#current = left.find((member) => member === leader) ?? left[0] ?? null;
+    this.#current = untriedMembers.find((member) => member === leader) ?? untriedMembers[0] ?? null;
     if (this.#current !== null) this.#tried.add(this.#current);
     this.#askedMs = nowMs;
-    this.#givenUpAtMs = nowMs + ANSWER_MS;
+    this.#giveUpAtMs = nowMs + ANSWER_MS;
     return this.#current;
   }
 
   heard(from: ServerId, nowMs: number): void {
     if (from !== this.#current) return;
-    this.#hasStarted = true;
-    this.#givenUpAtMs = nowMs + this.#idleFactor * this.#options.idleMs;
+    this.#hasStreamStarted = true;
+    this.#giveUpAtMs = nowMs + this.#idleFactor * this.#options.idleMs;
   }
 
   /** A stream that has started resumes over the next connection, so its sender gets some time to return. */
   disconnected(from: ServerId, nowMs: number): void {
     if (from !== this.#current) return;
     const waitMs = senderTimeoutMs({ ranMs: nowMs - this.#askedMs, idleMs: this.#options.idleMs });
-    if (this.#hasStarted) this.#givenUpAtMs = Math.min(this.#givenUpAtMs, nowMs + waitMs);
+    if (this.#hasStreamStarted) this.#giveUpAtMs = Math.min(this.#giveUpAtMs, nowMs + waitMs);
     else this.lost(from);
   }
 

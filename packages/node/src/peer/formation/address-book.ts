@@ -12,16 +12,16 @@ import type { InitialMember } from "../../settings/options.js";
  */
 export class AddressBook {
   /** The addresses in the current `--initial-cluster`, by name. */
-  readonly #listed: ReadonlyMap<string, string>;
+  readonly #initialAddresses: ReadonlyMap<string, string>;
   /** The addresses that members advertise, by server id. */
   readonly #advertised = new Map<string, string>();
   /** By server id: the address at which this node last reached a member, and the address that the member advertised. */
   readonly #reached = new Map<string, { readonly address: string; readonly said: string }>();
   /** The member list that each member reported, by the reporter's server id. */
-  readonly #reported = new Map<string, readonly PeerMember[]>();
+  readonly #reportedLists = new Map<string, readonly PeerMember[]>();
 
   constructor(initialCluster: readonly InitialMember[]) {
-    this.#listed = new Map(initialCluster.map((member) => [member.name, formatHostPort(member)]));
+    this.#initialAddresses = new Map(initialCluster.map((member) => [member.name, formatHostPort(member)]));
   }
 
   /**
@@ -34,7 +34,7 @@ export class AddressBook {
     else this.#advertised.delete(peer.serverId);
     // A member that has moved reveals its new address by dialling this node. That fails only if this node has moved
     // too, so only then are the addresses that the peer reports for other members needed.
-    if (mayHaveMoved(own)) this.#reported.set(peer.serverId, peer.members);
+    if (mayHaveMoved(own)) this.#reportedLists.set(peer.serverId, peer.members);
   }
 
   /** Returns the address that a server advertises, or null if it has not connected or has not moved. */
@@ -59,13 +59,15 @@ export class AddressBook {
   /** Returns a member's alternative addresses, but only if its id is known, as any node could claim its name. */
   elsewhere({ name, peer, serverId }: PeerMember): string[] {
     if (serverId === null) return [];
-    const reported = [...this.#reported.values()].flat().filter((member) => member.serverId === serverId);
-    const all = [
+    const reported = [...this.#reportedLists.values()]
+      .flat()
+      .filter((member) => member.serverId === serverId);
+    const candidates = [
       this.#advertised.get(serverId),
-      this.#listed.get(name),
+      this.#initialAddresses.get(name),
       ...reported.map((member) => member.peer),
     ];
-    return [...new Set(all)].filter(
+    return [...new Set(candidates)].filter(
       (address): address is string => address !== undefined && address !== peer,
     );
   }

@@ -20,9 +20,10 @@ const STARTING_OVER: PeerRefusal = {
  * not abandon a cluster that needs its vote.
  */
 export class Founding {
+  /** The round that this node wants to be in. It equals the record's round until the node gives up on that. */
   #nextRound: number;
   /** The round to which each founder wants to move, by name. */
-  readonly #wanted = new Map<string, number>();
+  readonly #nextRoundByName = new Map<string, number>();
   /** The names of the peers that belonged to a cluster at their last handshake. */
   readonly #inCluster = new Set<string>();
 
@@ -49,7 +50,7 @@ export class Founding {
    * server at the listed address, with which the other founders may have started the next round.
    */
   trustsCaller(record: NodeRecord, { name }: PeerIdentity): boolean {
-    this.#wanted.delete(name);
+    this.#nextRoundByName.delete(name);
     return !this.hasGivenUp(record);
   }
 
@@ -58,7 +59,7 @@ export class Founding {
     const isEmpty = record.clusterId === null && record.restored === null;
     if (!isEmpty || peer.clusterId === null || lists(peer, record)) return false;
     this.#inCluster.add(peer.name);
-    this.#wanted.delete(peer.name);
+    this.#nextRoundByName.delete(peer.name);
     return true;
   }
 
@@ -74,7 +75,7 @@ export class Founding {
     this.#inCluster.delete(name);
     const isInConflict = refusal?.code === "IDENTITY_CHANGED";
     if (auto === undefined || (refusal !== null && !isInConflict)) return refusal;
-    this.#wanted.set(name, auto.nextRound);
+    this.#nextRoundByName.set(name, auto.nextRound);
     const isSameRound = auto.round === round;
     this.#nextRound = Math.max(this.#nextRound, auto.nextRound, isSameRound && isInConflict ? round + 1 : 0);
     return isSameRound && this.#nextRound === round ? null : STARTING_OVER;
@@ -82,13 +83,15 @@ export class Founding {
 
   /** Returns the record for the next round once all founders have given up on this one, otherwise null. */
   renewed(record: NodeRecord): NodeRecord | null {
-    const { members, name: own, round = 0 } = record;
+    const { members, name: ownName, round = 0 } = record;
     const agrees = (name: string): boolean =>
-      name === own || (this.#wanted.get(name) ?? 0) >= this.#nextRound;
+      name === ownName || (this.#nextRoundByName.get(name) ?? 0) >= this.#nextRound;
     if (this.#nextRound === round || this.seesCluster || !members.every(({ name }) => agrees(name)))
       return null;
-    const unknown = members.map((member) => (member.name === own ? member : { ...member, serverId: null }));
-    return { ...record, round: this.#nextRound, members: unknown, former: [] };
+    const withoutPeerIds = members.map((member) =>
+      member.name === ownName ? member : { ...member, serverId: null },
+    );
+    return { ...record, round: this.#nextRound, members: withoutPeerIds, former: [] };
   }
 }
 

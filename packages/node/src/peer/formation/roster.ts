@@ -91,9 +91,9 @@ export class Roster {
    * member list learned from peers is ignored. A node replays such old configurations while it catches up.
    */
   configured(configuration: Configuration, index: number, isCommitted: boolean): void {
-    const own = serverId(this.#record.serverId);
-    if (isCommitted) this.isVoter = configuration.voters.includes(own);
-    this.voters = configuration.voters.includes(own) ? configuration.voters.length : 0;
+    const ownId = serverId(this.#record.serverId);
+    if (isCommitted) this.isVoter = configuration.voters.includes(ownId);
+    this.voters = configuration.voters.includes(ownId) ? configuration.voters.length : 0;
     const directory = configuration.directory ?? null;
     if (directory === null) {
       this.#forgetUncommitted();
@@ -101,7 +101,7 @@ export class Roster {
     }
     if (isCommitted) {
       this.#removed = new Set(directory.removed);
-      if (directory.removed.includes(own)) {
+      if (directory.removed.includes(ownId)) {
         this.#context.onRemoved();
         return;
       }

@@ -21,7 +21,7 @@ export class Successors {
   /** By member name: the successor's id, the id of the server that it would replace, and when it last answered. */
   readonly #answers = new Map<string, { readonly id: string; readonly of: string; readonly atMs: number }>();
   /** The times of the first and the latest handshake of each empty server that is still running, by server id. */
-  readonly #met = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
+  readonly #handshakeTimes = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
 
   constructor(whyNotReplaced: WhyNotReplaced) {
     this.#whyNotReplaced = whyNotReplaced;
@@ -57,9 +57,10 @@ export class Successors {
   /** Returns for how many milliseconds the server has kept repeating its handshake. */
   #noteHandshake(id: string): number {
     const nowMs = performance.now();
-    for (const [other, { lastMs }] of this.#met) if (nowMs - lastMs >= FRESH_MS) this.#met.delete(other);
-    const firstMs = this.#met.get(id)?.firstMs ?? nowMs;
-    this.#met.set(id, { firstMs, lastMs: nowMs });
+    for (const [other, { lastMs }] of this.#handshakeTimes)
+      if (nowMs - lastMs >= FRESH_MS) this.#handshakeTimes.delete(other);
+    const firstMs = this.#handshakeTimes.get(id)?.firstMs ?? nowMs;
+    this.#handshakeTimes.set(id, { firstMs, lastMs: nowMs });
     return nowMs - firstMs;
   }
 }

@@ -135,8 +135,8 @@ export const AUTO_MUTANTS: readonly Mutant[] = [
     rule: "R30",
     says: "/voting counts a learner as a voter",
     file: "node/src/peer/formation/roster.ts",
-    original: "isVoter = configuration.voters.includes(own)",
-    replacement: "isVoter = [...configuration.voters, ...configuration.learners].includes(own)",
+    original: "isVoter = configuration.voters.includes(ownId)",
+    replacement: "isVoter = [...configuration.voters, ...configuration.learners].includes(ownId)",
     tests: REPLACEMENT,
   },
 ];
