@@ -21,10 +21,10 @@ export class Gate {
   readonly #member: LocalMember;
   readonly #leaderRequiredStreams = new Set<Call<unknown>>();
   /** New streams that are held until a leader is known, because their first read would otherwise fail. */
-  readonly #deferred = new Map<Call<unknown>, () => void>();
+  readonly #streamsAwaitingLeader = new Map<Call<unknown>, () => void>();
   /** The last time a leader was known, or null before the first tick. */
   #leaderSeenMs: number | null = null;
-  #isLeaderLost = false;
+  #isGraceOver = false;
   #nextCheckMs = 0;
   #isLearner = false;
   #hasLeader = false;
@@ -44,12 +44,14 @@ export class Gate {
     return {
       ...route,
       handle: (request, call) => {
-        const isPlain = this.#hasLeader && !this.#isLearner;
-        const refusal = isPlain ? null : this.#refusalOf(call, isStream, isAllowedOnLearner(request));
+        const isVoterWithLeader = this.#hasLeader && !this.#isLearner;
+        const refusal = isVoterWithLeader
+          ? null
+          : this.#refusalOf(call, isStream, isAllowedOnLearner(request));
         if (isStream && requiresLeader(call)) this.#leaderRequiredStreams.add(call);
         if (refusal !== null) call.fail(refusal);
         else if (isStream && this.#leaderSeenMs !== null && this.#lacksLeader(call))
-          this.#deferred.set(call, () => handle(request, call));
+          this.#streamsAwaitingLeader.set(call, () => handle(request, call));
         else handle(request, call);
       },
     };
@@ -63,26 +65,27 @@ export class Gate {
     const { options } = this.#member.node;
     this.leaderChanged();
     if (this.#hasLeader || this.#leaderSeenMs === null) this.#leaderSeenMs = nowMs;
-    this.#isLeaderLost = nowMs - this.#leaderSeenMs > ELECTIONS_WITHOUT_LEADER * options.electionTimeoutMs;
-    if (this.#hasLeader && this.#deferred.size > 0) this.#beginDeferred();
+    this.#isGraceOver = nowMs - this.#leaderSeenMs > ELECTIONS_WITHOUT_LEADER * options.electionTimeoutMs;
+    if (this.#hasLeader && this.#streamsAwaitingLeader.size > 0) this.#beginWaitingStreams();
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + CHECK_INTERVAL_MS;
     this.#refreshRole();
     for (const call of this.#leaderRequiredStreams) {
-      if (this.#isLeaderLost && !call.isOver) {
+      if (this.#isGraceOver && !call.isOver) {
+        // `fail` does not call `onCancel`, but the stream's handler needs that call to clean up.
         const { onCancel } = call;
         call.fail(NO_LEADER);
         onCancel?.();
       }
       if (!call.isOver) continue;
       this.#leaderRequiredStreams.delete(call);
-      this.#deferred.delete(call);
+      this.#streamsAwaitingLeader.delete(call);
     }
   }
 
-  #beginDeferred(): void {
-    for (const [call, begin] of this.#deferred) {
-      this.#deferred.delete(call);
+  #beginWaitingStreams(): void {
+    for (const [call, begin] of this.#streamsAwaitingLeader) {
+      this.#streamsAwaitingLeader.delete(call);
       try {
         if (!call.isOver) begin();
       } catch (error) {
@@ -105,7 +108,7 @@ export class Gate {
     // Refresh the cached role before rejecting the call, because this member may have just been promoted.
     if (this.#isLearner) this.#refreshRole();
     if (this.#isLearner && !isAllowedOnLearner) return NOT_FOR_LEARNER;
-    const hasGrace = isStream && !this.#isLeaderLost;
+    const hasGrace = isStream && !this.#isGraceOver;
     return !hasGrace && this.#lacksLeader(call) ? NO_LEADER : null;
   }
 
@@ -115,6 +118,6 @@ export class Gate {
 
   #refreshRole(): void {
     const { node } = this.#member;
-    this.#isLearner = node.members().some((one) => one.serverId === node.serverId && isLearnerToEtcd(one));
+    this.#isLearner = node.members().some((info) => info.serverId === node.serverId && isLearnerToEtcd(info));
   }
 }

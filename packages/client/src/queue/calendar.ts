@@ -3,7 +3,7 @@ import type { CronTimes } from "./cron.js";
 import { Declarations } from "./declarations.js";
 
 const USES_PER_TURN = 16;
-const NEXT_MAX = 16_384;
+const ANSWERS_MAX = 16_384;
 
 export interface Expression {
   readonly cron: string;
@@ -23,39 +23,44 @@ export class Calendar {
   /**
    * For each expression, the latest question to `after` and its answer, which is valid for all times between the two.
    */
-  readonly #next = new Map<string, Promise<readonly [afterMs: number, nextMs: number | null]>>();
+  readonly #latestAnswers = new Map<string, Promise<readonly [afterMs: number, nextMs: number | null]>>();
   /** The end of the chain of computations. */
-  #last: Promise<unknown> = Promise.resolve();
-  #uses = 0;
+  #chainEnd: Promise<unknown> = Promise.resolve();
+  #cacheHits = 0;
 
   /** Runs `compute` with the parsed expression, after all earlier calls. @throws {RaftKvError} INVALID_ARGUMENT. */
   use<T>(expression: Expression, compute: (times: CronTimes) => T | Promise<T>): Promise<T> {
     // A promise that has waited long is garbage-collected late, so it must not resolve with the parsed expression.
-    const result = this.#last.then(async () => compute(await this.#timesOf(expression)));
-    this.#last = result.catch(() => {});
+    const result = this.#chainEnd.then(async () => compute(await this.#timesOf(expression)));
+    this.#chainEnd = result.catch(() => {});
     return result;
   }
 
   /** Returns the first time after `ms`. Schedules that are declared together share one parse of each expression. */
   async after(expression: Expression, ms: number): Promise<number | null> {
     const key = textOf(expression);
-    for (let known = this.#next.get(key); known !== undefined; known = this.#next.get(key)) {
-      const [afterMs, nextMs] = await known;
+    // Another call may store a newer answer during the wait. That one is tried too before anything is computed.
+    for (
+      let answer = this.#latestAnswers.get(key);
+      answer !== undefined;
+      answer = this.#latestAnswers.get(key)
+    ) {
+      const [afterMs, nextMs] = await answer;
       if (afterMs <= ms && ms < (nextMs ?? Infinity)) return nextMs;
-      if (known === this.#next.get(key)) break;
+      if (answer === this.#latestAnswers.get(key)) break;
     }
-    if (this.#next.size >= NEXT_MAX) this.#next.clear();
+    if (this.#latestAnswers.size >= ANSWERS_MAX) this.#latestAnswers.clear();
     const computed = this.use(expression, (times) => [ms, times.after(ms)] as const);
-    this.#next.set(key, computed);
+    this.#latestAnswers.set(key, computed);
     return (await computed)[1];
   }
 
   async #timesOf(expression: Expression): Promise<CronTimes> {
     const key = textOf(expression);
-    const known = this.#parsed?.key === key ? this.#parsed.times : undefined;
-    if (known === undefined) this.#parsed = null;
-    if (known === undefined || (this.#uses += 1) % USES_PER_TURN === 0) await nextTurn();
-    if (known !== undefined) return known;
+    const cachedTimes = this.#parsed?.key === key ? this.#parsed.times : undefined;
+    if (cachedTimes === undefined) this.#parsed = null;
+    if (cachedTimes === undefined || (this.#cacheHits += 1) % USES_PER_TURN === 0) await nextTurn();
+    if (cachedTimes !== undefined) return cachedTimes;
     const times = new (await import("./cron.js")).CronTimes(expression);
     this.#parsed = { key, times };
     return times;

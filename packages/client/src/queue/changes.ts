@@ -21,7 +21,7 @@ import { nameAfter, nameInLine } from "./lines.js";
 const REMOVAL_OPERATIONS = 8;
 const PAGE = 128;
 /** The TTL of the key that blocks a job during its promotion. An interrupted promotion delays the job this long. */
-const HOLD = { ttlSeconds: 30 };
+const BLOCK_TTL = { ttlSeconds: 30 };
 
 /** Pauses the queue. It fails if a worker of 0.3.0 is running, which would silently ignore the pause (C18). */
 export async function pauseQueue(context: QueueContext, options: RequestOptions): Promise<void> {
@@ -119,32 +119,33 @@ export async function promoteJob(
   options: RequestOptions,
 ): Promise<boolean> {
   const { client, clock, layout } = context;
-  let ownHold: string | null = null;
+  // The key of step 1, once this call has written it. Every `break` gives up, and the key is then deleted again.
+  let ownBlockKey: string | null = null;
   for (;;) {
     const name = (await client.get(layout.job + id, options))?.text() ?? id;
-    const both = client.txn().then(get(layout.due + name), get(layout.delay + name));
-    const [kv = null, delay = null] = (await both.commit(options)).results.map(found);
+    const readEntryAndDelay = client.txn().then(get(layout.due + name), get(layout.delay + name));
+    const [kv = null, delay = null] = (await readEntryAndDelay.commit(options)).results.map(found);
     if (kv === null) break;
     const job = decodeJob(kv.value);
     if ((job.id ?? name) !== id) break;
     if (job.isDamaged === true) throw damagedJob(id);
-    const [entry, holdKey] = [entryOf(name, kv), layout.delay + name];
+    const [entry, blockKey] = [entryOf(name, kv), layout.delay + name];
     const ifUnchanged = client.txn().if(compare(kv.key).modRevision.equals(kv.modRevision));
     // Workers ignore a key under `delay` that is older than the entry's version, so such a key is written again.
     if (delay === null || delay.modRevision < kv.modRevision) {
       if (dueMsOf(name) <= (await timeOf(context, options))) break;
-      await ifUnchanged.then(put(holdKey, "", HOLD)).commit(options);
-      ownHold = holdKey;
+      await ifUnchanged.then(put(blockKey, "", BLOCK_TTL)).commit(options);
+      ownBlockKey = blockKey;
       continue;
     }
     if ((await Claims.read(context, options)).holderOf(entry.version) !== null) break;
     const { succeeded } = await ifUnchanged
-      .if(compare(holdKey).createRevision.equals(delay.createRevision))
+      .if(compare(blockKey).createRevision.equals(delay.createRevision))
       .then(...promotion(layout, entry, nameAfter(clock, 0, job.extras)))
       .commit(options);
     if (succeeded) return true;
   }
-  if (ownHold !== null) await deleteKey(context, ownHold, options);
+  if (ownBlockKey !== null) await deleteKey(context, ownBlockKey, options);
   return false;
 }
 
@@ -159,9 +160,10 @@ export async function removeJob(
       .txn()
       .then(get(layout.job + id), get(layout.due + id), get(layout.result + id, { keysOnly: true }))
       .commit(options);
-    const [pointer, first] = [found(results[0]), found(results[1])];
+    const [pointer, firstEntry] = [found(results[0]), found(results[1])];
     // A job without a key under `job` is still in its first entry, whose name is the id.
-    const kv = pointer ?? (first !== null && decodeJob(first.value).id === null ? first : null);
+    const kv =
+      pointer ?? (firstEntry !== null && decodeJob(firstEntry.value).id === null ? firstEntry : null);
     if (kv === null) return found(results[2]) !== null && deleteKey(context, layout.result + id, options);
     const { succeeded } = await client
       .txn()
@@ -199,11 +201,11 @@ export async function purgeJobs(
   for (const prefix of which === "all" ? [layout.due, layout.dead] : [layout.dead]) {
     for await (const { entries } of pages(client, prefixed(prefix), { ...options, limit })) {
       const removals = entries.map(({ key, value }) => {
-        const rest = key.slice(prefix.length);
+        const nameOrId = key.slice(prefix.length);
         const keys =
           prefix === layout.due
-            ? removal(layout, decodeJob(value).id ?? rest, rest)
-            : removal(layout, rest, "");
+            ? removal(layout, decodeJob(value).id ?? nameOrId, nameOrId)
+            : removal(layout, nameOrId, "");
         return txn()
           .if(compare(key).version.greaterThan(0))
           .then(...keys);

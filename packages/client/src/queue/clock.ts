@@ -25,6 +25,7 @@ interface Reading {
   readonly sentAt: number;
   readonly receivedAt: number;
   readonly staleAt: number;
+  /** The wall clock minus the monotonic clock, when the reply arrived. */
   readonly wallOffsetMs: number;
 }
 
@@ -36,8 +37,8 @@ export class ClusterClock {
   readonly #stream: Stream<string>;
   readonly #tag = randomBytes(8).toString("hex");
   #reading: Reading | null = null;
-  #pending: Promise<void> | null = null;
-  #order = 0;
+  #pendingRead: Promise<void> | null = null;
+  #lastOrder = 0;
 
   constructor(stream: Stream<string>) {
     this.#stream = stream;
@@ -58,6 +59,7 @@ export class ClusterClock {
   /** A time that the cluster has not passed, provided that the reading is fresh. */
   get latestMs(): number {
     if (this.#reading === null) return 0;
+    // The timestamp was taken at `sentAt` at the earliest. The 1 covers its rounding to whole milliseconds.
     return Math.ceil(this.#reading.clusterMs + 1 + (performance.now() - this.#reading.sentAt) * (1 + DRIFT));
   }
 
@@ -74,15 +76,15 @@ export class ClusterClock {
 
   nameAt(dueMs: number): string {
     // The wall clock only orders jobs that are due at the same time.
-    this.#order = Math.max(this.#order + 1, Date.now() * 1000);
-    return entryName(dueMs, this.#order, this.#tag);
+    this.#lastOrder = Math.max(this.#lastOrder + 1, Date.now() * 1000);
+    return entryName(dueMs, this.#lastOrder, this.#tag);
   }
 
   /** Takes a reading unless the last one is fresh. Concurrent callers share one request. */
   refresh(): Promise<void> {
     if (this.isFresh) return Promise.resolve();
-    this.#pending ??= this.#read().finally(() => (this.#pending = null));
-    return this.#pending;
+    this.#pendingRead ??= this.#read().finally(() => (this.#pendingRead = null));
+    return this.#pendingRead;
   }
 
   /** Deletes the stream, which the next reading creates again. */
@@ -136,6 +138,6 @@ export async function refreshWithin(clock: ClusterClock, options: RequestOptions
   };
   const reading = read();
   reading.catch(() => {});
-  const late = (ms: number): string => `the cluster did not tell its time within ${ms} ms`;
-  await waitWithin(reading, options, late).finally(() => (isWaiting = false));
+  const timeoutMessage = (ms: number): string => `the cluster did not tell its time within ${ms} ms`;
+  await waitWithin(reading, options, timeoutMessage).finally(() => (isWaiting = false));
 }

@@ -10,7 +10,7 @@ const TIMES_PER_TURN = 16;
 export class CronTimes {
   readonly #cron: Cron;
   /** Caches the results of `after` by second, because schedules with the same expression ask for the same times. */
-  readonly #next = new Map<number, number | null>();
+  readonly #nextBySecond = new Map<number, number | null>();
   #computedInTurn = 0;
 
   /** @throws {RaftKvError} INVALID_ARGUMENT. */
@@ -20,7 +20,7 @@ export class CronTimes {
       if (cron.includes(":")) throw new Error("a date is no cron expression");
       // With this rule a list of times such as 2:30 and 14:30 runs once a day each, also when the clocks change.
       this.#cron = new Cron(cron, { timezone: timeZone, fixedTimeRule: "no-wildcard" });
-      if (!this.#knows(timeZone))
+      if (!this.#isValidZone(timeZone))
         throw new Error('the time zone must be an IANA name, such as "Europe/London"');
     } catch (cause) {
       const subject = `the schedule ${JSON.stringify(cron)} in ${JSON.stringify(timeZone)}`;
@@ -31,11 +31,11 @@ export class CronTimes {
   /** Returns the first time after `ms`, or null if none is left. */
   after(ms: number): number | null {
     const second = Math.floor(ms / 1000);
-    const known = this.#next.get(second);
-    if (known !== undefined) return known;
+    const cachedMs = this.#nextBySecond.get(second);
+    if (cachedMs !== undefined) return cachedMs;
     const nextMs = this.#cron.nextRun(new Date(ms))?.getTime() ?? null;
-    if (this.#next.size > 4 * MISSED_MAX) this.#next.clear();
-    this.#next.set(second, nextMs);
+    if (this.#nextBySecond.size > 4 * MISSED_MAX) this.#nextBySecond.clear();
+    this.#nextBySecond.set(second, nextMs);
     this.#computedInTurn += 1;
     return nextMs;
   }
@@ -58,7 +58,7 @@ export class CronTimes {
   }
 
   /** Abbreviations are refused, because the platform takes "BST" for Bangladesh and "EST" for a zone without summer time. */
-  #knows(timeZone: string): boolean {
+  #isValidZone(timeZone: string): boolean {
     try {
       // The parser checks the time zone only when it computes a time.
       this.after(0);

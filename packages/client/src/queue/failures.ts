@@ -24,10 +24,10 @@ export function isPermanent(error: unknown): boolean {
 export function errorText(error: unknown): string {
   let text: string;
   try {
-    const own = messageOf(error);
-    const causes = causesOf(error).filter((cause) => !own.includes(cause));
+    const topMessage = messageOf(error);
+    const causes = causesOf(error).filter((cause) => !topMessage.includes(cause));
     // A long message must leave room for its causes.
-    const head = causes.length === 0 ? own : shortened(own, ERROR_CHARACTERS_MAX / 2);
+    const head = causes.length === 0 ? topMessage : shortened(topMessage, ERROR_CHARACTERS_MAX / 2);
     text = [head, ...new Set(causes)].join("; caused by: ");
   } catch {
     text = "the handler threw a value that cannot be printed";

@@ -112,12 +112,12 @@ export async function countJobs(
  */
 export function countedRanges({ dead, delay, due }: Layout, nowMs: number) {
   const next = dueText(nowMs + 1);
-  const ofLines = LINES.flatMap(({ end, start }) => [
+  const lineRanges = LINES.flatMap(({ end, start }) => [
     { kind: "due", start: due + start, end: due + start + next },
     { kind: "later", start: due + start + next, end: due + end },
     { kind: "held", start: delay + start, end: delay + start + next },
   ]);
-  return [{ kind: "dead", ...prefixed(dead) }, ...ofLines];
+  return [{ kind: "dead", ...prefixed(dead) }, ...lineRanges];
 }
 
 /** `counts` has the number of keys in each of `countedRanges`. */
@@ -127,11 +127,11 @@ function sumCounts(
   nowMs: number,
 ): QueueCounts {
   const sum = (kind: number): number => LINES.reduce((all, _, at) => all + (counts[3 * at + kind] ?? 0), 0);
-  const [due, later, held] = [sum(0), sum(1), sum(2)];
+  const [due, later, blocked] = [sum(0), sum(1), sum(2)];
   // A worker's clock may be a little ahead of this one, so a job that seems not to be due may be claimed already.
-  const early = active.filter(({ name }) => dueMsOf(name) > nowMs).length;
-  const waiting = Math.max(0, due - held - (active.length - early));
-  return { waiting, delayed: later + held - early, active: active.length, dead };
+  const activeNotDue = active.filter(({ name }) => dueMsOf(name) > nowMs).length;
+  const waiting = Math.max(0, due - blocked - (active.length - activeNotDue));
+  return { waiting, delayed: later + blocked - activeNotDue, active: active.length, dead };
 }
 
 export async function readStatus(
@@ -167,16 +167,16 @@ async function exhaustedRate(
 ): Promise<QueueStatus["heldByRate"]> {
   const { entries } = await client.getRange(prefixed(layout.quota), atRevision);
   if (entries.length < workers) return undefined;
-  let first: QueueStatus["heldByRate"];
+  let firstToEnd: QueueStatus["heldByRate"];
   for (const rate of new Set(entries.map((kv) => kv.text()))) {
     const [max = 0, perMs = 0] = rate.split("/").map(Number);
     const window = Math.floor(nowMs / perMs);
     const counter = await client.get(layout.counter(perMs, window), atRevision);
     if (counter === null || Number(counter.text()) < max) return undefined;
     const untilMs = (window + 1) * perMs;
-    if (untilMs < (first?.untilMs ?? Infinity)) first = { max, perMs, untilMs };
+    if (untilMs < (firstToEnd?.untilMs ?? Infinity)) firstToEnd = { max, perMs, untilMs };
   }
-  return first;
+  return firstToEnd;
 }
 
 /** Returns the time since which the first waiting entry between two names is due, or Infinity if there is none. */
@@ -189,14 +189,17 @@ async function firstReadyAtMs(
   const names = { ...atRevision, keysOnly: true };
   const range = { start: due + from, end: due + to };
   for await (const { entries } of pages(client, range, { ...names, limit: NAMES_PAGE })) {
-    const free = entries.flatMap(({ key, modRevision }) => {
+    const unclaimedNames = entries.flatMap(({ key, modRevision }) => {
       const name = key.slice(due.length);
       return claims.isAlive(claims.holderOf(`${name} ${modRevision}`)?.epoch ?? "") ? [] : [name];
     });
-    if (free.length === 0) continue;
-    const delays = await client.getRange({ start: delay + free[0], end: `${delay}${free.at(-1)}\0` }, names);
-    const held = new Set(delays.entries.map(({ key }) => key));
-    const first = free.find((name) => !held.has(delay + name));
+    if (unclaimedNames.length === 0) continue;
+    const delays = await client.getRange(
+      { start: delay + unclaimedNames[0], end: `${delay}${unclaimedNames.at(-1)}\0` },
+      names,
+    );
+    const delayKeys = new Set(delays.entries.map(({ key }) => key));
+    const first = unclaimedNames.find((name) => !delayKeys.has(delay + name));
     if (first !== undefined) return readyAtMsOf(first);
   }
   return Infinity;

@@ -120,6 +120,7 @@ export async function* readJobs(
   }
   // The cursor is the index of a range, as one digit, followed by the last key without its prefix.
   for (const [at, { from, prefix, to }] of rangesOf(reader.layout, state, nowMs).entries()) {
+    // Skip the ranges before the cursor's range, and resume that one after the cursor's key.
     if (`${at + 1}` <= after) continue;
     const start = `${at}` < after ? `${after.slice(1)}\0` : from;
     const range = { start: prefix + start, end: to === null ? endOf(prefix) : prefix + to };
@@ -161,10 +162,10 @@ async function describeEntries(
   const claims = await Claims.read(reader, atRevision);
   const read = async (kv: KeyValue<string>): Promise<JobInfo[]> => {
     const name = kv.key.slice(prefix.length);
-    const found = prefix === layout.due ? kv : await client.get(layout.due + name, atRevision);
-    return found === null
+    const entryKv = prefix === layout.due ? kv : await client.get(layout.due + name, atRevision);
+    return entryKv === null
       ? []
-      : [await describeEntry(reader, entryOf(name, found), { claims, nowMs }, atRevision)];
+      : [await describeEntry(reader, entryOf(name, entryKv), { claims, nowMs }, atRevision)];
   };
   return (await Promise.all(keys.map(read))).flat();
 }

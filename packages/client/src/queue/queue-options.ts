@@ -104,8 +104,8 @@ export interface WorkerCloseOptions {
   readonly graceMs?: number | undefined;
 }
 
-const KEPT_NAMES = { attempts: true, backoffMs: true, priority: true, keepMs: true } as const;
-const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, ...KEPT_NAMES };
+const JOB_AND_SCHEDULE_NAMES = { attempts: true, backoffMs: true, priority: true, keepMs: true } as const;
+const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, ...JOB_AND_SCHEDULE_NAMES };
 const TIME_LIMIT =
   'a job\'s time limit is "timeLimitMs" of work(), whereas "timeoutMs" limits only a request';
 const TIME_HINTS = new Map(["timeout", "timeLimitMs"].map((name) => [name, TIME_LIMIT]));
@@ -123,7 +123,7 @@ export const WORKER_OPTIONS = new OptionNames<WorkerOptions>(
   { recent: ["timeLimitMs", "rate"], hints: TIME_HINTS },
 );
 export const SCHEDULE_OPTIONS = new OptionNames<ScheduleOptions & RequestOptions>(
-  { cron: true, timeZone: true, data: true, overlap: true, ...KEPT_NAMES, ...REQUEST_NAMES },
+  { cron: true, timeZone: true, data: true, overlap: true, ...JOB_AND_SCHEDULE_NAMES, ...REQUEST_NAMES },
   STRICT,
 );
 export const LIST_OPTIONS = new OptionNames<JobListOptions>({ state: true, ...REQUEST_NAMES }, STRICT);
@@ -163,7 +163,7 @@ export function toTimerMs(name: string, value: number, min: number): number {
 export function toChoice<Choice>(name: string, value: Choice, choices: readonly Choice[]): Choice {
   if (choices.includes(value)) return value;
   throw invalid(
-    `${name} is ${shown(value)}: allowed are ${choices.map((one) => JSON.stringify(one)).join(", ")}`,
+    `${name} is ${shown(value)}: allowed are ${choices.map((choice) => JSON.stringify(choice)).join(", ")}`,
   );
 }
 
@@ -180,12 +180,12 @@ export function toKeepMs(value: number): number | undefined {
 /** Returns the same rate as a whole number of attempts in a window that is long enough. */
 export function toRate(given: Rate): Rate {
   const [max, perMs] = [toPositive("rate.max", given.max), toPositive("rate.perMs", inMs(given.perMs))];
-  const windows = Math.ceil(WINDOW_MS_MIN / perMs);
-  const whole = Math.max(1, Math.floor(max * windows));
+  const mergedWindows = Math.ceil(WINDOW_MS_MIN / perMs);
+  const wholeMax = Math.max(1, Math.floor(max * mergedWindows));
   // Rounding a small `max` is made up for by scaling the window. A large one, such as 333.3 a day, keeps its window,
   // which would otherwise drift away from midnight.
-  const scale = whole >= 10 ? windows : whole / max;
-  return { max: whole, perMs: Math.min(Math.ceil(perMs * scale), TTL_MS_MAX) };
+  const scale = wholeMax >= 10 ? mergedWindows : wholeMax / max;
+  return { max: wholeMax, perMs: Math.min(Math.ceil(perMs * scale), TTL_MS_MAX) };
 }
 
 function inMs(perMs: unknown): unknown {

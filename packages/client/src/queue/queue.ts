@@ -76,7 +76,7 @@ export class Queue<Input = unknown, Output = Input> {
   readonly namespace: string;
   readonly #context: QueueContext;
   readonly #schema: Schema<Input, Output> | null;
-  #hasWarned = false;
+  #hasWarnedOfJobAsData = false;
 
   /** Use `client.queue`. */
   constructor(
@@ -101,8 +101,8 @@ export class Queue<Input = unknown, Output = Input> {
     options: JobOptions & RequestOptions = NO_OPTIONS,
   ): Promise<{ readonly id: string; readonly added: boolean }> {
     ADD_OPTIONS.check("add", options);
-    if (!this.#hasWarned && isJobOperation(data)) {
-      this.#hasWarned = true;
+    if (!this.#hasWarnedOfJobAsData && isJobOperation(data)) {
+      this.#hasWarnedOfJobAsData = true;
       warnOfMisuse(this.name, "add() got the result of job(), and stores it as data: pass the data itself");
     }
     const job = this.#newJob("add", data, options);
@@ -152,13 +152,13 @@ export class Queue<Input = unknown, Output = Input> {
 
   /** Returns the counts, the age of the oldest waiting job, the pause and the workers, at one revision. Fails like `get`. */
   async status(options: RequestOptions = NO_OPTIONS): Promise<QueueStatus> {
-    const request = checked("status", options);
+    const request = checkedRequestOptions("status", options);
     return readStatus(this.#context, await timeOf(this.#context, request), request);
   }
 
   /** Returns null if the queue has no such job, which is so for a finished one without `keepMs`. Fails like `client.get`. */
   async get(id: string, options: RequestOptions = NO_OPTIONS): Promise<JobInfo | null> {
-    const [name, request] = [toName("job's id", id), checked("get", options)];
+    const [name, request] = [toName("job's id", id), checkedRequestOptions("get", options)];
     return readJob(this.#context, name, await timeOf(this.#context, request), request);
   }
 
@@ -193,12 +193,12 @@ export class Queue<Input = unknown, Output = Input> {
 
   /** Retries every dead job whose data is intact, in several transactions, and returns their number. Fails like `put`. */
   async retryAll(options: RequestOptions = NO_OPTIONS): Promise<number> {
-    return retryAllJobs(this.#context, checked("retryAll", options));
+    return retryAllJobs(this.#context, checkedRequestOptions("retryAll", options));
   }
 
   /** Ends the delay or backoff of a job. Returns false if no delayed job has this id. Fails like `put`. */
   async promote(id: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
-    return promoteJob(this.#context, toName("job's id", id), checked("promote", options));
+    return promoteJob(this.#context, toName("job's id", id), checkedRequestOptions("promote", options));
   }
 
   /** Removes a job in any state. Returns false if there is none. An active job's writes are discarded. */
@@ -209,10 +209,11 @@ export class Queue<Input = unknown, Output = Input> {
 
   /** Removes the dead, the done or all jobs, in several transactions, and returns their number. Fails like `put`. */
   async purge(which: "dead" | "done" | "all", options: RequestOptions = NO_OPTIONS): Promise<number> {
-    const part = Object.keys(Object(options) as object).find(
+    const filterOption = Object.keys(Object(options) as object).find(
       (name) => name !== "prefix" && selectsPart(options, name),
     );
-    if (part !== undefined) refuseOption(`purge() has no option "${part}": it removes all such jobs`);
+    if (filterOption !== undefined)
+      refuseOption(`purge() has no option "${filterOption}": it removes all such jobs`);
     REQUEST_OPTIONS.check("purge", options);
     if (which !== "dead" && which !== "done" && which !== "all")
       throw invalid(`purge() takes "dead", "done" or "all", not ${JSON.stringify(which)}`);
@@ -224,12 +225,12 @@ export class Queue<Input = unknown, Output = Input> {
    * @throws {RaftKvError} NOT_UPGRADED if the queue has a worker of 0.3.0, and the errors of `put`.
    */
   async pause(options: RequestOptions = NO_OPTIONS): Promise<void> {
-    await pauseQueue(this.#context, checked("pause", options));
+    await pauseQueue(this.#context, checkedRequestOptions("pause", options));
   }
 
   /** Ends a pause. Fails like `put`. */
   async resume(options: RequestOptions = NO_OPTIONS): Promise<void> {
-    await deleteKey(this.#context, this.#context.layout.paused, checked("resume", options));
+    await deleteKey(this.#context, this.#context.layout.paused, checkedRequestOptions("resume", options));
   }
 
   /**
@@ -240,28 +241,29 @@ export class Queue<Input = unknown, Output = Input> {
     SCHEDULE_OPTIONS.check("schedule", options);
     const cron = toText("cron", options?.cron);
     const { attempts, backoffMs, data = null, keepMs = 0, priority = "normal", timeZone = "UTC" } = options;
+    // Only false is stored. The default, true, becomes undefined.
     const overlap = toChoice("overlap", options.overlap ?? true, [true, false]) && undefined;
     const extras: Extras = { priority: toPriority(priority), keepMs: toKeepMs(keepMs), overlap };
-    const job = encodeJob(this.#check(data, { attempts, backoffMs }, extras));
-    const wanted = { cron, timeZone: toText("timeZone", timeZone), job };
+    const job = encodeJob(this.#checkedJob(data, { attempts, backoffMs }, extras));
+    const declaration = { cron, timeZone: toText("timeZone", timeZone), job };
     const [doubt, { declarations, doubted }] = [doubtAbout(cron), this.#context.calendar];
     if (doubt !== null && !doubted.has(cron)) {
       doubted.add(cron);
       warnOfMisuse(this.name, `the cron expression ${JSON.stringify(cron)} ${doubt}`);
     }
     const [key, request] = [toName("schedule's name", name), requestOptionsOf(options)];
-    return declarations.run(() => declareSchedule(this.#context, key, wanted, request), request);
+    return declarations.run(() => declareSchedule(this.#context, key, declaration, request), request);
   }
 
   /** Removes a schedule, but not the jobs that it has added. Returns false if there is none. Fails like `put`. */
   async unschedule(name: string, options: RequestOptions = NO_OPTIONS): Promise<boolean> {
     const key = this.#context.layout.cron + toName("schedule's name", name);
-    return deleteKey(this.#context, key, checked("unschedule", options));
+    return deleteKey(this.#context, key, checkedRequestOptions("unschedule", options));
   }
 
   /** Lists the schedules in the order of their names. Fails like `get`. */
   async *schedules(options: RequestOptions = NO_OPTIONS): AsyncGenerator<Schedule, void, undefined> {
-    yield* listSchedules(this.#context, checked("schedules", options));
+    yield* listSchedules(this.#context, checkedRequestOptions("schedules", options));
   }
 
   /** Reads the cluster's time in the background. That only improves the order of later jobs, so errors are ignored. */
@@ -271,14 +273,14 @@ export class Queue<Input = unknown, Output = Input> {
   }
 
   #newJob(call: string, data: Input, options: JobOptions): NewJob {
-    return this.#check(data, options, {
+    return this.#checkedJob(data, options, {
       priority: ifValid(call, options.priority, toPriority),
       keepMs: ifValid(call, options.keepMs, toKeepMs),
       trace: currentTrace(this.name),
     });
   }
 
-  #check(data: unknown, options: JobOptions, extras: Extras): NewJob {
+  #checkedJob(data: unknown, options: JobOptions, extras: Extras): NewJob {
     return {
       id: options.id === undefined ? null : toName("job's id", options.id),
       data: Buffer.from(encodeJson(data, this.#schema)),
@@ -293,7 +295,7 @@ export class Queue<Input = unknown, Output = Input> {
   }
 }
 
-function checked(call: string, options: RequestOptions): RequestOptions {
+function checkedRequestOptions(call: string, options: RequestOptions): RequestOptions {
   CONTROL_OPTIONS.check(call, options);
   return requestOptionsOf(options);
 }

@@ -74,14 +74,15 @@ export function decodeSchedule(value: Uint8Array): StoredSchedule {
  * times than here. Returns null otherwise.
  */
 export function doubtAbout(cron: string): string | null {
+  // The names are those of a six-field expression. With five fields, `hour` holds the day and `month` the weekday.
   const [, , hour, day, month, weekday] = cron.trim().split(/\s+/);
-  const isNumbered = /(?:^|[,-])\d/.test(weekday ?? month ?? "");
+  const hasNumericWeekday = /(?:^|[,-])\d/.test(weekday ?? month ?? "");
   const numbering = "the weekday 1 is Monday here, not Sunday: write weekdays as names, such as MON";
   if (weekday === undefined)
-    return hour === "?" && isNumbered ? `looks like one of AWS, but ${numbering}` : null;
+    return hour === "?" && hasNumericWeekday ? `looks like one of AWS, but ${numbering}` : null;
   if (hour === "?" || month === "?")
     return "looks like one of AWS, but six fields begin with the second here: leave out the year, and write weekdays as names";
-  return day === "?" && isNumbered ? `looks like one of Quartz, but ${numbering}` : null;
+  return day === "?" && hasNumericWeekday ? `looks like one of Quartz, but ${numbering}` : null;
 }
 
 /** Counts the times that have passed since a due schedule's `nextAtMs`, and returns the first one after them. */
@@ -107,30 +108,35 @@ async function earlierOf(calendar: Calendar, schedule: StoredSchedule, nowMs: nu
 export async function declareSchedule(
   context: QueueContext,
   name: string,
-  wanted: Omit<StoredSchedule, "nextAtMs">,
+  declaration: Omit<StoredSchedule, "nextAtMs">,
   options: RequestOptions,
 ): Promise<boolean> {
   const { calendar, client, clock, layout } = context;
   const key = layout.cron + name;
   // A bad expression is refused before anything is sent.
-  await calendar.after(wanted, Date.now());
+  await calendar.after(declaration, Date.now());
   for (;;) {
     const kv = await client.get(key, options);
-    const old = kv === null ? null : decodeSchedule(kv.value);
-    const hasSameTimes = old?.cron === wanted.cron && old.timeZone === wanted.timeZone;
-    if (hasSameTimes && asBuffer(old.job).equals(wanted.job)) return false;
+    const oldSchedule = kv === null ? null : decodeSchedule(kv.value);
+    const hasSameTimes =
+      oldSchedule?.cron === declaration.cron && oldSchedule.timeZone === declaration.timeZone;
+    if (hasSameTimes && asBuffer(oldSchedule.job).equals(declaration.job)) return false;
     await refreshWithin(clock, options);
-    const [nowMs, oldAtMs] = [clock.latestMs, old?.nextAtMs ?? Infinity];
+    const [nowMs, oldAtMs] = [clock.latestMs, oldSchedule?.nextAtMs ?? Infinity];
     // A time that is already due is kept. Otherwise a deployment would skip a run that no worker has begun yet.
-    const isKept = old !== null && (hasSameTimes || (oldAtMs > 0 && oldAtMs <= nowMs));
-    const nextAtMs = isKept ? old.nextAtMs : await calendar.after(wanted, nowMs);
-    if (nextAtMs === null && !isKept)
-      throw invalid(`the schedule ${JSON.stringify(wanted.cron)} has no time in the future`);
-    const earlier = !isKept ? undefined : hasSameTimes ? old.earlier : await earlierOf(calendar, old, nowMs);
+    const keepsNextTime = oldSchedule !== null && (hasSameTimes || (oldAtMs > 0 && oldAtMs <= nowMs));
+    const nextAtMs = keepsNextTime ? oldSchedule.nextAtMs : await calendar.after(declaration, nowMs);
+    if (nextAtMs === null && !keepsNextTime)
+      throw invalid(`the schedule ${JSON.stringify(declaration.cron)} has no time in the future`);
+    const earlier = !keepsNextTime
+      ? undefined
+      : hasSameTimes
+        ? oldSchedule.earlier
+        : await earlierOf(calendar, oldSchedule, nowMs);
     const { succeeded } = await client
       .txn()
       .if(compare(key).modRevision.equals(kv?.modRevision ?? 0))
-      .then(put(key, encodeSchedule({ ...wanted, nextAtMs, earlier, lastId: old?.lastId })))
+      .then(put(key, encodeSchedule({ ...declaration, nextAtMs, earlier, lastId: oldSchedule?.lastId })))
       .commit(options);
     if (succeeded) return true;
   }

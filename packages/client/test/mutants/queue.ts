@@ -79,7 +79,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ]),
   ofRuns("changes")("C21", "a removed job is shown as done", ["dead + id, result + id", "dead + id, result"]),
   ofSchedules("schedules")("C19", "a change lets a schedule overlap itself", [
-    "lastId: old?.lastId",
+    "lastId: oldSchedule?.lastId",
     "lastId: undefined",
   ]),
 ];

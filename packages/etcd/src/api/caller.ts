@@ -34,7 +34,7 @@ export class Caller {
   readonly link: ServiceConnection;
   readonly #call: ClientCall;
   #isCanceled = false;
-  #fail: ((status: Status) => void) | null = null;
+  #failCurrentWait: ((status: Status) => void) | null = null;
 
   constructor(member: LocalMember, call: ClientCall, link: ServiceConnection = member.linkOf(call)) {
     this.member = member;
@@ -54,13 +54,14 @@ export class Caller {
 
   cancel(): void {
     this.#isCanceled = true;
-    this.#fail?.(CANCELED);
+    this.#failCurrentWait?.(CANCELED);
   }
 
+  /** Runs a callback-style operation as a promise, which `cancel` rejects. */
   wait<Result>(begin: Settle<Result>): Promise<Result> {
     return new Promise((resolve, reject) => {
       const fail = (status: Status): void => reject(new StatusError(status));
-      this.#fail = fail;
+      this.#failCurrentWait = fail;
       if (this.#isCanceled) fail(CANCELED);
       else begin(resolve, fail);
     });

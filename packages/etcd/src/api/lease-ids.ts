@@ -45,12 +45,12 @@ export class LeaseIds {
 
 /** Always returns the same ID for a lease, so that a page of a response has the same size when it is encoded again. */
 export class StableLeaseIds extends LeaseIds {
-  #given: Map<number, Id> | undefined;
+  #idByNumber: Map<number, Id> | undefined;
 
   override of(number: number): Id {
     if (number < PLAIN_IDS) return number;
-    const id = this.#given?.get(number) ?? super.of(number);
-    if (id !== 0) (this.#given ??= new Map()).set(number, id);
+    const id = this.#idByNumber?.get(number) ?? super.of(number);
+    if (id !== 0) (this.#idByNumber ??= new Map()).set(number, id);
     return id;
   }
 }

@@ -30,14 +30,14 @@ const TO_THE_END = Uint8Array.of(0);
 type ErrorOverrides = Readonly<Record<string, Status>>;
 
 export function authRoutes(member: LocalMember): Route[] {
-  const change = async (caller: Caller, asked: AuthChange, overrides: ErrorOverrides = {}) => {
-    checkNames(asked);
-    unwrap(member, await caller.link.changeAuth(asked), overrides);
+  const change = async (caller: Caller, authRequest: AuthChange, overrides: ErrorOverrides = {}) => {
+    checkNames(authRequest);
+    unwrap(member, await caller.link.changeAuth(authRequest), overrides);
     return { header: member.header() };
   };
-  const query = async (caller: Caller, asked: AuthQuery): Promise<AuthView> => {
-    checkNames(asked);
-    return unwrap(member, await caller.link.queryAuth(asked));
+  const query = async (caller: Caller, authRequest: AuthQuery): Promise<AuthView> => {
+    checkNames(authRequest);
+    return unwrap(member, await caller.link.queryAuth(authRequest));
   };
   const permissionRange = (keys: Keys, whenEmpty: Status): Permission["range"] => {
     const range = rangeOf(keys) ?? refuse(whenEmpty);
@@ -105,10 +105,13 @@ export function authRoutes(member: LocalMember): Route[] {
     asyncRoute(member, Auth.RoleGet, async ({ role }, caller) => {
       const { roles } = await query(caller, { kind: "role", name: role });
       // etcd has no access type for appending to streams.
-      const known = roles
+      const etcdPermissions = roles
         .flatMap(({ permissions }) => permissions)
         .filter(({ access }) => ACCESSES.includes(access));
-      return { header: member.header(), perm: known.map((one) => toPermission(one, role)) };
+      return {
+        header: member.header(),
+        perm: etcdPermissions.map((permission) => toPermission(permission, role)),
+      };
     }),
     asyncRoute(member, Auth.RoleList, async (_request, caller) => {
       const { roles } = await query(caller, { kind: "roles" });
@@ -142,8 +145,11 @@ function unwrap<Answer extends object>(
   return refuse(overrides[result.code] ?? member.statusOf(result));
 }
 
-function checkNames(asked: AuthChange | AuthQuery): void {
-  const names = ["name" in asked ? asked.name : "", "role" in asked ? asked.role : ""];
+function checkNames(authRequest: AuthChange | AuthQuery): void {
+  const names = [
+    "name" in authRequest ? authRequest.name : "",
+    "role" in authRequest ? authRequest.role : "",
+  ];
   if (names.some((name) => Buffer.byteLength(name) > AUTH_NAME_BYTES_MAX))
     refuse(ownError(STATUS.invalidArgument, `a name must be at most ${AUTH_NAME_BYTES_MAX} bytes`));
 }

@@ -12,6 +12,7 @@ const SHORT_LIVED: ReadonlySet<Method> = new Set([...Object.values(KV), ...Objec
 
 const SIZED_FIELDS = new WeakMap<MessageType<unknown>, readonly Field[]>();
 
+/** Returns the fields whose size can vary, which leaves out plain numbers and booleans. */
 function sizedFieldsOf(type: MessageType<unknown>): readonly Field[] {
   let fields = SIZED_FIELDS.get(type);
   if (fields === undefined) {
@@ -35,26 +36,26 @@ export class KeptRequest {
   constructor(method: Method, request: unknown, limits: FieldLimits) {
     this.#limits = limits;
     this.#isShortLived = SHORT_LIVED.has(method);
-    this.#message(method.request, request as Record<string, unknown>);
+    this.#visitMessage(method.request, request as Record<string, unknown>);
   }
 
-  #message(type: MessageType<unknown>, message: Record<string, unknown>): void {
+  #visitMessage(type: MessageType<unknown>, message: Record<string, unknown>): void {
     for (const field of sizedFieldsOf(type)) {
       const value = message[field.name];
       if (value === null) continue;
-      if (!field.isList) message[field.name] = this.#value(field, value);
+      if (!field.isList) message[field.name] = this.#visitValue(field, value);
       else {
         const elements = value as unknown[];
         this.bytes += PART_BYTES * elements.length;
-        for (let at = 0; at < elements.length; at += 1) elements[at] = this.#value(field, elements[at]);
+        for (let at = 0; at < elements.length; at += 1) elements[at] = this.#visitValue(field, elements[at]);
       }
     }
   }
 
-  #value(field: Field, value: unknown): unknown {
+  #visitValue(field: Field, value: unknown): unknown {
     if (field.type !== null) {
       this.bytes += PART_BYTES;
-      this.#message(field.type(), value as Record<string, unknown>);
+      this.#visitMessage(field.type(), value as Record<string, unknown>);
     } else if (typeof value === "string") this.#count(field, value.length);
     else if (Buffer.isBuffer(value)) {
       if (value.length === 0) return NO_BYTES;

@@ -51,8 +51,10 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   readonly #progress = new LinkProgress();
   /** The last time that the socket made progress or had nothing to send. */
   #stuckSinceMs = this.nowMs;
+  /** Null once the connection has closed. */
   #closeListeners: (() => void)[] | null = [];
-  #pumped: ServedCall | null = null;
+  /** The call that `#pumpWaiting` is letting dispatch its requests. It need not queue behind the other calls. */
+  #callBeingPumped: ServedCall | null = null;
   #earliestDeadlineMs = Infinity;
   #workBytes = 0;
   #isFull = false;
@@ -139,7 +141,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
 
   /** Returns whether the call may dispatch a request now. If not, the call is queued and pumped later. */
   admits(call: ServedCall): boolean {
-    if ((this.#waiting.size === 0 || this.#pumped === call) && this.#isOpen) return true;
+    if ((this.#waiting.size === 0 || this.#callBeingPumped === call) && this.#mayDispatch) return true;
     this.#waiting.add(call);
     if (this.#waiting.size > USUAL_WAITING_CALLS) this.worked(WAITING_WORK_BYTES);
     return false;
@@ -151,12 +153,12 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   }
 
   protected wake(): void {
-    if (this.#waiting.size === 0 || this.#isWakeScheduled || !this.#isOpen) return;
+    if (this.#waiting.size === 0 || this.#isWakeScheduled || !this.#mayDispatch) return;
     this.#isWakeScheduled = true;
     setImmediate(() => this.#pumpWaiting());
   }
 
-  get #isOpen(): boolean {
+  get #mayDispatch(): boolean {
     if (this.#isFull || this.isHeld) return false;
     const { backlogBytes } = this;
     if (backlogBytes < CROWDED_BACKLOG_BYTES) return true;
@@ -167,14 +169,14 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     this.#isWakeScheduled = false;
     this.nowMs = performance.now();
     // A call that is queued again during this loop waits for the next round.
-    let left = this.#waiting.size;
+    let callsLeft = this.#waiting.size;
     for (const call of this.#waiting) {
-      if (left-- === 0 || !this.#isOpen) break;
+      if (callsLeft-- === 0 || !this.#mayDispatch) break;
       this.#waiting.delete(call);
-      this.#pumped = call;
+      this.#callBeingPumped = call;
       call.pump();
     }
-    this.#pumped = null;
+    this.#callBeingPumped = null;
     this.wake();
   }
 

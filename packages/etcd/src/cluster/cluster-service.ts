@@ -12,16 +12,16 @@ import { memberIdOf, newMemberName } from "../api/member-ids.js";
 const PEER_URL = /^https?:\/\/((?:\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9._-]+):([0-9]{1,5}))$/;
 
 export function clusterRoutes(member: LocalMember): Route[] {
-  const listed = (members: readonly MemberInfo[]) => ({
+  const listResponse = (members: readonly MemberInfo[]) => ({
     // As in etcd, these headers have no revision.
     header: member.header(0),
-    members: members.map((one) => toMember(member, one)).sort((a, b) => (a.ID < b.ID ? -1 : 1)),
+    members: members.map((info) => toMember(member, info)).sort((a, b) => (a.ID < b.ID ? -1 : 1)),
   });
-  const change = async (caller: Caller, asked: MembersChange): Promise<readonly MemberInfo[]> =>
-    (await caller.ask(Op.memberChange, memberChangeRequest(1, 0, asked))).members;
+  const change = async (caller: Caller, membersChange: MembersChange): Promise<readonly MemberInfo[]> =>
+    (await caller.ask(Op.memberChange, memberChangeRequest(1, 0, membersChange))).members;
   return [
     asyncRoute(member, Cluster.MemberList, async ({ linearizable }, caller) =>
-      listed(linearizable ? await leadersList(caller) : member.node.members()),
+      listResponse(linearizable ? await leadersList(caller) : member.node.members()),
     ),
     asyncRoute(member, Cluster.MemberAdd, async ({ isLearner, peerURLs }, caller) => {
       const name = newMemberName();
@@ -35,22 +35,22 @@ export function clusterRoutes(member: LocalMember): Route[] {
       });
       member.node.logger.info(`a member was added at ${peer}: start it with --join --name ${name}`);
       return {
-        ...listed(members),
+        ...listResponse(members),
         member: { ID: memberIdOf({ name, serverId: null }), peerURLs, isLearner },
       };
     }),
     asyncRoute(member, Cluster.MemberRemove, async ({ ID }, caller) => {
       const { name, serverId } = await find(caller, ID);
-      return listed(await change(caller, { kind: "remove", name, serverId, force: false }));
+      return listResponse(await change(caller, { kind: "remove", name, serverId, force: false }));
     }),
     asyncRoute(member, Cluster.MemberUpdate, async ({ ID, peerURLs }, caller) => {
       const { name } = await find(caller, ID);
-      return listed(await change(caller, { kind: "update", name, peer: addressOf(peerURLs) }));
+      return listResponse(await change(caller, { kind: "update", name, peer: addressOf(peerURLs) }));
     }),
     asyncRoute(member, Cluster.MemberPromote, async ({ ID }, caller) => {
-      const found = await find(caller, ID);
-      if (!isLearnerToEtcd(found)) refuse(NOT_LEARNER);
-      return listed(await change(caller, { kind: "promote", name: found.name, force: false }));
+      const learner = await find(caller, ID);
+      if (!isLearnerToEtcd(learner)) refuse(NOT_LEARNER);
+      return listResponse(await change(caller, { kind: "promote", name: learner.name, force: false }));
     }),
   ];
 }
@@ -68,7 +68,7 @@ async function leadersList(caller: Caller): Promise<readonly MemberInfo[]> {
 }
 
 async function find(caller: Caller, id: Id): Promise<MemberInfo> {
-  return (await leadersList(caller)).find((one) => memberIdOf(one) === id) ?? refuse(MEMBER_NOT_FOUND);
+  return (await leadersList(caller)).find((info) => memberIdOf(info) === id) ?? refuse(MEMBER_NOT_FOUND);
 }
 
 /** Validates all the URLs and returns the address of the first, since a member has only one peer address. */

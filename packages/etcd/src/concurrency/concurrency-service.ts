@@ -112,20 +112,24 @@ async function observe(caller: Caller, prefix: Buffer, call: Call<LeaderResponse
     return { range: watchRangeOf(first.key), revision, hasRoom: sendLeader(first, revision) };
   };
   for (;;) {
-    const { hasRoom, ...present } = await sendCurrentLeader();
+    const { hasRoom, ...leaderState } = await sendCurrentLeader();
     if (!hasRoom && call.unsentBytes > 0) await caller.wait<void>((resolve) => (call.onDrain = resolve));
-    let { range, revision } = present;
+    // `range` covers the leader's key, and is null while there is no leader. A watch ends when its callback returns
+    // true.
+    let { range, revision } = leaderState;
     const unsentBytes = (): number => call.unsentBytes;
-    const isDeleted = ({ change }: WatchEvent): boolean => {
+    const sendUntilDeleted = ({ change }: WatchEvent): boolean => {
       if (change.kind === "put") sendLeader({ ...change, modRevision: change.revision }, change.revision);
       return change.kind === "delete";
     };
     // If the queue is empty, the first key to be created becomes the leader.
-    const isFirst = (event: WatchEvent): boolean => {
-      if (!isDeleted(event)) [range, revision] = [watchRangeOf(event.change.key), event.change.revision];
+    const adoptFirstKey = (event: WatchEvent): boolean => {
+      if (!sendUntilDeleted(event))
+        [range, revision] = [watchRangeOf(event.change.key), event.change.revision];
       return true;
     };
-    if (range === null) await watchUntil(caller, prefixRange(prefix), revision + 1, isFirst, unsentBytes);
-    if (range !== null) await watchUntil(caller, range, revision + 1, isDeleted, unsentBytes);
+    if (range === null)
+      await watchUntil(caller, prefixRange(prefix), revision + 1, adoptFirstKey, unsentBytes);
+    if (range !== null) await watchUntil(caller, range, revision + 1, sendUntilDeleted, unsentBytes);
   }
 }

@@ -28,16 +28,16 @@ export function fromJson<Message>(type: MessageType<Message>, json: unknown, nam
   if (typeof json !== "object" || Array.isArray(json)) throw invalid(name, json, "an object");
   const message = { ...type.empty } as Record<string, unknown>;
   const fields = fieldsOf(type);
-  let chosen: Field | null = null;
+  let oneOfField: Field | null = null;
   for (const [key, value] of Object.entries(json ?? {})) {
     const field = fields.get(key);
     if (field === undefined || value === null) continue;
     if (field.isOneOf) {
-      if (chosen !== null)
+      if (oneOfField !== null)
         throw new WireError(
-          `${name} has both ${chosen.name} and ${field.name}, but may have only one of them`,
+          `${name} has both ${oneOfField.name} and ${field.name}, but may have only one of them`,
         );
-      chosen = field;
+      oneOfField = field;
     }
     if (!field.isList) message[field.name] = valueOf(field, value);
     else if (Array.isArray(value)) message[field.name] = value.map((element) => valueOf(field, element));
@@ -84,8 +84,11 @@ function integerOf({ kind, name }: Field, value: unknown): Id {
   const isSigned = kind === "int64" || kind === "signedId";
   if (Number.isSafeInteger(value) || (typeof value === "string" && INTEGER.test(value))) {
     const whole = BigInt(value as number | string);
-    const kept = isSigned ? BigInt.asIntN(64, whole) : BigInt.asUintN(kind === "uint32" ? 32 : 64, whole);
-    if (kept === whole) return kind === "signedId" || kind === "unsignedId" ? toId(whole) : Number(whole);
+    const truncated = isSigned
+      ? BigInt.asIntN(64, whole)
+      : BigInt.asUintN(kind === "uint32" ? 32 : 64, whole);
+    if (truncated === whole)
+      return kind === "signedId" || kind === "unsignedId" ? toId(whole) : Number(whole);
   }
   throw invalid(
     name,

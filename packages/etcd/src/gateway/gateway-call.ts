@@ -150,6 +150,7 @@ export class GatewayCall extends ServedCall {
       this.#dispatchJson(json);
     }
     if (!this.#wantsRequests || !this.#hasBodyEnded) return false;
+    // The body has ended. That ends a duplex call's requests. Any other call has had none, and gets an empty one.
     if (this.#reader.length > 0) throw new WireError("unexpected EOF");
     if (!isDuplex && !this.mayDispatch()) return true;
     this.#stopReading();

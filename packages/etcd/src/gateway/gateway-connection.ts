@@ -11,6 +11,7 @@ export class GatewayConnection extends ServedConnection {
   readonly #responses = new Set<ServerResponse>();
   /** The latest request, which is the only one whose body can still be arriving. */
   #request: IncomingMessage | null = null;
+  /** The call of the latest request, or null if that request did not become a call. */
   #call: GatewayCall | null = null;
   #wantsBody = true;
   #bodyWaitSinceMs = this.nowMs;

@@ -29,7 +29,7 @@ export class Http2Exchange implements StreamListener {
   readonly #headBytes: number;
   /** Collects the unread body in one buffer, which avoids one object per frame when frames are tiny. */
   readonly #received = new ByteQueue();
-  #isWanted = false;
+  #isReadPending = false;
   hasBegun = false;
 
   constructor(host: ExchangeHost, stream: Stream, head: RequestHead) {
@@ -37,7 +37,7 @@ export class Http2Exchange implements StreamListener {
     this.#stream = stream;
     this.#headBytes = head.bytes;
     this.request = new Request(host.socket, head, () => {
-      this.#isWanted = true;
+      this.#isReadPending = true;
       this.#feed();
     });
     this.response = new Response(this.request, host, stream);
@@ -82,14 +82,15 @@ export class Http2Exchange implements StreamListener {
   }
 
   #feed(): void {
-    if (!this.#isWanted) return;
+    if (!this.#isReadPending) return;
     const { streams, windowBytes } = this.#host;
     const stream = this.#stream;
     const piece = this.#received.view();
     this.#received.clear();
+    // Refill the flow-control window once more than half of it is used.
     if (2 * stream.receiveWindow < windowBytes) streams.grant(stream, windowBytes);
     if (piece.length === 0 && !stream.hasRequestEnded) return;
-    this.#isWanted = false;
+    this.#isReadPending = false;
     this.request.push(piece.length === 0 ? null : piece);
   }
 }
@@ -106,10 +107,12 @@ class Request extends Readable {
     this.method = method;
     this.url = path;
     for (const { name, value } of fields) {
-      const before = this.headers[name];
+      const earlierValue = this.headers[name];
       // Repeated `if-*` headers are joined, because no precondition may be lost. Of other headers, the first counts.
       this.headers[name] =
-        before !== undefined && name.startsWith("if-") ? `${before}, ${value}` : (before ?? value);
+        earlierValue !== undefined && name.startsWith("if-")
+          ? `${earlierValue}, ${value}`
+          : (earlierValue ?? value);
     }
   }
 }
@@ -125,7 +128,7 @@ class Response extends EventEmitter {
   readonly #windowBytes: number;
   readonly #headers: OutgoingHttpHeaders = {};
   /** The writes of an error response, delayed until the request's body has ended. curl fails on an earlier response. */
-  #heldBack: (() => unknown)[] | null = null;
+  #delayedWrites: (() => unknown)[] | null = null;
 
   constructor(request: Request, { streams, windowBytes }: ExchangeHost, stream: Stream) {
     super();
@@ -140,7 +143,7 @@ class Response extends EventEmitter {
   }
 
   get isHeldBack(): boolean {
-    return this.#heldBack !== null;
+    return this.#delayedWrites !== null;
   }
 
   /** Lets the client finish sending a rejected request's body, and sends the delayed error once the body has ended. */
@@ -148,9 +151,9 @@ class Response extends EventEmitter {
     const stream = this.#stream;
     if (2 * stream.receiveWindow < this.#windowBytes) this.#streams.grant(stream, this.#windowBytes);
     if (!stream.hasRequestEnded) return;
-    const acts = this.#heldBack ?? [];
-    this.#heldBack = null;
-    for (const act of acts) act();
+    const writes = this.#delayedWrites ?? [];
+    this.#delayedWrites = null;
+    for (const write of writes) write();
   }
 
   setHeader(name: string, value: string): void {
@@ -164,7 +167,7 @@ class Response extends EventEmitter {
     this.headersSent = true;
     const stream = this.#stream;
     if (status >= 400 && stream.bodyBytesLeft !== null && !stream.hasRequestEnded) {
-      this.#heldBack = [];
+      this.#delayedWrites = [];
       this.bodyWasDropped();
     }
     this.#send(() => this.#streams.respond(stream, encodeHeaders({ ":status": String(status), ...texts })));
@@ -190,8 +193,8 @@ class Response extends EventEmitter {
     this.#close();
   }
 
-  #send(act: () => unknown): unknown {
-    return this.#heldBack === null ? act() : this.#heldBack.push(act);
+  #send(write: () => unknown): unknown {
+    return this.#delayedWrites === null ? write() : this.#delayedWrites.push(write);
   }
 
   #close(): void {

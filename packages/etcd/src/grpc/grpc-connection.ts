@@ -47,7 +47,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly longMessages: LongMessages;
   readonly #options: GrpcConnectionOptions;
   readonly #http2: Http2Connection;
-  readonly #wide: WideWindow;
+  readonly #wideWindow: WideWindow;
   readonly #mayBeBrowser: boolean;
   /** The non-gRPC requests, each mapped to its gateway call if it has one. */
   readonly #exchanges = new Map<Http2Exchange, GatewayCall | null>();
@@ -64,8 +64,8 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.streams = this.#http2.streams;
     this.longMessages = new LongMessages(limits.longMessagesBytes);
     const wideBytes = Math.min(limits.messageBytes, limits.longMessagesBytes);
-    this.#wide = new WideWindow(this.streams, wideBytes, options.widePermits);
-    socket.once("close", () => this.#wide.close());
+    this.#wideWindow = new WideWindow(this.streams, wideBytes, options.widePermits);
+    socket.once("close", () => this.#wideWindow.close());
   }
 
   get unsentBytes(): number {
@@ -111,12 +111,12 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   buffered(grownBytes: number): void {
     this.#keptBytes += grownBytes;
     if (grownBytes <= 0) return;
-    if (this.#isCrowded) this.#wide.narrow();
+    if (this.#areRequestsPilingUp) this.#wideWindow.narrow();
     this.host.received(grownBytes);
   }
 
   longMessageArrived(): void {
-    if (!this.#isCrowded) this.#wide.use(this.#http2.lastReadAtMs);
+    if (!this.#areRequestsPilingUp) this.#wideWindow.use(this.#http2.lastReadAtMs);
   }
 
   bodyReceived(bytes: number, workBytes: number): void {
@@ -137,10 +137,10 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
 
   override look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     super.look(nowMs, wasAsleep, silenceMs);
-    this.#wide.look(nowMs, this.#isCrowded);
+    this.#wideWindow.look(nowMs, this.#areRequestsPilingUp);
     const why = this.#http2.look(nowMs, wasAsleep, silenceMs);
     if (why !== null) this.drop(why);
-    else if (this.#wide.isIgnored(nowMs, silenceMs, !wasAsleep && !this.isHeld))
+    else if (this.#wideWindow.isIgnored(nowMs, silenceMs, !wasAsleep && !this.isHeld))
       this.drop("it did not acknowledge the settings");
   }
 
@@ -155,10 +155,10 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
       return this.#refuse(stream, TOO_MANY_CALLS);
     const type = headerValue(head.fields, "content-type") ?? "";
     if (head.method !== "POST" || (type !== "application/grpc" && !GRPC.test(type)))
-      return this.#notGrpc(stream, head);
+      return this.#serveHttp(stream, head);
     // A web page can build a gRPC request too (C16). The node's routes refuse it.
     if (this.#mayBeBrowser && headerValue(head.fields, "sec-fetch-site") !== null)
-      return this.#notGrpc(stream, head);
+      return this.#serveHttp(stream, head);
     const { refusal, routes } = this.#options;
     if (refusal !== null) return this.#refuse(stream, refusal);
     const served = routes.get(head.path);
@@ -198,7 +198,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
   }
 
   /** Whether this connection's requests are piling up in memory. */
-  get #isCrowded(): boolean {
+  get #areRequestsPilingUp(): boolean {
     return this.longMessages.hasWaiting || this.#keptBytes > this.shared.limits.longMessagesBytes;
   }
 
@@ -208,10 +208,10 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     return null;
   }
 
-  #notGrpc(stream: Stream, head: RequestHead): StreamListener {
+  #serveHttp(stream: Stream, head: RequestHead): StreamListener {
     this.worked(CALL_WORK_BYTES);
     // Until its handler starts, only the stream's window limits how much of this request's body is buffered.
-    this.#wide.narrow();
+    this.#wideWindow.narrow();
     const served = this.#options.jsonRoute(head.path);
     const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
       const { refusal } = this.#options;

@@ -41,7 +41,7 @@ export class EtcdServer implements ProtocolHandler {
   readonly #byPath = new Map<string, ServedRoute>();
   readonly #byJsonPath = new Map<string, ServedRoute>();
   readonly #connections = new Map<Socket, ServedConnection>();
-  #dirty: GrpcConnection[] = [];
+  #connectionsToFlush: GrpcConnection[] = [];
   #isFlushScheduled = false;
 
   constructor(options: EtcdServerOptions) {
@@ -81,7 +81,7 @@ export class EtcdServer implements ProtocolHandler {
       onDirty: (dirty) => this.#flushSoon(dirty),
       jsonRoute: (url) => this.#jsonRoute(url),
     });
-    return this.#enter(connection);
+    return this.#register(connection);
   }
 
   isCall({ url = "" }: IncomingMessage): boolean {
@@ -95,8 +95,8 @@ export class EtcdServer implements ProtocolHandler {
 
   call(request: IncomingMessage, response: ServerResponse, host: ProtocolHost): void {
     const { socket, url = "" } = request;
-    const known = this.#connections.get(socket) as GatewayConnection | undefined;
-    const connection = known ?? this.#enter(new GatewayConnection(socket, this.#shared, host));
+    const openConnection = this.#connections.get(socket) as GatewayConnection | undefined;
+    const connection = openConnection ?? this.#register(new GatewayConnection(socket, this.#shared, host));
     connection.serve(request, response, this.#jsonRoute(url) ?? undefined);
   }
 
@@ -130,9 +130,9 @@ export class EtcdServer implements ProtocolHandler {
 
   /** Writes pending responses now instead of at the end of the event-loop turn. */
   flush(): void {
-    const dirty = this.#dirty;
+    const dirty = this.#connectionsToFlush;
     if (dirty.length === 0) return;
-    this.#dirty = [];
+    this.#connectionsToFlush = [];
     for (const connection of dirty) connection.flush();
   }
 
@@ -143,7 +143,7 @@ export class EtcdServer implements ProtocolHandler {
   }
 
   #flushSoon(connection: GrpcConnection): void {
-    this.#dirty.push(connection);
+    this.#connectionsToFlush.push(connection);
     if (this.#isFlushScheduled) return;
     this.#isFlushScheduled = true;
     setImmediate(() => {
@@ -152,7 +152,7 @@ export class EtcdServer implements ProtocolHandler {
     });
   }
 
-  #enter<Entering extends ServedConnection>(connection: Entering): Entering {
+  #register<Entering extends ServedConnection>(connection: Entering): Entering {
     const { host, socket } = connection;
     this.#connections.set(socket, connection);
     socket.once("close", () => this.#connections.delete(socket));

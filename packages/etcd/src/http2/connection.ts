@@ -72,22 +72,26 @@ export class Http2Connection {
   readonly #budget: ControlBudget;
   readonly #blocks: HeaderBlocks;
   readonly #pings: PingAnswers;
-  #receivedBytes = 0;
+  #bytesSinceWindowUpdate = 0;
   /** The deadline for the client's SETTINGS or, after we have closed our side, for the client's close. */
-  #dueAtMs: number;
+  #deadlineMs: number;
   #hasSettings = false;
+  /** The time of our ping to an idle client, or null if no sign of life is awaited. */
   #pingedAtMs: number | null = null;
   /** A second GOAWAY must not name a higher stream ID than the first (RFC 9113, 6.8). */
   #goAwayLastId = Infinity;
+  /** Whether the owner has stopped the reading, with `hold`. */
   #isHeld = false;
+  /** Whether the socket is paused, because of `#isHeld` or of too much unsent output. */
   #isPaused = false;
+  /** Whether our side of the connection has closed. */
   #hasEnded = false;
 
   constructor(socket: Duplex, limits: Http2Limits, count: StreamCount, events: Http2Events) {
     this.#socket = socket;
     this.#limits = limits;
     this.#events = events;
-    this.#dueAtMs = this.lastReadAtMs + limits.handshakeMs;
+    this.#deadlineMs = this.lastReadAtMs + limits.handshakeMs;
     this.#budget = new ControlBudget(limits.controlFrames, (frames) =>
       events.onWork(frames * CONTROL_WORK_BYTES),
     );
@@ -165,10 +169,11 @@ export class Http2Connection {
 
   /** Runs the periodic timeout checks and pings an idle client. Returns a reason to drop the connection, or null. */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): string | null {
+    // An idle client is pinged after half of `silenceMs`, and has the other half to answer.
     if (this.#hasEnded) {
-      if (nowMs >= this.#dueAtMs) this.destroy();
+      if (nowMs >= this.#deadlineMs) this.destroy();
     } else if (wasAsleep || this.#isHeld) this.#pingedAtMs = null;
-    else if (!this.#hasSettings) return nowMs >= this.#dueAtMs ? "it sent no SETTINGS in time" : null;
+    else if (!this.#hasSettings) return nowMs >= this.#deadlineMs ? "it sent no SETTINGS in time" : null;
     else if (this.#pingedAtMs !== null)
       return nowMs - this.#pingedAtMs >= silenceMs / 2 ? "it is silent" : null;
     else if (nowMs - this.lastReadAtMs >= silenceMs / 2) {
@@ -188,10 +193,11 @@ export class Http2Connection {
     return !this.#isHeld && (this.#hasEnded || this.#writer.unsentBytes < UNSENT_BYTES_MAX);
   }
 
+  /** Processes the input, and sends queued data. A null `chunk` only continues with what is buffered. */
   #read(chunk: Buffer | null): void {
     if (!this.#hasEnded) {
       try {
-        if (chunk !== null || (this.#isPaused && this.#mayRead)) this.#reader.read(chunk, this.#take);
+        if (chunk !== null || (this.#isPaused && this.#mayRead)) this.#reader.read(chunk, this.#takeFrame);
         this.streams.sender.pump();
         this.#events.onProgress();
       } catch (error) {
@@ -202,13 +208,14 @@ export class Http2Connection {
   }
 
   #pauseOrResume(): void {
+    // Nothing changes if the socket is paused and may not be read, or is flowing and may be.
     if (this.#isPaused !== this.#mayRead) return;
     this.#isPaused = !this.#isPaused;
     if (this.#isPaused) this.#socket.pause();
     else this.#socket.resume();
   }
 
-  readonly #take = (frame: Frame): boolean => {
+  readonly #takeFrame = (frame: Frame): boolean => {
     const bytes = frame.to - frame.from;
     this.#events.onWork(FRAME_WORK_BYTES + bytes + this.#handle(frame));
     if (this.#hasEnded) return false;
@@ -236,10 +243,11 @@ export class Http2Connection {
   }
 
   #data(frame: Frame): void {
-    this.#receivedBytes += frame.to - frame.from;
-    if (8 * this.#receivedBytes >= this.#limits.connectionWindowBytes) {
-      this.#writer.word(FRAME.windowUpdate, 0, this.#receivedBytes);
-      this.#receivedBytes = 0;
+    this.#bytesSinceWindowUpdate += frame.to - frame.from;
+    // The connection's window is refilled whenever an eighth of it has been used.
+    if (8 * this.#bytesSinceWindowUpdate >= this.#limits.connectionWindowBytes) {
+      this.#writer.word(FRAME.windowUpdate, 0, this.#bytesSinceWindowUpdate);
+      this.#bytesSinceWindowUpdate = 0;
     }
     this.streams.onData(frame);
   }
@@ -303,7 +311,7 @@ export class Http2Connection {
   #end(): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    this.#dueAtMs = performance.now() + this.#limits.handshakeMs;
+    this.#deadlineMs = performance.now() + this.#limits.handshakeMs;
     this.streams.closeAll();
     this.#writer.flush();
     this.#socket.end();

@@ -19,11 +19,11 @@ export class FrameWriter {
   mustSendTableSize = false;
   readonly #socket: Writable;
   readonly #events: FrameWriterEvents;
-  #filled: Buffer[] = [];
-  #filledBytes = 0;
+  #fullBuffers: Buffer[] = [];
+  #fullBuffersBytes = 0;
   #buffer = NOTHING;
   #at = 0;
-  #nextBytes = BUFFER_BYTES_MIN;
+  #nextBufferBytes = BUFFER_BYTES_MIN;
   readonly #written = (): void => this.#events.onWritten();
 
   constructor(socket: Writable, events: FrameWriterEvents) {
@@ -32,7 +32,7 @@ export class FrameWriter {
   }
 
   get unsentBytes(): number {
-    return this.#filledBytes + this.#at + this.#socket.writableLength;
+    return this.#fullBuffersBytes + this.#at + this.#socket.writableLength;
   }
 
   frame(type: number, flags: number, streamId: number, payload: Uint8Array): void {
@@ -40,6 +40,7 @@ export class FrameWriter {
     this.#buffer.set(payload, at);
   }
 
+  /** Writes a frame whose payload is one 32-bit number. */
   word(type: number, streamId: number, value: number): void {
     const at = this.#begin(type, 0, streamId, 4);
     this.#buffer.writeUInt32BE(value, at);
@@ -74,18 +75,18 @@ export class FrameWriter {
 
   flush(): void {
     if (this.#at === 0) return;
-    const filled = this.#filled;
+    const fullBuffers = this.#fullBuffers;
     const last = this.#buffer.subarray(0, this.#at);
-    const bytes = this.#filledBytes + this.#at;
-    this.#nextBytes = Math.min(BUFFER_BYTES_MAX, BUFFER_BYTES_MIN + bytes);
+    const bytes = this.#fullBuffersBytes + this.#at;
+    this.#nextBufferBytes = Math.min(BUFFER_BYTES_MAX, BUFFER_BYTES_MIN + bytes);
     this.#buffer = NOTHING;
     this.#at = 0;
-    this.#filledBytes = 0;
-    if (filled.length > 0) this.#filled = [];
+    this.#fullBuffersBytes = 0;
+    if (fullBuffers.length > 0) this.#fullBuffers = [];
     const socket = this.#socket;
     if (!socket.writable) return;
     socket.cork();
-    for (const buffer of filled) socket.write(buffer);
+    for (const buffer of fullBuffers) socket.write(buffer);
     socket.write(last, this.#written);
     socket.uncork();
   }
@@ -104,10 +105,10 @@ export class FrameWriter {
 
   #nextBuffer(bytes: number): void {
     if (this.#at === 0) this.#events.onDirty();
-    else this.#filled.push(this.#buffer.subarray(0, this.#at));
-    this.#filledBytes += this.#at;
-    this.#buffer = Buffer.allocUnsafe(Math.max(bytes, this.#nextBytes));
-    this.#nextBytes = Math.min(BUFFER_BYTES_MAX, 2 * this.#buffer.length);
+    else this.#fullBuffers.push(this.#buffer.subarray(0, this.#at));
+    this.#fullBuffersBytes += this.#at;
+    this.#buffer = Buffer.allocUnsafe(Math.max(bytes, this.#nextBufferBytes));
+    this.#nextBufferBytes = Math.min(BUFFER_BYTES_MAX, 2 * this.#buffer.length);
     this.#at = 0;
   }
 }

@@ -14,6 +14,7 @@ export class HeaderBlocks {
   /** The stream whose block is unfinished, or 0. */
   #streamId = 0;
   #isEnd = false;
+  /** False if the block's priority field makes the stream depend on itself. */
   #isValid = true;
 
   constructor(streams: Streams, bytesMax: number) {

@@ -16,6 +16,7 @@ export function headersTooLong(bytesMax: number): ConnectionError {
 
 /** Decodes the header blocks of one connection (HPACK, RFC 7541). It must see every block, in order. */
 export class HeaderDecoder {
+  /** The decoded size of the latest block. */
   listBytes = 0;
   readonly #listBytesMax: number;
   /** The dynamic table, with the newest entry last. */
@@ -51,11 +52,11 @@ export class HeaderDecoder {
   }
 
   #literal(bytes: Buffer, to: number): HeaderField {
-    const isKept = (bytes[this.#at] as number) >= 0x40;
-    const index = this.#integer(bytes, to, isKept ? 0x3f : 0x0f);
+    const entersTable = (bytes[this.#at] as number) >= 0x40;
+    const index = this.#integer(bytes, to, entersTable ? 0x3f : 0x0f);
     const name = index === 0 ? this.#string(bytes, to) : this.#lookUp(index).name;
     const field = headerField(name, this.#string(bytes, to));
-    if (isKept) {
+    if (entersTable) {
       this.#table.push(field);
       this.#tableBytes += field.size;
       this.#evict();

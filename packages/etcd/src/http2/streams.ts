@@ -40,7 +40,8 @@ export class Streams {
   readonly #openedAtMs = performance.now();
   readonly #options: StreamsOptions;
   readonly #writer: FrameWriter;
-  readonly #open = new ByNumber<Stream>();
+  readonly #openById = new ByNumber<Stream>();
+  /** The same streams as in `#openById`, for iteration. */
   readonly #roster = new Roster<Stream>();
   /** The highest stream ID that we have reset. Frames that were in flight may still arrive for IDs up to this one. */
   #lastResetId = 0;
@@ -53,6 +54,7 @@ export class Streams {
   /** The receive window of a new stream. */
   #windowBytes: number;
   #unacknowledgedSettings = 1;
+  /** True from `narrow` until the client has acknowledged all our SETTINGS. */
   #isNarrowing = false;
 
   constructor(options: StreamsOptions) {
@@ -64,7 +66,7 @@ export class Streams {
   }
 
   get size(): number {
-    return this.#open.size;
+    return this.#openById.size;
   }
 
   get isWide(): boolean {
@@ -92,6 +94,7 @@ export class Streams {
     this.#close(stream);
   }
 
+  /** Raises the stream's receive window to `bytes`. */
   grant(stream: Stream, bytes: number): void {
     if (bytes <= stream.receiveWindow || stream.hasRequestEnded || stream.isClosed) return;
     this.#writer.word(FRAME.windowUpdate, stream.id, bytes - stream.receiveWindow);
@@ -130,7 +133,8 @@ export class Streams {
   }
 
   setSendWindow(bytes: number): void {
-    this.#options.budget.spend(this.#open.size >> 4);
+    // The change visits every open stream, so each 16 of them are charged as one more control frame.
+    this.#options.budget.spend(this.#openById.size >> 4);
     this.sender.setStreamWindow(bytes, this.#roster.all());
   }
 
@@ -145,15 +149,16 @@ export class Streams {
     this.lastId = id;
     const head = isValid ? requestHeadOf(fields, bytes) : null;
     if (head === null) this.#refuse(id, ERROR.protocol);
-    else if (this.isDraining || this.#open.size >= this.#options.streamsMax)
+    else if (this.isDraining || this.#openById.size >= this.#options.streamsMax)
       this.#refuse(id, ERROR.refusedStream);
     else {
       const stream = new Stream(id, head, this.#windowBytes);
       stream.hasRequestEnded = isEnd;
-      this.#open.set(id, stream);
+      this.#openById.set(id, stream);
       this.#roster.add(stream);
       this.#options.count.open += 1;
       const listener = this.#options.onRequest(stream, head);
+      // The handler may have ended the response already, and then needs no listener.
       if (stream.trailers === null) stream.listener = listener;
       if (isEnd) this.#deliver(stream, NOTHING, 0, 0, true);
     }
@@ -205,7 +210,7 @@ export class Streams {
   }
 
   #onTrailers(id: number, areValid: boolean): void {
-    const stream = this.#open.get(id);
+    const stream = this.#openById.get(id);
     if (stream === undefined) {
       if (id <= this.#lastResetId) this.#options.budget.spend();
       else if (this.#hasSkippedIds) throw new ConnectionError(ERROR.protocol, `stream ${id} is out of order`);
@@ -228,7 +233,7 @@ export class Streams {
   #find(id: number): Stream | undefined {
     if (id > this.lastId || id % 2 === 0)
       throw new ConnectionError(ERROR.protocol, `a frame came for stream ${id}, which has not begun`);
-    return this.#open.get(id);
+    return this.#openById.get(id);
   }
 
   #responseSent(stream: Stream): void {
@@ -256,7 +261,7 @@ export class Streams {
     const { listener } = stream;
     stream.isClosed = true;
     stream.listener = null;
-    if (this.#open.delete(stream.id)) this.#options.count.open -= 1;
+    if (this.#openById.delete(stream.id)) this.#options.count.open -= 1;
     this.#roster.delete(stream);
     this.sender.forget(stream);
     listener?.onReset();

@@ -143,28 +143,29 @@ async function txn(
   const command = txnOf(request);
   if (writesTwice(command)) refuse(DUPLICATE_KEY);
   const writes = !isReadOnly(command);
-  if (writes) checkWrite(member, call, puts(command));
+  if (writes) checkWrite(member, call, containsPut(command));
   else refuseUnderAlarm(member, false);
-  const run = (asked: typeof command): Promise<CommandResult> =>
-    writes ? caller.propose(asked) : readTxn(caller, asked, !isSerializable(request));
-  const whole = await run(command);
+  const run = (txnCommand: typeof command): Promise<CommandResult> =>
+    writes ? caller.propose(txnCommand) : readTxn(caller, txnCommand, !isSerializable(request));
+  const fullResult = await run(command);
   // If the result is too large, run the transaction without its reads, and serve those from history.
-  const split = whole.kind === "refused" && whole.code === "TOO_LARGE" ? new SplitTxn(request) : null;
-  const asked = split?.withoutReads ?? request;
-  const result = accepted<"txn">(split === null ? whole : await run(txnOf(asked)));
+  const split =
+    fullResult.kind === "refused" && fullResult.code === "TOO_LARGE" ? new SplitTxn(request) : null;
+  const executedRequest = split?.withoutReads ?? request;
+  const result = accepted<"txn">(split === null ? fullResult : await run(txnOf(executedRequest)));
   const response = await withLeaseIds(caller, (ids) => ({
     header: member.header(result.revision),
-    ...txnResponseOf(asked, result, ids),
+    ...txnResponseOf(executedRequest, result, ids),
   }));
   if (split === null) {
     call.reply(response);
     return;
   }
   const revisions = { before: revisionBefore(result), after: result.revision };
-  const answered = ranges.answerFromRanges(caller, call, (read) => split.pieces(response, revisions, read));
+  const sending = ranges.answerFromRanges(caller, call, (read) => split.pieces(response, revisions, read));
   await (writes
-    ? answered.catch((error: unknown) => refuseAfterWrite(member, result.revision, error))
-    : answered);
+    ? sending.catch((error: unknown) => refuseAfterWrite(member, result.revision, error))
+    : sending);
 }
 
 /** Reports that a write succeeded but its response failed. An ordinary error would make the client repeat the write. */
@@ -192,8 +193,8 @@ function isSerializable({ failure, success }: TxnRequest): boolean {
   return ops.length > 0 && ops.every((op) => op.request_range?.serializable === true);
 }
 
-function puts(command: Txn): boolean {
+function containsPut(command: Txn): boolean {
   return [...command.then, ...command.else].some(
-    (op) => op.kind === "put" || (op.kind === "txn" && puts(op)),
+    (op) => op.kind === "put" || (op.kind === "txn" && containsPut(op)),
   );
 }

@@ -27,7 +27,7 @@ export interface Revisions {
 /** A transaction, split into the part that the state machine executes and the reads that are served from history. */
 export class SplitTxn {
   readonly #request: TxnRequest;
-  readonly #deferred = new Map<RequestOp, keyof Revisions>();
+  readonly #deferredReads = new Map<RequestOp, keyof Revisions>();
 
   constructor(request: TxnRequest) {
     this.#request = request;
@@ -42,31 +42,37 @@ export class SplitTxn {
 
   /** Encodes the full `TxnResponse`, given the response to `withoutReads`. */
   pieces(response: Init<TxnResponse>, revisions: Revisions, read: ReadRange): Promise<Piece[]> {
-    const ofTxn = async (txn: TxnRequest, { responses = [], ...head }: Init<TxnResponse>) => {
+    const encodeTxn = async (txn: TxnRequest, { responses = [], ...head }: Init<TxnResponse>) => {
       const pieces: Piece[][] = [[encode(TxnResponse, head)]];
       for (const [at, op] of (head.succeeded === true ? txn.success : txn.failure).entries())
-        pieces.push(field(TAG.responses, await ofOperation(op, responses[at] as Init<ResponseOp>)));
+        pieces.push(field(TAG.responses, await encodeOperation(op, responses[at] as Init<ResponseOp>)));
       return pieces.flat();
     };
-    const ofOperation = async (op: RequestOp, short: Init<ResponseOp>): Promise<Piece[]> => {
+    const encodeOperation = async (op: RequestOp, strippedResponse: Init<ResponseOp>): Promise<Piece[]> => {
       if (op.request_txn !== null)
-        return field(TAG.txn, await ofTxn(op.request_txn, short.response_txn as Init<TxnResponse>));
-      const when = this.#deferred.get(op);
-      if (when === undefined) return [encode(ResponseOp, short)];
+        return field(
+          TAG.txn,
+          await encodeTxn(op.request_txn, strippedResponse.response_txn as Init<TxnResponse>),
+        );
+      const when = this.#deferredReads.get(op);
+      if (when === undefined) return [encode(ResponseOp, strippedResponse)];
       const revision = revisions[when];
       if (op.request_range !== null) {
-        const { header } = short.response_range as Init<RangeResponse>;
+        const { header } = strippedResponse.response_range as Init<RangeResponse>;
         const request = { ...op.request_range, revision: clamped(op.request_range.revision) || revision };
         return field(TAG.range, [encode(RangeResponse, { header }), ...(await read(request))]);
       }
       const keys = keysOf(op);
       if (op.request_put === null)
-        return field(TAG.delete, await deletePieces(keys, short.response_delete_range ?? {}, revision, read));
+        return field(
+          TAG.delete,
+          await deletePieces(keys, strippedResponse.response_delete_range ?? {}, revision, read),
+        );
       // `PutResponse.prev_kv` has the same tag as `RangeResponse.kvs`, so the bytes can be reused.
       const previous = await entriesAt(keys, revision, read);
-      return field(TAG.put, [encode(PutResponse, short.response_put ?? {}), ...previous]);
+      return field(TAG.put, [encode(PutResponse, strippedResponse.response_put ?? {}), ...previous]);
     };
-    return ofTxn(this.#request, response);
+    return encodeTxn(this.#request, response);
   }
 
   /**
@@ -76,14 +82,14 @@ export class SplitTxn {
    */
   #plan(operations: readonly RequestOp[]): void {
     const ranges = operations.map((op) => rangeOf(keysOf(op)));
-    const written = ranges.map((range, at) => (operations[at]?.request_range === null ? range : null));
+    const writtenRanges = ranges.map((range, at) => (operations[at]?.request_range === null ? range : null));
     for (const [at, op] of operations.entries()) {
       const range = ranges[at] ?? null;
       if (range === null || (op.request_put ?? op.request_delete_range)?.prev_kv === false) continue;
       const isTouched = (other: KeyRange | null): boolean => other !== null && overlap(range, other);
       const isHistorical = (op.request_range?.revision ?? 0) > 0;
-      if (isHistorical || !written.slice(0, at).some(isTouched)) this.#deferred.set(op, "before");
-      else if (!written.slice(at).some(isTouched)) this.#deferred.set(op, "after");
+      if (isHistorical || !writtenRanges.slice(0, at).some(isTouched)) this.#deferredReads.set(op, "before");
+      else if (!writtenRanges.slice(at).some(isTouched)) this.#deferredReads.set(op, "after");
     }
   }
 
@@ -91,7 +97,7 @@ export class SplitTxn {
     const stripped = (op: RequestOp): RequestOp => {
       const { request_delete_range: deletion, request_put: put, request_range: get, request_txn: txn } = op;
       if (txn !== null) return { ...op, request_txn: this.#stripped(txn) };
-      if (!this.#deferred.has(op)) return op;
+      if (!this.#deferredReads.has(op)) return op;
       return {
         request_range: get && { ...get, range_end: NO_BYTES, count_only: true },
         request_put: put && { ...put, prev_kv: false },
@@ -118,6 +124,7 @@ export async function deletePieces(
   return [encode(DeleteRangeResponse, response), ...entries];
 }
 
+/** Retags encoded `kvs` as `prev_kvs`, in place. */
 function asPrevious(entries: Uint8Array): Uint8Array {
   for (let at = 0; at < entries.length; at = fieldAt(entries, at).end) entries[at] = TAG.prevKvs;
   return entries;
@@ -144,6 +151,7 @@ function overlap(a: KeyRange, b: KeyRange): boolean {
   return isBelow(a.start, b.end) && isBelow(b.start, a.end);
 }
 
+/** Prefixes the pieces with a protobuf tag and with their total length as a varint. */
 function field(tag: number, pieces: readonly Piece[]): Piece[] {
   const head = [tag];
   let rest = pieces.reduce((sum, piece) => sum + piece.length, 0);

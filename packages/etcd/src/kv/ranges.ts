@@ -133,16 +133,16 @@ export class Ranges {
       keysOnly: request.keys_only,
       limit: clamped(request.limit) || Infinity,
     };
-    let given = 0;
-    const rest = await scan.each(range, query, (entries, isLast, page) => {
-      given += entries.length;
+    let takenCount = 0;
+    const unreadRange = await scan.each(range, query, (entries, isLast, page) => {
+      takenCount += entries.length;
       return take(entries, isLast, page);
     });
-    const more = rest !== null;
+    const more = unreadRange !== null;
     if (hasBounds(request)) return { more, count: await this.#count(scan, range) };
-    if (rest === null) return { more, count: given };
-    const count = this.#counts.get(range, scan.revision) ?? given + (await scan.count(rest));
-    this.#counts.set(rest, scan.revision, count - given);
+    if (unreadRange === null) return { more, count: takenCount };
+    const count = this.#counts.get(range, scan.revision) ?? takenCount + (await scan.count(unreadRange));
+    this.#counts.set(unreadRange, scan.revision, count - takenCount);
     return { more, count };
   }
 

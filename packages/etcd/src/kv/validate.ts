@@ -54,21 +54,27 @@ export function checkKeys({ key, range_end: end }: Keys, limits: Limits): void {
  * the length of the parent's longest list.
  */
 export function checkTxn(request: TxnRequest, operationsMax: number, limits: Limits): void {
-  if (countChecked(request, operationsMax, limits, 1) > limits.operationsInTxn) refuse(TOO_MANY_OPERATIONS);
+  if (checkAndCountOperations(request, operationsMax, limits, 1) > limits.operationsInTxn)
+    refuse(TOO_MANY_OPERATIONS);
 }
 
-function countChecked(request: TxnRequest, operationsMax: number, limits: Limits, depth: number): number {
+function checkAndCountOperations(
+  request: TxnRequest,
+  operationsMax: number,
+  limits: Limits,
+  depth: number,
+): number {
   const { compare, failure, success } = request;
   const longest = Math.max(compare.length, success.length, failure.length);
   if (longest > operationsMax || depth > DEPTH_MAX) refuse(TOO_MANY_OPERATIONS);
-  for (const one of compare) {
-    checkKeys(one, limits);
-    if ((one.value?.length ?? 0) > limits.valueBytes) refuse(REQUEST_TOO_LARGE);
+  for (const comparison of compare) {
+    checkKeys(comparison, limits);
+    if ((comparison.value?.length ?? 0) > limits.valueBytes) refuse(REQUEST_TOO_LARGE);
   }
   let count = compare.length + success.length + failure.length;
   for (const op of [...success, ...failure]) {
     if (op.request_txn === null) checkOperation(op, limits);
-    else count += countChecked(op.request_txn, operationsMax - longest, limits, depth + 1);
+    else count += checkAndCountOperations(op.request_txn, operationsMax - longest, limits, depth + 1);
   }
   return count;
 }

@@ -72,27 +72,27 @@ async function status(member: LocalMember): Promise<Init<StatusResponse>> {
     .data()
     ?.store.sizes()
     .catch(() => undefined);
-  const stored = sizes === undefined ? 0 : sizes.latestBytes + sizes.historyBytes + sizes.unwrittenBytes;
-  const dbSize = Math.max(stored, SIZE_BYTES_MIN);
-  const own = await node.status(false);
+  const storedBytes = sizes === undefined ? 0 : sizes.latestBytes + sizes.historyBytes + sizes.unwrittenBytes;
+  const dbSize = Math.max(storedBytes, SIZE_BYTES_MIN);
+  const nodeStatus = await node.status(false);
   const { leader } = node;
   return {
     header: member.header(),
     version: VERSIONS.etcdserver,
     dbSize,
     leader: leader === null ? 0 : memberIdOf(leader),
-    raftIndex: own.commitIndex,
-    raftTerm: own.term,
-    raftAppliedIndex: own.appliedIndex,
+    raftIndex: nodeStatus.commitIndex,
+    raftTerm: nodeStatus.term,
+    raftAppliedIndex: nodeStatus.appliedIndex,
     errors: [
       ...(leader === null ? [NO_LEADER.message] : []),
-      ...alarmsOf(member, own).map(describe),
-      ...(own.failure === null ? [] : [`raftkv: ${own.failure.message}`]),
+      ...alarmsOf(member, nodeStatus).map(describe),
+      ...(nodeStatus.failure === null ? [] : [`raftkv: ${nodeStatus.failure.message}`]),
     ],
     dbSizeInUse: dbSize,
-    isLearner: node.members().some((one) => one.serverId === node.serverId && isLearnerToEtcd(one)),
+    isLearner: node.members().some((info) => info.serverId === node.serverId && isLearnerToEtcd(info)),
     storageVersion: VERSIONS.storage,
-    dbSizeQuota: dbSize + own.diskFreeBytes,
+    dbSizeQuota: dbSize + nodeStatus.diskFreeBytes,
     downgradeInfo: {},
   };
 }
@@ -111,9 +111,9 @@ function hashOf(caller: Caller, revision: number): Promise<Init<HashKVResponse>>
     async run({ store }) {
       const header = caller.member.header(store.revision);
       const compact_revision = store.compactionFloor || -1;
-      const found = await store.hash(revision || store.revision);
-      const hash = Number.parseInt(found.hash.slice(0, 8), 16);
-      return { header, hash, compact_revision, hash_revision: found.revision };
+      const storeHash = await store.hash(revision || store.revision);
+      const hash = Number.parseInt(storeHash.hash.slice(0, 8), 16);
+      return { header, hash, compact_revision, hash_revision: storeHash.revision };
     },
   });
 }
@@ -121,7 +121,7 @@ function hashOf(caller: Caller, revision: number): Promise<Init<HashKVResponse>>
 async function moveLeader(caller: Caller, id: Id): Promise<void> {
   const { node } = caller.member;
   if (!node.leads) refuse(NOT_LEADER);
-  const target = node.members().find((one) => memberIdOf(one) === id);
+  const target = node.members().find((info) => memberIdOf(info) === id);
   if (target?.role !== "voter" || target.witness) refuse(BAD_TRANSFEREE);
   if (!target.leader) await caller.ask(Op.leaderTransfer, leaderTransferRequest(1, 0, target.name));
 }
@@ -146,7 +146,7 @@ async function sendSnapshot(caller: Caller, call: Call<SnapshotResponse>): Promi
   };
   const refusal = await member.node.saveSnapshot(write, member.identityOf(call).login);
   if (refusal !== null) refuse(member.statusOf(refusal));
-  const last = trailer.bytes();
-  await write(last.subarray(0, -DIGEST_BYTES));
-  call.reply({ blob: last.subarray(-DIGEST_BYTES), version });
+  const trailerBytes = trailer.bytes();
+  await write(trailerBytes.subarray(0, -DIGEST_BYTES));
+  call.reply({ blob: trailerBytes.subarray(-DIGEST_BYTES), version });
 }

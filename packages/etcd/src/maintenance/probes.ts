@@ -8,6 +8,7 @@ import type { HealthProbe } from "./health.js";
 const READ_MS = 1_000;
 const PATH = /^\/(livez|readyz)(?:\/(\w+))?$/;
 
+/** Returns the reason for a failure, or null if the check passes. */
 type Check = (query: URLSearchParams) => string | null | Promise<string | null>;
 
 /** Serves `/livez` and `/readyz` with the same checks, names and responses as etcd 3.6. */
@@ -40,7 +41,7 @@ export class Probes {
         [
           "non_learner",
           () =>
-            node.members().some((one) => one.serverId === node.serverId && isLearnerToEtcd(one))
+            node.members().some((info) => info.serverId === node.serverId && isLearnerToEtcd(info))
               ? "not supported for learner"
               : null,
         ],
@@ -49,13 +50,13 @@ export class Probes {
   }
 
   answer(path: string, query: URLSearchParams): Promise<ProbeAnswer> | null {
-    const [, probe = "", only] = PATH.exec(path) ?? [];
-    const all = [...(this.#checks[probe] ?? [])];
-    const named = all.filter(([name]) => name === (only ?? name));
-    if (named.length === 0) return null;
-    const excluded = only === undefined ? query.getAll("exclude") : [];
+    const [, probe = "", checkName] = PATH.exec(path) ?? [];
+    const probeChecks = [...(this.#checks[probe] ?? [])];
+    const requestedChecks = probeChecks.filter(([name]) => name === (checkName ?? name));
+    if (requestedChecks.length === 0) return null;
+    const excluded = checkName === undefined ? query.getAll("exclude") : [];
     return run(
-      named.filter(([name]) => !excluded.includes(name)),
+      requestedChecks.filter(([name]) => !excluded.includes(name)),
       query,
     );
   }

@@ -46,7 +46,7 @@ export const MUTANTS: readonly Mutant[] = [
     "ownLink.as(login)",
     "ownLink.as(login && member.node.auth.own)",
   ]),
-  ranges("E1", "a later page has the count of the first", ["count - given);", "count);"]),
+  ranges("E1", "a later page has the count of the first", ["count - takenCount);", "count);"]),
   counts("E1", "a count is taken from another revision", [
     "`${revision} ${start.length}",
     "`${start.length}",
@@ -57,7 +57,7 @@ export const MUTANTS: readonly Mutant[] = [
   ]),
   large("E7", "a get behind a write is answered from before it", ['set(op, "after")', 'set(op, "before")']),
   large("E7", "a get between two writes is answered from behind both", [
-    "else if (!written.slice(at).some(isTouched))",
+    "else if (!writtenRanges.slice(at).some(isTouched))",
     "else",
   ]),
   watches("E2", "progress is told while a watch of the stream catches up", [

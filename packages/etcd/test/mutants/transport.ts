@@ -25,7 +25,7 @@ export const TRANSPORT_MUTANTS: readonly Mutant[] = [
     [
       "a connection may have any number of streams",
       "http2/streams.ts",
-      "this.#open.size >= this.#options.streamsMax",
+      "this.#openById.size >= this.#options.streamsMax",
       "false",
     ],
     [

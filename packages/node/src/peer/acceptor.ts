@@ -86,9 +86,9 @@ export class PeerAcceptor {
   readonly #gate: ConnectionGate;
   readonly #lines: RepeatedLines;
   /** Counts open connections per peer and lane. A new one often arrives before the old one is known to be dead. */
-  readonly #open = new Map<string, number>();
+  readonly #connectionCounts = new Map<string, number>();
   readonly #peers = new Map<WebSocket, PeerHello>();
-  readonly #relayed = new Set<Socket>();
+  readonly #relayedSockets = new Set<Socket>();
   #checkTimer: Periodic | null = null;
   #cutCount = 0;
   #refused = 0;
@@ -150,7 +150,7 @@ export class PeerAcceptor {
   async close(): Promise<void> {
     this.#checkTimer?.stop();
     for (const socket of this.#sockets.clients) socket.terminate();
-    for (const socket of this.#relayed) socket.destroy();
+    for (const socket of this.#relayedSockets) socket.destroy();
     this.#sockets.close();
     this.#gate.close();
     this.#lines.close();
@@ -162,7 +162,7 @@ export class PeerAcceptor {
 
   /** Whether the server has dialled this node and is still connected. */
   has(serverId: string, lane: PeerHello["lane"]): boolean {
-    return this.#open.has(`${serverId}/${lane}`);
+    return this.#connectionCounts.has(`${serverId}/${lane}`);
   }
 
   /** Closes the connections of the peers that match `isCut`. The peers learn the reason when they reconnect. */
@@ -195,12 +195,14 @@ export class PeerAcceptor {
       return;
     }
     this.#gate.admitted(socket);
-    this.#relayed.add(socket.once("close", () => this.#relayed.delete(socket)));
+    this.#relayedSockets.add(socket.once("close", () => this.#relayedSockets.delete(socket)));
     this.#options.onRelayed(request, socket, head, relayed.client);
   }
 
   /** @param claimedName the peer's name from the upgrade request, or null if the peer's version does not send its name. */
   #connected(socket: WebSocket, stream: Socket, claimedName: string | null): void {
+    // `peer` is null until the hello is accepted. `isOver` is set when the peer is refused or cut off, and its later
+    // messages are ignored.
     let peer: PeerHello | null = null;
     let isOver = false;
     const { handshakeMs } = this.#options.limits;
@@ -214,18 +216,18 @@ export class PeerAcceptor {
     const back = replyChannel(socket, stream);
     const bytesBefore = stream.bytesRead;
     // `ws` only delivers complete frames, so the size of a partial hello is limited here.
-    const measure = (): void => {
+    const limitHelloSize = (): void => {
       if (stream.bytesRead - bytesBefore > PEER_HELLO_BYTES_MAX)
         cut(`its hello is larger than ${PEER_HELLO_BYTES_MAX} bytes`);
     };
-    stream.on("data", measure);
+    stream.on("data", limitHelloSize);
     socket.on("message", (data) => {
       if (isOver) return;
       try {
         if (peer === null) {
           clearTimeout(deadline);
-          stream.off("data", measure);
-          peer = this.#greeted(socket, data as Buffer, claimedName);
+          stream.off("data", limitHelloSize);
+          peer = this.#answerHello(socket, data as Buffer, claimedName);
           isOver = peer === null;
           if (peer !== null) {
             this.#gate.admitted(stream);
@@ -251,7 +253,7 @@ export class PeerAcceptor {
     });
   }
 
-  #greeted(socket: WebSocket, data: Buffer, claimedName: string | null): PeerHello | null {
+  #answerHello(socket: WebSocket, data: Buffer, claimedName: string | null): PeerHello | null {
     const hello = decodePeerHello(data);
     if (claimedName !== null && claimedName !== hello.name)
       throw new ProtocolError(`the upgrade request names ${claimedName}, but the hello names another member`);
@@ -291,12 +293,12 @@ export class PeerAcceptor {
 
   #count(peer: PeerHello, change: 1 | -1): void {
     const key = `${peer.serverId}/${peer.lane}`;
-    const count = (this.#open.get(key) ?? 0) + change;
+    const count = (this.#connectionCounts.get(key) ?? 0) + change;
     if (count > 0) {
-      this.#open.set(key, count);
+      this.#connectionCounts.set(key, count);
       return;
     }
-    this.#open.delete(key);
+    this.#connectionCounts.delete(key);
     this.#options.onLost(peer);
   }
 

@@ -25,8 +25,8 @@ export class MemberLane {
   /** The member's address in the configuration. */
   #address: string;
   /** The member's previous address, or null once it has answered at the current one. */
-  #former: string | null = null;
-  #elsewhere: readonly string[] = [];
+  #formerAddress: string | null = null;
+  #alternativeAddresses: readonly string[] = [];
   #closed = false;
 
   constructor(options: MemberLaneOptions) {
@@ -42,15 +42,16 @@ export class MemberLane {
     return this.#connections.get(this.#address)?.lastError ?? null;
   }
 
+  /** Dials the addresses that are needed now, and closes the connections to all others. */
   dial(): void {
     if (this.#closed) return;
-    const wanted = this.#wanted();
+    const addresses = this.#addressesToDial();
     for (const [address, connection] of this.#connections) {
-      if (wanted.includes(address)) continue;
+      if (addresses.includes(address)) continue;
       this.#connections.delete(address);
       connection.close();
     }
-    for (const address of wanted) {
+    for (const address of addresses) {
       if (this.#connections.has(address)) continue;
       const connection = this.#connectionTo(address);
       this.#connections.set(address, connection);
@@ -61,16 +62,16 @@ export class MemberLane {
   move(address: string): void {
     if (address === this.#address) return;
     // Fall back on the last address that worked, not on an address at which the member never answered.
-    const former = this.#serving?.address ?? this.#former ?? this.#address;
+    const former = this.#serving?.address ?? this.#formerAddress ?? this.#address;
     // `former` equals `address` if a change was truncated or reverted, or if the member had already moved.
-    this.#former = former === address ? null : former;
+    this.#formerAddress = former === address ? null : former;
     this.#address = address;
     this.dial();
   }
 
   /** Sets alternative addresses, which are dialled whenever no connection is up. */
   alsoAt(addresses: readonly string[]): void {
-    this.#elsewhere = addresses;
+    this.#alternativeAddresses = addresses;
     this.dial();
   }
 
@@ -100,11 +101,11 @@ export class MemberLane {
     for (const connection of this.#connections.values()) connection.close();
   }
 
-  #wanted(): readonly string[] {
-    const former = this.#former === null ? [] : [this.#former];
-    if (this.#serving === null) return [this.#address, ...former, ...this.#elsewhere];
+  #addressesToDial(): readonly string[] {
+    const former = this.#formerAddress === null ? [] : [this.#formerAddress];
+    if (this.#serving === null) return [this.#address, ...former, ...this.#alternativeAddresses];
     const { address } = this.#serving;
-    return address === this.#former ? [address, this.#address] : [address];
+    return address === this.#formerAddress ? [address, this.#address] : [address];
   }
 
   #connectionTo(address: string): LaneConnection {
@@ -115,7 +116,7 @@ export class MemberLane {
       meet: (peer) => meet(peer, address),
       onUp: (peer) => {
         this.#serving = connection;
-        if (address === this.#address) this.#former = null;
+        if (address === this.#address) this.#formerAddress = null;
         this.dial();
         onUp(peer, address);
       },

@@ -60,10 +60,11 @@ export class PeerTransport {
   readonly #links = new Map<string, Link>();
   readonly #watermarks: Watermarks;
   readonly #nonMembers: NonMemberProbe;
+  /** The last watermark that was sent, or null if the next one must be sent even if it is unchanged. */
   #sentWatermark: LogFloor | null = null;
   #roomPing: Buffer | null = null;
-  #sentAtMs = 0;
-  #closed = false;
+  #watermarkTickMs = 0;
+  #hasLeft = false;
   #closing: Promise<unknown> | null = null;
 
   constructor(transportOptions: TransportOptions) {
@@ -126,13 +127,13 @@ export class PeerTransport {
 
   /** Dials all other members and disconnects former ones. Call it at startup and whenever the members change. */
   connect(): void {
-    if (this.#closed) return;
+    if (this.#hasLeft) return;
     const { formation } = this.#options;
     const { members, record } = formation;
-    const wanted = new Map(members.map((member) => [member.name, member]));
-    wanted.delete(record.name);
+    const otherMembers = new Map(members.map((member) => [member.name, member]));
+    otherMembers.delete(record.name);
     for (const [name, link] of this.#links) {
-      const member = wanted.get(name);
+      const member = otherMembers.get(name);
       if (member?.peer === link.address) continue;
       // A server that moved keeps its old connection until the new one is up. A different server gets new lanes.
       if (member !== undefined && member.serverId !== null && member.serverId === link.serverId) {
@@ -144,11 +145,13 @@ export class PeerTransport {
         this.#links.delete(name);
       }
     }
-    for (const member of wanted.values()) this.#link(member);
+    for (const member of otherMembers.values()) this.#ensureLink(member);
     if (!formation.formed) return;
     const { initialCluster } = this.#options.options;
-    this.#nonMembers.greet(initialCluster.filter(({ name }) => name !== record.name && !wanted.has(name)));
-    for (const member of wanted.values()) {
+    this.#nonMembers.greet(
+      initialCluster.filter(({ name }) => name !== record.name && !otherMembers.has(name)),
+    );
+    for (const member of otherMembers.values()) {
       const elsewhere = formation.elsewhere(member);
       for (const lane of LANES) this.#links.get(member.name)?.lanes[lane].alsoAt(elsewhere);
     }
@@ -171,8 +174,8 @@ export class PeerTransport {
   }
 
   tick(nowMs: number): void {
-    if (nowMs - this.#sentAtMs < SEND_WATERMARK_MS) return;
-    this.#sentAtMs = nowMs;
+    if (nowMs - this.#watermarkTickMs < SEND_WATERMARK_MS) return;
+    this.#watermarkTickMs = nowMs;
     this.sendWatermark();
     this.#watermarks.tick(nowMs);
   }
@@ -221,8 +224,8 @@ export class PeerTransport {
    */
   logFormatOf(server: ServerId): number | null {
     const { formation } = this.#options;
-    const isHere = server === formation.record.serverId || this.reaches(server);
-    return isHere ? formation.logFormatOf(server) : null;
+    const isUp = server === formation.record.serverId || this.reaches(server);
+    return isUp ? formation.logFormatOf(server) : null;
   }
 
   /** Drops the frame if there is no connection. Raft retransmits what it needs. */
@@ -240,7 +243,7 @@ export class PeerTransport {
    * because a diverged replica still sends its hash over that lane.
    */
   leave(): void {
-    this.#closed = true;
+    this.#hasLeft = true;
     this.#options.formation.callers.close();
     this.#nonMembers.greet([]);
     for (const { forward, lanes } of this.#links.values()) {
@@ -293,15 +296,15 @@ export class PeerTransport {
     if (formation.foreign.met(member)) logger.error(member, foreignWarning([member]) ?? "");
   }
 
-  #link(member: MemberRecord): void {
+  #ensureLink(member: MemberRecord): void {
     const { formation } = this.#options;
     const serverId = this.#committedIdOf(member.name);
     const link = this.#links.get(member.name);
     if (link === undefined) {
       const lanes = {
-        control: this.#lane(member, "control"),
-        bulk: this.#lane(member, "bulk"),
-        snapshot: this.#lane(member, "snapshot"),
+        control: this.#createLane(member, "control"),
+        bulk: this.#createLane(member, "bulk"),
+        snapshot: this.#createLane(member, "snapshot"),
       };
       const forward = new ForwardLane(this.#dialling(member), this.#options.forwarding);
       this.#links.set(member.name, { address: member.peer, serverId, lanes, forward });
@@ -359,8 +362,9 @@ export class PeerTransport {
     };
   }
 
-  #lane(member: MemberRecord, lane: Lane): MemberLane {
+  #createLane(member: MemberRecord, lane: Lane): MemberLane {
     const { formation, logger, onUnreachable } = this.#options;
+    // The lane for forwarded requests follows the control lane: it gets its address from it, and closes with it.
     const forward = (): ForwardLane | null => (lane === "control" ? this.forwardLane(member.name) : null);
     return new MemberLane({
       ...this.#dialling(member),

@@ -204,13 +204,13 @@ export async function openLevel(
   }
   // The types of `level` omit the methods that browsers lack. On Node.js, those methods exist.
   const database = level as unknown as LevelDatabase;
-  const chained = database.batch.bind(database);
-  const first = chained();
-  await first.close();
-  if (!isReusable(first)) return database;
+  const newNativeBatch = database.batch.bind(database);
+  const sampleBatch = newNativeBatch();
+  await sampleBatch.close();
+  if (!isReusable(sampleBatch)) return database;
   const batches = new ReusedBatches({
     isOpen: () => level.status === "open",
-    batch: chained as unknown as () => NativeBatch,
+    batch: newNativeBatch as unknown as () => NativeBatch,
   });
   return Object.assign(database, { batch: () => batches.take() });
 }

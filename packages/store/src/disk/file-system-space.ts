@@ -22,11 +22,11 @@ const USUAL_BLOCK_BYTES = 4_096;
 const LOCAL_TYPES = new Set([0xef53, 0x58465342, 0x9123683e, 0x01021994, 0x794c7630]);
 /** FUSE (including virtiofs) and Docker Desktop's overlay set `f_bsize` to their transfer size, often 1 MiB. */
 const SHARED_TYPES = new Set([0x65735546, 0x6a656a63]);
-const ASK_MS = 5_000;
+const STAT_TIMEOUT_MS = 5_000;
 /** A failed `stat` is retried after this long, since the cause may be temporary (too many open files). */
-const ASK_AGAIN_MS = 60_000;
+const STAT_RETRY_MS = 60_000;
 
-const asked = new Map<string, { readonly unit: Promise<number | null>; readonly atMs: number }>();
+const unitsByDevice = new Map<string, { readonly unit: Promise<number | null>; readonly atMs: number }>();
 
 /**
  * Returns the space of the file system at `path`. macOS and the BSDs count blocks in units of `f_bsize`, but Linux uses
@@ -49,20 +49,20 @@ export async function fileSystemSpace(path: string): Promise<FileSystemSpace> {
 
 async function unitOf(path: string, bsize: number): Promise<number | null> {
   const key = `${(await stat(path)).dev}/${bsize}`;
-  const known = asked.get(key);
-  if (known !== undefined) {
-    const unit = await known.unit;
-    if (unit !== null || performance.now() - known.atMs < ASK_AGAIN_MS) return unit;
+  const lastLookup = unitsByDevice.get(key);
+  if (lastLookup !== undefined) {
+    const unit = await lastLookup.unit;
+    if (unit !== null || performance.now() - lastLookup.atMs < STAT_RETRY_MS) return unit;
   }
   const unit = askStat(path);
-  asked.set(key, { unit, atMs: performance.now() });
+  unitsByDevice.set(key, { unit, atMs: performance.now() });
   return unit;
 }
 
 async function askStat(path: string): Promise<number | null> {
   try {
     const { stdout } = await promisify(execFile)("stat", ["-f", "-c", "%S %s", "--", path], {
-      timeout: ASK_MS,
+      timeout: STAT_TIMEOUT_MS,
     });
     // Some versions of the Rust coreutils swap %S (block size) and %s (transfer size), so take the smaller number.
     const sizes = /^([1-9]\d*) ([1-9]\d*)$/.exec(stdout.trim());

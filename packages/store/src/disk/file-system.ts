@@ -101,12 +101,12 @@ export const nodeFileSystem: FileSystem = {
   },
 
   async makeDirectory(path) {
-    const first = await mkdir(path, { recursive: true });
-    if (first === undefined) return;
+    const topmostCreated = await mkdir(path, { recursive: true });
+    if (topmostCreated === undefined) return;
     // Sync the parent of every directory that was created, because the parent holds its directory entry.
     let parent = dirname(path);
     await nodeFileSystem.syncDirectory(parent);
-    while (parent !== dirname(first)) {
+    while (parent !== dirname(topmostCreated)) {
       parent = dirname(parent);
       await nodeFileSystem.syncDirectory(parent);
     }
@@ -147,13 +147,15 @@ class NodeReadableFile implements ReadableFile {
 
   readSync(target: Buffer, position: number): void {
     for (let read = 0; read < target.length;)
-      read += this.#more(readSync(this.#file.fd, target, read, target.length - read, position + read));
+      read += this.#requireProgress(
+        readSync(this.#file.fd, target, read, target.length - read, position + read),
+      );
   }
 
   async read(target: Buffer, position: number): Promise<void> {
     for (let read = 0; read < target.length;) {
       const { bytesRead } = await this.#file.read(target, read, target.length - read, position + read);
-      read += this.#more(bytesRead);
+      read += this.#requireProgress(bytesRead);
     }
   }
 
@@ -161,7 +163,7 @@ class NodeReadableFile implements ReadableFile {
     return this.#file.close();
   }
 
-  #more(bytes: number): number {
+  #requireProgress(bytes: number): number {
     if (bytes === 0) throw new Error(`${this.#path} ends too early`);
     return bytes;
   }

@@ -20,8 +20,8 @@ type Get = LevelDatabase["getSync"];
 
 /**
  * Wraps LevelDB, and delays calls while an operation needs exclusive access (S19, S20). There are two degrees:
- * - While `#gate` is set, writes wait. A repeated flush, `deleteIsolated` and `reopen` need this.
- * - While `#deferred` is set, during `reopen`, new asynchronous reads wait too. `getSync` cannot wait, so it uses
+ * - While `#writeGate` is set, writes wait. A repeated flush, `deleteIsolated` and `reopen` need this.
+ * - While `#deferredReads` is set, during `reopen`, new asynchronous reads wait too. `getSync` cannot wait, so it uses
  *   `#getMeanwhile` while LevelDB is closed.
  */
 export class GatedLevel implements SeekingLevel {
@@ -32,11 +32,11 @@ export class GatedLevel implements SeekingLevel {
   readonly #level: ReopenedLevel;
   readonly #writes = new Set<Promise<void>>();
   /** Resolves when writes may continue. */
-  #gate: Promise<unknown> | null = null;
+  #writeGate: Promise<unknown> | null = null;
   /** The number of open iterators and of running calls other than writes. */
   #readers = 0;
   /** The reads to start once `reopen` has finished. */
-  #deferred: (() => void)[] | null = null;
+  #deferredReads: (() => void)[] | null = null;
   #getMeanwhile: Get | null = null;
 
   constructor(level: LevelDatabase) {
@@ -45,7 +45,7 @@ export class GatedLevel implements SeekingLevel {
   }
 
   batch(): DatabaseBatch {
-    const batch = this.#deferred === null ? this.#level.batch() : bufferedBatch(this.#level);
+    const batch = this.#deferredReads === null ? this.#level.batch() : bufferedBatch(this.#level);
     return new GatedBatch(batch, (options) => this.#write(batch, options));
   }
 
@@ -54,30 +54,30 @@ export class GatedLevel implements SeekingLevel {
   }
 
   getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]> {
-    return this.#call(() => this.#level.getMany(keys));
+    return this.#runRead(() => this.#level.getMany(keys));
   }
 
   approximateSize(start: Buffer, end: Buffer): Promise<number> {
-    return this.#call(() => this.#level.approximateSize(start, end));
+    return this.#runRead(() => this.#level.approximateSize(start, end));
   }
 
   compactRange(start: Buffer, end: Buffer): Promise<void> {
     this.flushes += 1;
-    return this.#call(() => this.#level.compactRange(start, end));
+    return this.#runRead(() => this.#level.compactRange(start, end));
   }
 
   iterator(options: IteratorOptions): SeekingIterator {
-    const opened = this.#enter(async () => emptiedAtClose(this.#level.iterator(options), options));
+    const opened = this.#startRead(async () => emptiedAtClose(this.#level.iterator(options), options));
     // The caller learns of a failure from `nextv`.
     opened.catch(() => undefined);
-    let target: Buffer | null = null;
+    let pendingSeekKey: Buffer | null = null;
     let closed: Promise<void> | undefined;
     return {
-      seek: (key) => (target = key),
+      seek: (key) => (pendingSeekKey = key),
       nextv: async (count) => {
         const iterator = await opened;
-        if (target !== null) iterator.seek(target);
-        target = null;
+        if (pendingSeekKey !== null) iterator.seek(pendingSeekKey);
+        pendingSeekKey = null;
         return iterator.nextv(count);
       },
       close: () =>
@@ -109,7 +109,7 @@ export class GatedLevel implements SeekingLevel {
   reopen(getMeanwhile: Get): Promise<void> {
     return this.#withoutWrites(async () => {
       await this.#flushAlone();
-      const deferred: (() => void)[] = (this.#deferred = []);
+      const deferred: (() => void)[] = (this.#deferredReads = []);
       try {
         for (let pauses = 0; this.#readers > 0 && pauses < PAUSES_MAX; pauses++) await briefPause(PAUSE_MS);
         if (this.#readers > 0) return;
@@ -121,7 +121,7 @@ export class GatedLevel implements SeekingLevel {
         throw isError(error) ? (error.cause ?? error) : error;
       } finally {
         this.#getMeanwhile = null;
-        this.#deferred = null;
+        this.#deferredReads = null;
         // The delayed reads start before the delayed writes, so they see the records as of their call.
         for (const resume of deferred) resume();
       }
@@ -159,27 +159,28 @@ export class GatedLevel implements SeekingLevel {
   }
 
   async #write(batch: DatabaseBatch, options: { sync: boolean }): Promise<void> {
-    while (this.#gate !== null) await this.#gate;
+    while (this.#writeGate !== null) await this.#writeGate;
     const written = batch.write(options);
     this.#writes.add(written);
     await written.finally(() => this.#writes.delete(written));
   }
 
   async #withoutWrites(work: () => Promise<void>): Promise<void> {
-    while (this.#gate !== null) await this.#gate;
+    while (this.#writeGate !== null) await this.#writeGate;
     const done = Promise.allSettled(this.#writes).then(work);
-    this.#gate = Promise.allSettled([done]).then(() => (this.#gate = null));
+    this.#writeGate = Promise.allSettled([done]).then(() => (this.#writeGate = null));
     await done;
   }
 
-  #call<Result>(call: () => Promise<Result>): Promise<Result> {
-    return this.#enter(call).finally(() => (this.#readers -= 1));
+  #runRead<Result>(call: () => Promise<Result>): Promise<Result> {
+    return this.#startRead(call).finally(() => (this.#readers -= 1));
   }
 
   /** Starts a read, after any reopening, and counts it in `#readers`. The caller must decrement that count. */
-  #enter<Result>(call: () => Promise<Result>): Promise<Result> {
-    const deferred = this.#deferred;
-    if (deferred !== null) return new Promise((resolve) => deferred.push(() => resolve(this.#enter(call))));
+  #startRead<Result>(call: () => Promise<Result>): Promise<Result> {
+    const deferred = this.#deferredReads;
+    if (deferred !== null)
+      return new Promise((resolve) => deferred.push(() => resolve(this.#startRead(call))));
     this.#readers += 1;
     return call();
   }

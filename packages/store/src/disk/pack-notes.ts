@@ -31,8 +31,8 @@ export const UNNOTED = -1;
  */
 export class PackNotes {
   #bytes = Buffer.allocUnsafeSlow(HEAD_BYTES + 64 * NOTE_BYTES);
-  #packs = 0;
-  #first = 0;
+  #packCount = 0;
+  #firstRevision = 0;
 
   constructor() {
     this.#bytes.fill(0, 0, HEAD_BYTES);
@@ -41,32 +41,35 @@ export class PackNotes {
 
   /** Adds the batch's next pack. `superseded` holds the revision that each change replaces, 0 for none, or UNNOTED. */
   add(batch: DatabaseBatch, first: number, packBytes: number, superseded: Float64Array): void {
-    if (first !== this.#first + this.#packs * PACK_REVISIONS) this.putInto(batch);
-    if (this.#packs === 0) this.#first = first;
-    const at = HEAD_BYTES + this.#packs * NOTE_BYTES;
-    this.#packs += 1;
+    if (first !== this.#firstRevision + this.#packCount * PACK_REVISIONS) this.putInto(batch);
+    if (this.#packCount === 0) this.#firstRevision = first;
+    const at = HEAD_BYTES + this.#packCount * NOTE_BYTES;
+    this.#packCount += 1;
     if (at + NOTE_BYTES > this.#bytes.length) {
       const larger = Buffer.allocUnsafeSlow(2 * this.#bytes.length);
       this.#bytes.copy(larger);
       this.#bytes = larger;
     }
-    let isNoted = true;
+    let isNoteComplete = true;
     for (let i = 0; i < PACK_REVISIONS; i++) {
       const revision = superseded[i] ?? UNNOTED;
       const distance = revision === 0 ? 0 : first + i - revision;
-      if (revision === UNNOTED || distance >= TWO_POW_32) isNoted = false;
+      if (revision === UNNOTED || distance >= TWO_POW_32) isNoteComplete = false;
       // V8 treats values from a `Float64Array` as doubles, so `>>> 0` converts back to an integer.
       writeUint32(this.#bytes, at + NUMBER_BYTES * (1 + i), distance >>> 0);
     }
-    writeUint32(this.#bytes, at, isNoted ? packBytes : 0);
+    writeUint32(this.#bytes, at, isNoteComplete ? packBytes : 0);
   }
 
   putInto(batch: DatabaseBatch): void {
-    const packs = this.#packs;
-    this.#packs = 0;
+    const packs = this.#packCount;
+    this.#packCount = 0;
     // A note for a single pack would not save any reads.
     if (packs > 1)
-      batch.put(changeKey(this.#first + 1, NO_KEY), this.#bytes.subarray(0, HEAD_BYTES + packs * NOTE_BYTES));
+      batch.put(
+        changeKey(this.#firstRevision + 1, NO_KEY),
+        this.#bytes.subarray(0, HEAD_BYTES + packs * NOTE_BYTES),
+      );
   }
 }
 

@@ -47,21 +47,21 @@ export class SplitDatabase implements Database {
   }
 
   batch(): DatabaseBatch {
-    return new SplitBatch((key) => this.#of(key));
+    return new SplitBatch((key) => this.#databaseOf(key));
   }
 
   getSync(key: Buffer): Buffer | undefined {
-    if (!isChange(key)) return this.#of(key).getSync(key);
+    if (!isChange(key)) return this.#databaseOf(key).getSync(key);
     return this.#unmapped.change(key) ?? getChange(this.#changes, key);
   }
 
   async getMany(keys: Buffer[]): Promise<(Buffer | undefined)[]> {
     const [first] = keys;
     if (first === undefined) return [];
-    const one = this.#of(first);
+    const database = this.#databaseOf(first);
     for (const key of keys)
-      invariant(this.#of(key) === one, "keys that are looked up together are of one kind");
-    return one.getMany(keys);
+      invariant(this.#databaseOf(key) === database, "keys that are looked up together are of one kind");
+    return database.getMany(keys);
   }
 
   iterator(options: IteratorOptions): DatabaseIterator {
@@ -89,7 +89,7 @@ export class SplitDatabase implements Database {
   }
 
   approximateSize(start: Buffer, end: Buffer): Promise<number> {
-    return this.#of(start).approximateSize(start, end);
+    return this.#databaseOf(start).approximateSize(start, end);
   }
 
   flushChanges(): Promise<void> {
@@ -123,18 +123,18 @@ export class SplitDatabase implements Database {
     }
   }
 
-  #of(key: Buffer): Records {
+  #databaseOf(key: Buffer): Records {
     return isLatestKey(key) ? this.#latest : this.#changes;
   }
 }
 
 class SplitBatch implements DatabaseBatch {
-  readonly #of: (key: Buffer) => Records;
+  readonly #databaseOf: (key: Buffer) => Records;
   #database: Records | null = null;
   #batch: DatabaseBatch | null = null;
 
   constructor(of: (key: Buffer) => Records) {
-    this.#of = of;
+    this.#databaseOf = of;
   }
 
   put(key: Buffer, value: Buffer): void {
@@ -154,7 +154,7 @@ class SplitBatch implements DatabaseBatch {
   }
 
   #batchOf(key: Buffer): DatabaseBatch {
-    const database = this.#of(key);
+    const database = this.#databaseOf(key);
     this.#database ??= database;
     invariant(database === this.#database, "a batch does not mix latest versions with other records");
     this.#batch ??= database.batch();

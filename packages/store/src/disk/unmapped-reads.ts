@@ -25,6 +25,7 @@ export class UnmappedReads {
   readonly #options: Pick<DatabaseOptions, "blockCacheBytes" | "mappedBytesMax">;
   readonly #tables: LevelTables;
   readonly #reads: TableReads;
+  /** The listed tables. While this is empty, as for a small history, every read is left to LevelDB. */
   #runs: Runs = [];
   #renewal: Promise<void> | null = null;
   #renewedMs = -Infinity;
@@ -40,8 +41,8 @@ export class UnmappedReads {
   /** Returns the change with this key, or undefined if LevelDB must be asked. */
   change(key: Buffer): Buffer | undefined {
     try {
-      const found = this.#runs.length === 0 ? undefined : getChange(this, key);
-      if (found !== undefined) return found;
+      const record = this.#runs.length === 0 ? undefined : getChange(this, key);
+      if (record !== undefined) return record;
     } catch {
       // A table may have been merged away, or be damaged.
     }

@@ -13,18 +13,18 @@ type TakeRecord = (key: Buffer, value: Buffer) => void;
 /** Verifies that the chunks of a snapshot are intact, in order and complete (S10). */
 export class SnapshotCheck {
   readonly #hash = createHash("sha256");
-  #next = 0;
+  #nextChunk = 0;
   #records = 0;
   /** Is empty at first, which sorts before every valid key. */
   #lastKey: Buffer = Buffer.alloc(0);
   /** The parts received so far of the head, which is the checkpoint at the start of a snapshot. */
-  #pieces: Buffer[] = [];
+  #headPieces: Buffer[] = [];
   #head: Checkpoint | null = null;
   #digest: Buffer | null = null;
 
   /** The number of the next expected chunk, at which an interrupted transfer resumes. */
   get next(): number {
-    return this.#next;
+    return this.#nextChunk;
   }
 
   get records(): number {
@@ -51,20 +51,21 @@ export class SnapshotCheck {
    */
   add(bytes: Buffer, take: TakeRecord | null): ChunkKind {
     const { kind, number, isStamped, body } = decodeChunk(bytes);
-    if (number !== this.#next) throw new SnapshotDamagedError(`chunk ${this.#next}`, `chunk ${number}`);
+    if (number !== this.#nextChunk)
+      throw new SnapshotDamagedError(`chunk ${this.#nextChunk}`, `chunk ${number}`);
     const inHead = this.#head === null;
     if ((kind === "head" && !inHead) || (kind !== "head" && number === 0)) {
       throw new SnapshotDamagedError("the head first, and nowhere else", `${kind} as chunk ${number}`);
     }
-    if (kind === "head") this.#pieces.push(Buffer.from(body));
+    if (kind === "head") this.#headPieces.push(Buffer.from(body));
     else {
-      this.#head ??= decodeHead(Buffer.concat(this.#pieces), isStamped);
-      this.#pieces = [];
+      this.#head ??= decodeHead(Buffer.concat(this.#headPieces), isStamped);
+      this.#headPieces = [];
       if (kind === "records") this.#eachRecord(body, take);
       else this.#end(body);
     }
     this.#hash.update(bytes);
-    this.#next += 1;
+    this.#nextChunk += 1;
     return kind;
   }
 

@@ -89,11 +89,12 @@ export class SnapshotFileParser {
   #hasTrailer = false;
   #about: SnapshotAbout | null = null;
   /** The length and checksum of the JSON line, once the first line has been parsed. */
-  #announced: { readonly bytes: number; readonly crc: string } | null = null;
+  #firstLine: { readonly bytes: number; readonly crc: string } | null = null;
   #offset = 0;
   #pieces: Buffer[] = [];
   #pieceBytes = 0;
-  #wanted = 1;
+  /** Parsing continues once `#pieces`, the unparsed input, holds this many bytes. */
+  #neededBytes = 1;
 
   constructor(file: string, listener: SnapshotFileListener = {}) {
     this.#file = file;
@@ -125,15 +126,15 @@ export class SnapshotFileParser {
   push(piece: Buffer): void {
     this.#pieces.push(piece);
     this.#pieceBytes += piece.length;
-    if (this.#pieceBytes < this.#wanted) return;
+    if (this.#pieceBytes < this.#neededBytes) return;
     let bytes = this.#pieces.length === 1 ? piece : Buffer.concat(this.#pieces, this.#pieceBytes);
     while (bytes.length > 0) {
-      const taken = this.#take(bytes);
-      if (taken === 0) break;
-      this.#trailer.add(bytes.subarray(0, taken));
-      this.#offset += taken;
-      this.#wanted = 1;
-      bytes = bytes.subarray(taken);
+      const partBytes = this.#parseNextPart(bytes);
+      if (partBytes === 0) break;
+      this.#trailer.add(bytes.subarray(0, partBytes));
+      this.#offset += partBytes;
+      this.#neededBytes = 1;
+      bytes = bytes.subarray(partBytes);
     }
     this.#pieces = bytes.length === 0 ? [] : [bytes];
     this.#pieceBytes = bytes.length;
@@ -149,11 +150,12 @@ export class SnapshotFileParser {
     );
   }
 
-  /** Parses the next part and returns its size. If the part is incomplete, sets `#wanted` and returns 0. */
-  #take(bytes: Buffer): number {
-    if (this.#announced === null) return this.#announcement(bytes);
-    if (this.#about === null) return this.#aboutLine(bytes, this.#announced);
-    return this.#check.complete ? this.#parseTrailer(bytes) : this.#chunk(bytes);
+  /** Parses the next part and returns its size. If the part is incomplete, sets `#neededBytes` and returns 0. */
+  #parseNextPart(bytes: Buffer): number {
+    // The parts are, in order: the first line, the JSON line, the chunks, and an optional trailer for etcdctl.
+    if (this.#firstLine === null) return this.#parseFirstLine(bytes);
+    if (this.#about === null) return this.#parseAboutLine(bytes, this.#firstLine);
+    return this.#check.complete ? this.#parseTrailer(bytes) : this.#parseChunk(bytes);
   }
 
   #parseTrailer(bytes: Buffer): number {
@@ -164,25 +166,25 @@ export class SnapshotFileParser {
     return this.#hasTrailer ? bytes.length : 0;
   }
 
-  #announcement(bytes: Buffer): number {
+  #parseFirstLine(bytes: Buffer): number {
     const end = bytes.subarray(0, HEAD_BYTES_MAX).indexOf(NEWLINE);
     if (end < 0 && bytes.length < HEAD_BYTES_MAX) {
-      this.#wanted = bytes.length + 1;
+      this.#neededBytes = bytes.length + 1;
       return 0;
     }
     const head = HEAD.exec(bytes.toString("latin1", 0, Math.max(end, 0)));
     if (head === null) {
       throw this.#damaged("the head of a saved snapshot", JSON.stringify(bytes.toString("latin1", 0, 40)));
     }
-    this.#announced = { crc: head[1] ?? "", bytes: Number(head[2]) };
+    this.#firstLine = { crc: head[1] ?? "", bytes: Number(head[2]) };
     return end + 1;
   }
 
-  #aboutLine(
+  #parseAboutLine(
     bytes: Buffer,
     { bytes: length, crc }: { readonly bytes: number; readonly crc: string },
   ): number {
-    this.#wanted = length;
+    this.#neededBytes = length;
     if (bytes.length < length) return 0;
     const line = bytes.subarray(0, length);
     const found = crc32(line).toString(16).padStart(8, "0");
@@ -197,8 +199,8 @@ export class SnapshotFileParser {
     return length;
   }
 
-  #chunk(bytes: Buffer): number {
-    this.#wanted = CHUNK_HEADER_BYTES;
+  #parseChunk(bytes: Buffer): number {
+    this.#neededBytes = CHUNK_HEADER_BYTES;
     if (bytes.length < CHUNK_HEADER_BYTES) return 0;
     const length = chunkBytes(bytes);
     if (length === null) {
@@ -209,7 +211,7 @@ export class SnapshotFileParser {
     }
     if (length < CHUNK_HEADER_BYTES || length > CHUNK_BYTES_MAX)
       throw this.#damaged("a chunk's length", `${length} bytes`);
-    this.#wanted = length;
+    this.#neededBytes = length;
     if (bytes.length < length) return 0;
     this.#verifyChunk(bytes.subarray(0, length));
     return length;

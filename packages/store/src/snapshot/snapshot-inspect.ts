@@ -124,35 +124,35 @@ class Contents {
   }
 
   /** Adds a record. Changes precede latest versions in the file, so an omitted value can be read from its change. */
-  add(record: Buffer, value: Buffer, offset: number): void {
-    if (record[0] === ATTACHED) {
+  add(recordKey: Buffer, value: Buffer, offset: number): void {
+    if (recordKey[0] === ATTACHED) {
       this.attached += 1;
-    } else if (record[0] === CHANGE) {
+    } else if (recordKey[0] === CHANGE) {
       this.changes += 1;
-      this.#offsets.add(revisionOfChange(record), offset);
+      this.#offsets.add(revisionOfChange(recordKey), offset);
     } else {
-      this.#latest(keyOfLatest(record), value, offset);
+      this.#addLatest(keyOfLatest(recordKey), value, offset);
     }
   }
 
-  #latest(key: Buffer, value: Buffer, offset: number): void {
+  #addLatest(key: Buffer, value: Buffer, offset: number): void {
     const name = key.toString("latin1");
     const latest = decodeRecord(name, value, this.#path);
     if (isDeletion(latest)) return;
-    const version = latest.valueStart < 0 ? this.#change(name, key, latest, offset) : latest;
+    const version = latest.valueStart < 0 ? this.#findChange(name, key, latest, offset) : latest;
     addKey(this.#hash, key, version);
     this.keys += 1;
     this.keyValueBytes += key.length + version.valueEnd - version.valueStart;
   }
 
-  #change(name: string, key: Buffer, latest: Version, offset: number): Version {
+  #findChange(name: string, key: Buffer, latest: Version, offset: number): Version {
     const { modRevision } = latest;
     // A revision may have many changes. They are sorted by key, which allows a binary search.
     let [low, high] = this.#offsets.of(modRevision);
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const [record, value] = this.#record(this.#offsets.at(middle));
-      const order = userKeyOf(record).compare(key);
+      const [recordKey, value] = this.#readRecord(this.#offsets.at(middle));
+      const order = userKeyOf(recordKey).compare(key);
       if (order === 0) return decodeRecord(name, value, this.#path);
       if (order < 0) low = middle + 1;
       else high = middle;
@@ -166,7 +166,7 @@ class Contents {
     });
   }
 
-  #record(offset: number): readonly [Buffer, Buffer] {
+  #readRecord(offset: number): readonly [Buffer, Buffer] {
     let bytes = this.#read(offset, LOOKUP_BYTES);
     const keyBytes = bytes.readUInt32LE(0);
     const valueStart = RECORD_HEADER_BYTES + keyBytes;
@@ -206,6 +206,7 @@ class ChangeOffsets {
     return this.#offsets[index] ?? 0;
   }
 
+  /** Returns the range [from, to) of the indexes of a revision's changes, for use with `at`. */
   of(revision: number): readonly [number, number] {
     return [this.#firstFrom(revision), this.#firstFrom(revision + 1)];
   }

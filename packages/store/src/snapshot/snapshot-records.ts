@@ -66,15 +66,16 @@ export class SnapshotRecords {
   readonly #isStamped: boolean;
   readonly #inMemory: Iterator<Version, void, void>;
   #nextInMemory: { readonly key: Buffer; readonly version: Version } | null = null;
-  #read: readonly SnapshotRecord[] = [];
-  #readAt = 0;
+  #levelRecords: readonly SnapshotRecord[] = [];
+  #nextLevelRecord = 0;
   /** The next records are read while these are audited and copied. */
   #readAhead: Promise<readonly SnapshotRecord[]> | null = null;
   #hasLevelEnded = false;
+  /** The audit's last checks. This is null until all records have been listed. */
   #lastChecks: AsyncGenerator<void, void, void> | null = null;
-  #removals = 0;
+  #skippedRemovals = 0;
   /** The size of the current chunk's keys and values, as they are stored. */
-  #bytes = 0;
+  #chunkBytes = 0;
 
   constructor(source: SnapshotSource, limits: ChunkLimits) {
     const { database, memtables, inlineValueBytesMax } = source;
@@ -102,7 +103,7 @@ export class SnapshotRecords {
    */
   async next(): Promise<RecordsBody | null> {
     this.#body.clear();
-    this.#bytes = 0;
+    this.#chunkBytes = 0;
     if (this.#lastChecks === null) await this.#fill();
     if (this.#body.records > 0) return this.#body;
     this.#lastChecks ??= this.#audit.end();
@@ -121,28 +122,28 @@ export class SnapshotRecords {
   async #fill(): Promise<void> {
     await this.#audit.spill();
     while (this.#hasRoom && !this.#hasLevelEnded) {
-      const read = this.#read[this.#readAt++];
-      if (read === undefined) await this.#readLevel();
-      else if (isSnapshotKind(read[0][0])) this.#addFromLevel(read[0], read[1]);
+      const levelRecord = this.#levelRecords[this.#nextLevelRecord++];
+      if (levelRecord === undefined) await this.#readLevel();
+      else if (isSnapshotKind(levelRecord[0][0])) this.#addFromLevel(levelRecord[0], levelRecord[1]);
     }
     while (this.#hasRoom) {
       if (!this.#tables.isLoaded) await this.#tables.load();
       if (this.#tables.current?.offsets.isRemoval === true) {
         this.#tables.advance();
-        if ((this.#removals += 1) % REMOVALS_PER_TURN === 0) await nextTurn();
+        if ((this.#skippedRemovals += 1) % REMOVALS_PER_TURN === 0) await nextTurn();
       } else if (!this.#addLatest()) return;
     }
   }
 
   get #hasRoom(): boolean {
-    return this.#body.records < this.#limits.records && this.#bytes < this.#limits.bytes;
+    return this.#body.records < this.#limits.records && this.#chunkBytes < this.#limits.bytes;
   }
 
   async #readLevel(): Promise<void> {
     const level = await this.#level;
-    this.#read = await (this.#readAhead ?? level.nextv(this.#limits.records));
-    this.#readAt = 0;
-    this.#hasLevelEnded = this.#read.length === 0;
+    this.#levelRecords = await (this.#readAhead ?? level.nextv(this.#limits.records));
+    this.#nextLevelRecord = 0;
+    this.#hasLevelEnded = this.#levelRecords.length === 0;
     // Close early, because LevelDB cannot drop removed records while an iterator is open.
     if (this.#hasLevelEnded) return level.close();
     this.#readAhead = level.nextv(this.#limits.records);
@@ -155,7 +156,7 @@ export class SnapshotRecords {
     // Clear the `FOLLOWED` flag, because earlier releases do not know it and must be able to read the snapshot.
     if (key[0] === CHANGE) record[0] = (record[0] ?? 0) & ~FOLLOWED;
     this.#body.add(key, key[0] === CHANGE && !this.#isStamped ? withoutStamp(record) : record);
-    this.#bytes += key.length + record.length;
+    this.#chunkBytes += key.length + record.length;
   }
 
   /** Adds the next latest version, or returns false at the end. The memtables win if the tables have the key too. */
@@ -182,7 +183,7 @@ export class SnapshotRecords {
   #addJoined(bytes: Buffer, keyFrom: number, keyTo: number, to: number): void {
     this.#audit.addLatest(bytes, keyFrom, keyTo, to);
     this.#body.addJoined(bytes, keyFrom, keyTo, to);
-    this.#bytes += to - keyFrom;
+    this.#chunkBytes += to - keyFrom;
   }
 
   #advanceInMemory(): void {

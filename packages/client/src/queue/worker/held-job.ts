@@ -55,6 +55,7 @@ export class HeldJob {
   async readPayload(): Promise<Uint8Array | null> {
     const { context, signal } = this.#epoch;
     const key = context.layout.payload + this.id;
+    // Both reads resolve with undefined if the entry is gone, and with null if only the payload is missing.
     const readTogether = async () => (await this.ifUnchanged(get(key)))?.map(found)[0];
     // A value that is too large for a transaction's reply is read alone. It is this job's if the entry is unchanged
     // afterwards.
@@ -78,21 +79,23 @@ export class HeldJob {
     const ownKeys = [this.#key];
     if (id !== null) ownKeys.push(layout.job + id);
     if (data.length === 0) ownKeys.push(layout.payload + this.id);
-    const kept = extras?.keepMs === undefined ? [] : [this.#keep(result, extras.keepMs)];
-    if (operations.length === 0) return this.#end([...ownKeys.map((key) => del(key)), ...kept]);
+    const resultWrites = extras?.keepMs === undefined ? [] : [this.#resultPut(result, extras.keepMs)];
+    if (operations.length === 0) return this.#end([...ownKeys.map((key) => del(key)), ...resultWrites]);
     // The handler may have enqueued a successor with this job's id. Its check for a free id would fail, because
     // compares see the state before the transaction. Its writes are therefore applied without that check.
     const successor = operations.find((operation) => this.#hasOwnId(operation));
-    const adding = successor?.nested?.then ?? [];
-    const reused = adding.map(({ op }) => (op.kind === "put" ? asBuffer(op.key).toString() : null));
-    const deletions = ownKeys.filter((key) => !reused.includes(key)).map((key) => del(key));
+    const successorWrites = successor?.nested?.then ?? [];
+    const successorKeys = successorWrites.map(({ op }) =>
+      op.kind === "put" ? asBuffer(op.key).toString() : null,
+    );
+    const deletions = ownKeys.filter((key) => !successorKeys.includes(key)).map((key) => del(key));
     const others = operations.filter((operation) => operation !== successor);
-    return this.#end([...deletions, ...others, ...adding, ...kept], compares, tx.keys(""));
+    return this.#end([...deletions, ...others, ...successorWrites, ...resultWrites], compares, tx.keys(""));
   }
 
   /** Counts the attempt, and makes the job wait for its backoff. */
   fail(error: unknown): Promise<Ending> {
-    return this.#later(this.#failedWith(error), this.#backoffMs);
+    return this.#reschedule(this.#failedWith(error), this.#backoffMs);
   }
 
   /** Counts the attempt, and moves the job to the dead jobs. */
@@ -104,7 +107,7 @@ export class HeldJob {
   }
 
   postpone(delayMs: number): Promise<Ending> {
-    return this.#later({ ...this.stored, crashes: 0 }, delayMs);
+    return this.#reschedule({ ...this.stored, crashes: 0 }, delayMs);
   }
 
   /** Returns the job to its place without counting the attempt. No claim lists the entry's new version. */
@@ -114,17 +117,17 @@ export class HeldJob {
 
   /** Counts the attempt of a worker that has died. Several workers may try this at once, and one of them succeeds. */
   async recover(): Promise<void> {
-    const { attempts, crashes = 0, error: earlier } = this.stored;
-    const counted = { ...this.stored, failed: this.attempt, crashes: crashes + 1 };
+    const { attempts, crashes = 0, error: earlierError } = this.stored;
+    const crashedJob = { ...this.stored, failed: this.attempt, crashes: crashes + 1 };
     if (this.attempt < attempts) {
       // After its first attempt the job keeps its entry's name, and so its position. After later crashes, random delays
       // separate the jobs that crashed together. That also helps workers of 0.3.0, which do not isolate such jobs.
-      if (this.attempt === 1) await this.#end([put(this.#key, encodeJob(counted))]);
-      else await this.#later(counted, Math.ceil(Math.random() * this.#backoffMs));
+      if (this.attempt === 1) await this.#end([put(this.#key, encodeJob(crashedJob))]);
+      else await this.#reschedule(crashedJob, Math.ceil(Math.random() * this.#backoffMs));
       return;
     }
-    const before = earlier === null ? "" : `; an earlier attempt failed with: ${earlier}`;
-    const message = `the worker died or lost its lease during the last attempt${before}`;
+    const suffix = earlierError === null ? "" : `; an earlier attempt failed with: ${earlierError}`;
+    const message = `the worker died or lost its lease during the last attempt${suffix}`;
     if ((await this.bury(message)) === "committed")
       this.#epoch.report(new Error(message), { id: this.id, attempt: this.attempt, isDead: true });
   }
@@ -150,7 +153,7 @@ export class HeldJob {
    * Returns the put that keeps the finished job for `keepMs`. The handler has done its work, so a result that cannot be
    * stored is dropped instead of causing another attempt.
    */
-  #keep(returned: unknown, keepMs: number): Operation {
+  #resultPut(returned: unknown, keepMs: number): Operation {
     const { context, report } = this.#epoch;
     const { valueBytes } = context.limits();
     const done = { ...this.stored, id: this.id, diedAtMs: context.clock.shownMs };
@@ -172,7 +175,7 @@ export class HeldJob {
   }
 
   /** Moves the job to a new entry that is due after `delayMs`. */
-  async #later(job: StoredJob, delayMs: number): Promise<Ending> {
+  async #reschedule(job: StoredJob, delayMs: number): Promise<Ending> {
     const { clock, layout } = this.#epoch.context;
     const hasTime = await this.#readClock();
     // Without the cluster's time, the entry gets the due time 0, and an expiring key enforces the delay.
@@ -194,11 +197,11 @@ export class HeldJob {
     // If the cluster's limit for a value is too small, the data moves to a key of its own, and then the error is left
     // out. The remains of a damaged entry are dropped, because they must not overwrite an intact payload.
     const payloadKey = this.#epoch.context.layout.payload + this.id;
-    const apart = job.data.length === 0 || job.isDamaged === true ? [] : [put(payloadKey, job.data)];
+    const payloadWrites = job.data.length === 0 || job.isDamaged === true ? [] : [put(payloadKey, job.data)];
     const extras = { ...job.extras, stack: undefined, trace: undefined };
     return store({})
-      .catch(ifTooLarge(() => store({ data: NO_DATA, extras }, ...apart)))
-      .catch(ifTooLarge(() => store({ data: NO_DATA, extras, error: null }, ...apart)));
+      .catch(ifTooLarge(() => store({ data: NO_DATA, extras }, ...payloadWrites)))
+      .catch(ifTooLarge(() => store({ data: NO_DATA, extras, error: null }, ...payloadWrites)));
   }
 
   /** Reads the cluster's time. Resolves with false if that is refused, for example at the limit of streams. */
@@ -242,6 +245,7 @@ export class HeldJob {
     const end = txn()
       .if(this.#isUnchanged(), ...reads)
       .then(...writes);
+    // If a compare fails, reading the entry shows whether it was the entry or one of `reads` that changed.
     const operation = toOperation(reads.length === 0 ? end : end.else(get(this.#key, { keysOnly: true })));
     const result = await this.#epoch.batcher.commit({ operation, keys });
     if (result.kind !== "txn" || result.succeeded) return "committed";

@@ -32,7 +32,7 @@ function hasSpareAttempt({ value }: Entry): boolean {
 export class Isolation {
   readonly #concurrency: number;
   /** The instances of all this client's workers on the queue, which share a process and so crash together. */
-  readonly #all: Set<Isolation>;
+  readonly #epochs: Set<Isolation>;
   readonly #claimedJobs: ClaimedJobs;
   readonly #runs: ReadonlySet<unknown>;
   #suspects: Suspect[] = [];
@@ -44,17 +44,17 @@ export class Isolation {
    * One "is it still running?" check for each job that outlasted the last wait. Such a job may never end, so the epoch
    * does not wait for idleness again until they all have.
    */
-  #slow: (() => boolean)[] = [];
+  #slowJobChecks: (() => boolean)[] = [];
 
   constructor(config: WorkerConfig, claimedJobs: ClaimedJobs, runs: ReadonlySet<unknown>) {
     this.#concurrency = config.concurrency;
-    this.#all = config.context.epochs.add(this);
+    this.#epochs = config.context.epochs.add(this);
     this.#claimedJobs = claimedJobs;
     this.#runs = runs;
   }
 
   leave(): void {
-    this.#all.delete(this);
+    this.#epochs.delete(this);
   }
 
   /** Counts the jobs that `take` would return, and leaves them in the backlog. */
@@ -69,11 +69,11 @@ export class Isolation {
   /** Removes from the backlog the jobs that may be claimed now. The caller must claim them at once. */
   take(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#claimedJobs.has(entry));
-    const lone = [...this.#all].find((epoch) => epoch.#holdsOneAlone);
-    if (lone !== undefined) {
+    const isolatingEpoch = [...this.#epochs].find((epoch) => epoch.#holdsOneAlone);
+    if (isolatingEpoch !== undefined) {
       // The suspect may hang, or depend on another job. After `PATIENCE_MS`, jobs with an attempt to spare may
       // therefore join it. Much later, so may jobs on their last attempt, which would otherwise starve.
-      const aloneMs = performance.now() - lone.#aloneSinceMs;
+      const aloneMs = performance.now() - isolatingEpoch.#aloneSinceMs;
       if (aloneMs <= PATIENCE_MS) return [];
       const mayJoin = (entry: Entry): boolean =>
         this.#limitOf(entry) === null && (aloneMs > 10 * PATIENCE_MS || hasSpareAttempt(entry));
@@ -87,11 +87,11 @@ export class Isolation {
       if (isClosed) return false;
       const limit = this.#limitOf(entry);
       if (limit === ALONE) {
-        const isQuiet = isFirst && [...this.#all].every((epoch) => epoch.#isIdle);
-        [isClosed, isWaiting] = [isQuiet || mayWait, !isQuiet && mayWait];
-        if (!isQuiet) return false;
+        const canRunAlone = isFirst && [...this.#epochs].every((epoch) => epoch.#isIdle);
+        [isClosed, isWaiting] = [canRunAlone || mayWait, !canRunAlone && mayWait];
+        if (!canRunAlone) return false;
         [this.#patienceMs, this.#aloneSinceMs] = [PATIENCE_MS, performance.now()];
-      } else if (limit !== null && this.#suspects.length >= this.#roomBeside(limit)) return false;
+      } else if (limit !== null && this.#suspects.length >= this.#strictestLimit(limit)) return false;
       if (limit !== null) this.#suspects.push({ entry, limit });
       isFirst = false;
       return true;
@@ -110,7 +110,7 @@ export class Isolation {
     return this.#suspects.some(({ entry, limit }) => limit === ALONE && this.#claimedJobs.has(entry));
   }
 
-  #roomBeside(limit: number): number {
+  #strictestLimit(limit: number): number {
     return this.#suspects.reduce((least, other) => Math.min(least, other.limit), limit);
   }
 
@@ -118,12 +118,13 @@ export class Isolation {
   #mayWait(): boolean {
     if (this.#waitingSinceMs !== null && performance.now() - this.#waitingSinceMs > this.#patienceMs) {
       this.#patienceMs *= 2;
-      this.#slow = [...this.#all].flatMap((epoch) =>
+      this.#slowJobChecks = [...this.#epochs].flatMap((epoch) =>
         Array.from(epoch.#runs, (run) => () => epoch.#runs.has(run)),
       );
     }
-    if (this.#slow.length > 0) this.#slow = this.#slow.filter((isRunning) => isRunning());
-    return this.#slow.length === 0;
+    if (this.#slowJobChecks.length > 0)
+      this.#slowJobChecks = this.#slowJobChecks.filter((isRunning) => isRunning());
+    return this.#slowJobChecks.length === 0;
   }
 
   /** Returns the job's `Suspect.limit`, or null if the job is not a suspect. */
@@ -131,10 +132,11 @@ export class Isolation {
     if (NEVER_FAILED.every((byte, at) => value[at] === byte)) return null;
     const { attempts, crashes = 0, failed } = decodeJob(value);
     if (crashes === 0) return null;
-    const spare = attempts - failed - 1;
-    if (spare <= 0) return ALONE;
+    const spareAttempts = attempts - failed - 1;
+    if (spareAttempts <= 0) return ALONE;
     // Each crash halves the limit, or lowers it faster if few attempts are left, so that few jobs end up running alone.
-    const evenly = Math.round(this.#concurrency ** (spare / (spare + crashes)));
-    return Math.max(1, Math.min(evenly, Math.ceil(this.#concurrency / 2 ** crashes)));
+    // `geometricLimit` falls by the same factor with each crash, from the concurrency to 1 when no attempt is spare.
+    const geometricLimit = Math.round(this.#concurrency ** (spareAttempts / (spareAttempts + crashes)));
+    return Math.max(1, Math.min(geometricLimit, Math.ceil(this.#concurrency / 2 ** crashes)));
   }
 }

@@ -41,11 +41,11 @@ export class LineView {
   /** The first entry that has not been read, or null if all have been. */
   #cursor: string | null;
   /** The names of entries before the cursor whose key under `delay` has expired. They have to be read again. */
-  readonly #released = new Set<string>();
+  readonly #expiredDelays = new Set<string>();
   /**
    * The events that arrive during a read. They are applied again after it, since it may predate them. Otherwise null.
    */
-  #missed: WatchEvent<string>[] | null = null;
+  #eventsDuringRead: WatchEvent<string>[] | null = null;
 
   constructor(context: QueueContext, claims: Claims, line: Line) {
     this.#context = context;
@@ -62,8 +62,8 @@ export class LineView {
 
   /** Returns whether a delay has ended, or fewer than `wanted` jobs are in view although more may be due. */
   needsRead(wanted: number, nowMs: number): boolean {
-    if (this.#missed !== null) return false;
-    if (this.#released.size > 0) return true;
+    if (this.#eventsDuringRead !== null) return false;
+    if (this.#expiredDelays.size > 0) return true;
     return this.#free.length < wanted && this.hasUnreadDue(nowMs);
   }
 
@@ -84,13 +84,14 @@ export class LineView {
    * that `admits` refuses stays, and a later one of the first `due` takes its place.
    */
   take({ among, count, due }: Choice, admits: (entry: Entry) => boolean): Entry[] {
-    const [taken, left]: [Entry[], Entry[]] = [[], []];
+    const [taken, skipped]: [Entry[], Entry[]] = [[], []];
     for (let at = 0; at < due && taken.length < count; at += 1) {
       const [entry, wanted] = [this.#free[at] as Entry, count - taken.length];
+      // Selection sampling: the chance is the number of jobs still wanted, divided by the number of candidates left.
       const isDrawn = among - at <= wanted || Math.random() * (among - at) < wanted;
-      (isDrawn && admits(entry) ? taken : left).push(entry);
+      (isDrawn && admits(entry) ? taken : skipped).push(entry);
     }
-    this.#free.splice(0, taken.length + left.length, ...left);
+    this.#free.splice(0, taken.length + skipped.length, ...skipped);
     return taken;
   }
 
@@ -107,38 +108,40 @@ export class LineView {
   apply(events: readonly WatchEvent<string>[]): void {
     const { delay, due } = this.#context.layout;
     for (const event of events) {
-      this.#missed?.push(event);
+      this.#eventsDuringRead?.push(event);
       const { key, kv } = event;
       if (!key.startsWith(due)) continue;
       const name = key.slice(due.length);
-      if (this.#isRead(name)) this.#set(name, kv === null ? null : entryOf(name, kv));
+      if (this.#isBeforeCursor(name)) this.#set(name, kv === null ? null : entryOf(name, kv));
     }
     // The delays come second, because an entry and the key that holds it back are written at the same revision.
     for (const { key, kind } of events) {
       const name = key.startsWith(delay) ? key.slice(delay.length) : null;
-      if (name === null || !this.#isRead(name)) continue;
+      if (name === null || !this.#isBeforeCursor(name)) continue;
       if (kind === "put") this.#set(name, null);
-      else this.#released.add(name);
+      else this.#expiredDelays.add(name);
     }
-    if (this.#missed === null && this.#free.length > WINDOW_ENTRIES_MAX)
+    // A view that has grown too large drops its later entries, and moves the cursor back to read them again.
+    if (this.#eventsDuringRead === null && this.#free.length > WINDOW_ENTRIES_MAX)
       this.#cursor = (this.#free.splice(WINDOW_ENTRIES_MAX / 2)[0] as Entry).name;
   }
 
   /** Reads the entries whose delay has ended, or else the next page. */
   async read(options: RequestOptions): Promise<void> {
-    const missed: WatchEvent<string>[] = [];
-    this.#missed = missed;
-    const released = [...this.#released].slice(0, PAGE_ENTRIES);
-    const reading = released.length > 0 ? this.#readAgain(released, options) : this.#readPage(options);
+    const eventsDuringRead: WatchEvent<string>[] = [];
+    this.#eventsDuringRead = eventsDuringRead;
+    const expiredDelays = [...this.#expiredDelays].slice(0, PAGE_ENTRIES);
+    const reading =
+      expiredDelays.length > 0 ? this.#readAgain(expiredDelays, options) : this.#readPage(options);
     const { cursor, entries } = await reading.catch((error: unknown) => {
-      this.#missed = null;
+      this.#eventsDuringRead = null;
       throw error;
     });
-    this.#missed = null;
+    this.#eventsDuringRead = null;
     this.#cursor = cursor;
-    for (const name of released) this.#released.delete(name);
-    for (const entry of entries) if (this.#isRead(entry.name)) this.#set(entry.name, entry);
-    this.apply(missed);
+    for (const name of expiredDelays) this.#expiredDelays.delete(name);
+    for (const entry of entries) if (this.#isBeforeCursor(entry.name)) this.#set(entry.name, entry);
+    this.apply(eventsDuringRead);
   }
 
   async #readPage(options: RequestOptions): Promise<Page> {
@@ -165,7 +168,7 @@ export class LineView {
     return { cursor: this.#cursor, entries: (await Promise.all(names.map(read))).flat() };
   }
 
-  #isRead(name: string): boolean {
+  #isBeforeCursor(name: string): boolean {
     return name >= this.#line.start && name < (this.#cursor ?? this.#line.end);
   }
 

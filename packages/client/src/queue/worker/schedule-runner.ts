@@ -14,7 +14,7 @@ import type { RunContext } from "./config.js";
 /** A schedule whose job the cluster refuses, or whose time zone this machine lacks, is tried again after this time. */
 const RETRY_MS = 60_000;
 /** With `overlap: false`, the previous job is polled after this fraction of the wait so far, up to `RETRY_MS`. */
-const LOOK = { share: 1 / 4, msMin: 250 };
+const POLL = { share: 1 / 4, msMin: 250 };
 /** This many schedules add their jobs at once. */
 const BATCH = 128;
 
@@ -60,18 +60,19 @@ export class ScheduleRunner {
   apply(key: string, kv: KeyValue<string> | null): void {
     if (kv === null) return void this.#byKey.delete(key);
     const schedule = decodeSchedule(kv.value);
-    const timed = { kv, expression: textOf(schedule), dueMs: Infinity };
-    this.#byKey.set(key, timed);
-    this.#actAt(timed, schedule.nextAtMs ?? Infinity);
+    const tracker = { kv, expression: textOf(schedule), dueMs: Infinity };
+    this.#byKey.set(key, tracker);
+    this.#actAt(tracker, schedule.nextAtMs ?? Infinity);
   }
 
   addDueJobs(nowMs: number): void {
     if (this.#isAdding) return;
     if (this.#due.length === 0 && nowMs >= this.#nextDueMs) this.#collect(nowMs);
     if (this.#due.length === 0) return;
-    const batch = this.#due.splice(0, BATCH).filter((timed) => this.#byKey.get(timed.kv.key) === timed);
+    // A schedule that was changed or removed since it was collected is left out.
+    const batch = this.#due.splice(0, BATCH).filter((tracker) => this.#byKey.get(tracker.kv.key) === tracker);
     this.#isAdding = true;
-    void Promise.all(batch.map((timed) => this.#fire(timed, nowMs))).finally(() => {
+    void Promise.all(batch.map((tracker) => this.#fire(tracker, nowMs))).finally(() => {
       this.#isAdding = false;
       this.#epoch.wake();
     });
@@ -81,45 +82,45 @@ export class ScheduleRunner {
   #collect(nowMs: number): void {
     const groups = new Map<string, TrackedSchedule[]>();
     this.#nextDueMs = Infinity;
-    for (const timed of this.#byKey.values()) {
-      if (timed.dueMs > nowMs) this.#actAt(timed, timed.dueMs);
-      else if (groups.has(timed.expression)) groups.get(timed.expression)?.push(timed);
-      else groups.set(timed.expression, [timed]);
+    for (const tracker of this.#byKey.values()) {
+      if (tracker.dueMs > nowMs) this.#actAt(tracker, tracker.dueMs);
+      else if (groups.has(tracker.expression)) groups.get(tracker.expression)?.push(tracker);
+      else groups.set(tracker.expression, [tracker]);
     }
     this.#due = [...groups.values()].flat();
   }
 
-  #actAt(timed: TrackedSchedule, dueMs: number): void {
-    timed.dueMs = dueMs;
+  #actAt(tracker: TrackedSchedule, dueMs: number): void {
+    tracker.dueMs = dueMs;
     this.#nextDueMs = Math.min(this.#nextDueMs, dueMs);
   }
 
-  async #fire(timed: TrackedSchedule, nowMs: number): Promise<void> {
+  async #fire(tracker: TrackedSchedule, nowMs: number): Promise<void> {
     const { context, report, signal } = this.#epoch;
-    timed.dueMs = Infinity;
+    tracker.dueMs = Infinity;
     try {
-      await this.#addJob(timed, nowMs);
+      await this.#addJob(tracker, nowMs);
     } catch (cause) {
       if (signal.aborted) return;
-      const name = JSON.stringify(timed.kv.key.slice(context.layout.cron.length));
+      const name = JSON.stringify(tracker.kv.key.slice(context.layout.cron.length));
       const code = cause instanceof RaftKvError ? cause.code : "INVALID_VALUE";
       report(
         new RaftKvError(code, `the schedule ${name} cannot add its job: ${errorText(cause)}`, { cause }),
         null,
       );
-      this.#actAt(timed, nowMs + (isOutage(cause) ? LOOK.msMin : RETRY_MS));
+      this.#actAt(tracker, nowMs + (isOutage(cause) ? POLL.msMin : RETRY_MS));
     }
   }
 
-  async #addJob(timed: TrackedSchedule, nowMs: number): Promise<void> {
-    const { key, modRevision, value } = timed.kv;
+  async #addJob(tracker: TrackedSchedule, nowMs: number): Promise<void> {
+    const { key, modRevision, value } = tracker.kv;
     const { batcher, context } = this.#epoch;
     const schedule = decodeSchedule(value);
     const [job, scheduledAtMs] = [decodeJob(schedule.job), schedule.nextAtMs ?? 0];
     const { overlap = true, ...extras } = job.extras ?? {};
     if (!overlap && (await this.#isUnfinished(schedule.lastId))) {
-      const waitMs = Math.max(LOOK.msMin, (nowMs - scheduledAtMs) * LOOK.share);
-      return this.#actAt(timed, nowMs + Math.min(waitMs, RETRY_MS));
+      const waitMs = Math.max(POLL.msMin, (nowMs - scheduledAtMs) * POLL.share);
+      return this.#actAt(tracker, nowMs + Math.min(waitMs, RETRY_MS));
     }
     // The wait for the calendar can be long, so the epoch may have ended, and more times may have passed.
     const { missed, nextAtMs } = await missedOf(this.#calendar, schedule, () => {

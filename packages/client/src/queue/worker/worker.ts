@@ -32,8 +32,9 @@ export class Worker {
   readonly #config: WorkerConfig;
   readonly #closing = new AbortController();
   readonly #runs = new Set<JobRun>();
-  readonly #closed: Promise<void>;
+  readonly #workEnded: Promise<void>;
   #epoch: WorkerEpoch | null = null;
+  /** Set while a closing worker waits for its last handlers to end. */
   #onIdle: (() => void) | null = null;
   #isOutOfGrace = false;
 
@@ -55,7 +56,7 @@ export class Worker {
     const rate = ifValid("work", options.rate, toRate) ?? null;
     if (rate === null && Boolean(options.rate))
       warnOfMisuse(context.name, "a worker runs without any rate limit");
-    const listener = toCallback("onError", options.onError) ?? warnOf(context.name);
+    const listener = toCallback("onError", options.onError) ?? warningListener(context.name);
     const report: WorkerErrorListener = (error, job) => {
       // Closing the client fails every request, which is no news to the program that closed it.
       if (!context.stm.closed.aborted) callListener(() => listener(error, job));
@@ -73,7 +74,7 @@ export class Worker {
       hasWarned = true;
     };
     this.#config = { context, schema, handler, concurrency, timeLimitMs, rate, report, warnOfPostpone };
-    this.#closed = this.#work(ttlSeconds);
+    this.#workEnded = this.#work(ttlSeconds);
   }
 
   /** Claims no more jobs, and resolves when the claimed ones have ended. A handler must not await this call. */
@@ -91,9 +92,9 @@ export class Worker {
     this.#epoch?.drain({ isOutOfGrace: false });
     if (graceMs !== undefined) {
       const timer = setTimeout(() => this.#endGrace(), graceMs);
-      void this.#closed.then(() => clearTimeout(timer));
+      void this.#workEnded.then(() => clearTimeout(timer));
     }
-    return this.#closed;
+    return this.#workEnded;
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -110,7 +111,7 @@ export class Worker {
   async #work(ttlSeconds: number): Promise<void> {
     const { closed } = this.#config.context.stm;
     const { signal } = this.#closing;
-    const forget = whenAborted(closed, () => this.#closing.abort());
+    const stopListening = whenAborted(closed, () => this.#closing.abort());
     for (let failures = 0; !signal.aborted && !closed.aborted;) {
       try {
         await this.#workEpoch(ttlSeconds);
@@ -121,7 +122,7 @@ export class Worker {
       }
       await delay(backoffMs(failures, RETRY_MS), { signal }).catch(() => {});
     }
-    forget();
+    stopListening();
     if (this.#runs.size > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
   }
 
@@ -160,7 +161,7 @@ export function warnOfMisuse(queue: string, mistake: string): void {
   process.emitWarning(`in the queue ${queue}, ${mistake}`, { code: "RAFTKV_QUEUE_MISUSE" });
 }
 
-function warnOf(queue: string): WorkerErrorListener {
+function warningListener(queue: string): WorkerErrorListener {
   return (error, job) => {
     const subject =
       job === null ? "a worker had an error" : `attempt ${job.attempt} of the job ${job.id} failed`;

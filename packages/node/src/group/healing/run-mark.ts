@@ -12,7 +12,7 @@ const VERIFY_MS = 1_000;
  * A start after a crash may run out of time to verify the tables. If the node then crashes again within this period,
  * the next start verifies all tables without a time limit.
  */
-const SOON_MS = 600_000;
+const REPEATED_CRASH_MS = 600_000;
 const UNVERIFIED = "not all tables were verified\n";
 const CAUSE =
   "the last run crashed, and a damaged table can kill a node with SIGBUS (status 135) or SIGABRT (134): check the disk";
@@ -42,7 +42,7 @@ export class RunMark {
     const areVerified = !existsSync(this.#path) || (await this.#verify(logger));
     this.#write(areVerified ? "" : UNVERIFIED);
     if (areVerified) return;
-    this.#timer = setTimeout(() => this.#write(""), SOON_MS);
+    this.#timer = setTimeout(() => this.#write(""), REPEATED_CRASH_MS);
     this.#timer.unref();
   }
 

@@ -72,7 +72,7 @@ export class GroupSnapshots {
   readonly #retention: LogRetention;
   /** Whether the core has asked for a leader's snapshot that has not been installed or discarded yet. */
   #isAnnounced = false;
-  #saving = 0;
+  #savesInProgress = 0;
 
   constructor(options: GroupSnapshotsOptions) {
     this.#options = options;
@@ -81,7 +81,7 @@ export class GroupSnapshots {
     this.#bandwidth = new Bandwidth(bytesPerSecond);
     const send: SendMessage = (to, message) =>
       options.sendBytes(to, encodeSnapshotMessage({ group, ...toWire(message) }));
-    const sending = {
+    const senderOptions = {
       bandwidth: this.#bandwidth,
       // Only the leader can tell that the cluster has no active clients, as it sees all members' linearizable reads.
       isQuiet: () => raft.isLeader && isQuiet(),
@@ -93,12 +93,12 @@ export class GroupSnapshots {
       logger,
     };
     this.#sender = new SnapshotSender({
-      ...sending,
+      ...senderOptions,
       announce,
       reported: (peer, ok) => step({ kind: "snapshotReported", peer, ok }),
     });
     this.#healingSender = new HealingSender({
-      ...sending,
+      ...senderOptions,
       self: options.self,
       logBase: () => raft.status().base,
       appliedIndex: () => (replica.store === null ? null : replica.appliedIndex),
@@ -254,24 +254,24 @@ export class GroupSnapshots {
     { asksAuto = false, withStamps = false }: SaveWishes,
   ): Promise<boolean> {
     const { activity, logger, replica, savesMax } = this.#options;
-    if (this.#saving >= savesMax) return false;
-    this.#saving += 1;
+    if (this.#savesInProgress >= savesMax) return false;
+    this.#savesInProgress += 1;
     try {
       const reader = await replica.openSnapshot(withStamps);
-      let goesOn = false;
+      let maySave = false;
       try {
-        goesOn = await isAllowed();
+        maySave = await isAllowed();
       } finally {
-        if (!goesOn) await reader.close();
+        if (!maySave) await reader.close();
       }
-      if (!goesOn) return true;
+      if (!maySave) return true;
       const { index } = reader.position;
       logger.info({ index }, `saving a snapshot of index ${index}`);
       // A save burdens only this member, and so gives way only to the clients that this member sees.
       const isQuiet = (): boolean => activity.isQuiet();
       await handOut({ about, asksAuto, isQuiet, reader, bandwidth: this.#bandwidth }, take);
     } finally {
-      this.#saving -= 1;
+      this.#savesInProgress -= 1;
     }
     return true;
   }

@@ -16,14 +16,14 @@ const QUIET_STEPS = 8;
  */
 export class Callers {
   readonly #onQuiet: () => void;
-  readonly #remembers: () => boolean;
+  readonly #remembersSilentCallers: () => boolean;
   readonly #names = new Set<string>();
   #stepsLeft = 0;
   #timer: Periodic | null = null;
 
   /** @param remembers whether a caller still counts once it is silent. It may be paused, cut off or restarting. */
   constructor(onQuiet: () => void, remembers: () => boolean) {
-    this.#remembers = remembers;
+    this.#remembersSilentCallers = remembers;
     this.#onQuiet = onQuiet;
   }
 
@@ -33,7 +33,7 @@ export class Callers {
 
   /** The members of a calling cluster that still count. */
   get names(): string[] {
-    return this.isListening || this.#remembers() ? [...this.#names].sort() : [];
+    return this.isListening || this.#remembersSilentCallers() ? [...this.#names].sort() : [];
   }
 
   /** Starts the wait anew. */
@@ -44,21 +44,21 @@ export class Callers {
 
   /** Whether this node must also refuse other founding members, which the old cluster may not have contacted. */
   get forbidFounding(): boolean {
-    return this.#remembers() && this.#names.size > 0;
+    return this.#remembersSilentCallers() && this.#names.size > 0;
   }
 
   /** Records a caller's handshake, and restarts the wait. `self` is this node's name. */
   called({ members, name }: PeerIdentity, self: string): void {
     this.#names.add(name);
     // The caller's fellow members count too, because the cluster may survive in one that cannot reach this node.
-    for (const member of this.#remembers() ? members : [])
+    for (const member of this.#remembersSilentCallers() ? members : [])
       if (member.name !== self && member.serverId !== null) this.#names.add(member.name);
     this.listen();
   }
 
   /** Forgets a caller that has come back without a cluster. */
   emptied({ name }: PeerIdentity): void {
-    if (this.#remembers() && this.#names.delete(name)) this.listen();
+    if (this.#remembersSilentCallers() && this.#names.delete(name)) this.listen();
   }
 
   close(): void {
@@ -70,7 +70,7 @@ export class Callers {
     this.#stepsLeft -= 1;
     if (this.#stepsLeft > 0) return;
     this.close();
-    if (!this.#remembers()) this.#names.clear();
+    if (!this.#remembersSilentCallers()) this.#names.clear();
     this.#onQuiet();
   }
 }

@@ -48,12 +48,12 @@ export function otherCluster(formation: OwnState, peer: PeerIdentity): PeerRefus
   }
   if (wantedClusterId === null || peer.clusterId === wantedClusterId) return null;
   const cause = record.rejoins === wantedClusterId ? "its damaged data is from there" : "--cluster-id";
-  const found =
+  const peerSituation =
     peer.clusterId === null
       ? "has no cluster: start the members that have data. If none has any, restore a backup, and start without --cluster-id"
       : `belongs to ${peer.clusterId}`;
   return refusal(
-    `${record.name} joins only cluster ${wantedClusterId} (${cause}), and ${peer.name} ${found}`,
+    `${record.name} joins only cluster ${wantedClusterId} (${cause}), and ${peer.name} ${peerSituation}`,
   );
 }
 
@@ -73,7 +73,7 @@ export function clusterIn(refusal: string): string | null {
 /** Checks a peer's identity against what this node knows (R25). Returns the reason to reject the peer, or null. */
 export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { record } = formation;
-  const known = formation.members.find((member) => member.name === peer.name);
+  const peerAsKnownHere = formation.members.find((member) => member.name === peer.name);
   if (record.clusterId !== null && peer.clusterId !== null && record.clusterId !== peer.clusterId) {
     return {
       code: "WRONG_CLUSTER",
@@ -116,8 +116,9 @@ export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal 
         `and ${peer.name} understands formats up to ${peer.logFormat}: start it with a newer version`,
     };
   }
-  const refusal = known === undefined || peer.name === record.name ? unknown(formation, peer) : null;
-  return refusal ?? changed(record, known ?? null, peer);
+  const refusal =
+    peerAsKnownHere === undefined || peer.name === record.name ? checkUnknownName(formation, peer) : null;
+  return refusal ?? checkChangedIdentity(record, peerAsKnownHere ?? null, peer);
 }
 
 /**
@@ -127,15 +128,15 @@ export function checkPeer(formation: OwnState, peer: PeerIdentity): PeerRefusal 
  */
 function differentLists(record: NodeRecord, peer: PeerIdentity): string | null {
   if (record.clusterId !== null || record.start === "join" || peer.membersIndex > 0) return null;
-  const [own, other] = [listOf(record.members), listOf(peer.members)];
-  if (own === other) return null;
+  const [ownList, peerList] = [listOf(record.members), listOf(peer.members)];
+  if (ownList === peerList) return null;
   const remedy =
     record.restored === null
       ? "restart the nodes that have the wrong list with the right one"
       : "restore the nodes that have the wrong list again, with the right one";
   const isUnlisted = peer.clusterId === null && !record.members.some(({ name }) => name === peer.name);
   return (
-    `${record.name} is for a cluster of ${own}, ${peer.name} ${peer.clusterId === null ? "is for" : "has formed"} one of ${other}: ` +
+    `${record.name} is for a cluster of ${ownList}, ${peer.name} ${peer.clusterId === null ? "is for" : "has formed"} one of ${peerList}: ` +
     `all members need the same --initial-cluster; ${remedy}` +
     (isUnlisted ? `. If ${peer.name} is meant to join later, it will wait until the cluster has formed` : "")
   );
@@ -150,51 +151,64 @@ function listOf(members: readonly PeerMember[]): string {
 }
 
 /** Rejects a peer whose name is not that of another member, unless this node is joining the peer's cluster. */
-function unknown(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
+function checkUnknownName(formation: OwnState, peer: PeerIdentity): PeerRefusal | null {
   const { record, members } = formation;
   // A joining node may not know all members, so it accepts any peer whose cluster lists it as a member.
   const expectsThis = peer.members.some(({ name }) => name === record.name);
   if (!formation.formed && record.start === "join" && peer.clusterId !== null && expectsThis) return null;
-  const add =
+  const addHint =
     formation.formed && peer.clusterId === null && peer.name !== record.name
       ? `; to add it: raftkv member add ${peer.name} --peer ${peer.advertisePeer}`
       : "";
   const names = members.map((member) => member.name).join(", ");
   return {
     code: "UNKNOWN_MEMBER",
-    message: `${record.name} knows no member "${peer.name}": its members are ${names}${add}`,
+    message: `${record.name} knows no member "${peer.name}": its members are ${names}${addHint}`,
   };
 }
 
 /** Rejects a peer if either side knows the other under a different server id, or if it is the wrong kind of member. */
-function changed(own: NodeRecord, known: PeerMember | null, peer: PeerIdentity): PeerRefusal | null {
-  if (known !== null && known.serverId !== null && known.serverId !== peer.serverId) {
+function checkChangedIdentity(
+  record: NodeRecord,
+  peerAsKnownHere: PeerMember | null,
+  peer: PeerIdentity,
+): PeerRefusal | null {
+  if (
+    peerAsKnownHere !== null &&
+    peerAsKnownHere.serverId !== null &&
+    peerAsKnownHere.serverId !== peer.serverId
+  ) {
     return {
       code: "IDENTITY_CHANGED",
       message:
-        `${own.name} knows ${peer.name} as server ${known.serverId}, now it is ${peer.serverId}: ` +
+        `${record.name} knows ${peer.name} as server ${peerAsKnownHere.serverId}, now it is ${peer.serverId}: ` +
         "its data directory was replaced, so it has lost its votes and its log",
     };
   }
-  const there = peer.members.find((member) => member.name === own.name);
+  const selfAsKnownThere = peer.members.find((member) => member.name === record.name);
   // An empty node may have met an earlier server of this name. It drops that id when it adopts the cluster's members.
-  const willAdopt = own.clusterId !== null && isEmptyWithAuto(peer);
-  if (there !== undefined && there.serverId !== null && there.serverId !== own.serverId && !willAdopt) {
+  const willAdopt = record.clusterId !== null && isEmptyWithAuto(peer);
+  if (
+    selfAsKnownThere !== undefined &&
+    selfAsKnownThere.serverId !== null &&
+    selfAsKnownThere.serverId !== record.serverId &&
+    !willAdopt
+  ) {
     return {
       code: "IDENTITY_CHANGED",
       message:
-        `${peer.name} knows ${own.name} as server ${there.serverId}, now it is ${own.serverId}: ` +
+        `${peer.name} knows ${record.name} as server ${selfAsKnownThere.serverId}, now it is ${record.serverId}: ` +
         "its data directory was replaced, so it has lost its votes and its log",
     };
   }
   // An added member must run as a witness if and only if it was added as one. Founding members need no such check,
   // because the cluster id depends on which of them are witnesses.
-  const itself = peer.members.find((member) => member.name === peer.name);
-  if (own.clusterId !== null && known?.serverId === null && itself !== undefined) {
-    if (itself.witness === known.witness) return null;
+  const peerAsItRuns = peer.members.find((member) => member.name === peer.name);
+  if (record.clusterId !== null && peerAsKnownHere?.serverId === null && peerAsItRuns !== undefined) {
+    if (peerAsItRuns.witness === peerAsKnownHere.witness) return null;
     return {
       code: "WRONG_KIND",
-      message: known.witness
+      message: peerAsKnownHere.witness
         ? `${peer.name} was added as a witness, but is running as a data member: start it with --witness, in an empty directory`
         : `${peer.name} was added as a data member, but is running as a witness: start it without --witness, in an empty directory`,
     };

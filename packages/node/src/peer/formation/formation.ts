@@ -104,8 +104,8 @@ export class Formation extends Roster {
   }
 
   get isJoining(): boolean {
-    const isBound = (this.wantedClusterId ?? this.lostCluster) !== null;
-    return this.record.start === "join" || isBound || this.#founding?.seesCluster === true;
+    const isTiedToCluster = (this.wantedClusterId ?? this.lostCluster) !== null;
+    return this.record.start === "join" || isTiedToCluster || this.#founding?.seesCluster === true;
   }
 
   /** The names of the members that have not connected yet, or have not confirmed this node's id. */
@@ -246,7 +246,7 @@ export class Formation extends Roster {
       this.#answered.set(peer.name, { id: serverId(id), peer: address, client });
     }
     this.#remember(peer);
-    this.#locate(peer, address);
+    this.#learnAddresses(peer, address);
     if (this.formed) return;
     if (this.#founding === null ? lists(peer, this.record) : hasSameFounders(this.record, peer))
       this.#confirmedBy.add(peer.name);
@@ -255,40 +255,41 @@ export class Formation extends Roster {
 
   /** Applies `checkPeer`, and then the rules of --auto for a peer that has no cluster. */
   #check(peer: PeerIdentity, address: string | null): PeerRefusal | null {
-    const checked = checkPeer(this, peer);
+    const basicRefusal = checkPeer(this, peer);
     if (this.formed) {
       const member = this.members.find(({ name }) => name === peer.name);
-      const isSuccessor = checked?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
+      const isSuccessor = basicRefusal?.code === "IDENTITY_CHANGED" && isEmptyWithAuto(peer);
       // A learner may be too far behind to tell the empty server what happens next.
       return isSuccessor && this.isVoter && member !== undefined
         ? this.#successors.meet(peer, member, address)
-        : checked;
+        : basicRefusal;
     }
-    if (this.#founding === null || peer.clusterId !== null) return checked;
+    if (this.#founding === null || peer.clusterId !== null) return basicRefusal;
     const { nextRound } = this.#founding;
-    const verdict = this.#founding.metFounder(this.record, peer, checked);
-    const renewed = this.#founding.renewed(this.record);
-    if (renewed !== null) {
-      this.save(renewed);
+    const verdict = this.#founding.metFounder(this.record, peer, basicRefusal);
+    const renewedRecord = this.#founding.renewed(this.record);
+    if (renewedRecord !== null) {
+      this.save(renewedRecord);
       this.#confirmedBy.clear();
     }
-    if (renewed !== null || this.#founding.nextRound !== nextRound) this.#context.onIdentity();
+    if (renewedRecord !== null || this.#founding.nextRound !== nextRound) this.#context.onIdentity();
     return verdict;
   }
 
   /** Learns addresses from a peer that dialled this node by mistake, as happens when two members swap addresses. */
   overhear(peer: PeerIdentity): void {
-    if (checkPeer(this, peer) === null) this.#locate(peer, null);
+    if (checkPeer(this, peer) === null) this.#learnAddresses(peer, null);
   }
 
   /** Only members of this cluster are trusted to report addresses (R25). */
-  #locate(peer: PeerIdentity, address: string | null): void {
+  #learnAddresses(peer: PeerIdentity, address: string | null): void {
     if (!this.formed || peer.clusterId !== this.record.clusterId || this.member(peer.serverId) === null)
       return;
-    const all = (): string => JSON.stringify(this.members.map((member) => this.elsewhere(member)));
-    const before = all();
+    const alternativeAddresses = (): string =>
+      JSON.stringify(this.members.map((member) => this.elsewhere(member)));
+    const before = alternativeAddresses();
     this.#addressBook.heard(peer, this.identity(), address);
-    if (all() !== before) this.#context.onMembers();
+    if (alternativeAddresses() !== before) this.#context.onMembers();
   }
 
   /** Adopts a peer's member list that contains this server, if the list is newer or this node is joining. */
@@ -338,8 +339,8 @@ export class Formation extends Roster {
 
   #formWhenComplete({ hasPeerFormed = false } = {}): void {
     // Callers cannot stop a cluster that another founder has formed with this node's confirmation.
-    const overruled = hasPeerFormed ? { callers: [], isListening: false } : {};
-    if (waitOf({ ...this.#facts(), ...overruled }).kind === "nothing") this.#form();
+    const withoutCallers = hasPeerFormed ? { callers: [], isListening: false } : {};
+    if (waitOf({ ...this.#facts(), ...withoutCallers }).kind === "nothing") this.#form();
   }
 
   #form(): void {

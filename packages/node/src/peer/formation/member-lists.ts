@@ -14,7 +14,7 @@ export function isSame(one: Members, other: Members): boolean {
 
 /** Whether the peer has stored this server's id under its name. */
 export function lists({ members }: PeerIdentity, { name, serverId }: NodeRecord): boolean {
-  return members.some((known) => known.name === name && known.serverId === serverId);
+  return members.some((member) => member.name === name && member.serverId === serverId);
 }
 
 /** Whether the peer has a newer member list without this server. If so, this server missed its own removal (R25). */
@@ -35,12 +35,12 @@ export function withUncommitted(
   newer: readonly MemberRecord[],
 ): readonly MemberRecord[] {
   if (newer.length === 0) return committed;
-  const before = ({ name }: MemberRecord): MemberRecord | undefined =>
+  const committedRecordOf = ({ name }: MemberRecord): MemberRecord | undefined =>
     committed.find((one) => one.name === name);
   const isReplaced = (member: MemberRecord): boolean =>
-    member.serverId === null && typeof before(member)?.serverId === "string";
+    member.serverId === null && typeof committedRecordOf(member)?.serverId === "string";
   return [
-    ...newer.map((member) => (isReplaced(member) ? (before(member) ?? member) : member)),
+    ...newer.map((member) => (isReplaced(member) ? (committedRecordOf(member) ?? member) : member)),
     ...committed.filter(({ name }) => !newer.some((member) => member.name === name)),
   ];
 }

@@ -36,7 +36,7 @@ export class PeerRefusals {
   readonly #isAuto: boolean;
   readonly #refusals = new Map<string, Reason & { readonly atMs: number }>();
   /** The members that had no cluster at their last handshake. */
-  readonly #empty = new Set<string>();
+  readonly #emptyMembers = new Set<string>();
   #graceUntilMs = 0;
   #welcomedAtMs = -Infinity;
 
@@ -45,14 +45,14 @@ export class PeerRefusals {
   }
 
   met({ clusterId, name }: PeerIdentity): void {
-    if (clusterId === null) this.#empty.add(name);
-    else this.#empty.delete(name);
+    if (clusterId === null) this.#emptyMembers.add(name);
+    else this.#emptyMembers.delete(name);
   }
 
   refusedBy(name: string, { code, message }: Reason): void {
     const atMs = performance.now();
-    const isPromising = code === "REPLACING" && !this.#refusesEveryCluster();
-    if (isPromising || this.#fresh().length === 0) this.#graceUntilMs = atMs + GRACE_MS;
+    const willBeAdmitted = code === "REPLACING" && !this.#refusesEveryCluster();
+    if (willBeAdmitted || this.#freshRefusals().length === 0) this.#graceUntilMs = atMs + GRACE_MS;
     this.#refusals.set(name, { code, message, atMs });
   }
 
@@ -73,14 +73,14 @@ export class PeerRefusals {
   /** Returns the refusal that keeps this node out of its cluster, or null. */
   of(record: NodeRecord, wait: Wait): Refused | null {
     // A wiped peer has no say in who is a member, however many of them there are.
-    if (record.clusterId !== null) for (const name of this.#empty) this.#refusals.delete(name);
-    const refusals = this.#fresh().filter(({ code }) => this.#counts(code, record));
+    if (record.clusterId !== null) for (const name of this.#emptyMembers) this.#refusals.delete(name);
+    const refusals = this.#freshRefusals().filter(({ code }) => this.#showsExclusion(code, record));
     // A member stays in its cluster even if a minority of the others has been wiped or misconfigured.
     if (record.clusterId !== null && refusals.length * 2 <= record.members.length) return null;
     // The cluster's own verdict says more than the refusal of another empty node.
     const refusal =
       refusals.find(({ code }) => code === "REPLACING") ??
-      refusals.find((one) => one === this.#refusals.get(ITSELF)) ??
+      refusals.find((reason) => reason === this.#refusals.get(ITSELF)) ??
       refusals.find(({ code }) => code === "NOT_REPLACED" || code === "WRONG_KIND") ??
       refusals[0];
     if (refusal === undefined) return null;
@@ -90,7 +90,7 @@ export class PeerRefusals {
     return { code: refusal.code, message: refusal.message, isWaiting };
   }
 
-  #fresh(): Reason[] {
+  #freshRefusals(): Reason[] {
     return [...this.#refusals.values()].filter(({ atMs }) => performance.now() - atMs < FRESH_MS);
   }
 
@@ -105,7 +105,7 @@ export class PeerRefusals {
   }
 
   /** Whether a refusal with this code shows that this node is being kept out of its cluster. */
-  #counts(code: string, { clusterId, start }: NodeRecord): boolean {
+  #showsExclusion(code: string, { clusterId, start }: NodeRecord): boolean {
     if (code === "REPLACING" && this.#refusesEveryCluster()) return false;
     // These two refusals are about the node that sends them.
     if (code === "WRONG_NODE" || code === "OLDER_COPY") return false;

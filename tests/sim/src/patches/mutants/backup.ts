@@ -201,7 +201,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     mutantsIn("node/src/peer/formation/formation.ts")(
       "B10",
       "a held node that lists only itself forms a cluster",
-      ["...overruled }", "...overruled, holdReason: null }"],
+      ["...withoutCallers }", "...withoutCallers, holdReason: null }"],
     ),
     inHold("B11", "a silent member counts as empty", ["name !== own && !isHeard(name)", "false"]),
     inHold("B11", "a node restores although it has met a member of a cluster", [

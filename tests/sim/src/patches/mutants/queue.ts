@@ -76,8 +76,8 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ...noticedBy(
     "packages/client/test/queue/crashes.sim.test.ts",
     mutant("C15", "a suspect has its last attempt beside other jobs", at("isolation"), [
-      "if (spare <= 0) return ALONE;",
-      "if (spare <= 0) return null;",
+      "if (spareAttempts <= 0) return ALONE;",
+      "if (spareAttempts <= 0) return null;",
     ]),
   ),
   // A loser's claim seldom outlives its worker while the winner's handler still runs.
@@ -92,7 +92,7 @@ export const QUEUE_MUTANTS: readonly Mutant[] = [
   ...noticedBy(
     "packages/client/test/queue/queue.sim.test.ts",
     mutant("C15", "a worker overlooks a job whose delay ends behind its cursor", at("line-view"), [
-      "else this.#released.add(name);",
+      "else this.#expiredDelays.add(name);",
       "",
     ]),
   ),
