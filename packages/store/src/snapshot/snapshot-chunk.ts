@@ -59,7 +59,7 @@ export class SnapshotFormatError extends StoreError {
   constructor(format: number) {
     super(
       "UNKNOWN_FORMAT",
-      `the snapshot has format ${format}, this version reads ${STAMPED_FORMAT}: it was written by a newer version`,
+      `the snapshot has format ${format}, which this version cannot read: it was written by a newer version`,
     );
   }
 }
