@@ -33,6 +33,7 @@ export class Gate {
     this.#member = member;
   }
 
+  /** Wraps a route in the checks. A route with a stream of requests has `open`, and every other route has `handle`. */
   guard(route: Route): Route {
     if (route.handle === null) return { ...route, open: (call) => this.#open(route.open, call) };
     const { handle, method } = route;

@@ -66,6 +66,7 @@ export class StateMachine {
   readonly streams: StreamReads;
   readonly expiring: ExpiringKeys;
   readonly past: PastReads;
+  /** Builds the "stamp" that is stored with each change: its log time and its author (F16). */
   readonly #stamp = new EntryStamp();
   readonly #store: Store;
   readonly #state: MachineState;
@@ -95,6 +96,7 @@ export class StateMachine {
     this.streams = new StreamReads(state.streams, store);
     this.expiring = new ExpiringKeys(store);
     this.past = new PastReads(store, state);
+    // A key with a TTL of its own keeps its expiry time in its lease field. Such a "due mark" names no lease.
     store.attachGroup({
       smallState: () => state.encode(sliceBytes),
       keysOfLease: (lease) => (isDueMark(lease) ? null : state.leases.keysOf(lease)),
@@ -336,6 +338,10 @@ export class StateMachine {
     return denial;
   }
 
+  /**
+   * Runs a command that is not a retry. `command` is null for a put, whose fields are still in `#reader`. `decision` is
+   * set if the command's data had to be loaded, and its changes to keys have then been written already.
+   */
   #evaluate(
     batch: MutationBatch,
     index: number,

@@ -72,6 +72,7 @@ describe("The state machine's history and undo", () => {
     expect(log.store.checkpointed?.isStamped).to.equal(true);
   });
 
+  // `clientOf` returns a client's number, or its label if it has none. The numbers 1 to 3 stand for the cluster itself.
   it("F13: numbers only the clients that change a key", async () => {
     await write(del("missing"), from("idle"));
     await write(putWith("a", "1", { lease: 99 }), from("refused"));

@@ -6,6 +6,8 @@ import type { StreamReadOptions } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { CLOSE, Site, TEXT, altered, failureOf, listen, offsetOf, oneNode } from "./support.js";
 
+// A `Site` is one handler. `follow` collects its server-sent events: "data" events have the messages, and "control"
+// events the next offset. The offset -1 is a stream's start, and a POST with `CLOSE` ends the stream for good.
 describe("durableStreams: reads", () => {
   const node = oneNode();
 

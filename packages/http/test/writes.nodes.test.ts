@@ -1,5 +1,9 @@
 // A `Site` is one handler, and all handlers of a test share a cluster. `producer(epoch, seq)` gives the headers of a
 // writer that numbers its requests from 0 in each epoch. Such a request gets 200 when applied, and 204 as a duplicate.
+//
+// A path's key names the id of a raftkv stream, whose messages lie between a start mark and, once closed, an end mark.
+// An offset is that id and a sequence number. One elected handler, the "sweeper", deletes the streams that no path
+// names. `oneNode` allows 100 records in an append, and 200 keys in a range deletion.
 import { expect } from "chai";
 import { RaftKvError, Txn } from "@raftkv/client";
 import type { Client, ErrorCode } from "@raftkv/client";
@@ -127,6 +131,8 @@ describe("durableStreams: writes", () => {
     expect(await one.text("log")).to.equal("old 01");
   });
 
+  // A request is far ahead from number 5 on, which a client's default pipeline cannot explain. Up to 64 requests wait,
+  // and get 400 if their epoch never starts. The others get 409 without waiting that long.
   itLong(
     "lets a limited number of far-ahead requests wait for their epoch to start, then answers 400",
     async () => {
@@ -231,6 +237,8 @@ describe("durableStreams: writes", () => {
     }
   });
 
+  // The key gets 11,000 s, and a GET or POST renews it once less than 10,000 s are left. `touch` imitates that moment,
+  // and itself raises the version to 2. A HEAD renews nothing.
   it("renews a sliding TTL once, and only after a tenth of it has passed", async () => {
     const site = new Site(node.client);
     const key = "http-streams/paths/log";

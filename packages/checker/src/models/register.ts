@@ -11,6 +11,11 @@ export const registerModel: Model<RegisterOperation, RegisterState> = {
   forKey: registerForKey,
 };
 
+/**
+ * `ANYTHING` is an unknown value, which fits any response. `UNSEEN` stands for all values that no operation observes.
+ * The search is pruned by `openClass`, which groups the operations of unknown outcome by their effect, and by `leaves`
+ * and `finds`, which give the value after and before an operation. A "look" changes nothing.
+ */
 function registerForKey(
   operations: readonly RegisterOperation[],
 ): KeyModel<RegisterOperation, RegisterState> {
@@ -52,6 +57,7 @@ function registerForKey(
   };
 }
 
+/** Returns the next state, or undefined if the operation's response is impossible in `state`. Null means unset. */
 function stepRegister(state: RegisterState, operation: RegisterOperation): RegisterState | undefined {
   const isOutcomeKnown = operation.outcome === "ok";
   switch (operation.op) {

@@ -29,7 +29,7 @@ const READERS: Readonly<Record<Format, (text: string, warn: Warn) => Iterable<Pa
   lines: linePairs,
 };
 
-/** Reads and checks a whole file. @throws {CliError} BAD_INPUT, TOO_LARGE. */
+/** Reads and checks a whole file, and prefixes each key with `into`. @throws {CliError} BAD_INPUT, TOO_LARGE. */
 export async function readEntries(
   input: NamedInput,
   format: Format,

@@ -65,7 +65,13 @@ class MustCopy extends Error {
   override readonly name = "MustCopy";
 }
 
-/** Copies an etcd cluster (the source) into a raftkv cluster (the target), and keeps the target up to date. */
+/**
+ * Copies an etcd cluster (the source) into a raftkv cluster (the target), and keeps the target up to date.
+ *
+ * The mirror renews the target's copies of etcd's leases. With `true`, `renewAll` and `renewDue` throw a `Stop` if
+ * another client renews one too. `state.seen` has etcd's highest known revision, and `state.checked` has the target's
+ * revision up to which no other client has written.
+ */
 export class Mirror {
   readonly leases: Leases;
   readonly #options: MirrorOptions;

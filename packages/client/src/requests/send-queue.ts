@@ -66,6 +66,7 @@ export class SendQueue {
     return this.#lastReadId;
   }
 
+  /** Returns whether a write has yet to join a session. A `chain` links the batches that must be applied in order. */
   wantsSession({ call, session, chain }: PendingRequest): boolean {
     if (!call.isWrite || call.isIdempotent || call.isOutsideSessions === true || session !== null)
       return false;
@@ -177,8 +178,8 @@ const VERSION_OF_REVERT = 6;
 /**
  * A node would disconnect on a request of a newer protocol version, or ignore its new fields.
  *
- * `isOfVersionN` marks a call that needs at least version N. The constants stand for 6, 5, 4 and 3, in the order of
- * their use below.
+ * `isOfVersionN` marks a call that needs at least version N, and every call of version 6 has `isOfVersion5` too. The
+ * constants stand for 6, 5, 4 and 3, in the order of their use below.
  */
 function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
   if (welcome === null || welcome.version >= VERSION_OF_REVERT) return false;

@@ -4,6 +4,8 @@ import { addBalancer, pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, abortOf, all, onOneNode, reaches, storedKeys } from "./scene.js";
 
+// `reaches` waits until the queue has the given counts, and no other jobs. A job's "entry" is its key under `due/`. A
+// live worker has a key under `claimer/`, and lists the entries that it takes, with their revisions, under `claim/`.
 describe("a work queue under faults (C15)", () => {
   it(
     "backs off and marks a job dead although maxStreams leaves no room for the queue's time stream",

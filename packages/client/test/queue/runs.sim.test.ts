@@ -9,6 +9,8 @@ const MONTH_MS = 30 * 86_400_000;
 const fill = (jobs: Queue, count: number) =>
   Promise.all(Array.from({ length: count }, () => jobs.add(null, { attempts: 1 })));
 
+// `reaches` waits until the queue has the given counts, and no other jobs. `promote` ends a job's delay. An `stm` is an
+// optimistic transaction, whose function runs again after a conflict.
 describe("a job's handler (C21)", () => {
   for (const isClosed of [false, true])
     it(

@@ -1,5 +1,8 @@
 // A consumer stores its position in a key. The position must stay valid when the stream is exported and imported, but
 // must not be applied to a different stream of the same name.
+//
+// `fill(stream, from, to, 1, mark)` appends the records [from, to). Record N has the body `mark` + N and the timestamp
+// 1000 + N, so filling a recreated stream without a mark imitates an import.
 import { RaftKvError } from "@raftkv/client";
 import type { Client, RecordHandler, Stream, StreamConsumeOptions } from "@raftkv/client";
 import { until } from "@raftkv/kit";

@@ -24,6 +24,8 @@ async function lone(options: { name?: string; clusterId?: string } = {}): Promis
   return node;
 }
 
+// Three helpers make short timeouts safe on a busy machine. `withEnoughTime` and `refusedByAll` double the given
+// timeout until the endpoints have had time to react. `hidePauses` stops the clock while this process is not scheduled.
 describe("a client and its endpoints", () => {
   afterEach(cleanUp);
 

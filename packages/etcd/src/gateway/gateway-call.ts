@@ -22,6 +22,7 @@ const JSON_FACTOR = 2;
 export interface GatewayCarrier extends ServedConnection {
   /** Records that body bytes arrived, and the cost of processing them. */
   bodyReceived(bytes: number, workBytes: number): void;
+  /** Resumes the request's body if `isWanted`, and pauses it otherwise. */
   read(request: IncomingMessage, isWanted: boolean): void;
 }
 
@@ -84,6 +85,7 @@ export class GatewayCall extends ServedCall {
     this.open();
   }
 
+  /** Dispatches the buffered requests, and pauses the body while one of them has to wait. */
   pump(): void {
     let isWaiting: boolean;
     try {
@@ -96,6 +98,7 @@ export class GatewayCall extends ServedCall {
     this.connection.read(this.#request, !isWaiting);
   }
 
+  /** Begins a response of `bytes` protobuf bytes. The result sends a piece as JSON, and returns whether more fits. */
   beginInPieces(bytes: number): (piece: Uint8Array) => boolean {
     const json = new JsonPieces(this.method.response, bytes);
     if (!this.isOver) this.#response.writeHead(200, JSON_TYPE);

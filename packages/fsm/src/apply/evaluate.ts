@@ -154,7 +154,10 @@ function routeOfKey(key: Uint8Array, state: MachineState): Refused | null {
   return state.ownsAllKeys ? null : routeOf(rangeOfKey(key), state);
 }
 
-/** Deletes the keys that the leader found expired. A key is kept if a later put moved or removed its expiry (F9). */
+/**
+ * Deletes the keys that the leader found expired. A key is kept if a later put moved or removed its expiry (F9). A key
+ * with a TTL has a "due mark" in its lease field: its expiry time plus an offset (see lease-numbers.ts).
+ */
 function expireKeys(keys: readonly Uint8Array[], { batch, state }: EntryContext): CommandResult {
   let deleted = 0;
   const isDue = (lease: number): boolean => isDueMark(lease) && lease <= dueMark(state.elapsedMs);
@@ -178,6 +181,7 @@ export function routeOf(range: KeyRange, state: MachineState): Refused | null {
   return state.ownsAllKeys ? null : wrongRoute(state.catalog, state.groupId, range);
 }
 
+/** `chosen` is null unless the client has picked the lease's id, as etcd's API allows. */
 function grantLease(
   ttlMs: number,
   chosen: ChosenLease | null,
@@ -210,6 +214,7 @@ function setAlarm({ member, type }: Alarm, raise: boolean, state: MachineState):
   return { kind: "alarm", changed: true };
 }
 
+/** A change's stamp (its time and author) names a user only by id, so `authors` keeps the name of a deleted user. */
 function changeUsers(change: UsersChange, state: MachineState): CommandResult {
   const { leaseGuard, settings, users } = state;
   const deleted = change.kind === "userDelete" && state.hasStamps ? users.named(change.name) : null;

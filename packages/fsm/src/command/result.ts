@@ -47,7 +47,7 @@ export type CommandResult =
       readonly existed: boolean;
       readonly stream: StreamInfo | null;
     }
-  /** The result of `streamUpkeep` and `expire`. `deleted` is the number of deleted keys. */
+  /** Housekeeping commands, such as `streamUpkeep` and `expire`, share this result. `deleted` counts deleted keys. */
   | { readonly kind: "upkeep"; readonly deleted: number }
   | { readonly kind: "revisionRaise"; readonly revision: number }
   | ({ readonly kind: "undo" } & UndoOutcome)

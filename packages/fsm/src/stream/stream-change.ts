@@ -24,6 +24,7 @@ const TRIM_CHUNKS_MAX = 1_000;
 type ChangeCommand = Extract<Command, { readonly kind: "streamChange" }>;
 export type StreamCommand = ChangeCommand | StreamUpkeep;
 
+/** Planning changes nothing. The caller deletes the chunks in `keys`, and then calls `conclude`. */
 export interface StreamPlan {
   readonly keys: readonly Uint8Array[];
   /** Updates the stream. `revision` is the store's revision after the deletions. */
@@ -114,7 +115,11 @@ interface Trim {
   readonly execute: (streams: Streams) => void;
 }
 
-/** Hides all records below `seq` at once, and deletes up to `chunksMax` of their chunks, oldest first. */
+/**
+ * Hides all records below `seq` at once, and deletes up to `chunksMax` of their chunks, oldest first. With `deletes`,
+ * the stream itself goes with its last chunk. A stream's `head` is the chunk that has its first visible record, and its
+ * `tail` is the position of the next append.
+ */
 async function planTrim(
   stream: Stream,
   { seq, nowMs, deletes }: { readonly seq: number; readonly nowMs: number; readonly deletes: boolean },

@@ -15,7 +15,12 @@ export interface SoughtChunk {
   readonly chunk: number;
 }
 
-/** Read-only stream queries for clients and the leader. They may run while entries are being applied. */
+/**
+ * Answers read-only stream queries for clients and the leader. They may run while entries are being applied.
+ *
+ * A chunk holds the records of one append. A stream's `head` is its first visible chunk, and its `tail` is the position
+ * of the next one. A position's `offset` counts the bytes before it, and its `ordinal` the chunks.
+ */
 export class StreamReads {
   readonly #streams: Streams;
   readonly #store: Store;
@@ -30,6 +35,7 @@ export class StreamReads {
     return this.#streams.size;
   }
 
+  /** Counts the chunks that are trimmed but not deleted yet. */
   get chunksWaiting(): number {
     let chunks = 0;
     for (const stream of this.#streams.all()) chunks += stream.chunksWaiting;

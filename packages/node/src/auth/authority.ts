@@ -97,6 +97,7 @@ export class Authority implements Authenticator {
     return this.users()?.enabled === false ? report : withoutKeys(report);
   }
 
+  /** `login.proven` is the user number that a password or ticket has proved, or 0. A void login's number is gone. */
   isVoid(login: Login): boolean {
     return login.proven !== 0 && this.users()?.numbered(login.proven) === null;
   }
@@ -138,7 +139,11 @@ export class Authority implements Authenticator {
     return login instanceof Login ? this.resultOf(login) : login;
   }
 
-  /** While authentication is off, a wrong password yields an anonymous login instead of an error. */
+  /**
+   * While authentication is off, a wrong password yields an anonymous login instead of an error.
+   * @param base the connection's own login, which supplies the client's address.
+   * @param legacyForm a second form to try: the password with its invalid UTF-8 replaced, as 0.2.0 hashed it.
+   */
   async ofPassword(
     base: Login,
     name: string,
@@ -196,6 +201,9 @@ export class Authority implements Authenticator {
     return users === null ? null : authorize(need, login, users);
   }
 
+  /**
+   * Resolves with a refusal only after a timeout. Null may also mean that no leader confirmed it: see `isConfirmed`.
+   */
   catchUp(): Promise<RequestRefusal | null> {
     const fromMs = performance.now();
     const group = this.#options.serving()?.group;

@@ -23,6 +23,7 @@ const TURN_BYTES = 128 * 1024;
  */
 const QUEUED_BYTES_MAX = 16 * 1024 * 1024;
 
+/** An append's `entries` are still encoded, so `entries.length` counts bytes. */
 type Append = Extract<PeerMessage, { kind: "appendRequest" }>;
 
 export interface CatchUpOptions {
@@ -145,7 +146,10 @@ export class CatchUp {
     }
   }
 
-  /** Adjusts the throttle to the progress made, since clients may write faster than a throttled member catches up. */
+  /**
+   * Adjusts the throttle to the progress made, since clients may write faster than a throttled member catches up.
+   * `hurry` gives this member more of the CPU, and `ease` less.
+   */
   #checkProgress(lag: number): void {
     const nowMs = performance.now();
     if (nowMs - this.#progressCheckedMs < PROGRESS_MS) return;

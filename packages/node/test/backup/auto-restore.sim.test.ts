@@ -288,6 +288,7 @@ describe("an empty node with --auto-restore (B11)", () => {
       await expectNoCluster(cluster, "n1", "n2");
     }));
 
+  // With `hasGrown`, n1 has founded the cluster alone, so its list names no other member. n3 stays up and dials it.
   it("restores nothing while a member that is not in its list keeps dialling it", () =>
     simulate({ hasGrown: true, settings: RESTORING }, async (cluster) => {
       await idle(cluster);

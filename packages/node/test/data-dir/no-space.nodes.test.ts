@@ -22,6 +22,7 @@ import { SmallDisk } from "../support/small-disk.js";
 const MIB = 1024 * 1024;
 const put = (id: number, key: string) => putRequest(id, 0, Buffer.from(key), Buffer.from("v"));
 
+// On a disk of 100 MiB, a node needs about 50 MiB free for puts, 38 MiB for deletes, and 19 MiB for any entry at all.
 describe("a single node whose disk is full (W12)", () => {
   let nodes: LocalNodes;
 

@@ -67,12 +67,14 @@ describe("ClusterSpace (W14)", () => {
     expect(await verdictOn(rooms, { configuration })).to.deep.equal([upkeep, null]);
   });
 
+  // A written byte may be on disk three times at once, so 100 bytes use up a follower's headroom of 300.
   it("counts the writes that have not reached the followers", async () => {
     const rooms = { b: writes, c: writes };
     expect(await verdictOn(rooms, { inflightBytes: 100 })).to.deep.equal([writes, null]);
     expect(await verdictOn(rooms, { inflightBytes: 101 })).to.deep.equal([deletes, null]);
   });
 
+  // Writes need 80 free bytes plus a segment of 16. Deletes need 72, halfway between the thresholds 80 and 64.
   it("asks members of earlier releases, and stops a segment before their disks are full", async () => {
     const at = (diskFreeBytes: number) =>
       verdictOn(

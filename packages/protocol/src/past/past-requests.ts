@@ -1,4 +1,6 @@
-// The requests that read the history and revert changes.
+// These requests read the history and revert changes. The `…Request` functions encode them for a client, and the
+// `want…` functions validate and decode them on a node. Fields 0 to 2 are the id, the operation and the deadline. A
+// query's tenth field is optional, because it needs protocol version 6.
 import { rangeToWire } from "../key-range.js";
 import type { Limits } from "../limits.js";
 import type { HistoryQuery, KeyChange, Undo, UndoQuery } from "../model.js";
@@ -27,6 +29,7 @@ export function historyRequest(id: number, deadlineMs: number, query: HistoryQue
   ];
 }
 
+/** A "folded" history leaves out the keys of queues and locks. */
 export function wantHistoryQuery(fields: readonly unknown[], limits: Limits): HistoryQuery {
   const query = {
     ...wantSpan(fields, limits),
@@ -80,6 +83,7 @@ export function undoRequest(id: number, deadlineMs: number, { changes, isPartial
   return [id, Op.undo, deadlineMs, items, isPartial];
 }
 
+/** A "run" stands for all changes of the key from `revision` to `last`. */
 export function wantKeyChange(value: unknown, limits: Limits): KeyChange {
   const isRun = Array.isArray(value) && value.length === 3;
   const [key, revision, last] = wantTuple(value, isRun ? 3 : 2, "a change");

@@ -1,3 +1,5 @@
+// The last argument of `reader.value`, `reader.values` and `readColumns` is the nesting depth within the frame.
+// `tuple`, `count`, `text` and their like check a value's shape, and throw a ProtocolError with the given description.
 import { authReplyFromWire } from "../auth/auth-replies.js";
 import { MARKED_CODES, errorCodeOfWire, factOfErrorCode } from "../error-codes.js";
 import { ProtocolError } from "../errors.js";

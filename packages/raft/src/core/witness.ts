@@ -11,7 +11,8 @@ import type { LogIndex, ServerId } from "./types.js";
  * Hands leadership over if this leader has no usable data. That is the case for a witness, which stores only the log
  * (R24), and for a server with a damaged store (R26). Such a server leads only until a voter with data has caught up.
  *
- * A voter that failed to take over earlier is tried last, because its store may be damaged too.
+ * A voter that failed to take over earlier is tried last, because its store may be damaged too. Its `declinedTick` is
+ * the time of that failure, and is 0 for the other voters.
  */
 export function handOverFromWitness(state: RaftState): void {
   if (state.transfer !== null || !lacksData(state)) return;

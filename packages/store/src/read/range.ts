@@ -85,7 +85,10 @@ export async function readRange(
   }
 }
 
-/** Collects the entries of a scan. Keys are taken in groups, so that their values can be looked up together. */
+/**
+ * Collects the entries of a scan. A scanned record may lack its value, so keys are taken in groups, whose missing
+ * values are looked up together. An entry is "complete" once it has its value and has been checked against `maxBytes`.
+ */
 class RangeReader {
   readonly entries: KeyValueList;
   readonly values: RangeValues;
@@ -192,7 +195,7 @@ export function aliveAt(source: ScanSource, scanned: ScannedKey, revision: numbe
 }
 
 const NO_VALUE: ValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEnd: 0, isHeld: true };
-/** The reused result for a value that is stored inside its record. */
+/** All values that lie inside their records share this result, so a caller must use it before the next key. */
 const INLINE: MutableValueRef = { ...NO_VALUE };
 
 /** Returns the value of `pastVersion` if given, and otherwise the value in the scanned record (null if it has none). */
@@ -210,6 +213,7 @@ function availableValue(
   return INLINE;
 }
 
+/** Returns a version as an entry, with its value fetched from the history. */
 export function valued(source: Pick<ScanSource, "history">, found: Version, key: Buffer): KeyValue {
   return keyValueOf(found, key, source.history.valueOf(found, key));
 }

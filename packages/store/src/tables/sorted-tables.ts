@@ -69,7 +69,11 @@ export class SortedTables implements Records {
   /** The key ranges with only deleted keys, which scans jump over (S21). `#sweep` finds them in the background. */
   #gaps = new Gaps();
   readonly #sweep: GapSweep;
-  /** Frees the space of deleted keys when the disk has no room for a merge of all tables (W15). */
+  /**
+   * Frees the space of deleted keys when the disk has no room for a merge of all tables (W15). Its `hidden` estimates
+   * the entries that it could drop. A "deletion" is the store's record that a key was deleted, and a "removal" is this
+   * tree's own tombstone.
+   */
   readonly #pruner: Pruner;
   #isClosed = false;
   /** Set when a step fails. The state of the disk is then unknown, so all further writes are rejected (S9). */
@@ -391,6 +395,7 @@ export class SortedTables implements Records {
     return { memory, tables: this.#tables, gaps: this.#gaps };
   }
 
+  /** Returns a view whose tables stay open, even after a merge, until the caller passes it to `releaseView`. */
   #retainedView(): TablesView {
     const view = this.#view();
     for (const table of view.tables) table.retain();

@@ -29,6 +29,7 @@ export class TableScan extends MergedCursor implements LatestRecords {
   #isClosed = false;
   #failure: Error | null = null;
 
+  /** Each cursor's rank is its position, newest first. Of several entries for one key, the lowest rank wins. */
   constructor(view: TablesView, options: LatestOptions, waste: ScanWaste, close: () => Promise<void>) {
     const { gte: from, lt: to, isLong, reverse } = options;
     const span: Span = { from, to, reverse };
@@ -50,6 +51,7 @@ export class TableScan extends MergedCursor implements LatestRecords {
     this.#passGaps();
   }
 
+  /** If the current entry lies in a known gap, the finder returns the `rest` of the span, and the scan jumps there. */
   #passGaps(): void {
     while (this.#finder !== null && this.isLoaded) {
       const rest = this.#finder.visit(this.current);
@@ -58,6 +60,7 @@ export class TableScan extends MergedCursor implements LatestRecords {
     }
   }
 
+  /** Counts values that had to be fetched from outside the tables. With `filler`, a later merge can copy them in. */
   lookedUp(values: number, filler: EntryFiller): void {
     this.#waste.lookedUp(values, this.#span, filler);
   }

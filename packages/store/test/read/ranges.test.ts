@@ -27,6 +27,8 @@ const codeOf = async (promise: Promise<unknown>): Promise<unknown> =>
     (error: unknown) => (error as { code?: unknown }).code,
   );
 
+// `applyTo` and `applyInSplits` apply a log up to the given index, in one batch or in random ones. `modelOf` is the
+// reference store for that log. The "floor" is the oldest revision that compaction has left readable.
 describe("Store's range reads, leases and change listener", () => {
   afterEach(removeDirectories);
 

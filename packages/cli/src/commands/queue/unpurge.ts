@@ -23,6 +23,7 @@ export async function unpurge(
   argv: QueueArguments & { from: string; to: string | undefined },
 ): Promise<ExitCode> {
   const namespace = argv.namespace === undefined ? "" : nonEmptyText("--namespace", argv.namespace);
+  // These are key prefixes. A job is one key under `due`, `dead` or `result`, and its other keys accompany that one.
   const { dead, delay, due, job, payload, result } = new Layout(nonEmptyText("NAME", argv.name), namespace);
   const prefix = due.slice(0, -"due/".length);
   const [from, to] = [
@@ -59,9 +60,11 @@ export async function unpurge(
       for (const [at, { key: name, previous }] of events.entries()) {
         if (!previous || !(arePurged[at] || name.startsWith(payload) || name.startsWith(delay))) continue;
         const [key, value] = [Buffer.from(name), Buffer.from(previous.value)];
+        // A key gets back the TTL that it had left. `lifetimes` covers only the keys that were written before `from`.
         const known = previous.modRevision < from ? lifetimes : await lifetimesOf(name, revision - 1);
         const ttlMs = known.remainingMs({ key, lease: 0, modRevision: 0 });
         const entry = { kind: "entry", key, value, ttlMs, line: 0, isRepeated: false } as const;
+        // `jobs` declines a key that it need not write along with others, such as a result. That key is put if absent.
         if (!(await jobs.add(entry)) && arePurged[at]) await batches.add(ifAbsent([key], [entry]));
         if (arePurged[at]) report(`${counted((restored += 1), "job")} so far`);
       }

@@ -66,7 +66,10 @@ export class Isolation {
     return length;
   }
 
-  /** Removes from the backlog the jobs that may be claimed now. The caller must claim them at once. */
+  /**
+   * Removes from the backlog the jobs that may be claimed now. The caller must claim them at once. The backlog may pick
+   * at random among the first `choice.among` jobs, so `among: 0` takes them in order.
+   */
   take(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#claimedJobs.has(entry));
     const isolatingEpoch = [...this.#epochs].find((epoch) => epoch.#holdsOneAlone);

@@ -136,6 +136,7 @@ export class Permits {
     return result?.kind === "increment" ? result.value : Infinity;
   }
 
+  /** Adds `count` to a window's counter. The part that fits below `max` is granted, and the rest is `#surplus`. */
   async #ask(count: number): Promise<void> {
     const { client, clock, layout } = this.#context;
     const { max, perMs } = this.#rate;
@@ -180,7 +181,7 @@ export class Permits {
     return this.#isExhausted && this.#permitsLeft === 0;
   }
 
-  /** Returns the number of the window that it will be in `ms`. With 0, that is the current window. */
+  /** Returns the number of the window `ms` from now. `earliestMs` is a time that the cluster has certainly reached. */
   #windowAfter(ms: number): number {
     return Math.floor((this.#context.clock.earliestMs + ms) / this.#rate.perMs);
   }

@@ -49,7 +49,8 @@ export interface VitalsExchangeOptions {
 
 /**
  * Asks the other members for their vitals (a member's report on its status and recent load), and answers their
- * requests. Neither needs a leader or a majority.
+ * requests. Neither needs a leader or a majority. The messages use the peer connection named "snapshot", where they
+ * delay neither heartbeats nor entries.
  */
 export class VitalsExchange {
   readonly #options: VitalsExchangeOptions;

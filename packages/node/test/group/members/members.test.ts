@@ -171,6 +171,8 @@ describe("Members", () => {
     }
   });
 
+  // The leader checks every 100 ms, or 10 entries. A learner is promoted after 5 checks at which it has the entries of
+  // the check before, or after 50 at which it is merely near.
   it("promotes a learner with a constant small lag, though later than one that keeps up (R22)", () => {
     const votesAfterMs = (lag: number): number => {
       const raft = new FakeRaft([entry("n1", N1), entry("n2", N2, { willVote: true })], [N2]);

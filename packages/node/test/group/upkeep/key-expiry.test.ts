@@ -7,6 +7,7 @@ const order = (a: DueKey, b: DueKey): number => a.dueMs - b.dueMs || Buffer.comp
 describe("KeyExpiry (F9)", () => {
   let keys: DueKey[];
   let expiry: KeyExpiry;
+  /** The state machine reports this as the earliest expiry that a put has set since it was last asked. */
   let earliestMs: number;
 
   beforeEach(() => {

@@ -39,6 +39,7 @@ async function answeredByLeader() {
   };
   forwarder.add(call, true);
   await sent();
+  // The forwarder first opens a session, as call 1. `result` takes a call's id, its result and its log index.
   forwarder.result(1, { kind: "sessionOpen", session: 1, ttlMs: 1 }, 1);
   await sent();
   forwarder.result(call.id, { kind: "compact" } as CommandResult, WRITE_INDEX);
