@@ -50,7 +50,8 @@ export function explain<O extends Operation, State>(
   const { part, at } = shortestWrongPrefix(wrongPart, search);
   const trimmedPart = shortestWrongSuffix(part, search);
   const window = minimize(trimmedPart, search);
-  // A last search, with at most one open operation in a row, shows how far a valid order gets before `at`.
+  // A last search shows how far a valid order gets before `at`. `[1]` keeps it cheap: it places at most one operation
+  // of unknown outcome in a row.
   const prefix = cutAt(operations, endOf(at));
   const { order } = searchPart({ operations: prefix, isFromStart: true }, model, limit, [1]);
   const placed = new Set<Operation>(order);

@@ -130,6 +130,7 @@ describe("Streams", () => {
     expect(await code(append("old", ["a"]))).to.equal("append");
   });
 
+  // The stream starts at record 100, so chunk n begins at 100 + 3n. The trim removes chunk 0, and 9 stands for the end.
   it("seek finds the chunk for any sequence number and any time", async () => {
     await log.apply(create("s", {}, 100));
     await fill("s", 9);
@@ -165,6 +166,7 @@ describe("Streams", () => {
     });
   }
 
+  // `upkeep(name, timeMs)` only plans: it returns the command that would trim or delete the stream, or null.
   it("a planned upkeep does not trim after a settings change, or delete after an append", async () => {
     await log.apply(create("s", { keepRecords: 1 }));
     await log.apply(create("idle", { deleteEmptyMs: 50 }));

@@ -96,7 +96,8 @@ describe("Store's contents", () => {
       if (event.kind !== "write") continue;
       writing += 1;
       expect(writing, "batches on their way at once").to.equal(1);
-      // A revision's changes are never split over two batches.
+      // A revision's changes are never split over two batches. The key of a change is 0x48 and then its revision. A
+      // pack is one record with several revisions, and a note only summarizes packs.
       const whole = revision;
       for (const { key, value } of event.batch.operations) {
         if (key[0] !== 0x48 || (value !== null && isNote(key, value))) continue;

@@ -3,6 +3,10 @@ import type { TransactionAnomaly } from "./list-append.js";
 import { widestReads } from "./lists.js";
 import type { ListFacts, ListRead, SelfContradiction } from "./lists.js";
 
+// `by` is a transaction's index. A read's `all` is the list that it returned, and `base` is that list without the
+// reader's own appends. `strays` are the reads that are no prefix of the `longest`. A writer's `nth` is the position of
+// an element among its appends to that list. G1a and G1b are Adya's names for an aborted and an intermediate read.
+
 /** An anomaly that is not a dependency cycle. `by` holds the indexes of the transactions involved. */
 export interface ReadAnomaly {
   readonly anomaly: TransactionAnomaly;

@@ -26,7 +26,10 @@ interface Health {
   readonly reason: string | null;
 }
 
-/** Returns the node's row, and any warning that its `/health` gives although it passes. */
+/**
+ * Returns the node's row, and any warning that its `/health` gives although it passes. `health.ok` means only that a
+ * response arrived, whereas `ready.ok` means that the probe passed.
+ */
 async function healthOf(row: NodeRow, timeoutMs: number, tls: Tls | null): Promise<[Health, string | null]> {
   const { denial, endpoint, name, reason, route } = row;
   // A node that requires a login for its status can still be probed, because /health and /ready need no login.

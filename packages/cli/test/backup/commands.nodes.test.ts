@@ -87,6 +87,7 @@ describe("the commands on a continuous backup", () => {
     },
   );
 
+  // A cluster that is restored from this backup continues at revision 100,000,000,000, so that none is used twice (B9).
   it("`backup fetch` writes an ordinary snapshot, whose export equals the cluster's", async () => {
     const fetched = await place.run("backup", "fetch", place.location, "shop.snap");
     expect(fetched.out).to.contain(`--bump-revision ${100_000_000_000 - deleted - 1} --mark-compacted`);

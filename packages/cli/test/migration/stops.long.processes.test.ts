@@ -4,6 +4,10 @@ import { codeOf, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { needsEtcd, startMove } from "./move.js";
 
+// `etcd` and `cluster` are clients of the source and the target, and `server` controls the etcd process. `launch`
+// starts an import with --follow, always on the same state file, and `follow` also waits until it is following. A
+// program's `end` is null while it runs, and 5 after a refusal. `byAge` lists the keys in the order of their creation.
+
 describe("import --from-etcd beside a real etcd (E8)", () => {
   needsEtcd();
 
@@ -64,6 +68,8 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     expect([second.end, await cluster.byAge()], second.said).to.deep.equal([5, ["lock"]]);
   });
 
+  // Each lease's id equals its TTL. The test renews lease 4 only in etcd, so "z" expires in the cluster while the
+  // import is suspended.
   it("restores the order of a lock's queue when a lease has expired only in the cluster", async () => {
     const { cluster, etcd, follow } = await startMove();
     const program = await follow();
@@ -84,6 +90,7 @@ describe("import --from-etcd beside a real etcd (E8)", () => {
     await has("z,a");
   });
 
+  // Another client grants the leases 7 and 8 in the cluster, and attaches a key to 9. Only 10 is the import's alone.
   it("neither shares nor revokes a lease that another client granted, or attached a key to", async () => {
     const { cluster, etcd, follow, run } = await startMove();
     for (const [side, key] of [

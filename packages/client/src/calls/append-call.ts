@@ -82,6 +82,7 @@ class PartsCall extends TxnCall implements RecordsCall {
     // Only the first append can start at `matchSeq`.
     const withoutMatchSeq = { ...target, matchSeq: null };
     const then = parts.map((part, at) => appendOp(at === 0 ? target : withoutMatchSeq, part));
+    // The outer `then` and `else` only help `TxnCall` to decode results, which this class does itself.
     super({ txn: { compares: [], then, else: [] }, then: [], else: [] });
     this.#parts = parts;
   }

@@ -51,7 +51,7 @@ export class Claim {
     return this.#lease === null ? performance.now() < this.#leaselessUntilMs : this.#lease.remainingMs > 0;
   }
 
-  /** Returns whether `worker` is a live lease of another copy. */
+  /** Returns whether `worker`, the lease id stored with the position, is a live lease of another copy. */
   async isHeldByOther(worker: number): Promise<boolean> {
     if (worker === 0 || worker === this.id) return false;
     try {

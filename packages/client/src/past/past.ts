@@ -280,7 +280,11 @@ async function spanOf(
   };
 }
 
-/** Runs an undo, undelete or revert. Throws UNDO_CONFLICT if skipped keys have stopped it. */
+/**
+ * Runs an undo, undelete or revert. Throws UNDO_CONFLICT if skipped keys have stopped it. The query names either one
+ * `revision` or, if that is 0, a period. With `runs`, it may select several changes of a key, and a period's puts as
+ * well as its deletions. `rest` has the changes that could have been reverted but were not, as in a dry run.
+ */
 async function takeBack(
   context: PastContext,
   query: UndoQuery,

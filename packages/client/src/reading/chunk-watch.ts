@@ -7,7 +7,10 @@ import type { ItemConsumer } from "../watch/watch-iterator.js";
 import { closedError } from "../requests/outcome.js";
 import type { ChunkSource } from "./chunk-source.js";
 
-/** Watches a stream's chunks. It returns all queued events at once, so that many records cost one promise. */
+/**
+ * Watches a stream's chunks, the keys that hold its records. It returns all queued events at once, so that many records
+ * cost one promise. Each `feed.take(this)` asks for one call of `took` or `failed`, which may come at once or later.
+ */
 export class ChunkWatch implements ItemConsumer<WatchEvent> {
   readonly #source: ChunkSource;
   readonly #feed: WatchFeed;

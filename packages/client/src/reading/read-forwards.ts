@@ -25,6 +25,9 @@ type Pages = AsyncGenerator<readonly StreamRecord[], void, undefined>;
  *
  * Each chunk must start where the previous one ended. If one does not, the reader fetches the stream's state again and
  * resumes at the next unread record, so no record is skipped or repeated (C11).
+ *
+ * A *follower* is such a reader with `follow`, not a Raft role. A `View` is the stream's state at one revision: the
+ * records [first, next) exist, and `chunk` is where the chunk that was searched for starts.
  */
 export class ForwardReader {
   readonly #source: ChunkSource;

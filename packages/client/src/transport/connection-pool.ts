@@ -26,6 +26,9 @@ export interface ConnectionPoolOwner extends TopologyListener {
  * All other connections are dropped. The pool tracks addresses and backoffs, and `LeaderFinder` tracks the leader.
  *
  * If the leader's own address cannot be reached, another node can relay a connection to it. `relays` plans those dials.
+ *
+ * A connection's `welcome` is the node's half of the handshake, and is null until that arrives. `mayAsk` is false
+ * during the pause after the node has rejected a request.
  */
 export class ConnectionPool {
   readonly endpoints: Endpoints;

@@ -5,6 +5,8 @@ import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
 
+// `reaches` waits until the queue has the given counts, where an omitted count is 0. `pause` passes simulated time.
+
 const HOUR_MS = 3_600_000;
 const idsOf = async (jobs: Queue, state: JobState): Promise<string[]> =>
   (await all(jobs.list({ state }))).map(({ id }) => id);

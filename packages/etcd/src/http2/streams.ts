@@ -23,6 +23,7 @@ export interface StreamCount {
 export interface StreamsOptions {
   readonly count: StreamCount;
   readonly writer: FrameWriter;
+  /** Limits the frames that do no useful work. `spend` throws `ConnectionError` once a client has sent too many. */
   readonly budget: ControlBudget;
   readonly streamsMax: number;
   readonly windowBytes: number;

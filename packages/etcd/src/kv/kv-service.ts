@@ -28,6 +28,11 @@ import { clamped } from "./selection.js";
 import { revisionBefore, txnResponseOf } from "./txn-response.js";
 import { checkKeys, checkPut, checkRange, checkRangeStream, checkTxn } from "./validate.js";
 
+/**
+ * Returns the handlers of etcd's KV service. The boolean passed to `refuseUnderAlarm` and `checkWrite` says whether the
+ * request grows the store, which a NOSPACE alarm forbids. `caller.propose` returns the state machine's refusal as a
+ * result, whereas `caller.write` and `accepted` throw it.
+ */
 export function kvRoutes(member: LocalMember): Route[] {
   const ranges = new Ranges(member.node.options);
   return [
@@ -85,6 +90,7 @@ async function putWithPrevious(caller: Caller, request: PutRequest): Promise<Ini
   }));
 }
 
+/** A null `range` is empty, so only the revision is read. The `facts` of a refusal name the limit that was exceeded. */
 async function deleteRange(
   request: DeleteRangeRequest,
   caller: Caller,

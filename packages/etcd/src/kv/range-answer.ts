@@ -67,7 +67,8 @@ export class RangeAnswer {
   }
 
   /**
-   * Records the memory in use after a page, and waits until there is room for another.
+   * Records the memory in use after a page, and waits until there is room for another. After a range's first page it
+   * throws `NO_MEMORY` instead of waiting, so that `collect` drops the page, waits without it and reads again.
    * @param sortedBytes the size of the entries that a sort holds and has not encoded yet.
    */
   async grow(isLast: boolean, sortedBytes = 0): Promise<void> {
@@ -87,6 +88,7 @@ export class RangeAnswer {
     });
   }
 
+  /** Notes that all pages have been read. Their memory stays reserved until `release`. */
   finish(): void {
     this.#memory.finish(this.#reservation);
   }

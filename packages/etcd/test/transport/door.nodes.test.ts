@@ -16,6 +16,9 @@ import { call } from "./support/node-http2.js";
 import { FRAME, HELLO, RawClient, emptyCall, frame } from "./support/raw-frames.js";
 import { ServedNode } from "./support/served-node.js";
 
+// `ServedNode` has stubs in place of etcd's services, so an empty request is enough. `HELLO` is HTTP/2's preface of 24
+// bytes, followed by a SETTINGS frame.
+
 const pem = (name: string): string =>
   fileURLToPath(new URL(`../../../../tests/certificates/${name}.pem`, import.meta.url));
 

@@ -1,4 +1,6 @@
-// Resolves a put or an increment, standalone or in a transaction, to a plain put or a refusal.
+// Resolves a put or an increment, standalone or in a transaction, to a plain put or a refusal. Nothing is stored here.
+// The only side effect is on `vacated`, a cache of deleted streams whose key ranges hold no ordinary key:
+// `writing(key)` drops the stream in whose range the key lies. That is harmless if the write is then refused.
 import type { TxnIncrement, TxnPut } from "@raftkv/protocol/model";
 import { dueMark } from "../state/lease-numbers.js";
 import type { MachineState } from "../state/machine-state.js";
@@ -11,13 +13,18 @@ const MINUS = 0x2d;
 const ZERO = 0x30;
 
 export interface WriteContext {
+  /** The keys as they are before this write. `peek` is like `get`, but may leave out the value. */
   readonly keys: Pick<KeysBefore, "get" | "peek">;
   readonly state: MachineState;
   /** The log time including this entry's timestamp. */
   readonly logTimeMs: number;
 }
 
-/** Returns the put with the value and lease number that will be stored. */
+/**
+ * Returns the put with the value and lease number that will be stored. A key with a TTL has no lease: its `lease` field
+ * holds its expiry time instead, encoded by `dueMark`. That time includes `skippedMs`, the real time that has passed
+ * while log time stood still, as it does without a leader (F9, F11).
+ */
 export function resolvePut(put: TxnPut, { keys, state, logTimeMs }: WriteContext): TxnPut | Refused {
   const { key, extra, wantPrevious } = put;
   const refusal =

@@ -18,6 +18,7 @@ export class EntryStamp implements Stamp {
   user = 0;
   client = 0;
 
+  /** The entry has the user's current number, which can change, so the stamp stores the permanent `id` instead. */
   of({ client, kind, stampMs, user }: CommandReader, state: MachineState): Stamp {
     this.logTimeMs = Math.max(state.logTimeMs, stampMs);
     this.user = user === 0 ? 0 : (state.users.numbered(user)?.id ?? 0);
@@ -61,6 +62,7 @@ const CLUSTER_AUTHOR_KINDS = new Map<number, Author["kind"]>([
 ]);
 const NOBODY = { user: null, client: null, address: null };
 
+/** Returns a stamp's date and author. An origin is wall-clock time minus log time, or 0 if none has been agreed. */
 export function meaningOf(
   revision: number,
   stamp: Stamp | null,

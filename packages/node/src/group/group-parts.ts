@@ -69,6 +69,11 @@ export interface GroupLoop extends Pick<ApplierOptions, "onResult" | "onApplied"
   readonly onFailed: (error: unknown) => void;
 }
 
+/**
+ * A write waits in `arriving` until its batch is proposed, and in `writes` until it is answered. `logWrites` takes the
+ * core's output to the disk, and `outgoing` to the peers. `reads` holds the waiting linearizable reads, whereas
+ * `readers` only tracks whether clients read or watch this replica.
+ */
 export interface GroupParts {
   readonly raft: Raft<LogProposal>;
   readonly pace: Pace;
@@ -97,7 +102,8 @@ export interface GroupParts {
 
 /**
  * Creates the parts of a group and wires them together, for `Group` to drive. The parts depend on each other in cycles,
- * so some callbacks refer to a part that is created further down.
+ * so some callbacks refer to a part that is created further down. The "snapshot" connection to a peer also carries
+ * clock reports, surveys and hashes.
  */
 export function assembleGroup(host: GroupHost, recovered: RecoveredGroup, loop: GroupLoop): GroupParts {
   const { id: group, log, logger, options } = host;

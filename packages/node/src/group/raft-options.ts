@@ -61,7 +61,7 @@ export function paceOf({ tickMs }: NodeOptions, raft: RaftOptions): Pace {
 
 /** What decides whether an idle leader may pause for longer than a heartbeat interval. */
 export interface Quiet {
-  /** Returns the pause that a member accepts, or 0. */
+  /** Returns the longest pause between heartbeats that a member accepts, or 0 if it needs the usual interval. */
   readonly msOf: (member: ServerId) => number;
   /** Returns whether clients are active, or something expires within this time. */
   readonly hasWorkWithin: (ms: number) => boolean;

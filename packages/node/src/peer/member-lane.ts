@@ -87,10 +87,12 @@ export class MemberLane {
     for (const connection of this.#connections.values()) connection.redial();
   }
 
+  /** Redials if the connection has been skipping its pings, because it would notice a dead peer late. */
   redialIfResting(): void {
     this.#serving?.redialIfResting();
   }
 
+  /** Dials without waiting for the backoff, because the member has just proved to be up. */
   hurry(): void {
     for (const connection of this.#connections.values()) connection.hurry();
   }

@@ -50,6 +50,10 @@ interface Link {
 /**
  * The connections between members. This node dials every other member once per kind of traffic, or "lane": control
  * (heartbeats and votes), bulk (entries) and snapshot. Each member dials this node in the same way.
+ *
+ * A fourth lane forwards clients' requests. `formation` knows this node's identity and the members, and judges each
+ * handshake in `meet`. Pings carry two kinds of report: "room" is free disk space, and a watermark, or "floor", is a
+ * term and index that a member has synced and must never fall below (R27).
  */
 export class PeerTransport {
   /** Holds each connected server's last report on its disk, by server id (W14). */

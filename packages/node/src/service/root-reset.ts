@@ -59,6 +59,10 @@ export class RootReset {
     this.#pendingCommand = this.#readResetFile();
   }
 
+  /**
+   * Sends the command to the leader like a client's write, with a stub in place of the client. Every callback but
+   * `done` only allows another attempt, `RETRY_MS` after this one began.
+   */
   tick(nowMs: number): void {
     const command = this.#pendingCommand;
     if (command === null || nowMs < this.#nextAttemptMs) return;

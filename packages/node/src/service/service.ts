@@ -107,9 +107,9 @@ export interface ServiceConnection {
   changeAuth(change: AuthChange): Promise<{ readonly authRevision: number } | RequestRefusal>;
   queryAuth(query: AuthQuery): Promise<AuthView | RequestRefusal>;
   /**
-   * Validates a command, and executes it on the leader at most once, waiting for a leader until the deadline. Do not modify the
-   * command's bytes before the answer. Any refusal except OUTCOME_UNKNOWN means that the write had no effect. Reads and
-   * watches that start on this node after the answer see the write.
+   * Validates a command, and executes it on the leader at most once, waiting for a leader until the deadline. Do not
+   * modify the command's bytes before the answer. Any refusal except OUTCOME_UNKNOWN means that the write had no
+   * effect. Reads and watches that start on this node after the answer see the write.
    */
   write(command: Command, deadlineMs: number, answer: WriteAnswer): void;
   query<Result>(read: Read<Result>): void;

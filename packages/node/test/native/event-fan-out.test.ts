@@ -108,6 +108,7 @@ describe("EventFanOut (F6)", () => {
     outbox.events(1, [event(7)], false);
     outbox.events(2, [event(8)], false);
     outbox.frame(encodeWatchProgress(1, 8));
+    // The outbox's frames begin with a WebSocket header, which has two bytes at this size.
     const revisions = decoded(outbox.take().frames.map((frame) => frame.subarray(2)));
     expect(revisions.map(({ events, revision }) => [events.length, revision])).to.deep.equal([
       [1, 7],

@@ -27,6 +27,7 @@ function countOf(requestId: number, deadlineMs: number): RangeRequest {
   return { ...head, range, limit: 0, order: "ascending", keysOnly: false, countOnly: true, ...bounds };
 }
 
+// A turn is one pass of the event loop. `answered(n)` charges a reply of n bytes to the turn's budget, `turnBytesMax`.
 describe("scheduling reads with large replies (C5, C7)", () => {
   it("starts reads until turnBytesMax is reached, and the others in later turns", async () => {
     const order: string[] = [];
@@ -122,6 +123,7 @@ describe("scheduling reads with large replies (C5, C7)", () => {
         answer: () => answered.push(name),
       }) as unknown as Requester;
     const [greedy, modest, unknown] = [requester("greedy"), requester("modest"), requester("unknown")];
+    // This first small reply makes `modest` known as a light client.
     reads.serve(getOf(11, "small"), modest);
     answered.length = 0;
     for (let i = 0; i < 10; i += 1) reads.serve(getOf(i, "large"), greedy);

@@ -60,6 +60,8 @@ describe("founders that disagree (R31)", () => {
     });
   }
 
+  // `renewed` returns the record for the next round, or null while it is too early. n4 first shows a cluster, which
+  // blocks the next round, and then returns without one.
   it("start over only when all have given up, and nobody has a cluster", () => {
     const own = record({ former: [member("n9")] });
     const founding = new Founding(own);
@@ -102,6 +104,7 @@ describe("the checks of a peer's identity (R25)", () => {
     }) as Formation;
   const [FORMED, JOINS] = [{ clusterId: "c" }, { start: "join" }] as const;
   const [GROWN, AUTO] = [{ ...FORMED, membersIndex: 5 }, { auto: { round: 0, nextRound: 0 } }];
+  // `three` lists n1 to n3, with one of them changed. This node is n1, and a null id means that it has not been met.
   const [UNMET, EARLIER] = [three("n1", { serverId: null }), three("n1", { serverId: "earlier" })];
   const WITNESS = three("n2", { witness: true });
 

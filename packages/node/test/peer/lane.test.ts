@@ -113,6 +113,7 @@ describe("LaneConnection to a peer that disconnects right after each handshake",
     lane.close();
     server.close();
     expect(ups).to.be.at.least(5);
+    // The delay doubles from 20 ms to 640 ms, of which the jitter leaves at least half.
     expect(delaysMs[5]).to.be.at.least(300);
   });
 });

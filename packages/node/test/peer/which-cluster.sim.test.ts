@@ -6,9 +6,12 @@ import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { AMPLE_MS, AUTO, SLOWLY, allVote, probe, restartEmpty } from "../support/auto-cluster.js";
 
+// With `hasGrown`, n1 founds the cluster alone and lists only itself, and the others are added one by one. A cluster
+// file survives a wipe, and tells the empty node that it once had a cluster.
 const GROWN = { hasGrown: true, settings: AUTO };
 const WITH_FILE = { hasGrown: true, settings: { ...AUTO, clusterFile: CLUSTER_FILE } };
 
+/** Returns the cluster id of each running node, or null for one that has no cluster. */
 async function clusterIds(cluster: SimulatedCluster): Promise<(string | null)[]> {
   return (await cluster.statuses()).map(({ clusterId }) => clusterId);
 }
@@ -41,7 +44,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       const founders = ["n1", "n2", "n3"];
       const initialCluster = listOf(cluster, ...founders);
       for (const name of founders) cluster.configure(name, { init: true, join: false, initialCluster });
-      // Each founder has been called before the last one answers.
+      // The founders are cut off from each other at first, so that n4 calls them before they can form a cluster.
       for (const name of founders) cluster.wipe(name);
       const cuts = founders.flatMap((from) => founders.map((to) => cluster.cut(from, to)));
       for (const name of founders) cluster.launch(name);
@@ -57,6 +60,7 @@ describe("an empty node of a cluster that has grown (R33)", () => {
       await until("the founders have a leader", () => cluster.leader(), SLOWLY);
     }));
 
+  // Only n1 is up when n4 calls. n4 then loses its data too, but n5 is merely down and may still have its own.
   it("blocks the other founders too, while any member of its caller's cluster may have data", () =>
     simulate({ nodes: 5, hasGrown: true }, async (cluster) => {
       const founders = ["n1", "n2", "n3"];
@@ -115,7 +119,7 @@ describe("a listed member of another cluster (R33)", () => {
       for (const name of names) cluster.configure(name, { initialCluster: listOf(cluster, name) });
       for (const name of names) cluster.launch(name);
       await allVote(cluster);
-      // The third node lists nobody, and learns of the others only from their calls.
+      // Each node is now a cluster of its own. n3 goes on listing only itself, and learns of the others by their calls.
       for (const name of ["n1", "n2"]) {
         await cluster.stop(name);
         cluster.configure(name, { initialCluster: listOf(cluster, ...names) });
@@ -151,6 +155,8 @@ describe("a listed member of another cluster (R33)", () => {
     }));
 });
 
+// /reached passes once a node and every live voter have reached each other. `name` is the node that is probed, and
+// `apart` the voter that is cut off from it. `down` is killed to show that a dead voter does not count.
 describe("the probe /reached", () => {
   const passes = (cluster: SimulatedCluster, name: string, path: string) =>
     until(`${name} passes ${path}`, async () => (await cluster.page(name, path)).status === 200, SLOWLY);

@@ -168,7 +168,10 @@ export function errorReply(requestId: number, refusal: WireRefusal, facts: Reply
   return [requestId, REPLY_ERROR, ...refusalToWire(refusal, facts)];
 }
 
-/** `[code, retryable, message, leader, retryAfterMs, limit, fact]` */
+/**
+ * Returns `[code, retryable, message, leader, retryAfterMs, limit, fact]`. Old clients do not know the `MARKED_CODES`,
+ * so such a code is sent as INVALID_ARGUMENT, with its position in that list (`mark`) in place of the fact.
+ */
 export function refusalToWire(
   { code, message, retryable }: WireRefusal,
   facts: ReplyFacts,

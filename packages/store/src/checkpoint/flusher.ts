@@ -65,6 +65,10 @@ export class Flusher {
     await this.#lastTask;
   }
 
+  /**
+   * `rotate` makes the active memtable immutable. `queue` holds the changes on their way to LevelDB, and `cut` ends its
+   * current pack, a record of several changes that must not span a checkpoint (S3).
+   */
   async #flush<Result>(begin: () => Promise<Result> | null): Promise<Result | null> {
     const { queue } = this.#source;
     // Wait while an entry is only partly queued, because a flush or checkpoint must not see half an entry (S5).

@@ -55,6 +55,7 @@ export interface WindowOptions {
  */
 export class CollectionWindow {
   readonly #database: Database;
+  /** Only counts bytes, to decide where a LevelDB compaction pays. `#dead` holds the changes to remove. */
   readonly #garbage: Garbage;
   readonly #collectedBefore: number;
   readonly #floor: number;
@@ -131,6 +132,7 @@ export class CollectionWindow {
     return deletions;
   }
 
+  /** Returns the full batches of removals below the window's first revision. They may be written during the scan. */
   removalsBefore(): Iterable<DatabaseBatch> {
     return this.#dead.removalsBefore();
   }

@@ -55,6 +55,9 @@ const VALUE: MutableValueRef = { source: Buffer.alloc(0), valueStart: 0, valueEn
  *
  * A *position* keeps growing from lap to lap of the ring, whereas `at` is an offset within the ring. header-entry.ts
  * describes the words of an entry, two of which hold a pair of 16-bit numbers.
+ *
+ * A header is a version's record without its value. The value is cached apart, in a numbered buffer called a *slab*. An
+ * entry's *slot* is the key's place in its memtable.
  */
 export class HeaderCache {
   /** The size of the ring and the table together. */

@@ -29,6 +29,9 @@ export interface LatestPage {
 /**
  * A read-only view of the changes from the compaction floor up to `revision`, including deletions. It is the same on
  * every replica, however far each has garbage-collected: at or below the floor, it shows only a key's live version.
+ *
+ * A `Version` is one change of a key, and links to earlier ones, which `stepBack` follows. Its *stamp* says when and by
+ * whom the change was made.
  */
 export class Past {
   readonly revision: number;
@@ -136,7 +139,10 @@ export class Past {
     return null;
   }
 
-  /** Lets the event loop run if this turn's time for scans is spent (C5). Returns null otherwise. */
+  /**
+   * Lets the event loop run if this turn's time for scans is spent (C5). Returns null otherwise. With `isForEntry`, the
+   * scan serves a log entry and resumes before other scans, because all writes wait for it.
+   */
   pause(isForEntry = false): Promise<void> | null {
     return isTimeLeft() ? null : scanTurn(isForEntry);
   }

@@ -48,7 +48,10 @@ export interface Merge {
   readonly pause: () => Promise<boolean>;
 }
 
-/** Merges tables into a new synced file, or returns null if aborted. The caller must sync the directory. */
+/**
+ * Merges tables into a new synced file, or returns null if aborted. The caller must sync the directory. If several
+ * tables have a key, the lowest `rank` wins, which is the newest table. `isLong` makes a cursor read in large pieces.
+ */
 export async function mergeTables(fileSystem: FileSystem, merge: Merge): Promise<TableSize | null> {
   const { tables, path, isLast, filling = null, pause } = merge;
   const entriesMax = tables.reduce((sum, { size }) => sum + size.entries, 0);

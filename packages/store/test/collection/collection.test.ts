@@ -247,8 +247,8 @@ describe("Collector", () => {
     const directory = await makeDirectory();
     const puts = (prefix: string, from: number, to: number): Operation[] =>
       Array.from({ length: to - from }, (_, i) => put(`${prefix}-${from + i}`));
-    // With five removals, a window spans 160 revisions. Seven unpacked puts fill it just before its end. The puts that
-    // supersede other keys come after that, in the pack of revision 160.
+    // Five removals of unpacked changes fill a window. The second seven puts of "single" cause those just before the
+    // pack of revision 160, whose puts supersede other keys.
     const operations = [
       ...puts("single", 1, 8),
       ...puts("once", 8, 152),

@@ -121,6 +121,7 @@ describe("Garbage", () => {
     };
     expectDue(501, 565);
     remove(garbage, 565, 629);
+    // `probe` counts a block as dead, except for the live changes that it is then given. Here it is given none.
     for (let block = garbage.unprobed(); block !== null; block = garbage.unprobed())
       garbage.probe(block.from);
     for (let revision = 1_001; revision <= 1_009; revision++) garbage.passed(revision, CHANGE_BYTES);

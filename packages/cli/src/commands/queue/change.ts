@@ -1,4 +1,5 @@
-// The commands that change a queue.
+// The commands that change a queue. Their `hint()` looks for a queue of the same name in other namespaces, in case
+// --namespace is wrong, and returns advice or null. A dead job is one that has failed for good.
 import type { JobOptions } from "@raftkv/client";
 import type { Context } from "../../base/context.js";
 import { CliError, usageError } from "../../base/errors.js";

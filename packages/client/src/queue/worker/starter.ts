@@ -25,6 +25,7 @@ export interface Running {
 export class Starter {
   readonly #epoch: RunContext;
   readonly #running: Running;
+  /** Null if there is no rate limit. */
   readonly #permits: Permits | null;
   /** The jobs that have been won, and wait for their handlers to start. */
   readonly #readyRuns: JobRun[] = [];
@@ -59,6 +60,10 @@ export class Starter {
     for (const run of this.#readyRuns.splice(0)) void run.giveBack();
   }
 
+  /**
+   * Starts as many handlers as may run now. `wake` asks the worker to call this again. A run is void if its job was
+   * removed or the epoch is over, and it then uses no permit of the rate limit.
+   */
   start(): void {
     const { concurrency, lease, wake } = this.#epoch;
     const endMs = performance.now() + STARTING.ms;

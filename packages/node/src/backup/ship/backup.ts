@@ -48,6 +48,9 @@ export interface BackupStatus {
  *
  * A follower only looks (`#follow`). A new leader looks until `#confirm` sets `#shipper`, and ships from then on. A
  * deposed or stopping leader ships once more, and drops the shipper (`#resign`).
+ *
+ * The record *promises* a period that can be restored. `recorder` updates the record, and `inspector` checks the stored
+ * objects against it, at once after `suspect`. `#backlog` tracks the applied changes that cannot be restored yet.
  */
 export class Backup {
   readonly recorder: Recorder;

@@ -73,12 +73,19 @@ interface OwnCheck {
  * Old revisions cannot be garbage-collected during a check. To keep checks short, each covers only one key range,
  * called a part. A round is a series of checks that covers all keys. With an older log format, one check covers all
  * keys.
+ *
+ * A check passes through `due` on the leader, and then through `begin` and `#hashAndCompare` on every replica.
+ * `#reports` collects all hashes by log index, and `#compare` judges them whenever one is added. Its verdict is a
+ * majority's hash, a "tie" if they differ without a majority, or "open" if more are needed.
  */
 export class HashChecks {
   readonly #options: HashChecksOptions;
   readonly #reports = new Reports();
   readonly #differing = new Set<ServerId>();
-  /** The latest check, or null if there has been none or it was abandoned. */
+  /**
+   * The latest check, or null if there has been none or it was abandoned. The test `?.hash === null` is therefore true
+   * only while this replica is hashing.
+   */
   #latestCheck: OwnCheck | null = null;
   /** Whether every earlier part of the current round was hashed with all its values, and matched on all members. */
   #isRoundClean = false;
@@ -196,7 +203,11 @@ export class HashChecks {
     return dataMembers(configuration()).filter((server) => server !== self);
   }
 
-  /** Hashes this replica's part, sends the hash to the others, and compares it with those received so far. */
+  /**
+   * Hashes this replica's part, sends the hash to the others, and compares it with those received so far. A null
+   * `point.start` asks for all keys at once. In a large store, `values` selects a sample of the part's values, and the
+   * others are not read. The check is abandoned if there is no store, which leaves `partResult` undefined.
+   */
   async #hashAndCompare(point: HashPoint, check: OwnCheck): Promise<void> {
     const start = point.start ?? FIRST_KEY;
     // The state other than keys is hashed once per round. Capture it now, before later entries change it.

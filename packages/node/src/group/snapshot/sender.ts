@@ -20,6 +20,7 @@ export interface SnapshotSenderOptions {
   readonly baseAt: (index: LogIndex) => LogBase | null;
   readonly announce: (message: InstallSnapshot) => void;
   readonly send: SendMessage;
+  /** Tells the Raft core whether the follower has installed a snapshot. */
   readonly reported: (peer: ServerId, ok: boolean) => void;
   readonly logger: Logger;
 }
@@ -41,6 +42,9 @@ interface Follower {
  * The leader's side of a transfer. It streams an announced snapshot to each follower that fetches it, within a shared
  * bandwidth limit. A follower that reconnects resumes where it stopped, as long as its stream is still open (S10).
  * An open stream outlasts the leadership (R23).
+ *
+ * An *announcement* is Raft's InstallSnapshot message, which carries no data. The follower answers it with `fetch`, and
+ * that opens a *stream*: a `Transfer`, which sends `begin` and then the chunks.
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;

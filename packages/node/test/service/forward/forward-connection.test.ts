@@ -13,7 +13,10 @@ import { put } from "../../support/service-calls.js";
 /** The offset of the command's format byte in the writes of `frameOf`. Four one-byte varints precede it. */
 const FORMAT_AT = 4;
 
-/** Returns the frame in which a follower forwards one write. */
+/**
+ * Returns the frame in which a follower forwards one write. `id` matches the call with its reply, and `number` is its
+ * place in the follower's session. A light client is one with few requests in progress.
+ */
 function frameOf(command: Command, hasLightClients = false): PackedFrame {
   const from = { expiresAtMs: 100 } as ConstructorParameters<typeof WriteCall>[1];
   const call = Object.assign(new WriteCall(command, from), {

@@ -118,6 +118,7 @@ describe("RequestScheduler (C5, C7)", () => {
   });
 });
 
+// One turn of the event loop may deliver 512 KiB, which is eight reads of 64 KiB, or 1.5 MiB after a rest of 20 ms.
 describe("SocketThrottle (C5)", () => {
   it("lets one large value through after an idle period, and pauses the socket at the second", async () => {
     let nowMs = 0;
