@@ -46,6 +46,10 @@ export type Assembly = ReturnType<typeof assemble>;
 /**
  * Creates and connects the parts that a node has before its Raft group opens. The parts depend on each other in cycles,
  * so many are passed as functions that refer to a part created further down.
+ * - `formation` knows the members, and founds or joins the cluster.
+ * - `space` watches this node's disk, `clusterSpace` the disks of a majority, and `recovery` frees a full disk.
+ * - `authority` authenticates the clients, and `frontend` serves them.
+ * @param parts the caller's additions and replacements, such as protocols or a simulated file system.
  */
 export function assemble(
   options: NodeOptions,

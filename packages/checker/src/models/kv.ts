@@ -44,7 +44,11 @@ const MISSING_KEY: KvState = {
 };
 const UNKNOWN_STATE: KvState = { ...MISSING_KEY, value: ANYTHING, isFirst: null, version: null };
 
-/** Models put, get and delete on one key, including any revisions, versions and delete results that were reported. */
+/**
+ * Models put, get and delete on one key, including any revisions, versions and delete results that were reported. The
+ * search tries an operation with an unknown outcome only if the value that it `leaves` is one that the next operation
+ * `finds`. UNSEEN stands for all values that no get has returned.
+ */
 export const kvModel: Model<KvOperation, KvState> = {
   name: "kv",
   kinds: ["get", "put", "delete"],

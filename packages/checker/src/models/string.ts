@@ -27,6 +27,8 @@ const OTHER: unique symbol = Symbol("other");
  *
  * A value matters only while appends can still turn it into an observed string, that is, one that some get returned. A
  * state is therefore just a range in the sorted list of observed strings. All other values collapse into one state.
+ * ANYTHING is the unknown value at which a search from the middle of a history begins. `step` returns undefined for an
+ * operation that is impossible in the state, or that is not worth trying (see `DeadEnds`).
  */
 export const stringModel: Model<StringOperation, StringState> = {
   name: "string",

@@ -51,12 +51,14 @@ export async function importFormat(
     return;
   }
   let sparedKeys = 0;
+  // `ifAbsent` takes the keys that must be missing, and the entries to write in that case.
   const change = (entry: ExportEntry): KeyChange =>
     argv.ifAbsent
       ? { ...ifAbsent([entry.key], [entry]), onSkipped: () => (sparedKeys += 1) }
       : changeOf(entry);
   // A trial pass puts each change into a transaction's unused branch, so the cluster checks its limits and the user's
-  // permissions before any key is written. Only the largest value is sent in that pass.
+  // permissions before any key is written. Only the largest value is sent in that pass. A change's `weight` counts its
+  // operations and compares, so the wrapping transaction adds one.
   const largest = entries.reduce((one, other) => (other.value.length > one.value.length ? other : one));
   const trial = (entry: ExportEntry): KeyChange => {
     const {

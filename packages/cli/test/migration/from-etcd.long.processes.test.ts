@@ -74,6 +74,7 @@ describe("import --from-etcd", () => {
     await isEqual("changes arrive");
     expect(run.said).not.to.include("copying again");
 
+    // The restart breaks the frozen import's watch, so it misses the changes that are compacted next.
     run.child.kill("SIGSTOP");
     await clusters[0]?.restart("n1");
     await source.call(KV.DeleteRange, { key: Buffer.from("goes") });

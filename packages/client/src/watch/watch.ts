@@ -45,7 +45,9 @@ export type WatchEndReason = "closed" | "clientClosed" | "aborted" | "failed";
 export class Watch<K extends Bytes = Bytes> implements AsyncIterable<WatchEvent<K>> {
   /** Resolves with the store revision at which the watch started. Rejects if the watch ends before it starts. */
   readonly started: Promise<number>;
+  /** Buffers this watch's events. `gave` tells it that the program has received the whole of a revision. */
   readonly #feed: WatchFeed;
+  /** Keeps all of the client's watches registered. `consumed` resumes one that paused for a full buffer. */
   readonly #set: WatchSet;
   readonly #forgetSignal: () => void;
   #endReason: WatchEndReason | null = null;

@@ -1,5 +1,6 @@
 // A login request is `[id, op, deadlineMs, proof]`. The proof is `[1, user, password]`, `[2, ticket]`, or `[3]`, which
-// asks about the connection's present login and so renews its ticket. Each test stubs the node's side as `logIn`.
+// asks about the connection's present login and so renews its ticket. A ticket is an expiring substitute for the
+// password. Each test stubs the node's side as `logIn`, which `logins.logIn`, the method under test, calls.
 import { Op, REPLY_ERROR } from "@raftkv/protocol";
 import type { WireRequest } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -29,6 +30,7 @@ describe("Logins", () => {
     try {
       await Promise.all([logins.logIn(first), logins.logIn(connection())]);
       await renewed;
+      // This call sends nothing. It joins the renewal on `first`, and so waits until ticket B is stored.
       await logins.logIn(first);
       await logins.logIn(connection());
       expect(proofs).to.deep.equal(["password", "ticket A", "connection", "connection", "ticket B"]);
@@ -37,6 +39,10 @@ describe("Logins", () => {
     }
   });
 
+  // Before protocol version 5, a node keeps the certificate's user after a failed login. The client must then end the
+  // connection if that user may be somebody other than ann. The stub refuses ann's password, and answers the proof
+  // `[3]` with the certificate's user.
+  //
   // Each row has the protocol version, the user whom the client's certificate names, and whether the connection is kept
   // when ann's login fails. "a later user" is a certificate that the node does not map to a user yet.
   for (const [version, certified, isKept] of [
@@ -70,10 +76,12 @@ describe("Logins", () => {
         const logins = new Logins(credentials, 60_000, owner);
         const failure = await logins.logIn(connection as unknown as Connection);
         logins.close();
+        // `logins.logIn` resolves with null for a retryable error, which here is UNAVAILABLE.
         expect([failure?.code ?? "UNAVAILABLE", ends.length]).to.deep.equal([code, isKept ? 0 : 1]);
       }
     });
 
+  // The client sends an empty password, because the attempt makes the node drop the certificate's user.
   it("names its user to the node over TLS even if it cannot get the password (A5)", async () => {
     const sent: unknown[] = [];
     const logIn = async (_id: number, request: readonly unknown[]) => {

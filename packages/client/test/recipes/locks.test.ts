@@ -1,3 +1,5 @@
+// Each holder or waiter of a lock has a key, its "place" in the line. The fake leader answers with its `script`, and
+// stays silent if that returns null. `hidePauses` keeps a busy machine from using up the tests' short TTLs.
 import type { Client, Lock } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
@@ -149,6 +151,7 @@ describe("waiting for a lock", () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
+    // A reply with an empty line is recorded, and replayed for the lock's first read. Its field 0 is the request id.
     let [stale, joins]: [WireReply | null, number] = [null, 0];
     leader.script = (request, node, origin) => (stale = serve(request, node, origin));
     await client.getRange({ prefix: "job/" });

@@ -1,3 +1,5 @@
+// A fake node answers with its `script`, and stays silent if that returns null. `serve` applies a request as usual, so
+// calling it and returning null loses only the reply. `cut` drops the node's connections.
 import { put } from "@raftkv/client";
 import { byTier, until } from "@raftkv/kit";
 import { Op, encodeMembersNotice } from "@raftkv/protocol";

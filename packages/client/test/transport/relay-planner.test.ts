@@ -39,6 +39,8 @@ describe("RelayPlanner (C13)", () => {
   });
 
   it("plans no relay that would not help", () => {
+    // In the first two cases, no node is connected directly. In the others, the leader's own address or a relay has
+    // been dialled already.
     for (const all of [
       [to("a", { isOpen: false })],
       [to("a", { isRelayed: true })],

@@ -1,4 +1,5 @@
 // Each of these calls takes one bounded step through the keys under a prefix, and returns where to continue.
+// A "place" argument is a prefix or a cursor. The calls need only a "login", since `Scan` skips unreadable keys.
 import { dueTimeOf } from "@raftkv/fsm";
 import { prefixRange, shownLease } from "@raftkv/protocol";
 import { byteString, defineCall } from "../call.js";
@@ -80,6 +81,10 @@ const count = defineCall({
     }),
 });
 
+/**
+ * Returns keys with their values. A key with a TTL has its expiry time in its `lease` field. That time is measured in
+ * log time plus `skippedMs`, the periods in which log time stood still for lack of a leader.
+ */
 const exportPage = defineCall({
   kind: "read",
   takes: { prefix: "place", from: "place", revision: "count" },

@@ -47,7 +47,8 @@ export class WideWindow {
   }
 
   /**
-   * The periodic check. The permit stands for the memory of the excess data, so it is kept until that is dispatched.
+   * Runs periodically. The permit stands for the memory of the excess data, so it is kept while requests pile up
+   * (`isCrowded`), and until the client acknowledges the narrowing, which clears `streams.isWide`.
    */
   look(nowMs: number, isCrowded: boolean): void {
     if (nowMs - this.#usedAtMs > UNUSED_MS) this.narrow();

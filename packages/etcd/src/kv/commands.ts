@@ -38,6 +38,10 @@ function operationOf(op: RequestOp): TxnOp {
   return range === null ? placeholder(key, 0) : { kind: "delete", range, wantPrevious };
 }
 
+/**
+ * Translates a range request. `EVERYTHING` has the defaults of a get, and "bounds" are etcd's revision filters. etcd's
+ * count ignores both the bounds and the limit, so `countAll` is set whenever they may leave keys out.
+ */
 function getOf(request: RangeRequest): TxnGet {
   const range = rangeOf(request);
   const revision = clamped(request.revision);

@@ -1,3 +1,6 @@
+// A response is built from "pieces": encoded parts of a `RangeResponse`, which protobuf merges when they are joined. A
+// `RangeScan` pins the revision that is read, and a `RangeAnswer` accounts for the pieces' memory. Both must be
+// released. `rangeOf` returns null for an empty range, and `hasBounds` tells whether a request filters by revision.
 import type { ResolvedNodeOptions } from "@raftkv/node";
 import { answerMemoryBytes } from "@raftkv/node/internal";
 import type { KeyRange } from "@raftkv/protocol";
@@ -19,6 +22,7 @@ import type { Piece } from "./send-pieces.js";
 import { addSorted } from "./sorted-range.js";
 import type { RangeJob } from "./sorted-range.js";
 
+/** `RangeCounts` keeps this many counts, and none for a range whose start and end exceed `BOUNDS_BYTES_MAX`. */
 const COUNTS_MAX = 1_024;
 const BOUNDS_BYTES_MAX = 2_048;
 
@@ -107,10 +111,15 @@ export class Ranges {
     }
   }
 
+  /**
+   * Reads a range into pieces. The last piece holds the `Totals`, and is always in memory. `job.answer` takes over the
+   * duty to release `job.scan`.
+   */
   #piecesOf(job: RangeJob): Promise<Piece[]> {
     return job.answer.collect(job.scan, async () => encode(RangeResponse, await this.#read(job)));
   }
 
+  /** Adds the entries to `job.answer`. Each page comes with a function that rereads it, in case memory is short. */
   async #read(job: RangeJob): Promise<Totals> {
     const { answer, range, request, scan } = job;
     if (request.count_only) return { more: false, count: await this.#count(scan, range) };

@@ -85,6 +85,7 @@ describe("the HTTP/2 server under its limits (C7, E5)", () => {
     const tooLong = "11 the headers of a request are longer than 2048 bytes";
     const piece = frame(FRAME.continuation, 0, 1, Buffer.alloc(1_100));
     expect(await connect().endedBy(frame(FRAME.headers, 0, 1), piece, piece)).to.equal(tooLong);
+    // In HPACK, the single byte 0x90 stands for "accept-encoding: gzip, deflate", which counts as 60 bytes.
     expect(await connect().endedBy(frame(FRAME.headers, FLAG.endHeaders, 1, "90".repeat(40)))).to.equal(
       tooLong,
     );
@@ -96,6 +97,7 @@ describe("the HTTP/2 server under its limits (C7, E5)", () => {
       node.duplex.length = 0;
       return Array.from({ length: 3 }, () => frame(FRAME.data, 0, id, Buffer.alloc(16_000)));
     };
+    // Stream 1 sends its data before the first acknowledgement, and stream 3 after it.
     for (const id of [1, 3]) {
       await client.exchange(headers(id, Lease.LeaseKeepAlive));
       node.duplex.at(-1)?.pause();
@@ -140,6 +142,7 @@ describe("the HTTP/2 server under its limits (C7, E5)", () => {
     (await node.nextOpen()).send({ blob: Buffer.alloc(9 * MIB) });
     await reader.closed;
     const sender = connect();
+    // The gRPC prefix announces 64 KiB, so the message stays partial. A hundred of these exceed `maxPartialBytes`.
     const begun = Buffer.concat([Buffer.of(0, 0, 1, 0, 0), Buffer.alloc(16_000)]);
     sender.socket.write(
       times(100, (id) => Buffer.concat([headers(id, KV.Put), frame(FRAME.data, 0, id, begun)])),

@@ -23,11 +23,13 @@ export class Streams {
   #lastName = "";
   /** The sorted names. The first listing builds the array, and later changes keep it sorted. */
   #sortedNames: string[] | null = null;
+  /** The snapshots that are still being encoded. They must show each stream as it was when they began. */
   readonly #samples = new ItemsSamples(writeStream);
   /** The last id or version that was assigned. */
   #counter = 0;
   /** The number of records that this replica has appended since it was opened. Not replicated. */
   appended = 0;
+  /** The names of large deleted streams, which can be created again without scanning their range for other keys. */
   readonly vacated = new VacatedNames();
   /**
    * The names of streams that are about to be created and whose key range was just found empty. The set compares name
@@ -77,7 +79,7 @@ export class Streams {
     return this.#counter;
   }
 
-  /** Must be called before a stream is changed. */
+  /** Must be called before a stream is changed, so that a snapshot in progress can save its old state. */
   changing(stream: Stream): void {
     this.#samples.changing(stream);
   }

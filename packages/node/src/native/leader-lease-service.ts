@@ -41,7 +41,10 @@ export class LeaderLeaseService {
   }
 }
 
-/** Only the leader knows the time left on the lease, so a majority must first confirm that this node leads. */
+/**
+ * Only the leader knows the time left on the lease, so a majority must first confirm that this node leads. If the
+ * deadline passes first (`isLate`), the request gets `NOT_SHOWN`, a TIMEOUT.
+ */
 function show(
   requestId: number,
   expiresAtMs: number,

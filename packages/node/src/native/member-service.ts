@@ -17,6 +17,7 @@ export type MemberRequest = MemberListRequest | MemberChangeRequest | LeaderTran
 
 export interface MemberServiceOptions {
   readonly requestTimeoutMs: number;
+  /** Returns null while the node cannot serve requests. `whyNot` then gives the reason. */
   readonly serving: () => ServingGroup | null;
   readonly whyNot: () => string;
 }
@@ -43,6 +44,7 @@ export class MemberService {
     else group.members.transfer(request.to, this.#membersRequester(request, requester));
   }
 
+  /** Lists the members. A linearizable list that misses its deadline (`isLate`) gets `NOT_SHOWN`, a TIMEOUT. */
   #list(
     { deadlineMs, linearizable, requestId }: MemberListRequest,
     group: ServingGroup["group"],

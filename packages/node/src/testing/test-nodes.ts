@@ -105,6 +105,7 @@ export class TestNodes {
     return this.names.map((name) => this.endpoint(name));
   }
 
+  /** Starts a node. `keepSocketsGoing` lets its sockets work even if the test has faked `process.nextTick`. */
   async start(name: string, options: NodeOptions = this.option(name)): Promise<RunningNode> {
     keepSocketsGoing();
     const node = await startNode(options, this.parts.get(name));

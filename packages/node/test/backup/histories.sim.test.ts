@@ -1,5 +1,6 @@
 // A backup must never mix two histories of a cluster, as rolled-back or cloned machines would produce. A backup
-// consists of snapshots and of "log objects", each of which holds a range of log entries.
+// consists of snapshots and of "log objects", each of which holds a range of log entries. Most tests kill all nodes
+// before they tamper with the bucket, so that no leader writes there meanwhile. The point null is the backup's end.
 import { failure, itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";

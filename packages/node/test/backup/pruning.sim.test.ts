@@ -72,6 +72,7 @@ describe("pruning a backup (B7)", () => {
     simulate(OPTIONS, async (cluster) => {
       const { bucket } = cluster.backup;
       const { client, first, second } = await untilSecondSnapshot(cluster);
+      // A snapshot's name ends with its id, which the names of its parts contain too.
       const part = bucket.objects.get(bucket.names(`-${second.slice(-8)}-`)[0] ?? "") as Buffer;
       part.writeUInt8(part.readUInt8(50) ^ 1, 50);
       const { revision } = await client.put("after", "the damage");
@@ -110,6 +111,7 @@ describe("pruning a backup (B7)", () => {
       bucket.impair({ kind: "loses replies", hits: ({ kind }) => kind === "remove" });
       while (!bucket.requests.some(({ kind }) => kind === "remove"))
         await writeFor(cluster, client, 100, 100);
+      // All nodes are killed, so that none can finish the removal before the backup is verified.
       for (const name of cluster.names) cluster.kill(name);
       await expectSound(cluster);
     }));

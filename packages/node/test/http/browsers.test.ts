@@ -54,6 +54,8 @@ describe("the guards against web pages (C16)", () => {
     expect(codeAt("/health", FOREIGN_NAME, { consoleHosts: ["own.example"] })).to.equal("UNKNOWN_HOST");
   });
 
+  // Over plain HTTP, a browser sends Accept-Language and Accept-Encoding, but no Sec-Fetch header to a foreign name.
+  // Deno differs only by having both its user agent and Brotli. Over TLS, a browser would send Sec-Fetch-Site.
   it("tell browsers from programs by the headers that a script cannot remove", () => {
     const isRefused = (headers: object, encrypted = false) =>
       guardKeys(

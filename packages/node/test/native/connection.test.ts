@@ -116,6 +116,7 @@ describe("ClientConnection", () => {
     connection.send(encodeLeaderNotice(null));
     connection.tell(1, [], false);
     connection.refused(1, { code: "OVERLOADED", message: "late" });
+    // A closed connection reacts to each of these by pausing the socket.
     for (const event of ["message", "ping", "pong"]) webSocket.emit(event, Buffer.alloc(0), true);
     expect(take()).to.deep.equal([`close ${CLOSE_PROTOCOL_ERROR}`, "pause", "pause", "pause"]);
   });
@@ -143,6 +144,7 @@ describe("ClientConnection", () => {
     expect(lookAt(1e9)).to.deep.equal([]);
     greet();
     connection.hold(true);
+    // A paused connection cannot read pings, so it sends a pong unasked to show that the node is alive.
     expect(lookAt(1e9)).to.deep.equal(["pause", "pong"]);
     connection.hold(false);
     expect(lookAt(2e9)).to.deep.equal(["terminate"]);

@@ -99,6 +99,8 @@ describe("ByteBudget (C2)", () => {
     });
     const first = holder(0, 10);
     budget.take(first);
+    // A queue of this length is scanned every 50 ms. A scan reads each deadline up to twice, so the three scans from
+    // 1,001 to 1,101 ms stay below `7 * count` reads.
     const count = 50 * 1024;
     // The even writes have a distant deadline. The odd ones expire one by one, 2 ms apart.
     for (let name = 1; name <= count; name += 1)
@@ -195,6 +197,7 @@ function runSchedule(seed: number): void {
     expect(held).to.be.at.most(limitBytes);
   };
   let applied = 0;
+  /** Applies the next index with an entry of the term `winner`. A write proposed there in another term is lost. */
   const applyOne = (winner: number): void => {
     if (applied >= lastIndex) return;
     applied += 1;

@@ -1,3 +1,6 @@
+// `Service` is the interface through which protocols such as etcd's API use a node, and `asProtocol` calls it inside
+// one member. A "lane" is a connection between members: "forward" takes a follower's writes to the leader, and "bulk"
+// carries log entries. The last argument of `versionOf` makes the read linearizable.
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";

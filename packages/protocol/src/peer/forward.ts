@@ -25,7 +25,7 @@ export interface ForwardCalls {
   readonly users: readonly number[];
 }
 
-/** The leader's answers from one event-loop turn. */
+/** The leader's answers from one event-loop turn: `results` for applied writes, and `replies` for all other calls. */
 export interface ForwardAnswers {
   /** As in `ForwardCalls`, but for all clients that the leader knows of. */
   readonly hasLightClients: boolean;

@@ -77,7 +77,11 @@ function toSession(value: unknown): SessionPlace {
   return { session, answeredBelow };
 }
 
-/** @throws {RequestFault} */
+/**
+ * Decodes `[id, op, deadlineMs, …]`. A transaction subtracts its nested operations from `operations.left`, the budget
+ * of the whole frame.
+ * @throws {RequestFault}
+ */
 function toRequest(
   requestId: number,
   fields: readonly unknown[],

@@ -27,7 +27,8 @@ import { readInteger, writeInteger } from "./integers.js";
  *
  * The body of an entries record is a sequence of frames. A hard state is the term (8), a byte that is 1 if there is a
  * vote, and the candidate's id in UTF-8. A base is its index (8), its term (8), the log's last index once the base is
- * set (8), and the configuration as JSON in UTF-8.
+ * set (8), and the configuration as JSON in UTF-8. A frame is one encoded log entry, and the base is the last entry
+ * that a compaction or a snapshot has removed from the log.
  *
  * The checksum covers the rest of the batch header, all record headers, the bodies of hard states and bases, and each
  * frame's length and checksum. The frame's own checksum covers the rest of the frame (W2), and the padding must be

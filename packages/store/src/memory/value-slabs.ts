@@ -83,7 +83,7 @@ export class ValueSlabs {
     return position;
   }
 
-  /** Returns a slab's bytes unless it was evicted. These bytes never change. */
+  /** Returns a slab's bytes unless it was evicted. The caller may keep them, because a lent slab is never reused. */
   get(number: number): Buffer | undefined {
     const slab = this.#slabs.get(number);
     if (slab === undefined) return undefined;

@@ -30,7 +30,10 @@ export class RangeValues {
     this.#flushedRevision = source.memtables.flushedRevision;
   }
 
-  /** Prefetches at most VALUES_AT_ONCE entries starting at `from`. Call `fill` for them before any await. */
+  /**
+   * Prefetches the entries from `from` to the end of the list, which must be at most VALUES_AT_ONCE. The caller must
+   * `fill` them before any await, because another scan would overwrite `HASHES`.
+   */
   prepare(from: number): void {
     const entries = this.#entries;
     const { latest } = this.#source;
@@ -65,6 +68,7 @@ export class RangeValues {
     if (this.#smallValues > 0) scan.lookedUp(this.#smallValues, new InlinedValues(this.#source));
   }
 
+  /** Reads a value from the history, and offers it to the cache of latest versions, `latest`. */
   #read(key: Buffer, revision: number): ValueRef {
     const { history, latest, memtables } = this.#source;
     const version = history.change(key.toString("latin1"), key, revision);

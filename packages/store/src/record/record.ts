@@ -1,18 +1,23 @@
+// A record encodes one version of a key as a header and a value (see docs/internals/storage-format.md). The history
+// stores each version as a "change". A key's latest version is also stored as an `L` record, which omits the stamp, and
+// a value above `inlineValueBytesMax`.
+//
+// A header begins with a byte of flags. Besides etcd's revisions, version and lease, it has these fields:
+// - `sub` is the index of the change within its revision, and `previous` is the revision of the key's previous version.
+// - `rank` and `roots` let a read skip versions. A key's versions form binary trees (see `Predecessor`). The rank is
+//   the height of this version's tree, and the roots are a (rank, revision) pair for each older tree.
+// - `bases` are the revisions that the key had at recent checkpoints, which a rollback restores.
+// - The optional stamp says when the change was made, and by which user and client.
 import { StoreCorruptError, shownKey } from "../bytes/errors.js";
 import { VARINT_BYTES_MAX, VarintReader, writeVarint } from "../bytes/varint.js";
 import { STAMPED, STAMP_NUMBERS, markUnstamped } from "./stamp.js";
 import { NONE } from "./version.js";
 import type { Version } from "./version.js";
 
-/**
- * The encoding of a version (see docs/internals/storage-format.md). A key's latest version (an `L` record) has the same
- * bytes as its change in the history, except that it omits the stamp, and a value above `inlineValueBytesMax`.
- *
- * A header includes two lists. Roots are shortcuts to older versions of the key. Bases are the revisions that the key
- * had at recent checkpoints, which a rollback restores.
- */
 export const DELETED = 0x01;
+/** This `L` record omits its value, which must be read from the change. */
 const VALUE_ELSEWHERE = 0x02;
+/** Bits 2 and 3 of the flags hold the number of bases. */
 export const BASES_SHIFT = 2;
 const BASES_MASK = 3;
 const BASES_MAX = 2;

@@ -11,6 +11,7 @@ import { BLOCK_BYTES, CRC_BYTES, encodeFooter } from "./table-format.js";
 
 /** Blocks are buffered until they reach this size, and then written together. */
 const WRITE_BYTES = 128 * 1024;
+/** An index entry begins with two varints: the lengths of its separator and of its block. */
 const NUMBERS_BYTES_MAX = 10;
 const BYTES_PER_INDEX_BYTE = 16;
 const BLOCK_BYTES_MAX = 256 * 1024;
@@ -40,6 +41,7 @@ export class TableWriter {
    * sorts after every key of the previous block.
    */
   #separator: Buffer = Buffer.alloc(0);
+  /** The last key's offsets in `#out`. `writeOut` does not adjust them, since the bytes remain at their old place. */
   #lastKeyFrom = 0;
   #lastKeyTo = 0;
   #index: Buffer = Buffer.alloc(0);

@@ -1,5 +1,7 @@
 // `HeaderIndex` caches the header of each key's latest version. Each of its partitions is a `HeaderCache`, which is a
 // ring buffer with a hash table. A key may be evicted, but `lostRevision` must then be at least the key's revision.
+// `set` stores the key of the last `find`, which is why the tests call `find` or `isThere` and ignore the result. The
+// fields `sub`, `rank`, `roots` and `bases` matter here only as bytes that must survive and that vary a header's size.
 
 import { expect } from "chai";
 import { byTier, itLong } from "@raftkv/kit";

@@ -39,6 +39,8 @@ describe("Store.usage", () => {
     await removeDirectories();
   });
 
+  // The bytes are those of keys and values, and a deletion counts as an old version. The folder "" has the keys
+  // directly under the prefix. A folder whose name exceeds 256 bytes counts only in the total.
   it("counts live and old versions separately by folder, under the prefix only", async () => {
     const keys = ["a/x/1", "a/x/1", "a/x/y/2", "a/\xff/1", "a/z", "b/x/1", `a/${"n".repeat(300)}/`];
     await apply(keys.length, (batch, at) => batch.put(bytes(keys[at] ?? ""), VALUE));
@@ -85,6 +87,7 @@ describe("Store.usage", () => {
     },
   );
 
+  // The store tracks 8,192 folders and lists 1,000. The 20 "late" folders end up largest, but get 100 bytes at a time.
   itLong("finds large folders that grow late and slowly, among more folders than it can track", async () => {
     await apply(6_000, (batch, at) => batch.put(bytes(`early${at}/`), Buffer.alloc(1_000 + (at >> 2))));
     await apply(60_000, (batch, at) =>

@@ -24,12 +24,16 @@ export type Ending = "committed" | "gone" | "conflict";
  *
  * Each of them deletes or rewrites the job's "entry", its key under `due`, and requires that the entry is still at the
  * claimed revision. At most one of them can therefore take effect (C15).
+ *
+ * A job may have two more keys. The key under `job` holds the entry's name, and is absent while that name serves as the
+ * job's id (`stored.id` is null). The key under `payload` holds large data, in which case `stored.data` is empty.
  */
 export class HeldJob {
   readonly entry: Entry;
   readonly stored: StoredJob;
   readonly id: string;
   readonly attempt: number;
+  /** The context that all jobs under the worker's current lease share. */
   readonly #epoch: RunContext;
   readonly #key: string;
 
@@ -142,6 +146,7 @@ export class HeldJob {
     return { ...this.stored, failed: this.attempt, error: errorText(error), crashes: 0, extras };
   }
 
+  /** Returns whether the operation enqueues a job with this job's id into this queue. */
   #hasOwnId(operation: Operation): boolean {
     const { id, namespace, op } = operation as Partial<JobOperation>;
     const { layout, stm } = this.#epoch.context;

@@ -169,6 +169,11 @@ export class WorkerEpoch {
     this.#claimDue(backlog, nowMs);
   }
 
+  /**
+   * Claims as many due jobs as there are free handlers. A job occupies a handler while its claim is `undecided`, while
+   * it is won but not started (`pending`), and while it runs. Competing workers choose among the first `spread` due
+   * jobs, so that their claims collide less often.
+   */
   #claimDue(backlog: Backlog, nowMs: number): void {
     const { concurrency, context, signal } = this.#shared;
     const { contention, undecided } = this.#claimedJobs;

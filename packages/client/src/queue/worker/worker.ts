@@ -126,6 +126,7 @@ export class Worker {
     if (this.#runs.size > 0) await new Promise<void>((resolve) => (this.#onIdle = resolve));
   }
 
+  /** Takes a lease, registers the worker under it, and works until the epoch ends. `leaveLine` revokes the lease. */
   async #workEpoch(ttlSeconds: number): Promise<void> {
     const { signal } = this.#closing;
     const { client, layout } = this.#config.context;

@@ -1,4 +1,5 @@
-// These calls change a queue as the client's methods do.
+// These calls change a queue as the client's methods do. They can remove a job, retry a dead one, or "promote" a
+// delayed one, which makes it due now. A job's "entry" is its key under `due`, whose name contains its due time.
 import { randomBytes } from "node:crypto";
 import {
   Claims,

@@ -1,4 +1,6 @@
 // Point-in-time restore: loads a snapshot from the backup, and applies the backed-up log up to a revision or a time.
+// A `Point` of null means the end of the backup. The log is stored in "objects", each with a range of entries. An
+// object's `revision` is the store's revision after its last entry, or 0 if that was not recorded.
 import { decode } from "@raftkv/fsm";
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";

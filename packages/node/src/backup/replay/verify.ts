@@ -41,7 +41,10 @@ export async function verify(
   const unreadLogs = new Set(logs);
   let [doneBytes, entries, compared] = [0, 0, 0];
   const onBytes = (bytes: number): void => work.onProgress(Math.min((doneBytes += bytes), total), total);
-  /** Records an error that is a finding about the backup, and rethrows any other. */
+  /**
+   * Records an error that is a finding about the backup, and rethrows any other. Without `isAll`, a missing encryption
+   * key (BACKUP_KEY) is recorded too. It is thrown later, unless it concerns only data before the promised period.
+   */
   const noteProblem = (error: unknown): undefined => {
     const isFinding =
       isDamage(error) ||

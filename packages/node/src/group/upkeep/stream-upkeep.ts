@@ -10,6 +10,7 @@ const SCAN_STREAMS_MAX = 32;
 export class StreamUpkeep {
   readonly #streams: StreamReads;
   readonly #wallMs: () => number;
+  /** Runs `#prepareCommands` in the background. A later call of `next` finds its results in `#readyCommands`. */
   readonly scan = new BackgroundScan();
   #roundStartMs = -Infinity;
   /** When the round finished, or null while it is in progress. */

@@ -25,7 +25,8 @@ export class AddressBook {
   }
 
   /**
-   * Records the addresses in the handshake of `peer`, which must be a member of this cluster.
+   * Records the addresses in the handshake of `peer`, which must be a member of this cluster. `own` is this node's
+   * identity. Its `membersIndex` is above 0 once the founding membership has changed.
    * @param address the address that this node dialled, or null if the peer dialled.
    */
   heard(peer: PeerIdentity, own: PeerIdentity, address: string | null = null): void {

@@ -130,6 +130,7 @@ describe("Backup", () => {
     expect(backup.status).to.include({ lagMs: EVERY_MS - 10, revision: 6 });
     await tickAt(EVERY_MS + 1);
     apply();
+    // The log now reports that its newest bytes start after the first unshipped entry, so an object would be full.
     log.tailStart = () => 9;
     await tickAt(EVERY_MS + 2);
     expect(remote.writtenAt).to.deep.equal([1, EVERY_MS + 1, EVERY_MS + 2]);
@@ -140,6 +141,7 @@ describe("Backup", () => {
     apply();
     await tickAt(1, 2);
     apply();
+    // The second entry thus advances the index but not the revision.
     store.revision -= 1;
     await tickAt(SLOW_MS - 1);
     expect(remote.writtenAt).to.deep.equal([1]);

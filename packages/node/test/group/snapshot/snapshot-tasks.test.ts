@@ -1,3 +1,5 @@
+// `prepare(tasks)` runs before a Ready is written to the log. It returns a function that starts the tasks, and that
+// takes the write's sequence number. A snapshot's "base" is its last index, term and configuration.
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
 import type { LogBase, LogWriter, SnapshotTask } from "raft-ts";
