@@ -16,7 +16,10 @@ export interface EndpointReport {
   readonly said: string;
 }
 
-/** The optional details of an error. Omitted fields become null or empty. */
+/**
+ * The optional details of an error. If omitted, `retryable` follows the code, `cause` stays unset, and the other fields
+ * become null or empty.
+ */
 export interface ErrorFacts {
   readonly leader?: LeaderHint | null;
   /** How long to wait before retrying. */

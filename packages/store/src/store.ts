@@ -180,7 +180,10 @@ export class Store extends ReadableStore {
     return this.#checkpointer.isStamped;
   }
 
-  /** Prepares the store for changes with stamps, after which older versions refuse it (S16). No batch may be open. */
+  /**
+   * Prepares the store for changes with stamps (their time and author), after which older versions refuse it (S16). No
+   * batch may be open.
+   */
   allowStamps(): Promise<void> {
     this.assertServing();
     return this.#checkpointer.allowStamps();
@@ -391,6 +394,7 @@ export class Store extends ReadableStore {
     return this.#group?.smallState() ?? new Map(this.#directState);
   }
 
+  /** Fails the store if the error shows corruption (S14). Returns the error that the caller should throw. */
   protected override noticed(error: unknown): unknown {
     const diagnosis = levelFailure(this.parts.database.location, error);
     if (!(diagnosis instanceof StoreCorruptError)) return error;

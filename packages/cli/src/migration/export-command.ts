@@ -69,7 +69,8 @@ async function copyOnce(
     client: null,
   });
   const stopRenewing = new AbortController();
-  // Keeps the copied leases alive. Errors are ignored here, because the calls below report a lasting outage.
+  // This keeps the copied leases alive, and `false` allows other clients to renew them too. Errors are ignored here,
+  // because the calls below report a lasting outage.
   repeat(
     stopRenewing.signal,
     () => leases.renewDue(false),

@@ -26,6 +26,8 @@ const NO_SUCH_LEASE = 2 ** 51 - 1;
  *
  * Before each round of writes, a check looks for foreign changes since the previous check, and records the revision
  * that it reached in `state.checked`. Each write is then conditional on its key being unchanged since that revision.
+ *
+ * `client` and `target` reach the same cluster: the first through the native protocol, the second through etcd's API.
  */
 export class Fence {
   /** Whether keys have expired, or an earlier run has written, so that only a new copy makes both sides equal. */

@@ -1,4 +1,5 @@
-// The figures and the table of `raftkv top --clients`.
+// The figures and the table of `raftkv top --clients`. Nodes count requests per "author": a user, a client name and an
+// address. The entry whose address is null sums up the authors for whom a node had no room.
 import { visible } from "@raftkv/node/visible-text";
 import { loadBetween } from "@raftkv/node/internal/light";
 import type { ClientLoad } from "@raftkv/node/internal/light";

@@ -28,6 +28,7 @@ describe("a full disk (W12)", () => {
     ];
     ours.stop();
 
+    // The reserve is half of so small a disk. Writes need all of it, and deletions only three quarters.
     bavail = 49;
     await until("the disk is full", async () => (await cluster.status("n1")).diskFull);
     for (const line of [

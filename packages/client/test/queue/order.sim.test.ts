@@ -1,3 +1,5 @@
+// `reaches(jobs, counts)` waits until the queue has those counts, and without counts until it is empty. `pause(ms)`
+// lets simulated time pass. A rate limit gives out `max` "permits" to begin a job in each window of `perMs`.
 import type { Client, RaftKvError } from "@raftkv/client";
 import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
@@ -148,6 +150,7 @@ describe("Queue.pause (C18)", () => {
     onOneNode(async ({ client, jobs }) => {
       const reports: string[] = [];
       jobs.work(() => {}, { onError: (error) => reports.push((error as RaftKvError).code) });
+      // This key makes the queue appear to have a worker of 0.3.0.
       await client.put(`${ROOT}claimer/old`, "");
       expect(await codeOf(() => jobs.pause())).to.equal("NOT_UPGRADED");
       await client.delete(`${ROOT}claimer/old`);
@@ -201,6 +204,7 @@ describe("the rate limit of a queue (C20)", () => {
         rate: { max: 5, perMs: 1_000 },
         ...QUIET,
       });
+      // The log stalls 100 ms before a window begins, and resumes in the middle of the window after that.
       await pause(2_900 - (wallMs() % 1_000));
       const release = cluster.holdLog("n1");
       await pause(1_600);

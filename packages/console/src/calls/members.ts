@@ -1,3 +1,4 @@
+// The `…Request` functions take a request id and a deadline first. A deadline of 0 means the node's default.
 import { isMemberName } from "@raftkv/protocol/member-name";
 import { leaderTransferRequest, memberChangeRequest, memberListRequest } from "@raftkv/protocol";
 import type { AuthQuery, AuthView, MemberListReply } from "@raftkv/protocol";

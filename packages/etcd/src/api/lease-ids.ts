@@ -34,6 +34,10 @@ export class LeaseIds {
     this.#member = member;
   }
 
+  /**
+   * Returns the lease's ID. A key with its own TTL stores its expiry time in place of a lease number. `shownLease`
+   * recognizes that, and the ID is then 0.
+   */
   of(number: number): Id {
     if (number < PLAIN_IDS) return number;
     if (shownLease(number) === 0) return 0;

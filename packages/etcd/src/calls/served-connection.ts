@@ -40,6 +40,7 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
   readonly host: ProtocolHost;
   readonly kept: KeptAccount;
   context: unknown = null;
+  /** The node's throttle keeps its count for this connection here: an event-loop turn, and the bytes in that turn. */
   turn = 0;
   turnBytes = 0;
   /** A cached clock reading, updated when bytes arrive and when waiting calls are dispatched. */
@@ -103,7 +104,10 @@ export abstract class ServedConnection implements Connection, ProtocolConnection
     this.host.worked(this, workBytes);
   }
 
-  /** The periodic check: drops a client that reads nothing, and cancels calls that are past their deadline. */
+  /**
+   * The periodic check drops a client that reads nothing, and cancels calls that are past their deadline. `wasAsleep`
+   * means that this process has stalled, so the silence is not held against the client.
+   */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     const { socket } = this;
     if (this.#progress.hasMoved(socket) || socket.writableLength === 0 || wasAsleep)

@@ -37,6 +37,7 @@ export interface GrpcConnectionOptions {
   readonly jsonRoute: (url: string) => ServedRoute | undefined | null;
   /** If not null, every call fails with this status. */
   readonly refusal: Status | null;
+  /** The number of further connections that may enlarge their streams' flow-control windows (see `WideWindow`). */
   readonly widePermits: { free: number };
   readonly onDirty: (connection: GrpcConnection) => void;
 }
@@ -44,6 +45,7 @@ export interface GrpcConnectionOptions {
 /** Turns the requests on one HTTP/2 connection into calls, and passes requests for HTTP pages to the node. */
 export class GrpcConnection extends ServedConnection implements Http2Events {
   readonly streams: Streams;
+  /** A message is "long" if it exceeds a stream's window. This lets only a few of them arrive at a time. */
   readonly longMessages: LongMessages;
   readonly #options: GrpcConnectionOptions;
   readonly #http2: Http2Connection;
@@ -108,6 +110,7 @@ export class GrpcConnection extends ServedConnection implements Http2Events {
     this.#http2.flush();
   }
 
+  /** Records a change in the memory that a call retains. `grownBytes` is negative when the call frees some. */
   buffered(grownBytes: number): void {
     this.#keptBytes += grownBytes;
     if (grownBytes <= 0) return;

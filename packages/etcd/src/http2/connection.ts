@@ -167,7 +167,10 @@ export class Http2Connection {
     this.#sendGoAway(ERROR.none, why);
   }
 
-  /** Runs the periodic timeout checks and pings an idle client. Returns a reason to drop the connection, or null. */
+  /**
+   * Runs the periodic timeout checks and pings an idle client. Returns a reason to drop the connection, or null.
+   * `wasAsleep` means that this process has stalled, and so may not have read the client's answer.
+   */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): string | null {
     // An idle client is pinged after half of `silenceMs`, and has the other half to answer.
     if (this.#hasEnded) {

@@ -21,6 +21,8 @@ export interface RangeJob {
  * Adds a range to the response, sorted by something other than the key. Each pass scans the whole range, and selects
  * the next entries in sort order that fit in `windowBytes`. One pass is enough unless the node has a memory limit (C7).
  * Returns how many entries a pass has seen, and whether it reached the end of the range.
+ *
+ * `answer.grow` accounts for the memory that the sort holds, and may wait or throw if the node has too little.
  */
 export async function addSorted(
   job: RangeJob,
@@ -97,7 +99,10 @@ async function addPieces(job: RangeJob, sorted: readonly Entry[], lacksValues: b
   }
 }
 
-/** Returns a function that reads and encodes a page again. It retains only the page's keys, packed into one buffer. */
+/**
+ * Returns a function that reads and encodes a page again, which the answer needs if it had no memory to keep the page.
+ * The function retains only the page's keys, packed into one buffer.
+ */
 function readerOf(job: RangeJob, joinedKeys: Buffer, lengths: Uint32Array): () => Promise<Uint8Array> {
   return async () => {
     let at = 0;

@@ -33,6 +33,7 @@ export interface DecisionContext {
   readonly renewedMs: number | null;
 }
 
+/** `loaded` holds what was read from the store for this command beforehand. */
 export function decide(command: LoadedCommand, context: DecisionContext, loaded: Loaded): Decision {
   const { batch, logTimeMs, renewedMs, state } = context;
   switch (command.kind) {
@@ -68,6 +69,7 @@ export function decide(command: LoadedCommand, context: DecisionContext, loaded:
   }
 }
 
+/** `routeOf` returns a refusal if another Raft group owns part of the range, and otherwise null. */
 function decideDelete(command: DeleteCommand, { batch, state }: DecisionContext, loaded: Loaded): Decision {
   const selection = loaded.keys.get(command);
   invariant(selection !== undefined, "a range's keys are loaded before they are deleted");
@@ -100,6 +102,10 @@ function decideAppend(append: TxnAppend, { batch, state }: DecisionContext, load
   return { changes: [].values(), conclude };
 }
 
+/**
+ * `judgements` is a refusal, or has a verdict for each key. `vacated` caches the ranges of deleted streams that hold no
+ * ordinary keys, and `writing` makes it forget the range in which a restored key lies.
+ */
 function decideUndo(
   { isPartial }: Undo,
   { batch, state }: DecisionContext,

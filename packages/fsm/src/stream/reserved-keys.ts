@@ -8,7 +8,10 @@ import { DEFAULT_STREAMS_MAX } from "../state/settings.js";
 import { APPENDS_PER_LOOK } from "./stream.js";
 import type { Stream } from "./stream.js";
 
-/** Returns false if the key is certainly not reserved. This rules out nearly every put without allocating. */
+/**
+ * Returns false if the key is certainly not reserved: a stream's keys have a zero byte after its name. This rules out
+ * nearly every put without allocating.
+ */
 export function mayBeReserved({ keySource, keyFrom, keyTo }: PlacedPut, state: MachineState): boolean {
   if (keyTo - keyFrom > KEY_TAIL_BYTES && keySource[keyTo - KEY_TAIL_BYTES] === 0) return true;
   if (state.streams.size === 0 && state.streams.vacated.isEmpty) return false;
@@ -49,7 +52,11 @@ export function* refuseStreamKeys(
   return null;
 }
 
-/** Whether a new stream's range holds ordinary keys. No entry may be applied in the meantime. */
+/**
+ * Whether a new stream's range holds ordinary keys. No entry may be applied in the meantime. `vacated` names deleted
+ * streams whose ranges are known to hold none. A "blank" range has not even tombstones, and `foundBlank` passes that on
+ * to the new stream, whose appends can then skip a lookup.
+ */
 export async function isOccupied(name: Uint8Array, store: Store, state: MachineState): Promise<boolean> {
   if (state.streams.vacated.has(name)) return false;
   if (await store.isBlank(streamRange(name))) {

@@ -23,6 +23,7 @@ export class Stream {
   /** A new value is taken from `Streams.nextVersion` whenever the settings change. */
   version: number;
   settings: StreamSettings = NO_STREAM_SETTINGS;
+  /** The fencing token against which appends are checked. It is empty if none is set. */
   fence: Uint8Array = NO_FENCE;
   /** The first sequence number that readers can see. */
   first: number;
@@ -60,7 +61,7 @@ export class Stream {
     this.sweptSeq = startSeq;
   }
 
-  /** The position of the next chunk. */
+  /** The position of the next chunk. `offset` counts the bytes of all earlier records, and `ordinal` their chunks. */
   get tail(): ChunkPosition {
     return { seq: this.next, offset: this.#offset, ordinal: this.#ordinal, timestampMs: this.#timestampMs };
   }

@@ -77,6 +77,7 @@ function someCommand(): Command {
 /** Makes random changes to roles and grants, both in the state machine and in the model. */
 class Roles {
   readonly #permissions = new Map(NAMES.map((name) => [name, [] as Permission[]]));
+  /** A grant is a user's name followed by a role's. Each user starts with the role of the same name. */
   readonly #granted = new Set(NAMES.map((name) => name + name));
 
   of(user: string): PlainUser {

@@ -10,10 +10,12 @@ const INVALID = -1;
 
 /** Returns whether `json` is valid. Reports the bounds of each element of an array, or of any other value as a whole. */
 export function scanJson(json: Buffer, onMessage: (start: number, end: number) => void): boolean {
+  /** The regular expressions need a string, and Latin-1 keeps its offsets equal to those in `json`. */
   const text = json.toString("latin1");
   /** The closing bracket of each container that is open. */
   const closers: (number | undefined)[] = [];
   let at = afterSpace(json, 0);
+  /** A "message" is a value that is reported: an element of the outermost array, or else the whole text. */
   const messageDepth = json[at] === OPEN_ARRAY ? 1 : 0;
   let start = at;
   for (;;) {

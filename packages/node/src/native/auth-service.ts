@@ -154,6 +154,10 @@ export class AuthService {
     return baseLogin;
   }
 
+  /**
+   * A proof of the kind "connection" only asks for the current login, which is "void" if its user no longer exists. A
+   * ticket is "ahead" if it stems from a change that this node has not applied, and may therefore still be valid.
+   */
   async #verifyProof(
     proof: LoginProof,
     baseLogin: Login,

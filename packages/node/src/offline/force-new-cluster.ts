@@ -53,7 +53,7 @@ export async function forceNewCluster(
   const log = await LogWriter.open({ dir: join(dataDir, "wal"), enableMemtable: false });
   try {
     const record = openRecordOf(dataDir);
-    // `log.shapes` can be called only once, so the result is passed around.
+    // The shapes are the entries' terms, sizes and configurations. The log hands them out only once.
     const shapes = log.shapes(FIRST_GROUP);
     const survivor = await inspect(dataDir, record, log, shapes);
     if (!decide(survivor)) return null;
@@ -150,6 +150,8 @@ async function inspect(
  * Gives node.json new server and cluster ids, and appends a configuration in which this server is the only voter.
  * Returns the cluster id. If this is interrupted, the directory is marked as unfinished and the command must be run
  * again.
+ *
+ * A second entry sets the number from which lease ids are counted, so that the old cluster's are not reused (F12).
  */
 async function writeNewCluster(
   dataDir: string,

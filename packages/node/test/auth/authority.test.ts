@@ -1,5 +1,8 @@
 // `Authority` checks logins against this node's user table. It "catches up" with a linearizable read, which confirms
 // that the table is current. User 2 is root, 3 is ann, 4 was deleted, and 5 is newer than the table.
+//
+// A ticket is a signed token that stands in for a password, and a login's `proven` is its user's number. The `of…`
+// methods take the connection's login so far, here `NOBODY`. `() => true` says that the client still waits.
 import { expect } from "chai";
 import { AUTH_NAME_BYTES_MAX, PASSWORD_BYTES_MAX } from "@raftkv/protocol";
 import { Authority } from "../../dist/auth/authority.js";

@@ -73,6 +73,7 @@ async function run(cluster: SimulatedCluster, clusterId: string): Promise<void> 
       bucket.objects.set(name, (bucket.objects.get(name) as Buffer).subarray(0, -random.between(1, 60)));
     },
     "a copy shares the location": async () => {
+      // A restored copy runs until it has written a backup of its own. The returned function then ends it.
       (await startCopy(cluster, `copy${Math.floor(world.nowMs)}`))();
       expect(await turnsGreen(), "green beside a copy").to.equal(false);
       for (const name of bucket.names()) if (!name.startsWith(clusterId)) bucket.objects.delete(name);

@@ -1,3 +1,5 @@
+// The "founders" are the initial members. They exchange server ids in a numbered round, and start a new round if one
+// appears with another id. A "twin" is a second empty node with n2's name, which the others cannot dial.
 import { byTier, codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -168,6 +170,8 @@ describe("forming a cluster with --auto (R31)", () => {
       await pause(1_000);
       for (const name of ["n1", "n3"]) cluster.launch(name);
       await pause(700);
+      // n1 now meets the real n2 and abandons the round, while n3 is cut off from both. The twin then gets n3 back
+      // first, which is its chance to complete the old round.
       const [fromTwin, fromN2] = [part("twin", "n3"), [...part("n2", "n3"), ...part("twin", "n1")]];
       cluster.launch("n2");
       await until("n1 has moved on", has("n1", /"round": ?1/));

@@ -1,4 +1,5 @@
-// In `Cluster`, a server's writes do not complete while it is in `heldDisks`. A leader's no-op is applied as "".
+// In `Cluster`, a server's writes do not complete while it is in `heldDisks`, and `persist(n)` completes up to n of
+// them. `logs` gives the terms of each server's initial entries. A leader's no-op is applied as "".
 import { expect } from "chai";
 import { logIndex, serverId, term } from "../../dist/core/index.js";
 import type { AppendRequest, Message } from "../../dist/core/index.js";

@@ -30,8 +30,10 @@ import { UnmappedReads } from "./unmapped-reads.js";
 export class SplitDatabase implements Database {
   readonly upkeep: LevelUpkeep;
   readonly #level: GatedLevel;
+  /** This is the same LevelDB as `#level`, with a checksum added to each value. */
   readonly #changes: CheckedLevel;
   readonly #latest: SortedTables;
+  /** This shortcut reads a change straight from LevelDB's table files. After a miss, LevelDB itself is asked. */
   readonly #unmapped: UnmappedReads;
 
   constructor(level: GatedLevel, latest: SortedTables, options: DatabaseOptions) {
@@ -110,7 +112,7 @@ export class SplitDatabase implements Database {
 
   async mergeChanges(start: Buffer, end: Buffer): Promise<void> {
     await this.#changes.compactRange(start, end);
-    // Every rollback ends with a merge.
+    // Every rollback ends with a merge. Its revisions may be written anew, so the shortcut must drop its old tables.
     await this.#unmapped.forget();
   }
 

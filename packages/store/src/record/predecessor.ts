@@ -11,9 +11,11 @@ const READER = new VarintReader();
 
 export interface NextVersion {
   readonly modRevision: number;
+  /** The index of the change within its revision. */
   readonly sub: number;
   readonly isPut: boolean;
   readonly lease: number;
+  /** The time and author of the change, or null if its record does not store them. */
   readonly stamp: Stamp | null;
 }
 
@@ -34,6 +36,7 @@ export class Predecessor {
   /** 0 for a deletion. */
   version = 0;
   lease = 0;
+  /** The revision of the version before the current one, or 0 if there is none. */
   #previous = 0;
   #rank = 0;
   #rootCount = 0;

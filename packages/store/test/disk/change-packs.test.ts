@@ -1,5 +1,8 @@
 // A pack is one LevelDB record with the changes of eight consecutive revisions. `openDatabase` unpacks these records
 // for its reader, whereas `openLevel` shows them as they are stored.
+//
+// A "mark" is a record that tells readers to skip a removed change. `applyTo(store, entries, n)` applies the entries up
+// to the nth, and a compaction keeps the last `behind` revisions of history.
 
 import { join } from "node:path";
 import { expect } from "chai";

@@ -1,3 +1,5 @@
+// `ValueSlabs` caches values in large numbered buffers ("slabs"), and evicts the oldest beyond its size limit. A writer
+// calls `reserve` for space and `take` to commit it, whereas `copy` caches a value that was read from disk.
 import { expect } from "chai";
 import { byTier } from "@raftkv/kit";
 import { ValueSlabs } from "../../dist/memory/value-slabs.js";
@@ -35,6 +37,7 @@ describe("ValueSlabs", () => {
       }
       for (const { value, view } of seen)
         if (!view.equals(value)) expect.fail("what was seen of a value is another one later");
+      // The limit may be exceeded by one slab: the largest value with its header, rounded up by at most an eighth.
       expect(slabs.bytes).to.be.at.most(bytesMax + (100_010 * 9) / 8);
     });
   });

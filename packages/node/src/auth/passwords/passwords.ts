@@ -53,7 +53,10 @@ interface Job extends PasswordRequest {
   readonly refuse: (refusal: RequestRefusal) => void;
 }
 
-/** Checks and hashes passwords one at a time, in a fair order (A7). */
+/**
+ * Checks and hashes passwords one at a time, in a fair order (A7). A login is "suspect" if its connection has sent a
+ * wrong password before, or already has a login in the queue.
+ */
 export class Passwords {
   readonly #cost: number;
   readonly #hasher: Pick<Hasher, "hash" | "close">;
@@ -188,6 +191,7 @@ export class Passwords {
     return costliest.hash;
   }
 
+  /** `setting` holds scrypt's parameters and the salt. A stored hash begins with those, so it can serve as one. */
   #hash(setting: string, password: Uint8Array): Promise<string> {
     if (this.#closed) throw new Error(STOPPING.message);
     this.#hasHashed = true;
@@ -196,6 +200,7 @@ export class Passwords {
     return (isGuessing ? this.#lowPriorityHasher : this.#hasher).hash(setting, password);
   }
 
+  /** If the queue is full, its `add` evicts and returns a job, possibly this one, and that job is refused. */
   #enqueue<Result>(request: PasswordRequest, work: () => Promise<Result>): Promise<Result | RequestRefusal> {
     if (this.#closed) return Promise.resolve(STOPPING);
     return new Promise((resolve) => {

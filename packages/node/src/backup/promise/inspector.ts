@@ -130,6 +130,9 @@ export class Inspector {
   /**
    * Audits the backup and updates the record. Returns "sound" if the latest state can be restored, "lost" if it cannot,
    * and "dropped" if the result was not stored, for example because the record changed meanwhile.
+   *
+   * `reachedIndex` is the last index that this leader knows to be uploaded, or 0. `verifiedMs` is the start of a
+   * successful verification that the record should note, or null to leave the recorded time as it is.
    */
   async #audit(reachedIndex: number, verifiedMs: number | null): Promise<"sound" | "lost" | "dropped"> {
     const { record: replicated, retrying, slowMs } = this.#host;

@@ -73,7 +73,10 @@ function beforeCompactions(frames: readonly Frame[]): Frame[][] {
   return runs;
 }
 
-/** Summarizes each replayed revision from `fromRevision` on that matches the query. */
+/**
+ * Summarizes each replayed revision from `fromRevision` on that matches the query. A revision's `meaning` is its time
+ * and author. `originMs` is wall-clock time minus log time, estimated from the time of the backup's object.
+ */
 async function* summaries(
   { machine, store }: Replay,
   fromRevision: number,

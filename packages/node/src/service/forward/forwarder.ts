@@ -50,6 +50,9 @@ export interface ForwarderOptions extends ForwardHandlerOptions {
  *
  * A call is in `#toSend` until it can be sent, and then in `#inFlight` until it is answered. After a temporary refusal
  * it waits in `#toRetry`, from where it returns to `#toSend`.
+ *
+ * The leader answers a `WriteCall` through `result`, and a `RequestCall` through `reply`, which also brings the errors
+ * of both kinds. A call's `mayBeDone` says that an earlier copy of it may have taken effect.
  */
 export class Forwarder {
   readonly answered: AnsweredWrites;
@@ -149,6 +152,7 @@ export class Forwarder {
     this.answered.look(Infinity);
   }
 
+  /** Takes the result of a write at log index `index`. "notKept" means that it ran, but its result is unavailable. */
   result(id: number, result: CommandResult, index: number): void {
     const call = this.#inFlight.take(id);
     if (call === undefined) return;

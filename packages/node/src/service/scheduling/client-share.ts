@@ -13,6 +13,7 @@ const LIGHT_REQUESTS_MAX = 64;
  * whether any are waiting.
  */
 export class ClientShare implements Throttled {
+  /** The window counts this client's requests in progress against the node's limits, and says if another may start. */
   readonly #window: RequestWindow;
   readonly #onFull: (isFull: boolean) => void;
   /** The requests from `#head` on are waiting. Those before it have started, and are removed once they make up half. */
@@ -83,6 +84,7 @@ export class ClientShare implements Throttled {
     this.#window.close(this);
   }
 
+  /** Asking for a large request already makes the client throttled, whatever the answer is. */
   #hasRoomFor(bytes: number): boolean {
     if (bytes >= LARGE_BYTES) {
       this.#isThrottled = true;

@@ -33,6 +33,8 @@ export interface CatchingUpOptions {
  * Replays history from the store to the watchers that are behind. Each chunk of history is read once for all watchers
  * whose position is in it, so a thousand watches that resume at one revision cost a single pass. Watchers whose
  * positions are in different chunks take turns. A chunk is never kept for a slow watcher, but is read again later (F6).
+ *
+ * A position is a revision and `sub`, a change's index within it. `seenBefore` moves a watcher to a position.
  */
 export class CatchingUp {
   readonly #options: CatchingUpOptions;

@@ -1,3 +1,6 @@
+// The leader announces a snapshot, and the follower asks for it with a `fetch`, which it repeats after silence. The
+// leader sends a `begin` and numbered `chunk`s, which the follower answers with `ack`s. `receiver.release` says that
+// the Raft core no longer awaits the snapshot. Unlike `discard`, it lets one that is arriving go on.
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -287,6 +290,7 @@ describe("a transfer from SnapshotSender to SnapshotReceiver (S10, R23)", () => 
     link.hasRoom = hasRoom;
     link.onWay = ({ message }) => message;
     const before = link.kinds().get("fetch");
+    // The receiver waits a minute before it tries again, so it must not have fetched after half of that.
     await link.skip(30_250);
     expect(link.kinds().get("fetch"), "each try fills what room there is").to.equal(before);
     await link.skip(29_000);

@@ -66,6 +66,7 @@ describe("ClusterClock's tolerance of one second (F11)", () => {
 
     it(`${verb} a stamp that is ${ms} ms before the last entry`, () => {
       const { answer, clock } = leader("B");
+      // The two clocks disagree, so the leader takes the earliest one that is plausible after an entry at 20,000.
       answer("B", 20_000 - ms);
       expect(clock.nowMs(20_000)).to.equal(isTolerated ? 19_000 : 50_000);
     });

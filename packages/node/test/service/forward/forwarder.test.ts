@@ -18,6 +18,9 @@ const CALLER = { closed: false, permitted: () => undefined, ended: () => undefin
 /**
  * One transmission of a write to the leader `to`. The leader answers under `id`. A resent write keeps its `session` and
  * `number`, by which the cluster applies it only once.
+ *
+ * `answeredBelow` tells the leader that all lower numbers are settled. In the tests, `wayLost` reports a dropped
+ * connection, and the last argument of `result` is the write's log index.
  */
 interface Copy {
   readonly id: number;
@@ -88,6 +91,7 @@ class Follower {
     const { answeredBelow, requests, session, writes } = decodeForwardCalls(frame);
     const reader = new ByteReader((message) => new Error(message));
     for (reader.open(writes); reader.at < writes.length;) {
+      // The third number is the time that the write has left, which is skipped.
       const [id, number] = [reader.varint(), reader.varint(), reader.varint()];
       const { command, envelope } = decode(reader.blob());
       if (envelope.client !== undefined) this.clients.push(`${envelope.client} to ${to}`);

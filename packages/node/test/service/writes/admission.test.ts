@@ -9,6 +9,8 @@ import { standIn } from "../../support/stand-in.js";
 // `WriteAdmission` decides on the leader whether a write may enter the log. `room` is what the disk still takes: all
 // `writes`, only `deletes` and upkeep, or only `upkeep` such as compactions. `origin` is a fake client, and "2
 // OVERLOADED" in `answers` is its reply to request 2. Requests expire at 1,000 ms.
+//
+// A write that fits in the budget takes a permit and never finishes here, so later writes must wait.
 
 /** Builds a leader whose budget holds one write. `admit` sends deletes of one key, of 40 bytes each. */
 function leader(room: Room = ROOM.writes) {
