@@ -1,3 +1,5 @@
+// By default, the client refuses an unknown option only if it is clearly a mistake, such as a misspelling.
+// RAFTKV_UNKNOWN_OPTIONS=refuse extends that to the doubtful cases, and =warn turns refusals into warnings.
 import { compare, connect, del, get, put } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { expect } from "chai";

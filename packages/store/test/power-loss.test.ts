@@ -1,3 +1,6 @@
+// `RecordingDisk` records a store's writes. Its `powerLoss(length, …)` returns what may survive a power loss after that
+// many events, and `layOut` makes a directory of those remains. A plain `close()` takes no checkpoint, so it stands for
+// a kill: the next opening rolls back to the last checkpoint, and counts that in `undoneChanges`.
 import { expect } from "chai";
 import { join } from "node:path";
 import type { Store } from "@raftkv/store";
@@ -223,6 +226,7 @@ async function applyWithCheckpoints(
   let release = (): void => undefined;
   while (store.applied.index < end) {
     const to = Math.min(end, store.applied.index + 1 + random.below(12));
+    // The store's first stamped entry waits for a checkpoint in progress, so holding that back would deadlock.
     if (needsStamps(store, operations, to)) release();
     await applyTo(store, operations, to);
     if (random.chance(0.2)) {

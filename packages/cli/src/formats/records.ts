@@ -48,7 +48,10 @@ export function* linePairs(text: string, warn: (text: string) => void): Generato
   }
 }
 
-/** Yields one record for each line, or the items of a single JSON list. */
+/**
+ * Yields one record for each line, or the items of a single JSON list. A list with `flags` is refused, because it is
+ * probably Consul's export, whose base64 values would be stored undecoded.
+ */
 function* recordsOf(text: string): Generator<Tree> {
   const whole = /^\s*\[/.test(text) ? parseJson(text) : null;
   if (whole?.kind === "list") {

@@ -133,6 +133,7 @@ describe("raftkv top --clients", () => {
       return { row, atMs, metrics: null, clients: { ok: true, value } } as unknown as NodeSample;
     };
     const long = "x".repeat(64);
+    // The new pid of n2 shows a restart, so its count begins at 0 again. The shop has made 20 + 30 writes in 2 s.
     const figures = clientFiguresOf(
       [sample("n1", 0, 1, { shop: 100, idle: 900 }), sample("n2", 0, 2, { shop: 10 })],
       [sample("n1", 2_000, 1, { shop: 120, idle: 900, [long]: 8 }), sample("n2", 2_000, 3, { shop: 30 })],

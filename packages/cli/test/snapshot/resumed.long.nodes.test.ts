@@ -46,6 +46,7 @@ describe("raftkv snapshot save, over connections that drop", () => {
     const cluster = await startCluster({ nodes: 1, settings: { maxSnapshotSaves: 1 } });
     const client = await cluster.connect();
     for (let key = 0; key < KEYS; key += 1) await client.put(`k${key}`, VALUE);
+    // The snapshot has about 40 MB, so it needs more than ten connections of 3.3 MB.
     const { address, requests } = await droppingProxy(cluster.endpoint("n1"), 3_300_000);
     const directory = temporaryDirectory();
     const file = join(directory, "saved");
@@ -65,6 +66,7 @@ describe("raftkv snapshot save, over connections that drop", () => {
     ])
       expect((await httpGet(cluster.endpoint("n1"), path)).body, path).to.contain("cannot resume");
 
+    // With `control`, a restore inspects the file, writes the store and reads it back. Each is a third of the progress.
     const shares: number[] = [];
     const { keys } = await restoreSnapshot({
       file,

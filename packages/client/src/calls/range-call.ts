@@ -51,6 +51,7 @@ export class RangeCall implements Call {
     return revision === 0 ? "range" : "linearizable";
   }
 
+  /** This flag concerns only writes. A read may be resent without it. */
   get isIdempotent(): boolean {
     return false;
   }

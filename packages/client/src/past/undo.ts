@@ -87,7 +87,8 @@ export interface UndoMode {
 
 /**
  * Checks all selected changes, and then reverts them in atomic steps. The cluster checks each key again as it writes
- * (F14). Unless the undo is partial, it stops at a conflict.
+ * (F14). Unless the undo is partial, it stops at a conflict. A revert also sends the "expired" keys, which the cluster
+ * deletes, because they would be gone by now without the reverted changes.
  */
 export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMode): Promise<UndoRun> {
   const { isDryRun, onProgress } = mode;

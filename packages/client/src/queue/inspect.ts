@@ -158,7 +158,10 @@ export async function readStatus(
   return heldByRate === undefined ? status : { ...status, heldByRate };
 }
 
-/** If every worker's rate limit is used up, returns the limit whose window ends first. */
+/**
+ * If every worker's rate limit is used up, returns the limit whose window ends first. A worker with a limit has a key
+ * under `quota` with the value "max/perMs", so fewer keys than workers mean that one has no limit.
+ */
 async function exhaustedRate(
   { client, layout }: QueueReader,
   workers: number,
@@ -179,7 +182,10 @@ async function exhaustedRate(
   return firstToEnd;
 }
 
-/** Returns the time since which the first waiting entry between two names is due, or Infinity if there is none. */
+/**
+ * Returns the time since which the first waiting entry between two names is due, or Infinity if there is none. An entry
+ * waits unless a key under `delay` blocks it, or a live "epoch" (a worker under one lease) has claimed it.
+ */
 async function firstReadyAtMs(
   { client, layout: { delay, due } }: QueueReader,
   claims: Claims,

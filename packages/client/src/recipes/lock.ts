@@ -98,6 +98,7 @@ async function waitForLock(client: RecipeClient, name: string, options: LockOpti
   );
 }
 
+/** `noteLeaseOptions` remembers the options object, so that a `put` which reuses it can warn that its key expires. */
 function candidacyFor(
   client: RecipeClient,
   name: string,

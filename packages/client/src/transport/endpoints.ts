@@ -91,6 +91,7 @@ export class Endpoints {
     endpoint.hasAnswered = true;
   }
 
+  /** Called when a connection ends on which the node has answered a request. A welcome alone resets no backoff. */
   succeeded(address: string): void {
     this.get(address).failures = 0;
   }

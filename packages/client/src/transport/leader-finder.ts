@@ -131,6 +131,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     );
   }
 
+  /** Dials the connections that are missing. */
   seek(): void {
     this.#pool.seek(this.#leader, this.#leaderConnection());
   }
@@ -148,6 +149,10 @@ export class LeaderFinder implements ConnectionPoolOwner {
     this.#adoptHint(reply.leader, connection);
   }
 
+  /**
+   * Handles a node's answer to the hello. A relayed connection is one that another member was asked to pass on to the
+   * leader, so the welcome says nothing about the node at the dialled address.
+   */
   opened(connection: Connection, welcome: Welcome): void {
     const refusal = this.otherClusters.refusalOf(welcome);
     if (refusal !== null) {

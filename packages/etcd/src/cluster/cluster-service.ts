@@ -1,3 +1,5 @@
+// Serves etcd's Cluster service by sending native requests to the leader. Their first two arguments are a request id,
+// which is ignored, and a deadline, which is left unset as 0.
 import { Op, memberChangeRequest, memberListRequest } from "@raftkv/protocol";
 import type { MemberInfo, MembersChange } from "@raftkv/protocol";
 import { asyncRoute } from "../api/caller.js";

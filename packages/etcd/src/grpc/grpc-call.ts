@@ -61,6 +61,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return headerValue(this.#head.fields, name);
   }
 
+  /** A call's only request is decoded in place if it arrives in one piece. Anything else is buffered for `pump`. */
   onData(bytes: Buffer, from: number, to: number, isEnd: boolean): void {
     const length = to - from - PREFIX_BYTES;
     const isWholeRequest =
@@ -87,6 +88,10 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     this.#grantWindow();
   }
 
+  /**
+   * Dispatches the buffered messages for as long as the call may. Once no whole message is left, it grants window for
+   * the next one, or handles the end of the request. A non-duplex call drops its buffer after its only message.
+   */
   pump(): void {
     const received = this.#received;
     if (received === null) return;
@@ -113,6 +118,7 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     return this.#writeBytes(bytes, true);
   }
 
+  /** Starts a response message of `bytes` bytes. The returned function sends a piece, and says whether more fit. */
   beginInPieces(bytes: number): (piece: Uint8Array) => boolean {
     const send = (piece: Uint8Array): boolean => this.isOver || this.#writeBytes(piece, false);
     const prefix = Buffer.alloc(PREFIX_BYTES);

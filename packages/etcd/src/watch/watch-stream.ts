@@ -111,6 +111,10 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     this.#sendCaughtUp();
   }
 
+  /**
+   * Takes a watch's next events from the node. New events are sent once their revision is complete, and historical ones
+   * are collected into batches.
+   */
   tell(number: number, events: readonly WatchEvent[], moreOfRevision: boolean): void {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
@@ -342,6 +346,7 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     });
   }
 
+  /** Sends the buffered history of each watch that has reached its `createdRevision`, or has no room for more. */
   #sendCaughtUp(): void {
     if (this.#catchingUp.size === 0) return;
     const { held } = this.#host;

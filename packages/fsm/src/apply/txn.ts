@@ -94,7 +94,10 @@ function tooManyKeysOfLease(
   return null;
 }
 
-/** Evaluates one transaction. Its writes collect in `view`, and the caller commits them only if `run` succeeds. */
+/**
+ * Evaluates one transaction. Its writes collect in `view`, and the caller commits them only if `run` succeeds. A
+ * `TxnOutcome` has no `kind`, so `"kind" in outcome` tests for a refusal.
+ */
 class TxnPlan {
   readonly view: TxnView;
   /** Once set, the whole transaction is refused. */

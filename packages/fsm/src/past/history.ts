@@ -9,7 +9,7 @@ const PAGE_VERSIONS = 20_000;
 
 /** The summary of one revision's changes within the queried range. */
 export interface Tally {
-  /** Any change of the revision, without its value. All of them have the same stamp. */
+  /** Any change of the revision, without its value. All of them have the same stamp, which gives time and author. */
   readonly change: Version;
   readonly keys: Uint8Array[];
   puts: number;
@@ -34,7 +34,8 @@ export async function tallyRevisions(
   for (const latest of page.versions) {
     const key = past.keyOf(latest);
     if (visited >= PAGE_VERSIONS) return { tallies: newest(byRevision, limit), next: key };
-    // Below the floor a key has only its live version, which is listed if it is old enough.
+    // `back` finds the key's last change up to a revision, which must not be below the compaction floor. Below the
+    // floor a key has only its live version, which is listed if it is old enough.
     let change = past.back(latest, isDeleted ? past.revision : Math.max(toRevision, past.floor));
     for (let changesLeft = limit; ;) {
       visited += 1;

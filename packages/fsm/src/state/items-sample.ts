@@ -83,7 +83,10 @@ export class ItemsSamples<One extends Item> {
     if (this.#open.size > 0) for (const item of items) this.changing(item);
   }
 
-  /** Snapshots the items. The caller must exhaust the generator or call its `return`. */
+  /**
+   * Snapshots the items. The caller must exhaust the generator, which releases the snapshot. Calling `return` does that
+   * only once the generator has started.
+   */
   take(items: Iterable<One>, sliceBytes: number): Generator<Uint8Array, void, void> {
     const sample = new ItemsSample(items, this.#write);
     this.#open.add(sample);

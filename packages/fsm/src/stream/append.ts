@@ -38,7 +38,8 @@ export function evaluateAppend(
     valueFrom: keyTo,
     valueTo: bytes,
   };
-  // `putNew` skips the lookup of the key's previous version. That is safe if no keys are stored beyond the tail.
+  // `putNew` skips the lookup of the key's previous version. That is safe if no keys are stored beyond the tail
+  // (`isBlankAhead`). Otherwise `appendsUntilLook` counts down to the next check of whether such keys are gone.
   const revision = stream.isBlankAhead ? batch.putNew(put) : batch.putPlaced(put, 0);
   if (!stream.isBlankAhead) stream.appendsUntilLook -= 1;
   advance(stream, head.timestampMs, positionAfter(head, records), streams);

@@ -74,6 +74,7 @@ describe("leaseKeepAlive with authentication (A4)", () => {
     expect(await renew(0, lease)).to.equal("PERMISSION_DENIED");
     await log.apply(put("a", "without a lease"), { user: MEMBER_USER });
     expect(await renew(0, lease)).to.equal("leaseKeepAlive");
+    // A permission replaces an earlier one on the same range, so bob may no longer write.
     await allow("read", range("b", "c"));
     expect(await renew(0, lease)).to.equal("PERMISSION_DENIED");
   });

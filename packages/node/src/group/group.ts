@@ -227,7 +227,10 @@ export class Group {
     this.#step(() => raft.step({ kind: "receive", message }, nowMicros));
   }
 
-  /** Handles a non-Raft message: snapshot data (R23), a state hash, a survey (R29) or a clock reading (F11). */
+  /**
+   * Handles a non-Raft message: a state hash, a clock reading (F11), which has `sentMs`, a survey (R29), which has
+   * `round`, or snapshot data (R23).
+   */
   dataMessage(from: ServerId, message: Exclude<DataMessage, VitalsMessage>): void {
     if (message.kind === "stateHash") this.data?.hashChecks.received(from, message);
     else if (this.#stopped) return;

@@ -135,6 +135,7 @@ export class NativeDispatcher {
     this.#reads.disconnected(requester);
   }
 
+  /** The outcome goes to `origin`, which is the requester, or a wrapper that warns it of outdated stream records. */
   #write(request: WriteRequest, session: SessionPlace | null, requester: Requester): void {
     const command = commandOf(request);
     const refusal = this.#refusalOf(request, command, session);

@@ -55,6 +55,7 @@ export interface ConnectionOptions {
   readonly ledger: LoadLedger;
   readonly timings: Timings;
   readonly serving: () => ServingGroup | null;
+  /** Explains why `serving` returns null. */
   readonly whyNot: () => string;
   readonly isBehind: (unsentBytes: number) => boolean;
 }
@@ -101,6 +102,7 @@ export class Connection implements ServiceConnection {
   readonly #options: ConnectionOptions;
   readonly #client: ClientState;
   readonly #login: Login;
+  /** The client's address and name, by which the history and the load figures know it. */
   readonly #label: string;
   readonly #meter: Meter;
 
@@ -129,7 +131,8 @@ export class Connection implements ServiceConnection {
     const call = new WriteCall(command, {
       caller,
       user: this.#userNumber,
-      // The label is dropped on the way if the leader or the log cannot take it yet (F10).
+      // A node that cannot look the client up sends the label itself, which is the last argument. The label is dropped
+      // on the way if the leader or the log cannot take it yet (F10).
       client: clientOf(command, this.#label, this.#options.serving(), this.#label),
       expiresAtMs: expiryOf(deadlineMs, this.#options, beganMs),
       answer: authority.enabled ? this.#audited(answer) : answer,

@@ -161,6 +161,7 @@ describe("a cluster whose disks are full (W12)", () => {
       await Promise.all(
         Array.from({ length: 1_200 }, (_, at) => client.put(keyOf(at), "", { timeoutMs: 9_000 })),
       );
+      // This is just short of the reserve plus one segment. It has room for the history of 600 deletions, not of 1,200.
       disk.freeBytes = 1.0625 * MIB - 4096;
       await until("it is full", async () => (await cluster.leader()).diskFull);
       const remove = (keys: string | { prefix: string }) =>
@@ -171,6 +172,7 @@ describe("a cluster whose disks are full (W12)", () => {
       );
       expect([first, single]).to.deep.equal([600, 0]);
       expect(second).to.include("fewer keys");
+      // The first delete's estimated size counts against the free space, and that charge halves every two seconds.
       await pause(5_000);
       expect(await remove({ prefix: "k1" })).to.equal(600);
       disk.freeBytes = disk.totalBytes;

@@ -129,6 +129,7 @@ describe("log formats in a rolling upgrade", () => {
       // Stop n1 last so that it has the longest log. A new leader's first entry may not reach a node that is stopping.
       await nodes.stop("n2");
       await nodes.stop("n1");
+      // A hash check needs log format 2. Only n1 is upgraded, and it sends the entry to n2 once it leads.
       const hashCheck = new Uint8Array(encodedSize({ kind: "hashCheck" }, NO_SESSION));
       encodeInto({ kind: "hashCheck" }, NO_SESSION, 0, hashCheck, 0);
       await appendTo("n1", [...hashCheck]);

@@ -1,3 +1,5 @@
+// `KeptBytes` limits the memory of all pending requests and watches. One client's account may use half of that limit,
+// and a request of up to 1 KiB is not counted. `keep` returns a refusal, or null if the request fits.
 import { metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";
 import { DEFAULT_LIMITS, decodeClientFrame, encodeRequests, getRequest, putRequest } from "@raftkv/protocol";

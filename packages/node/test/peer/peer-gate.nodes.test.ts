@@ -198,6 +198,7 @@ describe("the peer address (R25, C6)", () => {
 
   // This test ends n1, so it comes last.
   it("fails with OLDER_COPY on a member's evidence of lost data, but not on a stranger's (R27)", async () => {
+    // A floor is a term and index that a server is known to have synced. This one is far beyond the log of n1.
     const floors = [{ serverId: status.serverId, term: 1e6, index: 1e6 }];
     expect(await refusalOf({ ...honest(), clusterId: "0".repeat(32), floors })).to.equal("WRONG_CLUSTER");
     expect((await nodes.status("n1")).failure).to.equal(null);

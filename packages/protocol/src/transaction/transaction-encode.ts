@@ -63,7 +63,10 @@ export function txnOperations([compares, then, otherwise]: readonly unknown[]): 
   return operations;
 }
 
-/** Returns whether an encoded operation, or one nested in it, needs protocol version 3. */
+/**
+ * Returns whether an encoded operation, or one nested in it, needs protocol version 3. Increments and appends do, and
+ * so does a put or get with `extra`, which follows its 5 or 10 plain fields.
+ */
 export function isOfVersion3(op: readonly unknown[]): boolean {
   if (op[0] === Op.txn)
     return (op.slice(2) as (readonly unknown[])[][]).some((ops) => ops.some(isOfVersion3));

@@ -53,7 +53,10 @@ export class EntrySizes {
     return bytes;
   }
 
-  /** Returns the end of the longest prefix of [from, to) that fits in `bytesMax`, but at least `from + 1`. */
+  /**
+   * Returns the end of the longest prefix of [from, to) that fits in `bytesMax`, but at least `from + 1`. `to` must be
+   * the end of the log, because the search among the approximate sizes ignores it.
+   */
   endWithin(from: number, to: number, bytesMax: number): number {
     let end = from;
     let bytes = 0;

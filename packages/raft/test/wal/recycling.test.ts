@@ -163,6 +163,7 @@ describe("recycled segments (W13)", () => {
     const coin = (): boolean => pick(1024) < 512;
     const crashes: [SimulatedDisk, number][] = [];
     let acknowledged = 60;
+    // This hook runs before every disk operation. It fails none, and only crashes a copy of the disk.
     disk.fault = () => {
       const after = disk.clone();
       after.powerLoss({ sector: coin, size: coin, name: coin });

@@ -143,7 +143,8 @@ export class KeyValueList {
 
   /**
    * Returns true if the entry may point into its read buffer instead of being copied. The read buffers that the list
-   * keeps alive may total at most READ_BYTES_FREE plus twice the bytes that its entries use (C7).
+   * keeps alive may total at most READ_BYTES_FREE plus twice the bytes that its entries use (C7). A negative
+   * `valueFrom` means that the value is stored elsewhere, and a key alone is not worth the buffer.
    */
   #tryRetain({ bytes, header, keyFrom, to }: ScannedKey): boolean {
     if (!this.#takesAll || header.valueFrom < 0) return false;

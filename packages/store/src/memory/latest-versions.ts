@@ -56,10 +56,14 @@ export class LatestVersions {
   readonly #memtables: Memtables;
   /** Versions that were preloaded for the next log entry. They are kept until `release`. */
   readonly #preloaded = new Map<string, Version>();
+  /**
+   * The index works like a cursor: its `modRevision`, `slot`, `readInto` and `set` refer to the key of its last `find`.
+   * Its `lostRevision` shows whether it has evicted an unflushed version.
+   */
   readonly #index: HeaderIndex;
   readonly #slabs: ValueSlabs;
   readonly #entry = new Entry();
-  /** The result of `lookUpBefore`. */
+  /** The result of `lookUpBefore`. Its `version` is 0 if the key is deleted or has never existed. */
   readonly before = new Predecessor();
   readonly #header = new Predecessor();
   /** The key's slot in the active memtable, for the next `add` to reuse. Null if the key has none. */

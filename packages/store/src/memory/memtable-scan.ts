@@ -26,6 +26,7 @@ export class MemtableScan {
   /** The scan whose key comes next, or null at the end. Among scans at the same key, it is the earliest in `#scans`. */
   #current: SingleScan | null = null;
 
+  /** `lend` keeps the memtables' memory from ever being reused, so a scan stays valid and needs no closing. */
   constructor(memtables: readonly Memtable[], keys: Keys, order: Order) {
     for (const { changes } of memtables) changes.lend();
     this.#scans = memtables

@@ -29,7 +29,8 @@ interface Pruning {
 
 /**
  * Counts the table's entries that are not hidden, and adds them to `writer` if there is one. Returns null if they
- * exceed `bytesMax`, or if the pruning was stopped.
+ * exceed `bytesMax`, or if the pruning was stopped. Of several cursors at one key, the merge shows the one with the
+ * lowest `rank`. This table has the highest, so its cursor is current only at keys that no newer table has.
  */
 async function countSurvivors(pruning: Pruning, writer: TableWriter | null): Promise<number | null> {
   const { bytesMax, hidesNothing, isStopped, newer, table } = pruning;

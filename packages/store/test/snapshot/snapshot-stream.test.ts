@@ -301,6 +301,7 @@ describe("A snapshot stream (S10)", () => {
       expect(writer.complete).to.equal(true);
     });
 
+    // The head comes from a snapshot one entry later. The no-ops only fill the places of the 400 applied entries.
     it("the final checksum reveals a chunk that came from another stream", async () => {
       await applyTo(
         source,

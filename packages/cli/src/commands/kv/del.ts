@@ -69,7 +69,10 @@ async function del(context: Context, argv: DelArguments): Promise<ExitCode> {
   return EXIT.done;
 }
 
-/** Returns the undo command. A deletion in steps has several revisions, so it is selected by keys, author and time. */
+/**
+ * Returns the undo command. A deletion in steps has several revisions, so it is selected by keys, author and time. The
+ * author's name is shortened, because the cluster keeps only its first 64 bytes.
+ */
 function undoOf(
   context: Context,
   argv: DelArguments,

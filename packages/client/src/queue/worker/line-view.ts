@@ -95,7 +95,7 @@ export class LineView {
     return taken;
   }
 
-  /** Takes the entries that a new claim lists out of the view. */
+  /** Takes the entries of a new claim out of the view. A claim lists each by its "version": its name and revision. */
   claimed({ versions }: Claim): void {
     if (this.#free.length === 0) return;
     for (const version of versions) {

@@ -71,7 +71,10 @@ export class Recorder {
     );
   }
 
-  /** Moves the start of the recorded period to `oldestSnapshot`. Returns whether older objects may be deleted. */
+  /**
+   * Moves the start of the recorded period to `oldestSnapshot`, and returns whether older objects may be deleted. The
+   * caller chose that snapshot for the retention `keepMs`, so the answer is no if the retention has grown since.
+   */
   async release(oldestSnapshot: Stored, keepMs: number): Promise<boolean> {
     const recordAtStart = this.record;
     if (this.keepMs > keepMs) return false;
@@ -99,8 +102,8 @@ export class Recorder {
     };
     // The end of what this leader has uploaded counts as progress only if it is in the recorded location.
     const { index = 0, revision = 0 } = (record.location === this.own.location && view.end) || {};
-    // This update is itself a log entry that gets uploaded, so even an idle cluster writes to its backup every
-    // `rareMs`.
+    // Progress is entered every `slowMs` (a minute by default) while keys change, and otherwise every `rareMs` (an
+    // hour). This update is itself a log entry that gets uploaded, so even an idle cluster writes to its backup.
     const periodMs = revision > record.revision ? slowMs : rareMs;
     if (index <= record.index || nowMs - this.#lastProgressMs < periodMs) return record;
     this.#lastProgressMs = nowMs;

@@ -23,6 +23,7 @@ export interface LogCompactionOptions {
   readonly log: LogWriter;
   readonly policy: LogCompactionPolicy;
   readonly isWitness: boolean;
+  /** Returns whether the disk has space to spare. It does not refer to the spare segments. */
   readonly hasSpare: () => boolean;
   readonly isFull: () => boolean;
   /** Returns whether a member's disk is too full for the log, so that only a snapshot can free space there (W15). */

@@ -56,6 +56,7 @@ export function answer(
   return put(target, conditions, access);
 }
 
+/** `target.allow` refuses every query parameter that it is not given. A GET with `prefix` goes to `list` instead. */
 function get(target: Target, { match, noneMatch }: Preconditions, access: Access): Promise<Reply> {
   target.allow("prefix");
   return access.read(singleKey(target.key), false, ({ store }) => {

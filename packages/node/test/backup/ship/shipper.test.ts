@@ -108,6 +108,7 @@ describe("Shipper", () => {
     folder.neighbours = async () => ["other"];
     expect(await codeOf(adopt(0))).to.equal("BACKUP_EXISTS");
     expect(await adopt(7)).to.equal(true);
+    // A nonzero `leaseBase` marks a cluster that continues another's data, such as a restored one (F12).
     machine.settings.leaseBase = 1;
     expect(await adopt(0)).to.equal(true);
   });
@@ -158,6 +159,7 @@ describe("Shipper", () => {
   it("gives a reason for a new snapshot exactly when one of its conditions is met", () => {
     const { shipper } = leader();
     const much = 256 * 1024 * 1024;
+    // Each default is just short of being a reason. The final 3 says that damage makes earlier snapshots unusable.
     const why = (view: object, snapshot = {}, keepMs = 7 * DAY_MS) =>
       shipper.whySnapshot(
         {

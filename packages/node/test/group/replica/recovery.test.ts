@@ -90,6 +90,7 @@ describe("recover, at the first start of a restored founder (F10)", () => {
           clusterId: "c".repeat(32),
           restored: { index: 9, term: 2, source: "backup" },
         });
+        // The second founder's id is `N1`. The log begins after index 9, so its exclusive end is 10 while it is empty.
         const restart = await recover(GROUP, log, record, logIndex(9), (id) => (id === N1 ? format : null));
         expect(restart.entries.to).to.equal(10 + entries);
       } finally {

@@ -97,6 +97,7 @@ describe("Watches (F6)", () => {
     checkFrames(1, store.all);
   });
 
+  // A hundred watches of 60,000 changes exceed the 4 million matches of one pass, so the store must be read twice.
   itLong("does not match a huge transaction against all lagging watches in one pass (C7)", async () => {
     let unsentBytes = 0;
     Object.defineProperty(sink, "unsentBytes", { get: () => unsentBytes });
