@@ -1,3 +1,5 @@
+// `call` sends a request as the console's page does. For "records", a `before` of 0 selects the newest page, and
+// `known` is the `state` of an earlier reply. A job's `data.of` is the size of its whole JSON text.
 import { PATIENT, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { startConsole } from "./support/browser.js";

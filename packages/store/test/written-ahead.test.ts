@@ -59,6 +59,7 @@ async function expectBefore(store: Store, model: Model, index: number): Promise<
 describe("Store.writeAhead", () => {
   afterEach(removeDirectories);
 
+  // The log has 201 ordinary entries. Entry 202 is written ahead, and stops halfway until the reads have been checked.
   it("S5: hides the changes until beginEntry, and checkpoints and snapshots wait for all of them", async () => {
     await withSeeds(byTier(1, 6), async (random) => {
       const before: Operation[] = [

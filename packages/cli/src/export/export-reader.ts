@@ -99,6 +99,7 @@ export class ExportReader {
     return line;
   }
 
+  /** Checks the end line. Its `leftOut` is the number of keys that the header counted but the export then skipped. */
   #end(line: FurtherCounts & { readonly keys: number }, number: number): void {
     this.isEnded = true;
     this.total -= line.leftOut;

@@ -1,3 +1,5 @@
+// A second raftkv cluster, which serves etcd's API, stands in for etcd. A "follower" is the process of `import
+// --follow`. A command's `said` is its output, and `end` its exit code.
 import type { Client } from "@raftkv/client";
 import { etcdApi } from "@raftkv/etcd";
 import { until } from "@raftkv/kit";

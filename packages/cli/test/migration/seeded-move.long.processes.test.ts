@@ -1,3 +1,5 @@
+// `launch` starts an import that follows etcd, called `program`. Its `close` is a SIGKILL, `said` is its output, and
+// `end` is its exit code, or null while it runs. `server` is the etcd process.
 import { setTimeout as delay } from "node:timers/promises";
 import { KV, Lease } from "@raftkv/etcd";
 import { Random, closeWithTest, seed, until } from "@raftkv/kit";

@@ -175,6 +175,7 @@ export class Consumer {
     return to;
   }
 
+  /** Runs the handler. If that outlasts `takeOverMs`, the lease is released, so that another copy can take over. */
   async #handle(record: StreamRecord, tx: Attempt): Promise<void> {
     const { handler, takeOverMs } = this.#config;
     await this.#claim.pace();

@@ -23,7 +23,7 @@ export interface Applied<Value> {
 
 const UTF8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
-/** The keys and decoded values that a mirror holds. */
+/** The keys and decoded values that a mirror holds. The keys that store a stream's records (chunks) are left out. */
 export class Contents<Value> {
   readonly values = new Map<string, Value>();
   /**

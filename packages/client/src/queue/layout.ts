@@ -99,6 +99,7 @@ export function isEntryName(text: string): boolean {
   return ENTRY.test(text);
 }
 
+/** Reads the due time from an entry's name, which may begin with the priority `high/` or `low/`. */
 export function dueMsOf(name: string): number {
   const start = name.indexOf("/") + 1;
   return Number(name.slice(start, start + DUE_DIGITS)) || 0;

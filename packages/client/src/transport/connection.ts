@@ -41,6 +41,8 @@ import { WebSocket, closeSocket, openSocket } from "./web-socket.js";
  * - logging in, if that is needed, while `#deferredFrames` is set;
  * - open (`isOpen`);
  * - ended (`#ended`), which can follow any other phase.
+ *
+ * `keepSocketsGoing` matters only if a test fakes `process.nextTick`, which would otherwise stall the socket.
  */
 export class Connection {
   readonly address: string;
@@ -232,7 +234,10 @@ export class Connection {
     });
   }
 
-  /** Whether the node supports logins. An older node has no users, and would close the connection on a login. */
+  /**
+   * Whether the node supports logins. An older node has no users, and would close the connection on a login. Logins
+   * came in the same protocol version as streams.
+   */
   get supportsLogin(): boolean {
     return this.welcome !== null && this.welcome.version >= VERSION_OF_STREAMS;
   }

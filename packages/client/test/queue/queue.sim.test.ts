@@ -1,3 +1,5 @@
+// `reaches(jobs, counts)` waits for these counts, with all others 0, so `reaches(jobs)` waits for an empty queue. The
+// "driver" is the simulated machine of the clients, and `QUIET` silences a worker's error reports.
 import type { Client, Job, Queue, RaftKvError, Schema } from "@raftkv/client";
 import { itLong, until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";

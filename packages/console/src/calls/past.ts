@@ -47,6 +47,9 @@ const deletions = defineCall({
 /**
  * Checks or reverts one batch of keys, so that the browser can show progress. Keys that cannot be reverted are skipped,
  * because the user has already seen them in the dry run.
+ *
+ * A query with `revision` 0 reverts a period, and any other undoes that one revision. `rest` has the changes that could
+ * be reverted but were not, as in a dry run.
  */
 async function takeBack(user: ConsoleUser, query: UndoQuery, writes: number) {
   const needs = query.revision === 0 ? query.range : "login";

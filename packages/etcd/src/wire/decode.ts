@@ -22,6 +22,7 @@ class Reader {
   readonly #bytes: Buffer;
   readonly #limits: DecodeLimits;
   #at = 0;
+  /** The number of nested messages and list elements so far. */
   #parts = 0;
   #high = 0;
 
@@ -86,6 +87,7 @@ class Reader {
     return isBytes ? this.#bytes.subarray(from, to) : this.#bytes.toString("utf8", from, to);
   }
 
+  /** Joins `low` with the upper half that `#varint` left in `#high`. Beyond 2^53, only ids stay exact. */
   #integer({ kind }: Field, low: number): boolean | Id {
     const high = this.#high;
     if (kind === "bool") return low !== 0 || high !== 0;

@@ -1,3 +1,5 @@
+// The catalog is a list of routes, each of which assigns a key range to a Raft group. A change lists all routes, and
+// gives a new one the id 0.
 import type { KeyRange, RouteChange } from "@raftkv/protocol/model";
 import { compareBytes } from "../bytes/bytes.js";
 import type { Catalog, Route } from "./catalog.js";

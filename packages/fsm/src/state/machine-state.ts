@@ -40,6 +40,7 @@ export class MachineState {
   readonly leaseIds = new LeaseIds();
   readonly streams = new Streams();
   readonly users = new Users();
+  /** `calendar` maps the current log time to a date, and `origins` keeps the earlier mappings, to date old changes. */
   readonly calendar = new Calendar();
   readonly origins = new Origins();
   readonly authors = new Authors();
@@ -115,7 +116,7 @@ export class MachineState {
     if (begins(PERMISSIONS_FORMAT)) this.users.joinAllKeys();
   }
 
-  /** Whether changes get stamps (F16). */
+  /** Whether each change stores its time and its author, which together are called its stamp (F16). */
   get hasStamps(): boolean {
     return this.settings.logFormat >= STAMPS_FORMAT;
   }

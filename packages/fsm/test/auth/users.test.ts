@@ -1,3 +1,5 @@
+// `root`, `ann` and `bob` are user numbers, by which a log entry names its user. A `place` is a session and a sequence
+// number in it, so a second command at the same place counts as a retry of the first.
 import { expect } from "chai";
 import type { Command, UsersChange } from "@raftkv/fsm";
 import { TestLog } from "../support/log.js";

@@ -28,6 +28,7 @@ type Host = Pick<ClientAddress, "limits" | "monitored" | "received" | "throttle"
 /** Reads HTTP request bodies within the limits that the node applies to every client's frames (C5, C7). */
 export class RequestBodies {
   readonly #host: Host;
+  /** The bodies that are still arriving. Once a body is complete, its caller must account for its memory. */
   readonly #bySender = new Map<string, Set<Body>>();
 
   constructor(host: Host) {

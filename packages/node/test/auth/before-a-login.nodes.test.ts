@@ -21,6 +21,7 @@ describe("a member with authentication on, before a login", () => {
   let cluster: ServiceNodes;
   const endpoint = (): string => cluster.nodes.endpoint("n1");
 
+  /** Changes the users with n1's own, unrestricted login. All nodes run, so `start` only waits until they settle. */
   async function change(...changes: AuthChange[]): Promise<void> {
     const asMember = cluster.connect("n1").as(cluster.node("n1").auth.own);
     for (const wanted of changes)
@@ -66,6 +67,7 @@ describe("a member with authentication on, before a login", () => {
     const ticket = (reply.op === Op.login && reply.ticket) || "";
     await until("a leader has confirmed n1's users", async () => (await greetWith(ticket))[0] || null);
     expect(await greetWith(ticket)).to.deep.equal([true, "ok"]);
+    // The first 12 bytes are the user and the expiry, so this erases only the signature.
     const forged = Buffer.from(ticket, "base64url").fill(0, 12).toString("base64url");
     expect(await greetWith(forged)).to.deep.equal([false, "UNAUTHENTICATED"]);
     await change({ kind: "userPassword", name: "app", password: Buffer.from("another") });

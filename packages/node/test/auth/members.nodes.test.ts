@@ -1,3 +1,5 @@
+// The user "app" may use only the keys under "d/" (`DATA`), and `auth.own` is a node's own, unrestricted login. While
+// all nodes run, `nodes.start()` only waits for the cluster to settle.
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";

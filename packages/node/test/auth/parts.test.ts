@@ -90,6 +90,7 @@ describe("password checks (A7)", () => {
     expect(answers.at(-1)).to.include({ code: "OVERLOADED" });
   });
 
+  // `add` returns the item that it has evicted.
   it("evict from the longest queue when full, and treat an IPv6 /64 as one address", () => {
     const queue = new FairQueue<{ address: string; name: string }>(3);
     for (const host of ["1", "2", "3"]) queue.add({ address: `2001:db8::${host}`, name: "x" });
@@ -105,6 +106,7 @@ describe("password checks (A7)", () => {
 });
 
 describe("a ticket (A5)", () => {
+  // A ticket has 44 bytes. "c" and "d" are cluster ids, and the last argument is the expiry or the current time.
   it("is valid only before its expiry, in its own cluster, and with every bit intact", () => {
     const ticket = issueTicket(ANN, "c", 1_000);
     expect(userOfTicket(ticket, USERS, "c", 999)).to.equal(ANN);
@@ -221,6 +223,7 @@ describe("a wrong password at a member without a leader (A5)", () => {
       leader: null as object | null,
       read: ({ granted }: { granted: () => void }) => granted(),
     };
+    // The password check looks the user up, so this stub makes the leader appear in the middle of the check.
     const named = (name: string): User | null => {
       group.leader = {};
       void authority.catchUp();

@@ -88,6 +88,7 @@ describe("a password", () => {
     expect(await logIn("current", bytes("caf\xe9"), replaced)).to.include({ passed: false });
   });
 
+  // The work is scrypt's N * r * p for a new hash of cost 2. The user "certified" has no password.
   it("costs the same when it is wrong, whether the user's hash is old, new or missing (A7)", async () => {
     const logIn = usersWith({ old: oldHash(bytes("a")), current: newHash(bytes("b")), certified: "" });
     for (const name of ["old", "current", "certified", "unknown"])

@@ -115,6 +115,7 @@ describe("a cluster whose backup location is unavailable", () => {
       });
     });
 
+  // The name "" is the location's root, which an empty node lists to look for a backup.
   it("replaces a wiped member while its listing hangs, and resumes the backup under it (B5, B10)", () =>
     simulate({ settings: { ...SHORT_PERIODS, auto: true, replaceAfterMs: 1_000 } }, async (cluster) => {
       const { bucket } = cluster.backup;

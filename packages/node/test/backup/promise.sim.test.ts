@@ -3,6 +3,10 @@
 // accepts it. `finds` waits until a member has exactly the given findings.
 //
 // The key file /other.key has a new key, and /both.key has that key followed by the usual one.
+//
+// The finding "key" is about a member's key file, and "strayKey" means that a leader has encrypted with another key
+// than the recorded one. In the bucket, snapshots/ has the manifests and parts/ their data. A member that `partsOf`
+// limits to log format 8 stands for a release without the record, and `partsOf.clear()` upgrades it at its restart.
 import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";

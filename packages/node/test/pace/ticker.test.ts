@@ -10,6 +10,7 @@ function taken(clock: TickClock, times: readonly number[]): number[] {
 }
 
 // The arguments of `TickClock` are the tick's length, the election timeout and the start time, in milliseconds.
+// A late call gets the ticks that were planned (1 by default), and at most 20 ms of further ticks.
 describe("TickClock", () => {
   it("yields one tick per tickMs in total, even if every call is a little late", () => {
     const clock = new TickClock(10, 500, 1_000);
@@ -39,6 +40,7 @@ describe("TickClock", () => {
 describe("a node that sleeps through ticks", () => {
   const pace = { tickMs: 10, heartbeatMs: 50, electionTimeoutMs: 500, napTicks: 5 };
   const follower = { role: "follower", leader: "n1", electionElapsedTicks: 0, electionTimeoutTicks: 60 };
+  /** Returns how many ticks a node may sleep: `napTicks` as a leader, and up to three times that as a follower. */
   const idleTicks = (status: object): number =>
     idleTicksOf({ transfer: null, configuration: {}, progress: [], ...status } as never, pace, {
       msOf: () => 0,

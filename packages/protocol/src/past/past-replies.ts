@@ -1,3 +1,5 @@
+// These replies are about history and undo (see model.ts). `hasFolded` means that keys of queues or locks were left
+// out. A change with `last` is a "run", which stands for all changes of its key from `revision` to `last`.
 import { ProtocolError } from "../errors.js";
 import type {
   Author,

@@ -17,7 +17,11 @@ export function broadcastHeartbeats(state: RaftState): void {
   sendHeartbeats(state, state.progress.keys());
 }
 
-/** Sends heartbeats to some members, without resetting the heartbeat timer. */
+/**
+ * Sends heartbeats to some members, without resetting the heartbeat timer. `dataDurableIndex` tells a witness how far
+ * all data members have stored the log, and so how far it may compact. A follower that echoes a nonzero `sentMicros`
+ * promises to honor the leader's lease (R19).
+ */
 export function sendHeartbeats(state: RaftState, peers: Iterable<ServerId>): void {
   const { options, outbox, progress } = state;
   const dataDurableIndex = leastDataDurable(state);

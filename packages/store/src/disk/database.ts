@@ -39,6 +39,9 @@ export interface LevelDatabase extends Records {
 /**
  * LevelDB and the sorted tables combined. The tables hold each key's latest version, in records whose keys start with
  * `L`. A batch must not mix these `L` records with other records.
+ *
+ * LevelDB holds the history, whose records are called changes. A "pack" is one LevelDB record with changes of up to
+ * eight revisions (change-packs.ts).
  */
 export interface Database extends Records {
   readonly upkeep?: Pick<LevelUpkeep, "isDue" | "rewrite" | "step">;

@@ -10,7 +10,10 @@ import { overlapping } from "./level-tables.js";
 import type { Runs } from "./level-tables.js";
 import { uncompressed } from "./snappy.js";
 
-/** Reads single records from LevelDB's table files, without LevelDB. */
+/**
+ * Reads single records from LevelDB's table files, without LevelDB. A "run" is a series of tables that do not overlap.
+ * Newer runs come first, so the first entry found for a key decides.
+ */
 export class TableReads {
   readonly #location: string;
   readonly #indexBytesMax: number;
@@ -40,6 +43,7 @@ export class TableReads {
     return undefined;
   }
 
+  /** Returns the block that may have the key. `seek` gives 0 for a match, and less if all entries precede the key. */
   #blockOf(table: LevelTable, key: Buffer): Buffer | null {
     const index = this.#indexes.get(table.number) ?? this.#readIndex(table);
     if (this.#entry.seek(index, key) < 0) return null;

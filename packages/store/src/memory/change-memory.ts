@@ -50,7 +50,10 @@ export class ChangeMemory {
     this.#location = location;
   }
 
-  /** Appends a change and returns its address. For a deletion, the value in `put` is empty. */
+  /**
+   * Appends a change and returns its address. For a deletion, the value in `put` is empty. The record's header is built
+   * from `before` (the key's previous version), `next`, and `marks` (the checkpoints that a crash could roll back to).
+   */
   append(put: PlacedPut, before: Predecessor, next: NextVersion, marks: CheckpointMarks): number {
     const { keySource, keyFrom, keyTo, valueSource, valueFrom, valueTo } = put;
     const valueBytes = valueTo - valueFrom;

@@ -189,6 +189,6 @@ export class SortedSlots {
   }
 }
 
-/** Reusable key locations for comparisons. */
+/** Reusable key locations for comparisons. A located key is bytes[keyFrom, headerFrom). */
 const A = new MutableKeyRef();
 const B = new MutableKeyRef();

@@ -36,7 +36,9 @@ export class History {
     return version;
   }
 
-  /** Returns the key's change at `revision`. @throws {StoreCorruptError} it is missing. */
+  /**
+   * Returns the key's change at `revision`. `name` is the key as Latin-1. @throws {StoreCorruptError} it is missing.
+   */
   change(name: string, key: Buffer, revision: number): Version {
     const unwritten = revision > this.#queue.writtenRevision ? this.#memtables.change(key, revision) : null;
     return unwritten ?? readChange(this.#database, name, key, revision);

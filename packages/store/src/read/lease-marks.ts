@@ -56,6 +56,7 @@ export async function listLeaseMarks(
       const records = await iterator.nextv(Math.min(MARKS_PER_TURN, maxKeys + 1));
       if (records.length === 0) return { marks, more: false };
       for (const [recordKey] of records) {
+        // A mark's key has the lease where a change's key has the revision, so the same function reads both.
         const [lease, key] = [revisionOfChange(recordKey), userKeyOf(recordKey)];
         // A mark counts only if the key's version at `revision` has that lease.
         const header = source.latest.indexedHeader(key);

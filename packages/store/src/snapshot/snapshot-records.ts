@@ -1,3 +1,5 @@
+// A snapshot has three sources. LevelDB has the lease index (`ATTACHED`) and the history (`CHANGE`). The sorted tables
+// and the memtables have each key's latest version (`LATEST`).
 import type { Database, DatabaseIterator, LatestRecords } from "../disk/database.js";
 import type { EmptyRevisions } from "../check/empty-revisions.js";
 import { RecordsAudit } from "../check/records-audit.js";
@@ -41,7 +43,7 @@ export interface SnapshotSource {
   readonly inlineValueBytesMax: number;
   readonly emptyRevisions: EmptyRevisions;
   readonly position: Position;
-  /** If this is false, the stamps are left out, so that earlier releases can read the snapshot (S17). */
+  /** If false, each change's time and author (its stamp) are left out, so that earlier releases can read it (S17). */
   readonly isStamped: boolean;
 }
 

@@ -38,6 +38,7 @@ export async function receiveSnapshot(
 interface Target {
   readonly directory: string;
   readonly database: Database;
+  /** The number of the new database directory. */
   readonly generation: number;
   readonly disk: StoreDisk;
 }
@@ -49,6 +50,7 @@ interface Target {
 export class SnapshotWriter {
   readonly #target: Target;
   readonly #check = new SnapshotCheck();
+  /** It holds one change back until its revision is complete. `pause` keeps that change for the next chunk. */
   #copiedChanges: CopiedChanges | null = null;
   #closed = false;
 

@@ -1,3 +1,5 @@
+// The reader keeps a list of LevelDB's tables. `forget` drops the list, and the next miss renews it in the background,
+// so the tests poll. A miss is harmless, because the store then asks LevelDB.
 import { readdirSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -69,6 +71,7 @@ describe("UnmappedReads, which reads single changes directly from LevelDB's tabl
       await level.close();
       for (const name of readdirSync(location))
         if (name.endsWith(".ldb")) truncateSync(join(location, name), 10);
+      // A few changes may still be found in the block that was read last.
       expect(all((key) => reads.change(key)).filter(Boolean).length).to.be.below(10);
       await reads.forget();
     }),

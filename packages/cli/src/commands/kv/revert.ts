@@ -137,6 +137,7 @@ async function revert(context: Context, argv: RevertArguments): Promise<ExitCode
       ...(keepUndos ? ["--keep-undos"] : []),
       ...(argv.partial ? ["--partial"] : []),
     ]);
+  // The history keeps at most 64 bytes of a client's name, and this name is compared with those.
   const ownName = ownClientName(context).slice(0, 64);
   // `sendRevert` sets these four. The resume file records the period, so that a later run can continue this one.
   // `interruptedRun` is what an earlier run has left in that file, if anything. `revision` is the cluster's revision

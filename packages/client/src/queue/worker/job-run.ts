@@ -180,6 +180,7 @@ export class JobRun implements Controls {
     clearTimeout(this.#timer);
   }
 
+  /** Runs the handler in a transaction. A handler may block timers, so `keepUp` sends due lease renewals around it. */
   #handle(data: Uint8Array): Promise<unknown> {
     const { context, handler, renewals, schema, signal } = this.#epoch;
     const call = (tx: Attempt): unknown => {

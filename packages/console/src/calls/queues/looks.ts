@@ -99,6 +99,7 @@ function jsonOf(value: unknown, bytesMax: number) {
   return value === undefined ? null : headOf(Buffer.from(JSON.stringify(value)), bytesMax);
 }
 
+/** Returns the first `bytesMax` bytes, and in `of` the size of the whole. */
 function headOf(all: Uint8Array, bytesMax: number): { bytes: string; of: number } {
   return { bytes: byteString(all.subarray(0, bytesMax)), of: all.length };
 }

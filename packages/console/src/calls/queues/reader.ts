@@ -10,6 +10,7 @@ import type { ConsoleUser } from "../../console-user.js";
 const COUNT_MAX = 10_000;
 const PAGE_BYTES = 1024 * 1024;
 
+/** The arguments by which a call names a queue. "place" and "key" are kinds of byte strings (see call.ts). */
 export const QUEUE_NAME = { namespace: "place", name: "key" } as const;
 
 /** A queue at one revision. */
@@ -26,6 +27,7 @@ export interface StoredQueue extends QueueReader {
   get(key: string): KeyValue<string> | null;
 }
 
+/** Runs `run` on the queue at one revision. The queue can be read only until `run` settles. */
 export function readQueue<Result>(
   user: ConsoleUser,
   { name, namespace }: { readonly name: Buffer; readonly namespace: Buffer },

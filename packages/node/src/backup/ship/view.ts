@@ -14,6 +14,7 @@ export interface View {
   readonly logBytes: number;
   /** The log object with the highest index, which may lie beyond a gap. */
   readonly lastLog: Stored | null;
+  /** The highest log index in the newest snapshot or a later log object. Unlike `end`, it may lie beyond a gap. */
   readonly highestIndex: number;
 }
 

@@ -70,6 +70,7 @@ export class KvRoutes implements ProtocolHandler {
     for (const client of this.#clients.values()) client.goAway();
   }
 
+  /** Returns the socket's client. Only HTTP/1.1 is monitored here, since an HTTP/2 server has `entered` its own. */
   #clientOf({ httpVersionMajor, socket }: IncomingMessage): HttpClient {
     const existingClient = this.#clients.get(socket);
     if (existingClient !== undefined) return existingClient;

@@ -8,7 +8,10 @@ import { STILL_HELD } from "./founding-hold.js";
 import { lists } from "./member-lists.js";
 import { isEmptyWithAuto } from "./successors.js";
 
-/** The part of `Formation` that a peer's identity is checked against. */
+/**
+ * The part of `Formation` that a peer's identity is checked against. In a peer's identity, `clusterId` is null until it
+ * has a cluster, and `membersIndex` is 0 while its list is still that of the founding members.
+ */
 interface OwnState extends Roster {
   readonly callers: Callers;
   readonly logFormat: number;

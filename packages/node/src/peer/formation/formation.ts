@@ -149,6 +149,7 @@ export class Formation extends Roster {
     return this.#abilities.get(id)?.isAuto === true;
   }
 
+  /** Returns the id of an empty server that has recently answered in this member's place, or null (R30). */
   successorOf(name: string): string | null {
     const member = this.members.find((one) => one.name === name);
     return member === undefined ? null : this.#successors.of(member);
@@ -166,11 +167,15 @@ export class Formation extends Roster {
       : this.#addressBook.said(id);
   }
 
+  /** Returns the addresses at which a member may be found, other than its recorded one. */
   elsewhere(member: MemberRecord): string[] {
     return this.#addressBook.elsewhere(member);
   }
 
-  /** Returns the identity that this node sends in every handshake. */
+  /**
+   * Returns the identity that this node sends in every handshake. With --auto, founders exchange their ids in numbered
+   * rounds, and start a new round if one of them loses its disk (see `Founding`).
+   */
   identity(): PeerIdentity {
     const { members, round = 0 } = this.record;
     return {

@@ -96,7 +96,10 @@ function needsCalendar(command: Command | Op): boolean {
   }
 }
 
-/** The time is stored in the command, so that all replicas apply the same timestamp (F1). */
+/**
+ * The time is stored in the command, so that all replicas apply the same timestamp (F1). A write with a TTL only waits
+ * at the gate, and is returned unchanged.
+ */
 function stamped(command: Command, nowMs: number): Command {
   if (command.kind === "streamChange") return { ...command, nowMs };
   if (command.kind === "append") return stampedAppend(command, nowMs);

@@ -1,5 +1,8 @@
 // `ArrivingWrites` collects writes into batches. A write may wait up to 3 ms for the leader's busy disk. It may also
 // "linger" for clients that were just answered, since they are likely to write again.
+//
+// `writing` and `synced` mark the start and the end of a write to the disk. After a batch, `nowMs += 4` followed by
+// `taken()` means that the batch was answered within 4 ms.
 import { NO_SESSION } from "@raftkv/fsm";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";

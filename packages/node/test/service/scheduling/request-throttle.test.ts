@@ -1,5 +1,8 @@
 // While other clients are active, `RequestThrottle` lets the heavy senders start only one "slice" of 64 requests at a
 // time, and pauses between slices.
+//
+// The arguments are `throttle.began(bytes, weight)` and `window.began(bytes, arrivedMs, weight)`, and `ended` takes a
+// number of requests. A `window` counts the requests of one connection.
 import { expect } from "chai";
 import type { ServerResponse } from "node:http";
 import { until } from "@raftkv/kit";
