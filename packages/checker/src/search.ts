@@ -36,6 +36,7 @@ interface Frame<State> {
   /** The index of a completed operation, or `-1 - index` for an open one. */
   readonly placed: number;
   readonly state: State;
+  /** `used` and `last` are the saved `#placedPerClass` and `#highestPlaced` of `Search`. */
   readonly used: Uint32Array;
   readonly last: number;
   readonly beforeOpen: State | typeof NONE;

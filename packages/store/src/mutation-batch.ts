@@ -24,6 +24,7 @@ export interface BatchTarget {
   readonly queue: WriteQueue;
   readonly history: History;
   readonly marks: CheckpointMarks;
+  /** The keys whose tombstones the collector is about to remove. A write must take its key out of this set. */
   readonly collectable: Set<string>;
   /** Called with the net change in the number of keys attached to a lease. */
   readonly onLeaseKeys: (lease: number, change: number) => void;
@@ -46,7 +47,7 @@ const NOTED_CHANGES_MAX = 4_096;
  * Between beginning a batch and handing it over, the caller may await only `Store.writeAhead`.
  */
 export class MutationBatch {
-  /** The stamp of the next changes. It may be set only after `Store.allowStamps` (S16). */
+  /** The time and author of the next changes. It may be set only after `Store.allowStamps` (S16). */
   stamp: Stamp | null = null;
   readonly #target: BatchTarget;
   /** The store's position, or a private copy of it between `writeAhead` and `beginEntry`. */

@@ -14,6 +14,10 @@ export async function lostProtection(source: Link, target: Link): Promise<string
   return `${source.name} is used with a client certificate, but ${target.name} needs none, and no login: ${open}`;
 }
 
+/**
+ * Returns whether authentication is on. A token shows that it is, and a link that works without any credentials shows
+ * that it is not. Only a link with just a certificate, which may serve as a login, has to ask.
+ */
 async function hasUsers(link: Link): Promise<boolean> {
   if (link.hasToken || !link.hasCertificate) return link.hasToken;
   // etcd 3.4 has no AuthStatus, but in every version a login attempt reveals whether authentication is on.

@@ -4,6 +4,7 @@ import { PATIENCE_MS, itLong, temporaryDirectory, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { commandsOnOneNode } from "../support/one-node-commands.js";
 
+// Exit code 5 means that a command was refused, and 1 is a negative answer, as when it finds nothing to act on.
 describe("raftkv kv revert, kv undo and queue unpurge (F17)", () => {
   const { env, json, must, node, run } = commandsOnOneNode();
   // The client named "bad" plays a faulty release, whose writes are reverted. The writes of "good" must survive.

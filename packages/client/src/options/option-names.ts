@@ -117,6 +117,10 @@ export class OptionNames<Options extends object> {
     tolerateFields(`${call}()`, unrelatedFields, advice);
   }
 
+  /**
+   * Whether an unknown field is clearly meant as an option. `mistakenName` judges only the name, so its "no" can be
+   * cached. `misspeltOption` also looks at the value, and at whether the real option is given too.
+   */
   #isMistake(options: object, name: string): boolean {
     if (this.#leniency.isStrict === true) return true;
     // Users who know etcdctl tend to write `get("user/", { prefix: true })`.

@@ -109,6 +109,7 @@ const JOB_NAMES: NamesOf<JobOptions> = { id: true, delayMs: true, ...JOB_AND_SCH
 const TIME_LIMIT =
   'a job\'s time limit is "timeLimitMs" of work(), whereas "timeoutMs" limits only a request';
 const TIME_HINTS = new Map(["timeout", "timeLimitMs"].map((name) => [name, TIME_LIMIT]));
+/** A misspelling of a `recent` option only warns, because older programs may have fields with such names. */
 const OF_JOBS = { recent: ["priority", "keepMs"], hints: TIME_HINTS };
 const STRICT = { isStrict: true };
 
@@ -188,6 +189,7 @@ export function toRate(given: Rate): Rate {
   return { max: wholeMax, perMs: Math.min(Math.ceil(perMs * scale), TTL_MS_MAX) };
 }
 
+/** Converts a text such as "1.5m", or Infinity, to milliseconds. Any other value is left for the caller to check. */
 function inMs(perMs: unknown): unknown {
   const [, count, unit] = (typeof perMs === "string" && /^([\d.]+) ?(ms|s|m|h|d)$/.exec(perMs.trim())) || [];
   if (unit === undefined) return perMs === Infinity ? TTL_MS_MAX : perMs;

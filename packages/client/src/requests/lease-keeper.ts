@@ -107,6 +107,7 @@ export class LeaseKeeper {
     for (const lease of this.#leases) lease.lose(reason);
   }
 
+  /** While there are leases, `resumptions` calls `keepUp` between the callers that it resumes, as each may block. */
   #startRenewing(granted: Granted, onLost: AttachOptions["onLost"]): Lease {
     // The client was closed after the reply arrived. The lease will expire by itself.
     if (this.#closed) throw unknownOutcome("the client was closed", closedError());
@@ -133,6 +134,7 @@ export class LeaseKeeper {
     this.#dispatcher.flush();
   }
 
+  /** A lease's `hopedMs` is the time that it has left if its latest unanswered renewal has reached the cluster. */
   #sendKeepAlive(leases: readonly Lease[]): void {
     const sentAt = performance.now();
     const call = leaseKeepAliveCall(leases.map(({ id }) => id));

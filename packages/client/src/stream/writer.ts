@@ -51,6 +51,7 @@ const WRITER_OPTIONS = new OptionNames<StreamWriterOptions>({
 
 const PIPELINE_SIZE = 8;
 const BATCH_BYTES = 256 * 1024;
+/** A part is a run of records that have the same explicit timestamp, or none. Most batches have only one. */
 const BATCH_PARTS_MAX = 128;
 const ACCEPTED = Promise.resolve();
 
@@ -61,6 +62,7 @@ interface Ticket {
   accept: (() => void) | null;
 }
 
+/** A batch's `members` are the `append` calls that were combined into it. */
 interface SentBatch extends Pick<Batch<Ticket>, "members"> {
   readonly call: RecordsCall;
   /** Null while the batch is in flight. */
@@ -82,6 +84,7 @@ export class StreamWriter {
   readonly #lingerMs: number;
   readonly #batchTimeoutMs: number;
   readonly #batchMax: BatchSize;
+  /** The chain links each batch to the previous one, so that the cluster applies it only if that one succeeded. */
   readonly #chain = new Chain();
   readonly #unsent = new Unsent<Ticket>();
   /** The sent batches whose outcomes have not been reported yet, in order. */

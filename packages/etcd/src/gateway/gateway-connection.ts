@@ -44,6 +44,7 @@ export class GatewayConnection extends ServedConnection {
     this.read(request, true);
   }
 
+  /** `workBytes` is a CPU cost for the node's throttle, expressed as an equivalent number of received bytes. */
   bodyReceived(bytes: number, workBytes: number): void {
     this.nowMs = performance.now();
     if (this.#call?.isOver === false) this.#bodyWaitSinceMs = this.nowMs;
@@ -51,6 +52,7 @@ export class GatewayConnection extends ServedConnection {
     this.worked(workBytes);
   }
 
+  /** Resumes or pauses a request's body. The latest request also stays paused while the throttle sets `isHeld`. */
   read(request: IncomingMessage, isWanted: boolean): void {
     if (request === this.#request) this.#wantsBody = isWanted;
     if (isWanted && !(this.isHeld && request === this.#request)) request.resume();
@@ -62,6 +64,7 @@ export class GatewayConnection extends ServedConnection {
     if (this.#request !== null) this.read(this.#request, this.#wantsBody);
   }
 
+  /** Runs the periodic check. `wasAsleep` means that this process stalled, which is not held against the client. */
   override look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     super.look(nowMs, wasAsleep, silenceMs);
     const call = this.#call;

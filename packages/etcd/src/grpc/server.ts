@@ -37,6 +37,7 @@ export interface EtcdServerOptions {
 export class EtcdServer implements ProtocolHandler {
   readonly #options: EtcdServerOptions;
   readonly #shared: Shared;
+  /** The number of further connections that may widen their HTTP/2 flow-control window (see `WideWindow`). */
   readonly #widePermits: { free: number };
   readonly #byPath = new Map<string, ServedRoute>();
   readonly #byJsonPath = new Map<string, ServedRoute>();
@@ -60,6 +61,7 @@ export class EtcdServer implements ProtocolHandler {
     }
   }
 
+  /** Takes over an HTTP/2 socket, from which `head` was already read. With a `refusal`, all its calls fail. */
   connect(socket: Socket, head: Buffer, host: ProtocolHost, refusal: string | null): void {
     const { early } = this.#options;
     if (early === undefined || refusal !== null) this.#open(socket, host, refusal).start(head);

@@ -109,6 +109,7 @@ export class Users {
     return null;
   }
 
+  /** Merges each role's permissions for the two forms of "all keys", which start at "" and, as in etcd, at "\0". */
   joinAllKeys(): void {
     for (const [role, permissions] of this.#roles) this.#roles.set(role, joinAllKeys(permissions));
     this.#changed();

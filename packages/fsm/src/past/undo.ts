@@ -63,6 +63,7 @@ function unlessDeleted(version: Version | null): Version | null {
   return version?.version === 0 ? null : version;
 }
 
+/** A key with a TTL has no lease, although its `lease` field is set: it holds the expiry time, as a "due mark". */
 function isLeased(version: Version | null): boolean {
   return version !== null && version.lease !== 0 && !isDueMark(version.lease);
 }

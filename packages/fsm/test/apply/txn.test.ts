@@ -36,6 +36,7 @@ function run(op: object, settings: object = {}) {
     { batch: { revision: 3, get: find, peek: find, put() {} }, state } as never,
     loaded as never,
   );
+  // `changes` is an iterator that does the transaction's work in steps. It must be exhausted before `conclude`.
   while (decision.changes?.next().done === false);
   const result = decision.conclude();
   if (result.kind === "refused") return result.code;

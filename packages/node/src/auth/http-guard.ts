@@ -77,6 +77,11 @@ export function httpStatusOf({ code }: RequestRefusal): number {
   return code === "PERMISSION_DENIED" ? 403 : 503;
 }
 
+/**
+ * Returns the login that the `authorization` header proves, or the socket's own if there is no such header. A ticket is
+ * the token from an earlier login. It is "ahead" if it names a user or password that this node has not applied yet, and
+ * then counts as wrong only once a leader has confirmed that this node is current.
+ */
 async function loginOf(
   { headers, socket }: IncomingMessage,
   authority: Authority,

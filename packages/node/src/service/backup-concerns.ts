@@ -1,5 +1,6 @@
 // Derives warnings about the backup from the members' statuses. `raftkv status` and the console both use them, so that
-// they agree.
+// they agree. The "promise" is the cluster's record of the backup that it expects (location, key and retention), and a
+// "finding" is a deviation from it.
 import type { NodeStatus } from "./status.js";
 import type { BackupFinding, BackupPromise } from "../backup/promise/findings.js";
 import type { BackupStatus } from "../backup/ship/backup.js";

@@ -95,6 +95,7 @@ describe("authentication on three members, some of which lag", () => {
       }
     }));
 
+  // n1 and n2 are killed so that n3 can neither learn of the change nor confirm that authentication is still off.
   it("a member that has missed `auth enable` gives its snapshot only to root (A6)", () =>
     simulate({}, async (cluster) => {
       await enableWithTicket(cluster);

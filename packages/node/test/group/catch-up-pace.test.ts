@@ -61,6 +61,7 @@ describe("CatchUp's pace (C5, C7, R4)", () => {
     expect(delivered).to.deep.equal([1, 1, 2]);
   });
 
+  // The appends wait while more than 8,192 entries are unapplied, which is checked again every 5 ms.
   it("waits for the store only while it is far behind", () => {
     const { append, delivered, store } = member();
     append(1, { length: 128 * KIB });
@@ -101,6 +102,7 @@ describe("CatchUp's pace (C5, C7, R4)", () => {
     expect(delivered).to.deep.equal([1]);
   });
 
+  // The lag should shrink by 2% of its peak in 4 s. "hurry" speeds the catch-up up, and "ease" slows it down.
   for (const [gain, change] of [
     [1_999, "hurry"],
     [2_000, ""],

@@ -5,6 +5,7 @@ import { PEER_PORT, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
 
+/** Returns a member's open sockets of a lane. It has two for each peer: one that it dialled, and one it accepted. */
 const socketsOf = (cluster: SimulatedCluster, name: string, lane: string) =>
   [...cluster.world.network.sockets].filter(
     (socket) => socket.lane === lane && socket.owner === cluster.machine(name).process && !socket.destroyed,
@@ -62,6 +63,7 @@ describe("an idle cluster (R34)", () => {
       expect(await writesOf(cluster, (await idleLeader(cluster)).name, "control")).to.be.at.least(190);
     }));
 
+  // A lane in use is pinged once a second and closed after three missed pings, which takes less than 4,100 ms.
   it("replaces a silent leader as fast as a busy cluster, and closes all lanes to it in time", () =>
     simulate({}, async (cluster) => {
       const { world } = cluster;

@@ -96,8 +96,9 @@ export class BatchEncoder {
   }
 
   /**
-   * Adds `frames[at]` and the frames that directly follow it in memory as one piece. Returns the position of the next
-   * frame. Frames are adjacent in memory if they arrived in one message or were encoded together.
+   * Adds `frames[at]` and the frames that directly follow it in memory as one piece, and returns the next frame's
+   * position. Frames are adjacent if they arrived in one message or were encoded together. The digest gets only each
+   * frame's length and checksum, because that checksum already covers the rest.
    */
   #addRun(frames: readonly Frame[], at: number): number {
     const first = frames[at];

@@ -44,6 +44,9 @@ export class GatedLevel implements SeekingLevel {
     this.#level = level as ReopenedLevel;
   }
 
+  /**
+   * A batch that was begun before `reopen` can be written after it, as `ReusedBatches` uses the native batch directly.
+   */
   batch(): DatabaseBatch {
     const batch = this.#deferredReads === null ? this.#level.batch() : bufferedBatch(this.#level);
     return new GatedBatch(batch, (options) => this.#write(batch, options));

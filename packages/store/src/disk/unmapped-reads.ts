@@ -62,7 +62,10 @@ export class UnmappedReads {
     this.#renewedMs = -Infinity;
   }
 
-  /** Looks a key up as LevelDB would have done when the tables were listed. @throws if a table cannot be read. */
+  /**
+   * Looks a key up for `getChange`, as LevelDB would have done when the tables were listed. A record with a wrong
+   * checksum counts as missing. @throws if a table cannot be read.
+   */
   getSync(key: Buffer): Buffer | undefined {
     const stored = this.#reads.get(this.#runs, key);
     return stored === undefined ? undefined : (unsealed(key, stored) ?? undefined);

@@ -61,6 +61,10 @@ export class LatestEntries implements EntrySource {
     return count > 0;
   }
 
+  /**
+   * Encodes a change as the current entry, over the previous one. The entry omits the stamp (the change's time and
+   * author) and a large value, both of which stay in the history.
+   */
   #write({ bytes: source, keyFrom, headerFrom, valueFrom, to }: ChangeRef): void {
     const isInline = to - valueFrom <= this.#inlineValueBytesMax;
     const headerTo = endBeforeStamp(source, headerFrom, valueFrom);

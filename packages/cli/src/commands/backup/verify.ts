@@ -17,7 +17,10 @@ interface VerifyArguments extends BackupArguments {
   readonly json: boolean;
 }
 
-/** With `--all`, the clusters from before a restore are verified too, since their moments can still be restored. */
+/**
+ * With `--all`, the clusters from before a restore are verified too, since their moments can still be restored.
+ * `--max-age` applies only to the last, newest one. A cluster of `undefined` leaves the choice to `withBackup`.
+ */
 export async function verify(context: Context, argv: VerifyArguments): Promise<ExitCode> {
   const oldestMs = argv.maxAge === undefined ? 0 : Date.now() - parseLongDuration("--max-age", argv.maxAge);
   const every = (): Promise<(string | undefined)[]> =>

@@ -41,7 +41,10 @@ export class Backlog {
     return due;
   }
 
-  /** Takes jobs as `LineView.take` does. The random choice never lets a job overtake one of a higher priority. */
+  /**
+   * Takes up to `count` of the first `due` jobs, drawn at random from the first `among` of a line. The random choice
+   * never lets a job overtake one of a higher priority.
+   */
   take({ among, count, due, nowMs }: Choice & { nowMs: number }, admits: (entry: Entry) => boolean): Entry[] {
     const entries: Entry[] = [];
     let dueLeft = due;

@@ -134,7 +134,10 @@ export class GroupSnapshots {
     return incomingSnapshot === null || incomingSnapshot.index > commitIndex;
   }
 
-  /** Describes the snapshot that this member needs and has been receiving for a while, or is null. */
+  /**
+   * Describes the snapshot that this member needs and has been receiving for a while, or is null. The receiver has an
+   * `arrival` for any snapshot, but `arriving` is null for a healing one, which is always needed.
+   */
   get progress(): string | null {
     const { arrival } = this.#receiver;
     if (arrival === null) return null;

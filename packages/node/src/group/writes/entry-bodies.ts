@@ -140,7 +140,8 @@ export function entryBytes(commandBytes: number): number {
 
 /**
  * Returns the metadata that the Raft core needs about consecutive frames.
- * @throws {BadEntriesError} if a frame belongs to another group, or the indexes are not consecutive from `from`.
+ * @throws {BadEntriesError} if a frame belongs to another group, a term decreases, or the indexes are not consecutive
+ * from `from`.
  */
 export function shapesOf(frames: readonly Frame[], from: LogIndex, group: GroupId): EntryShapes {
   const runs: { term: Frame["term"]; from: LogIndex; to: LogIndex }[] = [];

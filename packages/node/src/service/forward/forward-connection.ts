@@ -108,6 +108,7 @@ export class ForwardConnection implements ForwardingMember {
     }
   }
 
+  /** `hasLightClients` tells the member that a client with few requests is active, so that it throttles busy ones. */
   #send(results: Buffer, replies: readonly Buffer[]): void {
     const hasLightClients = this.#options.throttle.hasOtherClients;
     this.#replyChannel.send(encodeForwardAnswers({ hasLightClients, results, replies }));

@@ -22,6 +22,7 @@ export interface ForwardingOptions extends ForwarderOptions {
 export class Forwarding implements ForwardEnds {
   readonly forwarder: Forwarder;
   readonly #options: ForwardingOptions;
+  /** This node's end of each connection on which another member forwards calls to it. */
   readonly #members = new WeakMap<ReplyChannel, ForwardConnection>();
   readonly #reader = new ByteReader(
     (message) => new ProtocolError(`the leader's results are malformed: ${message}`),
@@ -42,6 +43,11 @@ export class Forwarding implements ForwardEnds {
     member.received(bytes);
   }
 
+  /**
+   * Handles a frame of the leader's answers, which are of two kinds. `results` are those of applied writes, each with
+   * its call's id and its log index. `replies` are refusals and the answers to other requests. `hasLightClients` says
+   * that a client with few requests is active in the cluster, so this node throttles its busy clients too (C5).
+   */
   onAnswers(bytes: Buffer): void {
     const { hasLightClients, replies, results } = decodeForwardAnswers(bytes);
     if (hasLightClients) this.#options.throttle.otherClientActive(this, performance.now());
@@ -59,6 +65,7 @@ export class Forwarding implements ForwardEnds {
     this.forwarder.wake();
   }
 
+  /** The connection to `member` has dropped. Each call sent on it is queued again, or fails if it must not repeat. */
   onDown(member: string): void {
     this.forwarder.wayLost(member);
   }

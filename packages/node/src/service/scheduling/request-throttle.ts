@@ -36,7 +36,7 @@ export class RequestThrottle {
   #isPaused = false;
   #sliceTimer: Timer | null = null;
 
-  /** Records that a connection that is not busy has started a request. */
+  /** Records a request of an "other" client: one that is not busy, as it has few requests and bytes in progress. */
   otherClientActive(other: object, arrivedMs: number): void {
     this.#lastOtherClient = other;
     this.#otherActiveAtMs = arrivedMs;
@@ -69,6 +69,7 @@ export class RequestThrottle {
     this.#waiting.delete(connection);
   }
 
+  /** Charges a throttled request to the slice, as `weight` requests. For `ended`, it still counts as one. */
   began(bytes: number, weight: number): void {
     this.#sliceRequestsLeft -= weight;
     this.#sliceBytesLeft -= bytes;

@@ -103,6 +103,10 @@ export class WatchSet implements WatchGroup, EventSink {
     this.#options.onCount(-1);
   }
 
+  /**
+   * Returns the callbacks through which `Watches` delivers to one watch. They check `isOpen`, because a cancelled
+   * watcher is removed only in a microtask. `takesFloor` lets the watch start at the compaction floor itself.
+   */
   #formOf(watchId: number, internalId: number): EventForm<WatchEvent> {
     const isOpen = (): boolean => this.#watchers.get(watchId)?.watchId === internalId;
     return {

@@ -98,6 +98,7 @@ export class Watches {
     return this.#publishedRevision;
   }
 
+  /** Returns the last revision that the watcher has fully seen. One that is not live needs `watcher.revision` next. */
   seenThrough(watcher: Watcher): number {
     return watcher.state === "live" ? this.#deliveredRevision : watcher.revision - 1;
   }
@@ -237,6 +238,10 @@ export class Watches {
     }
   };
 
+  /**
+   * A watcher that does not get all its changes stops being live. It later resumes at the first unsent change, whose
+   * `sub` is its position within its revision.
+   */
   #deliverLive(changes: readonly Change[], events: ChangeEvents): void {
     let eventsLeft = EVENTS_PER_BATCH;
     for (let at = 0, end = 0; at < changes.length; at = end) {

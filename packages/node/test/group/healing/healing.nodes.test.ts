@@ -124,6 +124,7 @@ describe("a damaged store in a cluster of three (R26, S12)", () => {
     expect(generation(leader)).to.not.equal(before);
   });
 
+  // `whole` is stopped so that it misses a write, which then exists only on the two members whose stores get damaged.
   it("loses nothing when two members heal at once, and the only intact one has the shorter log", async () => {
     const [first, second, whole] = await settled("shared");
     await nodes.stop(whole);

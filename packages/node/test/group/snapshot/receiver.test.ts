@@ -91,6 +91,7 @@ describe("SnapshotReceiver (R23, S10)", () => {
     expect(receiver.arriving).to.equal(null);
   });
 
+  // The receiver loosens its CPU throttle every 15 s of a transfer, so the chunk at 15,000 ms causes a "hurry".
   it("writes chunks only in order, and acknowledges duplicates", async () => {
     begin();
     chunk(1);

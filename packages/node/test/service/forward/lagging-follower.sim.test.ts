@@ -31,7 +31,10 @@ function read(connection: ServiceConnection, deadlineMs: number, isLarge = false
 const ownValue = (cluster: SimulatedCluster, name: string, deadlineMs: number) =>
   asProtocol(cluster, name, (connection) => read(connection, deadlineMs));
 
-/** Gives a follower the value "old", and then keeps the leader's entries from it until `feed` is called. */
+/**
+ * Gives a follower the value "old", and then cuts the connection for entries ("bulk") until `feed` is called. The
+ * follower still forwards writes and acknowledges them with the leader's result, but cannot apply them.
+ */
 async function starveFollower(cluster: SimulatedCluster): Promise<{ follower: string; feed: () => void }> {
   const { name } = await cluster.leader();
   const [follower = ""] = cluster.others(name);
