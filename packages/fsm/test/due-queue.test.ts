@@ -39,6 +39,7 @@ describe("DueQueue", () => {
       queue.remove(goes);
       heapSizeMax = Math.max(heapSizeMax, queue.heapSize);
     }
+    // Removed items stay in the heap until there are 64 of them, and at most two items are live.
     expect(heapSizeMax).to.be.at.most(66);
     expect(queue.first()).to.equal(stays);
   });

@@ -79,6 +79,7 @@ describe("An entry that deletes many keys", () => {
       expect(log.store.keys).to.be.at.most(1);
       const leases = command.kind === "leaseRevoke" ? 0 : 1;
       const after = `${log.store.keys} keys, ${leases} leases`;
+      // Other turns may see the state before the command and the state after it, but none in between.
       expect([...seen, after]).to.include.members([`${keys} keys, 1 leases`, after]);
       expect(new Set([...seen, after]).size, [...seen].join("; ")).to.equal(2);
       if (leases > 0) await log.apply({ kind: "leaseRevoke", lease });
@@ -118,6 +119,7 @@ describe("An entry that deletes many keys", () => {
       const [deleted, ...others] = result.results;
       expect(deleted).to.deep.equal({ kind: "delete", deleted: count, previous: [] });
       const { revision } = result;
+      // The two rounds run at different revisions, so each revision is replaced by its distance from the latest.
       results.push(
         others.map((other) =>
           other.kind !== "get"

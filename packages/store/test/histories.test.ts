@@ -96,6 +96,7 @@ const step: Arbitrary<Step> = oneof(
   { weight: 1, arbitrary: constantFrom<Step>({ kind: "close" }, { kind: "kill" }) },
   { weight: 1, arbitrary: record({ kind: constant("power loss" as const), seed: nat() }) },
 );
+/** `stamped` gives a time and an author to every entry after the first `plain` ones. */
 const history = record({
   operations: tuple(
     array(operation, { minLength: 10, maxLength: 120, size: "max" }),

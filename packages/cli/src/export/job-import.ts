@@ -29,6 +29,10 @@ interface SkipTally {
   example: string;
 }
 
+/**
+ * Relies on the export's key order, in which a job's `delay/` key precedes its entry under `due/`, and its `job/` and
+ * `payload/` keys follow. `isNameInLine` recognizes the name of such an entry.
+ */
 export class JobImport {
   /** The number of keys of the jobs that were left out so far. */
   leftOutKeys = 0;
@@ -127,6 +131,7 @@ export class JobImport {
 
   /**
    * Writes a job unless the queue has its id. The existing job may be running, and a second entry would run it twice.
+   * The write also requires `extraCompares`, and `tally` counts the job if it is left out.
    */
   #write(
     { entries, id, root }: Job,

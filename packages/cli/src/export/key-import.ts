@@ -40,17 +40,23 @@ export class KeyImport {
     return this.#jobs.leftOutKeys + this.sparedKeys;
   }
 
+  /**
+   * Imports one key, which is a part of a job (every key of a queue contains `/v1/`), an ordinary key, or the path of
+   * an HTTP stream. `ifAbsent(keys, entries, compares)` writes `entries` if none of `keys` exists and `compares` hold.
+   */
   async add(entry: ExportEntry): Promise<void> {
     const { key, value } = entry;
     if (key.includes("/v1/") && (await this.#jobs.add(entry))) return;
     const id = key.includes(HTTP_PATH.key) ? HTTP_PATH.value.exec(value.toString())?.[1] : undefined;
+    // A key that the export lists twice is counted only at its first line.
     const onSkipped = entry.isRepeated ? () => undefined : this.#onSkipped;
     if (id === undefined)
       return this.#batches.add(
         this.#sparesKeys ? { ...ifAbsent([key], [entry]), onSkipped } : changeOf(entry),
       );
-    // Until `end` writes the real path, an expired placeholder stands in. It hides the incomplete stream from requests,
-    // but keeps the HTTP server's sweeper from deleting its records as garbage.
+    // A path is written twice. An expired placeholder is written now, unless the path exists. It hides the incomplete
+    // stream from requests, but keeps the HTTP server's sweeper from deleting its records as garbage. `end` writes the
+    // real value, and with `sparesKeys` does so only over the placeholder.
     const expired = { id, contentType: "", ttlSeconds: null, expiresAt: new Date(0), closed: false };
     const placeholder = Buffer.from(JSON.stringify(expired));
     const isStillPlaceholder = compare(key).value.equals(placeholder);

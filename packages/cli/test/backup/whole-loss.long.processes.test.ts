@@ -156,6 +156,7 @@ describe("the loss of all three disks under load, with TLS, users and an S3 serv
     await until("the job has run", () => jobs.length > 0);
     await worker.close();
     expect(jobs).to.deep.equal([{ to: "ann" }]);
+    // A lock's token is a revision. A restore skips at least 1e10 revisions, up to a multiple of 1e11 (B9).
     expect(await newRoot.withLock("another job", (lock) => lock.token)).to.be.above(token + 1e10);
 
     await until("the new cluster has a backup of its own", async () => (await shipped()) > 1e11);

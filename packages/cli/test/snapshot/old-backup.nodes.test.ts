@@ -55,6 +55,7 @@ describe("time that passes while no node runs (F11)", () => {
       for (const key of ["year", "leased", "early"]) expect(await client.get(key), key).not.to.equal(null);
       const days = [];
       for await (const { remainingMs } of client.expiringKeys()) days.push(Math.round(remainingMs / DAY_MS));
+      // The key "early" has an hour left, and "year" has lost 30 of its 365 days.
       expect(days).to.deep.equal([0, 335]);
       expect(new Set((await cluster.converged()).map(({ stateHash }) => stateHash)).size).to.equal(1);
     },
@@ -108,6 +109,7 @@ describe("a record whose timestamp is older than its stream's retention", () => 
     for (const name of ["fresh", "seconds", "past"]) await client.stream(name).create({ keepMs: DAY_MS });
     await client.stream("unlimited").append(seconds);
     await client.stream("fresh").append([{ body: "r", timestampMs: Date.now() - HOUR_MS }]);
+    // A stream's timestamps never decrease, so this record gets the time of the one before it, and is not too old.
     await client.stream("fresh").append(seconds);
     for (const next of [1, 2]) expect(await client.stream("seconds").append(seconds)).to.include({ next });
     const past = append("past", [{ body: "r", timestampMs: Date.now() - 2 * DAY_MS }]);

@@ -24,7 +24,8 @@ const IMPORT = { lookMs: 250, looks: 20 };
 
 /**
  * Reads and writes the key that stores a consumer's position in a stream (C12). The position is adjusted if the stream
- * has been recreated, or if `raftkv import` has copied the stream and the key from another cluster.
+ * has been recreated, or if `raftkv import` has copied the stream and the key from another cluster. A stored position
+ * `isOriginal` if a consumer wrote this very version of the key. A stream has the records [`first`, `next`).
  */
 export class PositionKey {
   readonly key: Uint8Array;

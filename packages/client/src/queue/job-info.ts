@@ -70,7 +70,10 @@ export async function dataOf(
   return parsed(data.length > 0 ? data : (await client.get(layout.payload + id, options))?.value);
 }
 
-/** A job that is in the queue hides a finished one with the same id. */
+/**
+ * A job that is in the queue hides a finished one with the same id. The key under `job` points to the name of the job's
+ * entry. A job without that key has its entry's name as its id.
+ */
 export async function readJob(
   reader: QueueReader,
   id: string,
@@ -136,7 +139,11 @@ export async function* readJobs(
   }
 }
 
-/** Returns the key ranges that may contain jobs of a state, from the highest priority to the lowest. */
+/**
+ * Returns the key ranges that may contain jobs of a state, from the highest priority to the lowest. A line holds the
+ * entries of one priority, sorted by due time. A job is delayed if that time is after `nowMs`, or if it still has a key
+ * under `delay`. A null `to` means the end of the prefix.
+ */
 function rangesOf({ dead, delay, due, result }: Layout, state: Exclude<JobState, "active">, nowMs: number) {
   if (state === "dead" || state === "done")
     return [{ prefix: state === "dead" ? dead : result, from: "", to: null }];

@@ -108,7 +108,7 @@ export class Queue<Input = unknown, Output = Input> {
     const job = this.#newJob("add", data, options);
     const request = requestOptionsOf(options);
     // A job's key contains its due time in the cluster's clock. Without a delay, a stale reading of that clock is
-    // enough.
+    // enough. An `earliestMs` of 0 means that there is no reading yet.
     if (job.delayMs > 0 || this.#context.clock.earliestMs === 0)
       await refreshWithin(this.#context.clock, request);
     else this.#refreshSoon();
@@ -116,7 +116,7 @@ export class Queue<Input = unknown, Output = Input> {
     const id = clock.nameAfter(job.delayMs);
     const isPlain = job.id === null && nameInLine(id, job.extras) === id;
     if (isPlain && fitsEntry(this.#context, job) && (job.delayMs === 0 || clock.isFresh)) {
-      // The job needs only its entry, whose name is new, so a plain put is enough.
+      // The job needs only its entry, the key under `due`. That key's name is new, so a plain put is enough.
       await client.put(layout.due + id, encodeJob(job), request);
       return { id, added: true };
     }
@@ -272,6 +272,7 @@ export class Queue<Input = unknown, Output = Input> {
     if (!clock.isFresh) clock.refresh().catch(() => {});
   }
 
+  /** `ifValid` warns of a bad value and ignores it, because programs for 0.3.0 could pass anything in these options. */
   #newJob(call: string, data: Input, options: JobOptions): NewJob {
     return this.#checkedJob(data, options, {
       priority: ifValid(call, options.priority, toPriority),

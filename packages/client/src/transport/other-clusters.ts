@@ -35,7 +35,10 @@ export class OtherClusters {
     return this.#mixedClustersError(this.#pool.endpoints.foreign());
   }
 
-  /** Returns the reason not to use the node that has sent `welcome`, or null. */
+  /**
+   * Returns the reason not to use the node that has sent `welcome`, or null. If the client or the node has no cluster
+   * id yet, `whyForeign` decides, which by default accepts the node.
+   */
   refusalOf(welcome: Welcome): RaftKvError | null {
     const { clusterId } = this.#pool;
     if (welcome.clusterId === clusterId) return null;

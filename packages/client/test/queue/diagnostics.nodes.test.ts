@@ -40,6 +40,7 @@ describe("the messages on diagnostics_channel", () => {
 
   it("carry a trace from the code that adds a job into each of its attempts, and no further", async () => {
     const [jobs, seen] = [real.client.queue("traced"), [] as string[]];
+    // A trace has room for 1,024 characters, so `baggage` is dropped and only `parent` reaches the attempts.
     on("raftkv:job:add", ({ trace }: JobAddMessage) =>
       Object.assign(trace, { baggage: "x".repeat(2_000), parent: context.getStore() }),
     );

@@ -1,3 +1,6 @@
+// A chunk is a key that holds consecutive records. `fill(stream, from, to, size)` appends the records [from, to) in
+// chunks of `size`. The chunk that begins with record N has the time 1000 + N. A record's body is its sequence number,
+// which `checkedSeq` verifies, so reading a record that `fill` has marked with "new " fails the test.
 import type { Stream, StreamReadOptions, StreamRecord } from "@raftkv/client";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";

@@ -82,6 +82,7 @@ describe("a client that cannot reach the leader (C13)", () => {
       for (const round of numbers(0, 4)) {
         const { name } = await cluster.settled();
         await writer.append(numbered(30 * round, 30 * round + 30));
+        // The delay varies, so that the leader dies at different stages of the writes.
         await pause(round);
         cluster.kill(name);
         await writer.flush();
@@ -147,6 +148,7 @@ describe("a client that cannot reach the leader (C13)", () => {
         client.put("k", Buffer.alloc(100_000), { previous: true }).catch(() => undefined);
         await pause(20);
       }
+      // The 40 replies would take 4 MB, and the follower may buffer only a few of them.
       const ofFollower = sockets.filter(({ owner }) => owner.machine.name === follower);
       expect(Math.max(...ofFollower.map(({ writableLength }) => writableLength))).to.be.within(1, 500_000);
       await until("the relay is dropped", () => relays(cluster).length === 0);

@@ -16,6 +16,7 @@ export interface Situation {
   readonly members: readonly Member[];
   /** The name of this node. */
   readonly node: string;
+  /** Whether this node runs with --auto, under which a leader replaces a member that has lost its data. */
   readonly isAuto: boolean;
   readonly writesPerSecond: number;
   readonly nowMs: number;
@@ -110,6 +111,10 @@ function statusOf(member: Member): NodeStatus[] {
     : [{ diskLow: vitals.isDiskLow ? "bytes" : null, certificateEnd, ...vitals.status }];
 }
 
+/**
+ * Yields at most one finding, mostly by the outcome (`state`) of this node's request for the member's own report, its
+ * `vitals`. A member is `older` if its version has no vitals. A failed or healing member is left to `findingsOf`.
+ */
 function* connectionFindings(member: Member, situation: Situation): Generator<Finding> {
   const { error, name, peer, role, state, vitals } = member;
   const { isAuto, members, node } = situation;

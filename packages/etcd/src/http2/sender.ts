@@ -74,6 +74,7 @@ export class Sender {
     if (this.#connectionWindow > WINDOW_BYTES_MAX) throw windowTooLarge();
   }
 
+  /** Enlarges a stream's send window. Returns false if the window now exceeds the maximum. */
   widenStream(stream: Stream, bytes: number): boolean {
     stream.sendCredit += bytes;
     if (stream.queue !== null) this.#ready.add(stream);
@@ -87,7 +88,10 @@ export class Sender {
     for (const stream of streams) if (!this.widenStream(stream, 0)) throw windowTooLarge();
   }
 
-  /** Sends as much queued data as fits, one frame per stream in round-robin order. */
+  /**
+   * Sends as much queued data as fits, one frame per stream in round-robin order. A stream that is added to the set
+   * again comes up again in the same loop.
+   */
   pump(): void {
     if (this.#ready.size === 0) return;
     for (const stream of this.#ready) {

@@ -58,6 +58,10 @@ export class KeyRead implements Read<Entry | null> {
     return revision > 0 ? store.get(key, { revision: clamped(revision) }) : store.get(key);
   }
 
+  /**
+   * Replies, and returns the reply's approximate size. The "bounds" are the request's filters on revisions. As in etcd,
+   * `count` includes a key that they filter out (E1).
+   */
   send(entry: Entry | null): number {
     const request = this.#request;
     const call = this.#call;

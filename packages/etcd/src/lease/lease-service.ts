@@ -1,3 +1,5 @@
+// etcd's clients name a lease by a 64-bit ID, and the state machine by a number that is a safe integer. `leaseNumberOf`
+// converts an ID, and `LeaseIds` converts back. The flag of `refuseUnderAlarm` says whether the call grows the store.
 import { EVERYTHING, Op, REPLY_ERROR, leaseTimeToLiveRequest, singleKey } from "@raftkv/protocol";
 import { asyncRoute } from "../api/caller.js";
 import type { Caller } from "../api/caller.js";
@@ -82,7 +84,8 @@ async function timeToLive(
     run: ({ store }) => store.keysOfLease(lease, { maxKeys: Infinity, maxBytes: Infinity }),
   });
   if (caller.member.node.auth.enabled) {
-    // The user needs read permission on each of the keys, which were not known until now.
+    // The user needs read permission on each of the keys, which were not known until now. An empty read checks that, by
+    // stating that it `needs` the permissions of a transaction which gets them all.
     const then = keys.map((key) => ({ ...EVERYTHING, kind: "get", range: singleKey(key) }) as const);
     const needs = { kind: "txn", compares: [], then, else: [] } as const;
     await caller.read({ linearizable: false, isLarge: true, needs, run: () => null });

@@ -58,7 +58,10 @@ export class TxnView {
     return keyWrites === undefined ? this.#before.peek(key) : this.#afterWrites(keyWrites, false);
   }
 
-  /** Counts the puts per lease. This is an upper bound on the keys gained, since a key may already have the lease. */
+  /**
+   * Counts the puts per lease. This is an upper bound on the keys gained, since a key may already have the lease. A
+   * "due mark" is a key's own expiry time, which is stored in the `lease` field but is no lease.
+   */
   leasePuts(): ReadonlyMap<number, number> {
     const puts = new Map<number, number>();
     for (const { put } of this.#writesByKey.values()) {

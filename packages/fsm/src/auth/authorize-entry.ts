@@ -66,7 +66,10 @@ function mayUseSession(reader: CommandReader, state: MachineState): boolean {
   return requester === MEMBER_USER || results.end <= Math.max(reader.answeredBelow, results.answeredBelow);
 }
 
-/** Returns the id under which the entry's user owns sessions, or 0 if the entry has no user. */
+/**
+ * Returns the id under which the entry's user owns sessions, or 0 if the entry has no user. A member forwards writes in
+ * its own session, so they count as `MEMBER_USER`, the user of the members' own requests.
+ */
 export function ownerOf({ user, isForwarded }: CommandReader, { users }: MachineState): number {
   if (user === 0) return 0;
   return isForwarded || user === MEMBER_USER ? MEMBER_USER : (users.numbered(user)?.id ?? 0);
@@ -100,6 +103,7 @@ export function withheld(firstResult: CommandResult, denial: Refused, revision: 
   return { kind: "notKept", revision: "revision" in firstResult ? firstResult.revision : revision };
 }
 
+/** Each `rights.to…` method returns a denial, or null if the user has that right. */
 function authorizeCommand(
   command: Command,
   rights: Rights,
@@ -132,7 +136,10 @@ function authorizeCommand(
   }
 }
 
-/** Returns the leases that an operation may attach keys to, and reports those keys to the lease guard. */
+/**
+ * Returns the leases that an operation may attach keys to. It also reports those keys to the lease guard, which caches
+ * the users who may write all keys of a lease, and must drop those who may not write the new key.
+ */
 function attachedBy(op: TxnOp, state: MachineState, leases: number[] = []): number[] {
   if (op.kind === "txn") {
     for (const inner of op.then) attachedBy(inner, state, leases);

@@ -1,3 +1,5 @@
+// An encoded command has its log format, its kind, its log time, an envelope and then its own fields. The envelope says
+// who sent the command (user and client), and gives its place in a session, which makes retries safe (F3).
 import type { KeySet } from "../auth/key-set.js";
 import { readUsersChange, writeUsersChange } from "../auth/users-change.js";
 import { ByteReader } from "../bytes/byte-reader.js";
@@ -198,6 +200,7 @@ export class CommandReader extends ByteReader implements Envelope {
   }
 }
 
+/** The first byte is the oldest log format that can express both the command and its envelope. */
 function write(writer: ByteWriter, command: Command, envelope: Envelope, stampMs: number): void {
   const { client = 0, user = 0 } = envelope;
   writer.byte(Math.max(formatOf(command), user === 0 ? 0 : STREAMS_FORMAT, client === 0 ? 0 : STAMPS_FORMAT));

@@ -1,3 +1,5 @@
+// A "stamp" is stored with a change, and gives its time and author. The "viewer" is the user who asks. `past.demand`
+// throws unless a revision is readable, and `past.pause` lets other work run. selection.ts explains "runs".
 import type {
   CheckedChange,
   HistoryPage,
@@ -46,6 +48,7 @@ export class PastReads {
     return this.#state.hasStamps ? this.#state.authors.refOf(label) : 0;
   }
 
+  /** Returns one page of revisions. A "folded" history hides the keys that queues and locks write for themselves. */
   history(query: HistoryQuery, viewer: Viewer): Promise<HistoryPage> {
     return this.#store.readPast(async (past) => {
       const toRevision = query.toRevision === 0 ? past.revision : query.toRevision;

@@ -43,7 +43,7 @@ export class Sessions {
   /** Caches the last lookup, since one session's commands tend to arrive together. */
   #lastFound: Session | null = null;
   #totalResultBytes = 0;
-  /** The sum of `results.span` over all sessions. */
+  /** The sum of all sessions' spans. A span counts the sequence numbers from the oldest unacknowledged one on. */
   #totalSpan = 0;
   /** The snapshots that are being encoded. `changing` must precede every change, so that they keep the old state. */
   readonly #samples = new ItemsSamples(writeSession);
@@ -82,7 +82,8 @@ export class Sessions {
 
   /**
    * Returns the recorded result if the command is a retry, a refusal if it cannot run now, or null if it should be
-   * executed. Changes no state.
+   * executed. Changes no state. A sequence `number` of 0 marks a command that is safe to repeat. The client has
+   * acknowledged the results of all numbers below `answeredBelow`.
    */
   answerTo(session: Session | null, envelope: Envelope, settings: Settings): CommandResult | null {
     const { number, predecessor } = envelope;

@@ -1,4 +1,5 @@
-// This file serves PUT, HEAD and DELETE.
+// This file serves PUT, HEAD and DELETE. An `Entry` is what is stored for a stream's path. An attempt returns null if
+// another request has changed that path meanwhile, and `retryConflicts` then repeats it.
 import { HttpError } from "../errors.js";
 import type { Incoming, Reply, ReplyHeaders } from "../exchange.js";
 import { retryConflicts } from "../store/paths.js";

@@ -36,7 +36,10 @@ export function isDenial(code: string): boolean {
   return code === "UNAUTHENTICATED" || code === "PERMISSION_DENIED";
 }
 
-/** Builds the message for a denial from the state machine. It reveals nothing that was not in the request (A3). */
+/**
+ * Builds the message for a denial from the state machine. It reveals nothing that was not in the request (A3). The name
+ * of the denial's first fact says what is missing: it is "root", "lease" or a key of `LACKS`.
+ */
 export function denialOf({ code, facts, key }: Refused): RequestRefusal {
   if (code === "UNAUTHENTICATED") return NO_LOGIN;
   const [fact = "root"] = Object.keys(facts);

@@ -5,6 +5,7 @@ export interface Setting {
   readonly kind: "text" | "switch";
   /** The default value, or null if there is none. */
   readonly default: string | null;
+  /** Whether the setting concerns the node's addresses. raftkv does not read it, but it is part of the public type. */
   readonly isAddress: boolean;
   readonly description: string;
 }

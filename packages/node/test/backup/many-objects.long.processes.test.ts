@@ -113,7 +113,8 @@ describe("a backup of many objects", function () {
     ];
     const serve = bucket(objects);
     let count = 0;
-    // Every twentieth request gets the next fault, starting with the fourth, which lists the log's second page.
+    // Every twentieth request gets the next fault, starting with the fourth, which lists the log's second page. For any
+    // other request the index is a fraction, which finds no fault.
     const s3 = await startMock((...request) =>
       (faults[(((count += 1) - 4) / 20) % faults.length] ?? serve)(...request),
     );
@@ -145,6 +146,7 @@ describe("a backup of many objects", function () {
       const body = "x".repeat(SEAL_BYTES);
       const nameOf = (index: number): string =>
         named("log", { ...second, index, first: index - 1, bytes: 0 }).name;
+      // In a directory, the dummies are hard links. A file may have only so many, so every 10,000 get a new source.
       let source = "";
       for (let index = 2; index <= second.index; index += 1) {
         if (index % 10_000 === 2) writeFileSync((source = join(top, newId())), body);

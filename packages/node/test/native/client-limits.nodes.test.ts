@@ -171,6 +171,7 @@ describe("the limits on connections to the client address (C7)", () => {
     // This header announces a masked WebSocket frame of 65,535 bytes, which is more than `part` delivers.
     const head = Buffer.from([0x82, 0xfe, 0xff, 0xff, 0, 0, 0, 0]);
     for (let i = 0; i < 40; i += 1) tcpSocketOf(await greeted()).write(Buffer.concat([head, part]));
+    // The limit of 1 MiB has room for 17 of the 40 parts, so at least the other 23 clients must be cut.
     const most = 40 - Math.floor((1024 * 1024) / part.length);
     await until("enough are cut", async () => (await cutCount()) - before >= most);
   });
@@ -184,6 +185,7 @@ describe("the limits on connections to the client address (C7)", () => {
     // This many pings stand for months of idleness. Each pong has 6 bytes of header and 100 of payload.
     let taken = 0;
     for (let at = 0; at < 100_000; at += 1) {
+      // The client seems silent for over half of the limit of 1,000,000 ms, so this call sends a ping.
       keepAlive.silence(performance.now() + 600_000, false, 1_000_000);
       socket.bytesRead += 6 + 100;
       if (keepAlive.heardPong(Buffer.alloc(100))) taken += 1;

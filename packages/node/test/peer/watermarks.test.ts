@@ -1,11 +1,10 @@
+// `Watermarks` detects a data directory that was replaced by an older copy, since peers remember how far it had come.
 // A watermark is a term and index that a member is known to have synced. This server is "A", and "X" is not a member.
 import { expect } from "chai";
 import { readdirSync } from "node:fs";
 import { Watermarks } from "../../dist/peer/watermarks.js";
 import { scratchDirectory } from "../support/scratch-directory.js";
 import { standIn } from "../support/stand-in.js";
-
-// `Watermarks` detects a data directory that was replaced by an older copy, since peers remember how far it had come.
 
 const mark = (serverId: string, term: number, index: number) => ({ serverId, term, index });
 
@@ -57,6 +56,8 @@ describe("Watermarks (R27)", () => {
     expect(watermarks.all().slice(1)).to.deep.equal([mark("B", 1, 1)]);
   });
 
+  // A watermark never falls, so the index 8 proves that nothing was saved while the commit index was 9. The last `save`
+  // finds no followers, and only waits for the save that the tick has begun.
   it("saves the committed part of its followers' logs every 30 s", async () => {
     await open().save();
     expect(readdirSync(directory.path)).to.deep.equal([]);

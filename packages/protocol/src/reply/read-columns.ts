@@ -1,5 +1,6 @@
 // The fast path for decoding a range reply's entries. Each entry is a MessagePack array (0x90 | length) of two byte
-// strings (0xc4 and 0xc5 are bin 8 and 16) and four numbers (0xcc to 0xce are uint 8 to 32).
+// strings (0xc4 and 0xc5 are bin 8 and 16) and four numbers (0xcc to 0xce are uint 8 to 32). An entry is decoded into
+// `COLUMNS` places of `numbers`: the start and end offsets of its key and of its value, and then its four numbers.
 import { ProtocolError } from "../errors.js";
 import { ENTRY_FIELDS } from "../op.js";
 import type { FrameReader } from "../wire/frame-reader.js";

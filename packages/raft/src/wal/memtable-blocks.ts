@@ -10,7 +10,10 @@ const BLOCKS_MIN = 8;
 export interface Block {
   readonly bytes: Buffer;
   used: number;
-  /** The number of runs (groups of consecutive entries) stored in the block. */
+  /**
+   * The number of runs (groups of consecutive entries) stored in the block. The caller of `copy` raises it for each new
+   * run, and `release` lowers it.
+   */
   runs: number;
 }
 

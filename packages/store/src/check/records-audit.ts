@@ -30,7 +30,11 @@ export class RecordsAudit {
     this.#tally = new RevisionTally(floor + 1, { database: { location }, emptyRevisions, floor });
   }
 
-  /** Adds a record of LevelDB. @throws {StoreCorruptError} a record that should precede this one is missing. */
+  /**
+   * Adds a change, or a "mark", which is a record of the lease index. A mark's key has the lease where a change's key
+   * has the revision, so `revisionOfChange` reads both.
+   * @throws {StoreCorruptError} a record that should precede this one is missing.
+   */
   add(recordKey: Buffer, record: Buffer): void {
     if (recordKey[0] === ATTACHED) this.#leaseMarks.add(revisionOfChange(recordKey), userKeyOf(recordKey));
     else this.#addChange(recordKey, record);
@@ -54,7 +58,10 @@ export class RecordsAudit {
     throw missingMark(this.#location, Buffer.from(key), lease);
   }
 
-  /** Call this between records, so that the audit's memory does not grow with the store (S15). */
+  /**
+   * Call this between records, so that the audit's memory does not grow with the store (S15). It moves what has been
+   * seen to a file. `mayHave` returns true for a look-up that would need that file, and puts it off until `end`.
+   */
   async spill(): Promise<void> {
     for (const seen of [this.#leaseMarks, this.#oldChanges]) if (seen.isFull) await seen.spill();
   }
@@ -75,6 +82,7 @@ export class RecordsAudit {
     throw new StoreCorruptError(this.#location, `a change at revision ${revision}`, "none", { revisions });
   }
 
+  /** `sub` is the change's index within its revision, and the record's first byte holds its flags. */
   #addChange(recordKey: Buffer, record: Buffer): void {
     const fault = this.#header.read(record, 0, record.length);
     if (fault !== null) throw damaged(this.#location, userKeyOf(recordKey).toString("latin1"), fault);

@@ -61,6 +61,7 @@ export class KeyList {
     this.#count = 0;
   }
 
+  /** Loads the key into the CPU's cache. The byte is stored only so that V8 does not optimize the read away. */
   prefetch(number: number): void {
     const bounds = this.#bounds;
     const bytes = this.#slabs[bounds[3 * number] as number] as Buffer;

@@ -153,7 +153,9 @@ export class LatestScan {
     this.waitedMs += performance.now() - fromMs;
   }
 
-  /** See `LatestRecords.lookedUp`. */
+  /**
+   * Reports how many values the caller had to fetch from the history, so that a merge may copy them into the tables.
+   */
   lookedUp(values: number, filler: EntryFiller): void {
     this.#tableRecords.lookedUp?.(values, filler);
   }
@@ -163,7 +165,10 @@ export class LatestScan {
     await this.#tableRecords.close();
   }
 
-  /** Moves to the next key in the tables or the memtables. If both have the key, the memtable's version wins. */
+  /**
+   * Moves to the next key in the tables or the memtables. If both have the key, the memtable's version wins. The scan
+   * stops at a deletion (version 0) too, but skips a "removal", which marks a key that has been garbage-collected.
+   */
   #moveToNextKey(): void {
     const records = this.#tableRecords;
     this.isAtKey = false;

@@ -10,7 +10,7 @@ import { copyBytes, withRoom } from "../tables/entries.js";
  *          0     4  magic, "RKVS"
  *          4     4  CRC-32 of the rest of the chunk
  *          8     4  length of the chunk in bytes, header included
- *         12     1  format: 2 if the changes may have stamps, otherwise 1
+ *         12     1  format: 2 if the changes may have stamps (their time and author), otherwise 1
  *         13     1  kind: 1 head, 2 records, 3 end
  *         14     2  zero
  *         16     4  number of the chunk in the stream, from 0

@@ -1,7 +1,10 @@
 import type { EntryCursor, Span } from "./cursor.js";
 import { compareKeys } from "./key-order.js";
 
-/** Merges several cursors. Each key appears once, with its newest entry, which may be a removal. */
+/**
+ * Merges several cursors. Each key appears once, with its newest entry, which may be a removal (a tombstone). A cursor
+ * with a lower `rank` has newer entries. A cursor that is neither at an entry nor at its end must be loaded.
+ */
 export class MergedCursor {
   /** The number of entries skipped because a newer entry has the same key. */
   shadowed = 0;

@@ -1,3 +1,6 @@
+// The tests damage three kinds of record: a change in the history (`changeKey`), a key's latest version (`latestKey`),
+// and a mark, which lists a key in the index of its lease (`attachedKey`). "The rollback" happens when a store is
+// opened, and undoes everything after its checkpoint.
 import { cp, readFile, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import {

@@ -18,7 +18,11 @@ import {
 } from "../support/log.js";
 import { Random } from "../support/random.js";
 
-/** The disk operations of one checkpoint, as `FailingDisk` names them. The store's directory is called `1`. */
+/**
+ * The disk operations of one checkpoint, as `FailingDisk` names them. The store's directory is called `1`.
+ * `disk.reset(n, late)` restarts the list of steps, and makes step `n` fail: after its effect if `late`, and otherwise
+ * without one.
+ */
 const STEPS = [
   "flush",
   "batch sync: true",
@@ -211,6 +215,7 @@ describe("Store.checkpoint", () => {
     expect(disk.steps).to.deep.equal(["sync 1", "open store-1", "sync store-1", "batch sync: false"]);
   });
 
+  // The "small state" is what the group saves with a checkpoint. Here it is the applied index, named "index".
   it("S3: records the small state at which it started, and the next open restores that state", async () => {
     await store.close();
     store = await openWithGroup(join(directory, "fresh"));

@@ -53,6 +53,7 @@ describe("GatedLevel", () => {
     await put(level, "first");
     await level.flush();
     expect(files(/\.ldb$/)).to.have.length(1);
+    // LevelDB skipped the first attempt. The second succeeded, because `GatedLevel` held its put back.
     expect(await Promise.all(writes)).to.have.length(2);
   });
 
@@ -99,6 +100,7 @@ describe("GatedLevel", () => {
       expect(await iterator.nextv(10)).to.have.length(1);
       await iterator.close();
     }
+    // An iterator that kept its record would hold 1 MB. The bound leaves room for garbage that is not collected yet.
     expect((process.memoryUsage.rss() - before) / iterators.length).to.be.below(600_000);
   });
 

@@ -5,6 +5,10 @@ import type { Version } from "../../dist/record/version.js";
 import { withSeeds } from "../support/random.js";
 import type { Random } from "../support/random.js";
 
+/**
+ * `sub` is the change's index within its revision. `roots` and `bases` are flat lists of pairs: shortcuts to older
+ * versions, as (rank, revision), and the key's revision at each checkpoint, as (checkpoint, revision).
+ */
 type Header = Omit<Version, "key" | "source" | "stampFrom" | "valueStart" | "valueEnd">;
 
 function encode(header: Header, value: Buffer): Buffer {
@@ -81,6 +85,7 @@ describe("A version's record", () => {
     const shortened = encodeLatest(version, 4);
     expect(shortened.length).to.equal(change.length - 5);
     const { modRevision, roots, bases, valueStart } = decodeRecord("k", shortened, "dir");
+    // A `valueStart` of -1 means that the value must be read from the history.
     expect([modRevision, roots, bases, valueStart]).to.deep.equal([300, [0, 5], [1, 2], -1]);
   });
 

@@ -1,4 +1,5 @@
-// The commands that show queues and jobs.
+// The commands that show queues and jobs. `hint` looks for queues in other namespaces, in case --namespace is wrong or
+// missing, and returns advice or null. `hintAtPause` prints a hint if the queue is paused.
 import type { DeadJob, JobInfo, JobState, QueueCounts, Schedule } from "@raftkv/client";
 import { formatLongDuration } from "@raftkv/node/duration";
 import type { Context } from "../../base/context.js";

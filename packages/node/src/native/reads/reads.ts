@@ -169,7 +169,10 @@ export class Reads {
     return context.isWanted() ? rangeReply(requestId, page.revision, page) : TOO_LATE;
   }
 
-  /** The store indexes only the current expiry times, so those of a past revision are read from the keys. */
+  /**
+   * The store indexes only the current expiry times, so those of a past revision are read from the keys. A key stores
+   * its expiry time in its `lease` field, from which `dueTimeOf` extracts it.
+   */
   async #pastExpiry(
     requestId: number,
     past: NonNullable<ExpiryListRequest["past"]>,
@@ -286,6 +289,7 @@ class NativeRead implements PathRead<Answer> {
   }
 }
 
+/** A key's expiry is measured in log time plus `skippedMs`, the time that passed while log time stood still (F11). */
 function timeToLiveOf(
   { key, requestId }: KeyTimeToLiveRequest,
   { group, machine, store }: ServingData,
@@ -301,6 +305,7 @@ function timeToLiveOf(
   return keyTimeToLiveReply(requestId, true, Math.max(0, remainingMs));
 }
 
+/** Large reads share a queue, so that small ones never wait for them (C5). */
 function isLarge(request: ReadOperation): boolean {
   if (request.op === Op.leaseTimeToLive) return request.withKeys;
   return (

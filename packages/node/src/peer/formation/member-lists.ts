@@ -28,7 +28,8 @@ export function hasMissedRemoval(
 
 /**
  * Adds the committed members to those of an uncommitted configuration. A server stays listed until its removal or
- * replacement is committed, because that entry may be truncated, even by this very server as the next leader (R21).
+ * replacement is committed, because that entry may be truncated, even by this very server as the next leader (R21). A
+ * replacement shows in `newer` as a member without a server id. `newer` is empty if nothing is uncommitted.
  */
 export function withUncommitted(
   committed: readonly MemberRecord[],

@@ -101,7 +101,10 @@ export class Watcher {
     return this.sink.unsentBytes > this.#unsentBytesMax;
   }
 
-  /** Returns true if the change is at or after the watcher's position and of a wanted kind. Keys are not checked. */
+  /**
+   * Returns true if the change is at or after the watcher's position and of a wanted kind. Keys are not checked. `sub`
+   * is the change's index within its revision.
+   */
   takes({ kind, revision, sub }: Change): boolean {
     if (revision < this.#revision || (revision === this.#revision && sub < this.#indexInRevision))
       return false;

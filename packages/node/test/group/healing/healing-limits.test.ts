@@ -1,5 +1,6 @@
 // `Healing` replaces a damaged store with another member's snapshot. `takes` reports damage to it, and returns false if
-// that is fatal. `replaced` reports that a snapshot was installed.
+// that is fatal. `replaced` reports that a snapshot was installed, and returns false if `replica.damage` shows that
+// this snapshot is damaged too.
 import { expect } from "chai";
 import { readdirSync, rmSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";

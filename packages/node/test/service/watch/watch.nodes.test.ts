@@ -1,3 +1,5 @@
+// `new WatchLog(range, fromRevision)` records what one watch receives. Its `marks` are the revisions of the progress
+// notifications. A request's first two arguments are its id and its deadline.
 import { expect } from "chai";
 import { itLong, metricOf, until } from "@raftkv/kit";
 import { startCluster } from "@raftkv/kit/cluster";

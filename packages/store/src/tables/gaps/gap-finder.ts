@@ -40,7 +40,10 @@ export class GapFinder {
     return this.#gaps.all.length === 0 ? null : this.#jump(this.#spanStart());
   }
 
-  /** Takes the next entry, or null at the end. Returns the rest of the span if the scan should jump, and otherwise null. */
+  /**
+   * Takes the next entry, or null at the end. Returns the rest of the span if the scan should jump, and otherwise null.
+   * `deletedAt` is negative for a live key, which ends the run.
+   */
   visit(entry: TableEntry | null): Span | null {
     const revision = entry === null ? -1 : deletedAt(entry);
     if (entry === null || revision < 0) {
