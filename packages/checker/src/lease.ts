@@ -109,13 +109,14 @@ class LeaseFacts {
     const { operation } = observation;
     const grantsSoFar = this.#grants.filter(({ call }) => call < endOf(operation));
     if (grantsSoFar.length === 0) return { kind: "never granted", reason: "nobody had asked for it yet" };
-    const earlierAbsence = observations.find(
-      ({ isThere, operation: other }) => !isThere && endOf(other) < operation.call,
-    );
     // The lease may reappear if a grant could have taken effect after the lease was seen to be gone.
     const mayBeRegrantedAfter = (other: Alive | Renew): boolean =>
       this.#grants.some((grant) => endOf(grant) > other.call && grant.call < endOf(operation));
-    if (earlierAbsence !== undefined && !mayBeRegrantedAfter(earlierAbsence.operation))
+    const earlierAbsence = observations.find(
+      ({ isThere, operation: other }) =>
+        !isThere && endOf(other) < operation.call && !mayBeRegrantedAfter(other),
+    );
+    if (earlierAbsence !== undefined)
       return {
         kind: "came back",
         reason: `process ${earlierAbsence.operation.process} had seen it gone (call ${earlierAbsence.operation.call})`,

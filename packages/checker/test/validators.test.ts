@@ -283,6 +283,16 @@ describe("checkLeases (a lease lives for its TTL, and then expires)", () => {
           history: [grant(100, 1, 2), alive(false, 15, 16), alive(true, 17, 18)],
           kinds: ["came back"],
         },
+        "gone and back again after its second grant": {
+          history: [
+            grant(100, 1, 2),
+            alive(false, 15, 16),
+            grant(100, 17, 18),
+            alive(false, 31, 32),
+            alive(true, 33, 34),
+          ],
+          kinds: ["came back"],
+        },
         "alive before its grant": {
           history: [alive(true, 1, 2), grant(100, 3, 4)],
           kinds: ["never granted"],

@@ -129,7 +129,7 @@ async function ask(
   const request = { path, headers: headersOf(login) };
   try {
     const response = await requestAlong(route, tls, { ...request, signal: timeLimit.signal });
-    return response.statusCode === 200 ? response : refusalReason(response);
+    return response.statusCode === 200 ? response : await refusalReason(response);
   } catch (error) {
     if (error instanceof CliError) throw error;
     return timeLimit.signal.aborted ? `no answer within ${timeoutMs} ms` : whyNoAnswer(error as Error, tls);
