@@ -34,7 +34,7 @@ describe("Logins", () => {
   });
 
   function newLogins(hasTls = false, password = async () => Buffer.from("password")): Logins {
-    const logins = new Logins({ user: "ann", password } as never, 60_000, {
+    const logins = new Logins({ user: "ann", password }, 60_000, {
       hasTls,
       nextRequestId: () => 2,
       anyConnection: () => null,

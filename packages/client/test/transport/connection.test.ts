@@ -33,7 +33,11 @@ describe("Connection", () => {
   });
 
   /** Dials a server that only answers the hello. `frames` gets the number of requests in each later frame. */
-  function dial({ version = Number(VERSION_OF_STREAMS), limits = {}, settings = {} } = {}) {
+  function dial({
+    version = VERSION_OF_STREAMS,
+    limits = {},
+    settings = {},
+  }: { version?: number; limits?: object; settings?: object } = {}) {
     const frames: number[] = [];
     const logins: unknown[] = [];
     server.once("connection", (client) =>

@@ -79,7 +79,7 @@ export class LocalMember {
     if (call.isOver) return false;
     const again = (): void => (call.isOver ? read.refused(refusal) : this.linkOf(call).query(read));
     if (refusal.code !== "OVERLOADED" || call.connection.unsentBytes === 0)
-      return !requiresLeader(call) && this.#election.retries(read, refusal, again);
+      return !requiresLeader(call) && this.#election.willRetry(read, refusal, again);
     setTimeout(again, READ_RETRY_MS);
     return true;
   }

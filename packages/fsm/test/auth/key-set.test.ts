@@ -1,4 +1,4 @@
-import type { KeyRange } from "@raftkv/protocol/model";
+import type { KeyRange } from "@raftkv/fsm";
 import { expect } from "chai";
 import { KeySet } from "../../dist/auth/key-set.js";
 

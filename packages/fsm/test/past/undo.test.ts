@@ -78,8 +78,8 @@ describe("loadUndo", () => {
       // Here the script's values stand for sizes in bytes.
       const valueOf = ({ text }: { text: string }) => bytes.subarray(0, Number(text));
       const loaded = await load(
-        { ...keyHistory(`ann=${before} ann=${now}`).past, valueOf },
-        Array<object>(keys).fill(SECOND),
+        Object.assign(keyHistory(`ann=${before} ann=${now}`).past, { valueOf }),
+        Array.from({ length: keys }, () => SECOND),
       );
       expect(Array.isArray(loaded), `${keys} keys, from ${now} to ${before} bytes`).to.equal(fits);
     }
@@ -91,11 +91,11 @@ describe("loadUndo", () => {
       { ...SECOND, last: 2 },
       { ...SECOND, last: 3 },
     ]);
-    expect({ ...loaded }).to.nested.include({
-      "0.verdict": "expired",
-      "1.verdict": "restore",
-      "1.wanted": null,
-      "2.verdict": "changed",
+    expect({ loaded }).to.nested.include({
+      "loaded[0].verdict": "expired",
+      "loaded[1].verdict": "restore",
+      "loaded[1].wanted": null,
+      "loaded[2].verdict": "changed",
     });
   });
 

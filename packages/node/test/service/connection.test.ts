@@ -18,7 +18,7 @@ function connect({ isServing = true, hasRoom = true } = {}) {
   const actions: string[] = [];
   const note = (action: string) => () => void actions.push(action);
   const writes: WriteCall[] = [];
-  const reads: PathRead<unknown>[] = [];
+  const reads: PathRead[] = [];
   const audited: string[] = [];
   const window = {
     hasRoom,
@@ -41,7 +41,7 @@ function connect({ isServing = true, hasRoom = true } = {}) {
     budget: { reserve: (call: WriteCall) => writes.push(call), give() {} },
     commandLimits: { keyBytesMax: 5, valueBytesMax: 5 },
     forwarder: { add: note("forward"), answered: { revision: 3, whenApplied: note("await own writes") } },
-    readPath: { serve: (read: PathRead<unknown>) => reads.push(read), disconnected: note("disconnected") },
+    readPath: { serve: (read: PathRead) => reads.push(read), disconnected: note("disconnected") },
     watches: {
       publishedRevision: 3,
       denialOf: () => null,

@@ -49,7 +49,7 @@ describe("ClaimedJobs", () => {
 
   it("wins with the first claim on the entry's version, and holds it until a later change", async () => {
     await claim();
-    for (const seen of [{ ...RIVAL, versions: [`${ENTRY.name} 4`] }, OWN, RIVAL]) jobs.claimed(seen as never);
+    for (const seen of [{ ...RIVAL, versions: [`${ENTRY.name} 4`] }, OWN, RIVAL]) jobs.claimed(seen);
     jobs.changed(ENTRY.name, 5);
     await jobs.deleteSpent();
     expect([jobs.has(ENTRY), jobs.isEmpty, jobs.undecided]).to.deep.equal([true, false, 0]);
@@ -63,7 +63,7 @@ describe("ClaimedJobs", () => {
     // `spread(2)` is the number of jobs among which the worker picks two. After a loss, it is at least 64.
     expect(jobs.contention.spread(2)).to.equal(2);
     for (const seen of [RIVAL, OWN]) {
-      jobs.claimed(seen as never);
+      jobs.claimed(seen);
       await jobs.deleteSpent();
     }
     expect([events, jobs.undecided, jobs.contention.spread(2)]).to.deep.equal([
@@ -80,7 +80,7 @@ describe("ClaimedJobs", () => {
     it(`reports an entry of revision 5 as ${outcome} after a delay at revision ${revision} (C21)`, async () => {
       await claim();
       jobs.delayed(ENTRY.name, revision);
-      jobs.claimed(OWN as never);
+      jobs.claimed(OWN);
       expect(events).to.deep.equal([OWN.key, outcome]);
     });
 

@@ -99,7 +99,10 @@ describe("HeldJob (C15)", () => {
 
   it("moves the data apart and then drops the error, but only if the job is too large", async () => {
     for (const refusals of [0, 1, 2]) {
-      const { job, storedAt, written } = holding({}, Array<Error>(refusals).fill(TOO_LARGE));
+      const { job, storedAt, written } = holding(
+        {},
+        Array.from({ length: refusals }, () => TOO_LARGE),
+      );
       await job.bury("broken");
       expect([written.has(`${LAYOUT.payload}id`), storedAt(`${LAYOUT.dead}id`).error === null]).to.deep.equal(
         [refusals > 0, refusals > 1],
@@ -118,9 +121,7 @@ describe("HeldJob (C15)", () => {
   it("keeps a result that just fits, and finishes without one that does not", async () => {
     const finish = async (valueBytes: number) => {
       const { job, written } = holding({ extras: { keepMs: 1_000 } }, [], valueBytes);
-      expect(await job.finish({} as never, { compares: [], operations: [] } as never, "result")).to.equal(
-        "committed",
-      );
+      expect(await job.finish({} as never, { compares: [], operations: [] }, "result")).to.equal("committed");
       return written.get(`${LAYOUT.result}id`) ?? NO_DATA;
     };
     const { length } = await finish(10_000);

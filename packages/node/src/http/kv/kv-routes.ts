@@ -132,7 +132,7 @@ export class KvRoutes implements ProtocolHandler {
             refused: (refusal) => {
               if (
                 response.destroyed ||
-                !this.#electionWait.retries(read, refusal, () => connection.query(read))
+                !this.#electionWait.willRetry(read, refusal, () => connection.query(read))
               )
                 reject(new Refusal(refusal));
             },

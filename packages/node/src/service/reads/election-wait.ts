@@ -18,7 +18,7 @@ export class ElectionWait {
   }
 
   /** Calls `again` soon and returns true, if the read lacked only a leader and still has time. */
-  retries(read: object, { message }: RequestRefusal, again: () => void): boolean {
+  willRetry(read: object, { message }: RequestRefusal, again: () => void): boolean {
     if (message !== NOT_CONFIRMED) return false;
     const nowMs = performance.now();
     const endMs = this.#endsMs.get(read) ?? nowMs + this.#service.options.requestTimeoutMs;

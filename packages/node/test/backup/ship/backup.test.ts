@@ -44,7 +44,7 @@ describe("Backup", () => {
         return remote.snapshots;
       },
     };
-    const log = { read: logInMemory([encodedEntries(1, 9)]).read, tailStart: () => 0 };
+    const log = Object.assign(logInMemory([encodedEntries(1, 9)]), { tailStart: () => 0 });
     const backup = new Backup({
       folder,
       options: { backupEveryMs: EVERY_MS, backupKeepMs: 1e9 },

@@ -8,15 +8,15 @@ import { standIn } from "../../support/stand-in.js";
 // `Applier` feeds committed entries to the state machine in batches. It is suspended while a snapshot is installed, and
 // `resume` takes that snapshot's index. `commit(n)` commits up to index n, and `applied()` returns the applied index.
 
-/** Builds an applier that no client waits for. Reads from its log fail with `error`, if one is given. */
-function member(error?: Error) {
+/** Builds an applier that no client waits for. Reads from its log fail with `readFailure`, if one is given. */
+function member(readFailure?: Error) {
   const failures: unknown[] = [];
   const cached = (_group: number, from: number, to: number) =>
-    error ? null : Array.from({ length: to - from }, (_, at) => ({ index: from + at, size: 1 }));
+    readFailure ? null : Array.from({ length: to - from }, (_, at) => ({ index: from + at, size: 1 }));
   const applier = new Applier(
     standIn({
       appliedIndex: 0,
-      log: { cached, read: () => Promise.reject(error) },
+      log: { cached, read: () => Promise.reject(readFailure) },
       machine: () => ({ apply: (frames: object[]) => frames.map(() => null) }),
       isAwaited: () => false,
       onResult() {},

@@ -5,7 +5,7 @@ import { ElectionWait } from "../../../dist/service/reads/election-wait.js";
 import { manualTimers } from "../../support/manual-timers.js";
 import { standIn } from "../../support/stand-in.js";
 
-// `ElectionWait` repeats a read that was refused for lack of a leader. `retries` takes the reason for the refusal, and
+// `ElectionWait` repeats a read that was refused for lack of a leader. `willRetry` takes the reason for the refusal, and
 // returns whether the read will be repeated.
 
 function leaderless() {
@@ -15,7 +15,8 @@ function leaderless() {
   return {
     read,
     service,
-    retries: (why: string = NOT_CONFIRMED) => wait.retries(read, unavailable(why), () => (read.repeats += 1)),
+    willRetry: (why: string = NOT_CONFIRMED) =>
+      wait.willRetry(read, unavailable(why), () => (read.repeats += 1)),
   };
 }
 
@@ -23,8 +24,8 @@ describe("ElectionWait (E4)", () => {
   const pass = manualTimers();
 
   it("repeats a read that lacked only a leader, once there is one", () => {
-    const { read, retries, service } = leaderless();
-    expect([retries("the store is damaged"), retries()]).to.deep.equal([false, true]);
+    const { read, willRetry, service } = leaderless();
+    expect([willRetry("the store is damaged"), willRetry()]).to.deep.equal([false, true]);
     pass(50);
     expect(read.repeats).to.equal(0);
     service.leader = {};
@@ -33,9 +34,9 @@ describe("ElectionWait (E4)", () => {
   });
 
   it("tries a last time at the request timeout", () => {
-    const { read, retries } = leaderless();
-    retries();
+    const { read, willRetry } = leaderless();
+    willRetry();
     pass(100);
-    expect([read.repeats, retries()]).to.deep.equal([1, false]);
+    expect([read.repeats, willRetry()]).to.deep.equal([1, false]);
   });
 });
