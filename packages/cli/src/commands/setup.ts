@@ -128,10 +128,12 @@ function firstSteps(request: SetupRequest, members: readonly Machine[]): string[
     return members.filter((member) => !isLocal(member)).map((member) => copyCommand(request, member));
   const namespace = kubernetesNamespace(members);
   if (namespace !== null) {
+    const machines = members.filter((member) => kubernetesNamespace([member]) === null);
+    const starts = machines.map((machine) => startCommand(request, machine));
     // The manifests need a backup's location, and restore only from that one.
     const { backupTo, restore, shown } = request;
-    if (backupTo === null || (restore !== null && restore !== shellWord(backupTo))) return [];
-    return kubernetesInstall(shown, namespace, backupTo);
+    if (backupTo === null || (restore !== null && restore !== shellWord(backupTo))) return starts;
+    return [...kubernetesInstall(shown, namespace, backupTo), ...starts];
   }
   return [
     ...members.map((member) => startCommand(request, member)),
@@ -155,7 +157,7 @@ async function setUpCluster(request: SetupRequest): Promise<Outcome> {
     : backupNotes(request);
   if (kubernetesNamespace(members) !== null && (next.length === 0 || request.extraHosts.length === 0))
     notes.push(
-      "the pods need their names in --extra-hosts, and --backup-to, from which they also restore: see docs/kubernetes.md",
+      "the pods need their names in --extra-hosts, and --backup-to, and any restore but of its last moment needs the Jobs: see docs/kubernetes.md",
     );
   if (request.backupTo !== null && request.keyFile === null && holdsBackup(request.backupTo))
     notes.push(
@@ -171,7 +173,10 @@ async function setUpBackup(request: SetupRequest): Promise<Outcome> {
   const members = await readMembers(request.directory);
   setBackup(request.directory, members, request.backupTo, request.keyFile);
   if (kubernetesNamespace(members) !== null) {
-    const notes = [...backupNotes(request), "if the pods exist, follow docs/reference/upgrading.md instead"];
+    const notes = [
+      ...backupNotes(request),
+      "running nodes need a restart, and running pods the steps of docs/reference/upgrading.md",
+    ];
     return { issued: [], members, next: firstSteps(request, members), notes };
   }
   const next = members.filter((member) => !isLocal(member)).map((member) => startCommand(request, member));

@@ -42,6 +42,14 @@ describe("the next steps of raftkv setup", () => {
       for (const line of lines) expect((await nextSteps(line, cwd)).join(), line).not.to.contain("root@");
     });
 
+  it("install a machine that is listed beside the pods", async () => {
+    const steps = await nextSteps(
+      "setup members=raftkv.raftkv.svc n4=db4 --backup-to backups",
+      temporaryDirectory(),
+    );
+    expect(steps.at(-1)).to.equal("raftkv-setup/nodes/n4/install.sh root@db4");
+  });
+
   it("only copy the certificates with --embed", async () => {
     expect(await nextSteps("setup --embed a=a.test b=fd00::2 c=c.test", temporaryDirectory())).to.deep.equal([
       "scp raftkv-setup/nodes/a/{ca,cert,key}.pem a.test:",

@@ -44,7 +44,8 @@ describe("Backup", () => {
         return remote.snapshots;
       },
     };
-    const log = Object.assign(logInMemory([encodedEntries(1, 9)]), { tailStart: () => 0 });
+    const entries = logInMemory([encodedEntries(1, 9)]);
+    const log = { read: entries.read.bind(entries), tailStart: () => 0 };
     const backup = new Backup({
       folder,
       options: { backupEveryMs: EVERY_MS, backupKeepMs: 1e9 },
