@@ -14,12 +14,13 @@ interface Stopping {
 export async function handOver(group: Group, { frontend, ...stopping }: Stopping): Promise<void> {
   const { hasFailed, transport } = stopping;
   const takeNoMore = (): void => frontend.admission.close();
-  const { address } = frontend;
-  await address.drain(() => !hasFailed());
+  const { address: server } = frontend;
+  await server.drain(() => !hasFailed());
   await leave(group, { ...stopping, takeNoMore });
   // Drain again, because the JSON gateway may have received calls over new connections during `leave`.
-  address.stopListening();
-  await address.drain(() => !hasFailed());
+  server.stopListening();
+  await server.drain(() => !hasFailed());
+  // `leave` stops the writes only if this node still leads. The watermark tells the others how far it has come (R27).
   takeNoMore();
   transport.sendWatermark();
   await frontend.forwarding.drain();

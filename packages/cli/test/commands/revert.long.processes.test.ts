@@ -106,7 +106,8 @@ describe(`a revert of ${KEYS} keys, beside a good client and a busy queue`, func
     killed.child.kill("SIGKILL");
     await killed.ended();
     expect(await badKeys()).to.be.within(1, KEYS / 2);
-    // The fixed release has the same client name. The second run must not revert its writes.
+    // The fixed release has the same client name. The second run continues the period that the first has noted in a
+    // file, so it must not revert this write.
     await bad.put("shop/k/mended", "new");
     wanted.set("shop/k/mended", "new");
     const second = revert("shop/", "--by", "bad");

@@ -223,6 +223,7 @@ export async function revert(
   };
   // People give the time of the first bad change, so that millisecond belongs to the period.
   const span = await spanOf(context, options, 1);
+  // Revision 0 selects a period. `takeBack` explains `runs` and `rest`.
   const query = {
     ...selection,
     revision: 0,

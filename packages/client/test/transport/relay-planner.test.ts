@@ -57,6 +57,7 @@ describe("RelayPlanner (C13)", () => {
       [to("a"), to("balancer"), to("b", { isOpen: false }), to("c", { isRelayed: true })],
     ];
     expect(planner.next(null, null, all)?.address).to.equal("balancer");
+    // One direct dial is followed by two relayed ones. Only a relayed dial moves on to the next node.
     const asked = [false, true, true].map((isRelayed) => {
       planner.dialed({ isRelayed } as never, 0);
       return planner.next(HINT, null, all)?.address;

@@ -93,7 +93,9 @@ function integerOf({ kind, name }: Field, value: unknown): Id {
   throw invalid(
     name,
     value,
-    isSigned ? "a whole number of 64 bits" : "a whole number of 64 bits, not below 0",
+    isSigned
+      ? "a whole number of 64 bits"
+      : `a whole number of ${kind === "uint32" ? 32 : 64} bits, not below 0`,
   );
 }
 

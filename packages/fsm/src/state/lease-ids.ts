@@ -2,8 +2,10 @@ import type { ByteReader } from "../bytes/byte-reader.js";
 import type { ByteWriter } from "../bytes/byte-writer.js";
 import { ItemsSamples } from "./items-sample.js";
 
-interface Handle {
+interface HandleEntry {
+  /** Each change gives the entry a higher serial, by which a snapshot finds its place. */
   readonly serial: number;
+  /** This is the handle, which keys store in place of `id`. */
   readonly lease: number;
   readonly id: bigint;
   /** The store's revision after the lease was revoked or expired, or 0 while it is alive. */
@@ -17,9 +19,9 @@ interface Handle {
  */
 export class LeaseIds {
   /** Ordered by last change. A restart preserves the order. */
-  readonly #byLease = new Map<number, Handle>();
+  readonly #byLease = new Map<number, HandleEntry>();
   /** The handles of dead leases, oldest first. */
-  readonly #ended = new Set<Handle>();
+  readonly #ended = new Set<HandleEntry>();
   readonly #samples = new ItemsSamples(writeHandle);
   #nextSerial = 0;
 
@@ -55,7 +57,7 @@ export class LeaseIds {
     }
   }
 
-  /** Encodes a snapshot of the handles. A `Handle` is never modified, so the snapshot needs no copy-on-write. */
+  /** Encodes a snapshot of the handles. A `HandleEntry` is never modified, so the snapshot needs no copy-on-write. */
   slices(sliceBytes: number): Generator<Uint8Array, void, void> {
     return this.#samples.take(this.#byLease.values(), sliceBytes);
   }
@@ -73,13 +75,13 @@ export class LeaseIds {
     if (endedAt !== 0) this.#ended.add(handle);
   }
 
-  #forget(handle: Handle): void {
+  #forget(handle: HandleEntry): void {
     this.#byLease.delete(handle.lease);
     this.#ended.delete(handle);
   }
 }
 
-function writeHandle(writer: ByteWriter, { lease, id, endedAt }: Handle): void {
+function writeHandle(writer: ByteWriter, { lease, id, endedAt }: HandleEntry): void {
   writer.varint(lease);
   writer.wide(id);
   writer.varint(endedAt);

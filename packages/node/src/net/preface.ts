@@ -53,7 +53,7 @@ function awaitPreface(socket: Socket, options: PrefaceOptions, toParser: () => v
     toParser();
     // A body that begins in a large first chunk pauses the socket at once. The parser reads the socket's handle directly,
     // and Node.js restarts that handle after this callback, so the whole body would pile up in memory (C7). A listener
-    // for "data" makes the parser read through the stream, which does stay paused.
+    // for "data" makes the parser read through the stream, which does stay paused. That outlasts the listener.
     if (head.length >= socket.readableHighWaterMark) socket.on("data", onData).off("data", onData);
     socket.unshift(head);
   };

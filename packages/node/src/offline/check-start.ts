@@ -52,7 +52,7 @@ export interface StartReport {
 }
 
 /**
- * Checks that a node could start, without changing anything. It validates the settings and the data directory's
+ * Checks that a node could start, and leaves nothing behind. It validates the settings and the data directory's
  * contents and permissions. It also checks that the listen addresses belong to this machine, and tries
  * the backup's location with an object that it removes again.
  * @throws the errors that `parseNodeOptions` and `startNode` would throw.

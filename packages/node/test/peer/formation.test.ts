@@ -30,7 +30,10 @@ describe("Formation (R21, R25)", () => {
   });
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-  /** @param members the entries of `--initial-cluster` without their addresses, such as "n1" or "n3/witness". */
+  /**
+   * Starts a node. A second call with the same name restarts it on the same directory.
+   * @param members the entries of `--initial-cluster` without their addresses, such as "n1" or "n3/witness".
+   */
   function formation(
     name: string,
     start: "init" | "join" | "auto",
@@ -76,7 +79,7 @@ describe("Formation (R21, R25)", () => {
     ...more,
   });
 
-  /** Returns the identity that a member of a formed cluster reports. */
+  /** Returns the identity that a member of a formed cluster reports. Index 0 means that its founders are unchanged. */
   const formed = (name: string, members: readonly PeerMember[], membersIndex: number): PeerIdentity => ({
     clusterId: "c".repeat(32),
     name,
