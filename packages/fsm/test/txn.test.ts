@@ -345,6 +345,17 @@ describe("A transaction, as in etcd", () => {
     expect(await log.store.hash()).to.deep.equal({ revision: 5, appliedIndex: 15, hash });
   });
 
+  it("C7: may count exactly rangeDeleteKeysMax keys", async () => {
+    await log.apply(txn([], [put("~1", "v"), put("~2", "v")]));
+    for (const [rangeDeleteKeysMax, kind] of [
+      [2, "txn"],
+      [1, "refused"],
+    ] as const) {
+      await log.apply({ kind: "settingsChange", settings: { logFormat: 4, rangeDeleteKeysMax } });
+      expect(await execute(txn([], [get("~1", "~3", { countOnly: true })]))).to.include({ kind });
+    }
+  });
+
   it("C7: is refused if it counts or skips too many keys, from log format 4 on", async () => {
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 5 } });
     const count = get("a", "z", { countOnly: true });

@@ -1,7 +1,10 @@
+import { mock } from "node:test";
 import { codeOf } from "@raftkv/kit";
+import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { PositionKey } from "../../dist/consumer/position-key.js";
 import { textOf } from "../../dist/consumer/position.js";
+import { StreamReading } from "../../dist/reading/reading.js";
 
 // `PositionKey` manages the key that stores a consumer's position: the `next` record to handle, and the id of its
 // `stream`. `settle` creates the position, or adjusts it if the stream was recreated or imported.
@@ -18,8 +21,13 @@ const original = (fields: object) =>
 
 // Settles a key that holds `text`, and returns the position that it holds afterwards.
 // A null `text` or `stream` does not exist. `from` is where a new consumer is asked to start.
-async function settled(text: string | null, stream: object | null, from: object | null = null) {
-  let [value, version] = [text, text === null ? 0 : 2];
+async function settled(
+  text: string | null,
+  stream: object | null,
+  from: object | null = null,
+  keyVersion = 2,
+) {
+  let [value, version] = [text, text === null ? 0 : keyVersion];
   const then = ({ op }: { op: { value: Uint8Array } }) => ({
     async commit() {
       [value, version] = [Buffer.from(op.value).toString(), version + 1];
@@ -28,8 +36,10 @@ async function settled(text: string | null, stream: object | null, from: object 
     },
   });
   const client = {
-    get: async () =>
-      value === null ? null : { text: () => value, createRevision: 1, modRevision: version, version },
+    async get(_: unknown, { revision }: { revision?: number }) {
+      if (revision !== undefined) throw new RaftKvError("COMPACTED", "no history is kept");
+      return value === null ? null : { text: () => value, createRevision: 1, modRevision: version, version };
+    },
     txn: () => ({ if: () => ({ then }) }),
   };
   const context = {
@@ -91,5 +101,20 @@ describe("PositionKey (C12)", () => {
       stream: 1,
       isReady: false,
     });
+  });
+
+  it("keeps a position of release 0.2.0 that an import created, even after a compaction", async () => {
+    // The import has lowered the timestamp of the last consumed record from 100 to 90.
+    const reading = mock.method(StreamReading.prototype, Symbol.asyncIterator, async function* () {
+      yield { seq: 6, timestampMs: 90, headers: [], body: Buffer.from("x") };
+    });
+    try {
+      expect(await settled('{"next":7,"timestampMs":100}', { ...STREAM, next: 9 }, null, 1)).to.include({
+        next: 7,
+        stream: 2,
+      });
+    } finally {
+      reading.mock.restore();
+    }
   });
 });

@@ -24,4 +24,27 @@ describe("runUndo", () => {
     );
     expect(skipped.length).to.equal(changes.length).and.be.above(10);
   });
+
+  it("fills at most a quarter of a frame with the keys of one step", async () => {
+    const changes = ["a", "b", "c"].map((letter) => ({
+      key: Buffer.alloc(500, letter),
+      revision: 2,
+      verdict: "restore" as const,
+      bytes: 0,
+    }));
+    const stepSizes: number[] = [];
+    await runUndo(
+      {
+        check: () => Promise.resolve({ revision: 2, changes, next: null }),
+        async write(step) {
+          stepSizes.push(step.changes.length);
+          return { revision: 3, verdicts: step.changes.map(() => "restore" as const) };
+        },
+        limits: () => ({ ...DEFAULT_LIMITS, frameBytes: 4_000 }),
+      },
+      { range: { start: Buffer.of(0), end: null }, revision: 2, fromRevision: 0, toRevision: 0, by: null },
+      { isPartial: true, isDryRun: false, onProgress: null },
+    );
+    expect(stepSizes).to.deep.equal([2, 1]);
+  });
 });

@@ -38,4 +38,8 @@ describe("snapshotRefusal (A2, A6)", () => {
       expect(await refusalFor(ANN, node)).to.equal(NOT_ROOT);
     }
   });
+
+  it("checks the login if authentication is on, even while the users cannot be read", async () => {
+    expect(await refusalFor(NOBODY, { state: { enabled: true, users: () => null } })).to.equal(NOT_ROOT);
+  });
 });

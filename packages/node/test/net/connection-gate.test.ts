@@ -181,4 +181,12 @@ describe("ConnectionGate", () => {
       expect(socket, `${code}, ${call}`).to.include({ status, destroyed });
     }
   });
+
+  it("tells the operator whether a client was too slow or sent invalid HTTP", () => {
+    const causes: string[] = [];
+    const { connect, server } = guarded({ lines: { warn: (cause: string) => causes.push(cause) } });
+    for (const code of ["ERR_HTTP_REQUEST_TIMEOUT", "HPE_INVALID_METHOD"])
+      server.emit("clientError", Object.assign(new Error(code), { code }), connect());
+    expect(causes).to.deep.equal(["it sent no request in time", "it sent invalid HTTP"]);
+  });
 });

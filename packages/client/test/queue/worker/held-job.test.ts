@@ -79,6 +79,12 @@ describe("HeldJob (C15)", () => {
     }
   });
 
+  it("writes no expiring key for a delay if it knows the cluster's time", async () => {
+    const { job, written } = holding();
+    await job.postpone(1_000);
+    expect(written).to.have.all.keys(`${LAYOUT.due}1000`, `${LAYOUT.job}id`);
+  });
+
   it("keeps a job's place after its first crash, and buries it after the last", async () => {
     for (const [failed, key] of [
       [0, `${LAYOUT.due}entry`],

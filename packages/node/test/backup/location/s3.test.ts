@@ -246,6 +246,12 @@ describe("S3Location", () => {
         expect(roles.requests).to.have.length(2);
       });
 
+    it("takes a timeout of the credentials service for an outage, not for a denial", async () => {
+      roles.handle = refusal(408, "");
+      const location = open({ AWS_CONTAINER_CREDENTIALS_FULL_URI: roles.endpoint }, ROLE);
+      expect(await codeOf(namesIn(location, ""))).to.equal("BACKUP_UNAVAILABLE");
+    });
+
     it("reports missing credentials without quoting the service's response", async () => {
       expect(await codeOf(namesIn(open({}, ROLE), ""))).to.equal("BACKUP_DENIED");
       roles.handle = (_, response) => response.end('{"SecretAccessKey": "role-secret"');

@@ -79,4 +79,10 @@ describe("ForwardConnection, the leader's end of forwarded writes (C6, C10)", ()
     }
     expect(proposals).to.deep.equal([]);
   });
+
+  it("sends no empty frame of results beside a reply", () => {
+    member.received(frameOf({ kind: "hashCheck" }));
+    member.flush();
+    expect(sent).to.have.length(1);
+  });
 });

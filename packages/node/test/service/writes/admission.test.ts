@@ -79,4 +79,16 @@ describe("WriteAdmission", () => {
     admission.spaceLost();
     expect(answers).to.deep.equal(["2 NOT_LEADER", "3 UNAVAILABLE", "4 NO_SPACE"]);
   });
+
+  it("refuses a write while the node has no group", () => {
+    const { answers, origin, space } = leader();
+    const admission = new WriteAdmission({
+      budget: new WriteBudget(40),
+      group: () => null,
+      serving: () => null,
+      space,
+    });
+    admission.admit(proposalOf(origin, 1));
+    expect(answers).to.deep.equal(["1 UNAVAILABLE"]);
+  });
 });

@@ -14,6 +14,7 @@ const ROOMY = { room: ROOM.writes, headroomBytes: 1_000 };
 function leader(followers: Record<string, object | null>, roles = {}) {
   const ids = Object.keys(followers);
   const reported: number[] = [];
+  const losses = { count: 0 };
   const older = { polls: 0, vitals: null as object | null };
   const disk = {
     room: ROOM.writes as number,
@@ -32,7 +33,7 @@ function leader(followers: Record<string, object | null>, roles = {}) {
       disk,
       segmentBytes: 10,
       inflightBytes: () => 0,
-      onLess() {},
+      onLess: () => (losses.count += 1),
       peers: {
         rooms: new Map(Object.entries(followers).filter(([, report]) => report !== null)),
         reaches: (id: string) => id !== "A",
@@ -49,7 +50,7 @@ function leader(followers: Record<string, object | null>, roles = {}) {
     await nextTurn();
     space.count(standIn(group));
   }
-  return { disk, group, older, reported, space, tick };
+  return { disk, group, losses, older, reported, space, tick };
 }
 
 describe("ClusterSpace's reports (W14)", () => {
@@ -105,5 +106,34 @@ describe("ClusterSpace's reports (W14)", () => {
     space.spend(1);
     await tick(999);
     expect(older.polls).to.equal(2);
+  });
+
+  it("does not poll an older member again while a poll is unanswered", async () => {
+    const { older, space, tick } = leader({ B: null });
+    older.vitals = { status: { diskFreeBytes: 480 } };
+    await tick();
+    older.vitals = new Promise(() => {});
+    await tick(1_000);
+    space.spend(100);
+    await tick(2_000);
+    expect(older.polls).to.equal(2);
+  });
+
+  it("does not poll a full older member early", async () => {
+    const { older, tick } = leader({ B: null });
+    older.vitals = { isDiskLow: true, status: { diskFreeBytes: 100 } };
+    await tick();
+    await tick(999);
+    expect(older.polls).to.equal(1);
+  });
+
+  it("has the waiting writes checked only when the majority's room falls", async () => {
+    const report = { ...ROOMY };
+    const { losses, tick } = leader({ B: report });
+    for (const room of [ROOM.writes, ROOM.deletes, ROOM.deletes, ROOM.writes]) {
+      Object.assign(report, { room });
+      await tick();
+    }
+    expect(losses.count).to.equal(1);
   });
 });
