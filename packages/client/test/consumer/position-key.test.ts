@@ -1,4 +1,3 @@
-import { mock } from "node:test";
 import { codeOf } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -105,7 +104,9 @@ describe("PositionKey (C12)", () => {
 
   it("keeps a position of release 0.2.0 that an import created, even after a compaction", async () => {
     // The import has lowered the timestamp of the last consumed record from 100 to 90.
-    const reading = mock.method(StreamReading.prototype, Symbol.asyncIterator, async function* () {
+    // The method is replaced by hand, because Node.js 20's `mock.method` does not restore one whose name is a symbol.
+    const original = Object.getOwnPropertyDescriptors(StreamReading.prototype);
+    Reflect.set(StreamReading.prototype, Symbol.asyncIterator, async function* () {
       yield { seq: 6, timestampMs: 90, headers: [], body: Buffer.from("x") };
     });
     try {
@@ -114,7 +115,7 @@ describe("PositionKey (C12)", () => {
         stream: 2,
       });
     } finally {
-      reading.mock.restore();
+      Object.defineProperties(StreamReading.prototype, original);
     }
   });
 });
