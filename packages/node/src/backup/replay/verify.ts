@@ -30,111 +30,169 @@ export async function verify(
   isAll: boolean,
   work: Work,
 ): Promise<Verdict> {
-  const snapshots = backup.snapshots.slice(isAll ? 0 : -2);
-  const logs = backup.logs.filter(({ index }) => isAll || index >= (snapshots[0]?.index ?? 0));
-  const total = [...snapshots, ...logs].reduce((sum, { bytes }) => sum + bytes, 0);
-  const problems = new Map<string, BackupError>();
-  /** For each problem's message, the index of the snapshot from which the replay had started. */
-  const startIndexOfProblem = new Map<string, number>();
-  /** The index of the snapshot that was last tried as the start of a replay. */
-  let startIndex = Infinity;
-  const unreadLogs = new Set(logs);
-  let [doneBytes, entries, compared] = [0, 0, 0];
-  const onBytes = (bytes: number): void => work.onProgress(Math.min((doneBytes += bytes), total), total);
-  /**
-   * Records an error that is a finding about the backup, and rethrows any other. Without `isAll`, a missing encryption
-   * key (BACKUP_KEY) is recorded too. It is thrown later, unless it concerns only data before the promised period.
-   */
-  const noteProblem = (error: unknown): undefined => {
-    const isFinding =
-      isDamage(error) ||
-      ["BACKUP_GAP", "BACKUP_DIVERGED", ...(isAll ? [] : ["BACKUP_KEY"])].includes(
-        (error as BackupError).code,
-      );
-    if (!isFinding) throw error;
-    startIndexOfProblem.set((error as Error).message, startIndex);
-    problems.set((error as Error).message, error as BackupError);
-  };
+  return new Verification(folder, backup, { isAll, work }).run();
+}
+
+interface Problem {
+  readonly error: BackupError;
+  /** The index of the snapshot from which the replay had started. */
+  readonly startIndex: number;
+}
+
+class Verification {
+  readonly #folder: Folder;
+  readonly #highestIndex: number;
+  readonly #isAll: boolean;
+  readonly #work: Work;
+  readonly #snapshots: readonly Stored[];
+  readonly #logs: readonly Stored[];
+  readonly #unreadLogs: Set<Stored>;
+  readonly #progress: { doneBytes: number; readonly totalBytes: number };
+  /** The problems by message, so that each is reported once. */
+  readonly #problems = new Map<string, Problem>();
   /** Null before the first snapshot, and after one that could be neither loaded nor reached through the log. */
-  let replay = null as Replay | null;
-  let last = null as Mark | null;
+  #replay: Replay | null = null;
+  /** The index of the snapshot that was last tried as the start of a replay. */
+  #startIndex = Infinity;
+  #last: Mark | null = null;
+  #entries = 0;
+  #compared = 0;
 
-  /** Replays up to `index`, and returns whether it got there. */
-  const replayUpTo = async (current: Replay, index: number): Promise<boolean> => {
-    const earlierProblems = problems.size;
-    for await (const { frames, object } of entriesAfter(
-      folder,
-      logs,
-      { ...current.store.applied },
-      noteProblem,
-    )) {
-      const framesToApply = frames.filter((frame) => frame.index <= index);
-      await current.apply(object, framesToApply);
-      entries += framesToApply.length;
-      if (unreadLogs.delete(object)) onBytes(object.bytes);
-      if (framesToApply.length > 0)
-        last = { index: current.index, revision: current.store.revision, timeMs: current.timeAfter(object) };
-      if (object.first >= index) break;
+  constructor(folder: Folder, backup: ClusterBackup, { isAll, work }: { isAll: boolean; work: Work }) {
+    this.#folder = folder;
+    this.#highestIndex = backup.highestIndex;
+    this.#isAll = isAll;
+    this.#work = work;
+    this.#snapshots = backup.snapshots.slice(isAll ? 0 : -2);
+    this.#logs = backup.logs.filter(({ index }) => isAll || index >= (this.#snapshots[0]?.index ?? 0));
+    this.#unreadLogs = new Set(this.#logs);
+    const totalBytes = [...this.#snapshots, ...this.#logs].reduce((sum, { bytes }) => sum + bytes, 0);
+    this.#progress = { doneBytes: 0, totalBytes };
+  }
+
+  async run(): Promise<Verdict> {
+    try {
+      for (const [at, snapshot] of this.#snapshots.entries()) await this.#arriveAt(snapshot, at);
+      if (this.#replay !== null) {
+        await this.#replayUpTo(this.#replay, this.#highestIndex).catch(this.#noteProblem);
+        this.#excuseUnpromised(this.#replay);
+      }
+    } finally {
+      await this.#replay?.close();
     }
-    if (current.index < index && problems.size === earlierProblems)
-      noteProblem(new BackupError("BACKUP_GAP", `the log after ${markText(last as Mark)} is missing`));
-    return current.index === index;
-  };
+    for (const { error } of this.#problems.values()) if (error.code === "BACKUP_KEY") throw error;
+    if (this.#problems.size > 0) await this.#excusePruned();
+    if (this.#snapshots.length === 0) this.#noteGap("the backup has no complete snapshot yet");
+    if (this.#isAll) await this.#readUnneededObjects();
+    return {
+      problems: [...this.#problems.values()].map(({ error }) => error),
+      last: this.#last,
+      snapshots: this.#snapshots.length,
+      entries: this.#entries,
+      compared: this.#compared,
+    };
+  }
 
-  /** Continues from the snapshot if it is intact, and otherwise from the replay that has reached it. */
-  const arriveAt = async (snapshot: Stored, at: number): Promise<void> => {
+  /** Replays the log up to a snapshot, restores the snapshot, and compares the two states. */
+  async #arriveAt(snapshot: Stored, at: number): Promise<void> {
+    const previous = this.#replay;
     const hasArrived =
-      replay !== null && (await replayUpTo(replay, snapshot.index).catch(noteProblem)) === true;
-    const replayedHash = hasArrived ? (await replay?.store.hashState())?.hash : null;
-    startIndex = snapshot.index;
-    const place = { directory: `${work.directory}/${at}`, onBytes };
-    const snapshotReplay = await Replay.from(folder, snapshot, place).catch(noteProblem);
-    if (snapshotReplay === undefined && hasArrived) return;
-    await replay?.close();
-    replay = snapshotReplay ?? null;
-    if (snapshotReplay === undefined) return;
-    last = snapshot;
+      previous !== null &&
+      (await this.#replayUpTo(previous, snapshot.index).catch(this.#noteProblem)) === true;
+    const replayedHash = hasArrived ? (await previous.store.hashState()).hash : null;
+    this.#startIndex = snapshot.index;
+    const place = { directory: `${this.#work.directory}/${at}`, onBytes: this.#onBytes };
+    const restored = await Replay.from(this.#folder, snapshot, place).catch(this.#noteProblem);
+    // A replay that has reached an unusable snapshot continues in its place.
+    if (restored === undefined && hasArrived) return;
+    await previous?.close();
+    this.#replay = restored ?? null;
+    if (restored === undefined) return;
+    this.#last = snapshot;
     if (replayedHash === null) return;
-    if ((await snapshotReplay.store.hashState()).hash === replayedHash) compared += 1;
+    if ((await restored.store.hashState()).hash === replayedHash) this.#compared += 1;
     else
-      noteProblem(
+      this.#noteProblem(
         new BackupError("BACKUP_DIVERGED", `replaying the log gives another state than ${snapshot.name}`),
       );
-  };
-
-  try {
-    for (const [at, snapshot] of snapshots.entries()) await arriveAt(snapshot, at);
-    if (replay !== null) await replayUpTo(replay, backup.highestIndex).catch(noteProblem);
-    const record = replay && parseRecord(replay.machine.backupNote);
-    // A problem before the period that the cluster's record promises to restore is only a warning (B12).
-    if (!isAll && record?.clusterId === folder.clusterId)
-      for (const [message, index] of startIndexOfProblem)
-        if (index < Math.min(record.fromIndex, startIndex) && problems.delete(message))
-          work.onWarning(`${message}, but that is before the period that the cluster promises`);
-  } finally {
-    await replay?.close();
   }
-  for (const problem of problems.values()) if (problem.code === "BACKUP_KEY") throw problem;
-  // The leader may have pruned during the verification. It deletes a snapshot before the objects that follow it (B7),
-  // so problems found in a replay from a snapshot that is now gone are dropped.
-  const [oldestSnapshot] = problems.size === 0 ? [] : await folder.list("snapshots");
-  for (const [message, index] of startIndexOfProblem)
-    if (index < (oldestSnapshot?.index ?? 0)) problems.delete(message);
-  if (startIndex < (oldestSnapshot?.index ?? 0))
-    noteProblem(
-      new BackupError("BACKUP_GAP", "all snapshots were pruned while they were read: verify again"),
-    );
-  if (snapshots.length === 0)
-    noteProblem(new BackupError("BACKUP_GAP", "the backup has no complete snapshot yet"));
-  if (isAll) {
-    // No restore needs these objects, but damage to them is a warning about the location.
+
+  /** Replays up to `index`, and returns whether it got there. */
+  async #replayUpTo(replay: Replay, index: number): Promise<boolean> {
+    const earlierProblems = this.#problems.size;
+    const batches = entriesAfter(this.#folder, this.#logs, { ...replay.store.applied }, this.#noteProblem);
+    for await (const { frames, object } of batches) {
+      const framesToApply = frames.filter((frame) => frame.index <= index);
+      await replay.apply(object, framesToApply);
+      this.#entries += framesToApply.length;
+      if (this.#unreadLogs.delete(object)) this.#onBytes(object.bytes);
+      if (framesToApply.length > 0) {
+        const { revision } = replay.store;
+        this.#last = { index: replay.index, revision, timeMs: replay.timeAfter(object) };
+      }
+      if (object.first >= index) break;
+    }
+    if (replay.index < index && this.#problems.size === earlierProblems)
+      this.#noteGap(`the log after ${markText(this.#last as Mark)} is missing`);
+    return replay.index === index;
+  }
+
+  /** Turns the problems before the period that the cluster's record promises to restore into warnings (B12). */
+  #excuseUnpromised(finalReplay: Replay): void {
+    const record = parseRecord(finalReplay.machine.backupNote);
+    if (this.#isAll || record?.clusterId !== this.#folder.clusterId) return;
+    for (const [message, { startIndex }] of this.#problems) {
+      if (startIndex >= Math.min(record.fromIndex, this.#startIndex)) continue;
+      this.#problems.delete(message);
+      this.#work.onWarning(`${message}, but that is before the period that the cluster promises`);
+    }
+  }
+
+  /**
+   * Drops the problems found in a replay from a snapshot that is gone. The leader may have pruned during the
+   * verification, and it deletes a snapshot before the objects that follow it (B7).
+   */
+  async #excusePruned(): Promise<void> {
+    const [oldestSnapshot] = await this.#folder.list("snapshots");
+    const oldestIndex = oldestSnapshot?.index ?? 0;
+    for (const [message, { startIndex }] of this.#problems)
+      if (startIndex < oldestIndex) this.#problems.delete(message);
+    if (this.#startIndex < oldestIndex)
+      this.#noteGap("all snapshots were pruned while they were read: verify again");
+  }
+
+  /** No restore needs these objects, but damage to them is a warning about the location. */
+  async #readUnneededObjects(): Promise<void> {
+    const folder = this.#folder;
     const isOrphan = (name: string): boolean =>
-      indexOfPart(name) !== null && !snapshots.some(({ id }) => name.includes(`-${id}-`));
+      indexOfPart(name) !== null && !this.#snapshots.some(({ id }) => name.includes(`-${id}-`));
     const orphanParts = (await folder.parts()).filter(isOrphan);
-    for (const name of [...[...unreadLogs].map((log) => log.name), ...orphanParts])
+    const unreadLogs = [...this.#unreadLogs].map(({ name }) => name);
+    for (const name of [...unreadLogs, ...orphanParts])
       await folder.read(name).catch(async (error: unknown) => {
-        if ((await folder.location.get(`${folder.clusterId}/${name}`)) !== null) noteProblem(error);
+        const stillExists = (await folder.location.get(`${folder.clusterId}/${name}`)) !== null;
+        if (stillExists) this.#noteProblem(error);
       });
   }
-  return { problems: [...problems.values()], last, snapshots: snapshots.length, entries, compared };
+
+  /** Records an error that is a finding about the backup, and rethrows any other. */
+  readonly #noteProblem = (thrown: unknown): undefined => {
+    const error = thrown as BackupError;
+    const { code, message } = error;
+    // `run` throws for a missing encryption key later, unless it concerns only data before the promised period.
+    const isPostponed = code === "BACKUP_KEY" && !this.#isAll;
+    const isFinding = isDamage(thrown) || code === "BACKUP_GAP" || code === "BACKUP_DIVERGED";
+    if (!isFinding && !isPostponed) throw thrown;
+    this.#problems.set(message, { error, startIndex: this.#startIndex });
+  };
+
+  #noteGap(message: string): void {
+    this.#noteProblem(new BackupError("BACKUP_GAP", message));
+  }
+
+  readonly #onBytes = (bytes: number): void => {
+    const progress = this.#progress;
+    progress.doneBytes += bytes;
+    this.#work.onProgress(Math.min(progress.doneBytes, progress.totalBytes), progress.totalBytes);
+  };
 }

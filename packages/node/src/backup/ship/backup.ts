@@ -11,6 +11,7 @@ import { SerialTask } from "./serial-task.js";
 import type { BackupFailure } from "./serial-task.js";
 import { fillsObject } from "./log-objects.js";
 import { oldestNeeded, prune } from "./prune.js";
+import { RepairBackoff } from "./repair-backoff.js";
 import { Shipper } from "./shipper.js";
 import { upload } from "./upload.js";
 import { look, withLogs } from "./view.js";
@@ -18,8 +19,6 @@ import type { View } from "./view.js";
 
 /** A stopping leader waits this long for its last object. */
 const STOP_MS = 3_000;
-/** A location may damage every snapshot, so the pauses between them double up to this many times `rareMs`. */
-const REPAIR_PERIODS_MAX = 24;
 /** Reported for up to `rareMs` after the snapshots vanish, because the leader's next snapshot would hide the loss. */
 const LOSS = {
   code: "BACKUP_MISSING",
@@ -59,6 +58,7 @@ export class Backup {
   readonly #backlog = new Backlog();
   readonly #logTask: SerialTask;
   readonly #snapshotTask: SerialTask;
+  readonly #repairs: RepairBackoff;
   /** The last listing, plus what was shipped since. Null before the first, and after the backup has diverged. */
   #view: View | null = null;
   /** Null unless this member leads, and has found that the backup continues its history (B3). */
@@ -69,19 +69,15 @@ export class Backup {
   #snapshotEndedMs = -Infinity;
   /** The last term in which this member has adopted a complete listing. */
   #listedTerm = 0;
-  /** When this member found that the snapshots had vanished. */
-  #snapshotsLostMs = -Infinity;
-  /** Whether the record covered those snapshots, and so tells when their loss has been mended or accepted. */
-  #wasPromised = false;
+  /**
+   * When this member found that the snapshots had vanished, and whether the record covered them. If it did, the record
+   * tells when the loss has been mended or accepted.
+   */
+  #snapshotLoss = { atMs: -Infinity, wasPromised: false };
   /** The damage that the record had at the last complete listing. */
   #listedDamage = "";
   /** The snapshot up to which this member has pruned. */
   #prunedIndex = 0;
-  /**
-   * The backoff for snapshots that repair damage: when the last one was taken, the pause before the next, and the time
-   * of the record's last verification or renewal before it.
-   */
-  #lastRepair = { atMs: -Infinity, pauseMs: 0, soundMs: 0 };
   /** Whether log compaction is waiting for the backup. A follower then lists the location more often. */
   #isHoldingLog = false;
   #isStopping = false;
@@ -91,6 +87,7 @@ export class Backup {
     this.#host = host;
     this.recorder = new Recorder(host);
     this.inspector = new Inspector(host);
+    this.#repairs = new RepairBackoff(host);
     this.#logTask = new SerialTask(`the backup to ${options.backupTo}`, logger, options.backupEveryMs);
     this.#snapshotTask = new SerialTask(
       "taking and pruning the backup's snapshots",
@@ -109,17 +106,21 @@ export class Backup {
     const asOfMs = serving.group.leads || failure !== null || isStuck ? nowMs : this.#last.look;
     const { record } = this.recorder;
     const checkFailure = record && this.inspector.failure(record);
-    const loss =
-      nowMs - this.#snapshotsLostMs < this.#host.rareMs && !(this.#wasPromised && record?.loss === null)
-        ? LOSS
-        : null;
+    const loss = this.#isLossReported(nowMs) ? LOSS : null;
+    const snapshotFailure = serving.group.leads ? this.#snapshotTask.failure : null;
     return {
       location: options.backupTo ?? "",
       lagMs: Math.max(0, Math.round(asOfMs - (this.#backlog.sinceMs ?? Infinity))),
       revision: this.#view?.end?.revision ?? null,
       timeMs: this.#view?.end?.timeMs ?? null,
-      failure: failure ?? (serving.group.leads ? this.#snapshotTask.failure : null) ?? loss ?? checkFailure,
+      failure: failure ?? snapshotFailure ?? loss ?? checkFailure,
     };
+  }
+
+  #isLossReported(nowMs: number): boolean {
+    const { atMs, wasPromised } = this.#snapshotLoss;
+    const isMendedOrAccepted = wasPromised && this.recorder.record?.loss === null;
+    return nowMs - atMs < this.#host.rareMs && !isMendedOrAccepted;
   }
 
   /** Returns how far the log may be compacted, given that it could otherwise go up to `wantedIndex` (B2, B4). */
@@ -142,18 +143,14 @@ export class Backup {
       else if (group.leads) this.#lead(nowMs);
       else if (this.#followerMustLook(nowMs)) void this.#logTask.run(() => this.#follow());
     }
+    // `view` is null unless this member is the leader that ships.
     const view = shipper === null || isDeposed ? null : this.#view;
     this.recorder.tick(nowMs, view);
     if (group.leads && (view === null || this.#isOutdated)) return;
     // A loss is recorded before a new snapshot hides it. Otherwise, snapshots come first.
     if (view?.hasSnapshots === false) this.#inspect(nowMs, view);
-    if (
-      shipper !== null &&
-      view !== null &&
-      this.#snapshotTask.isFree(nowMs) &&
-      this.inspector.task.running === null
-    )
-      this.#tendSnapshots(shipper, view, nowMs);
+    const maySnapshot = this.#snapshotTask.isFree(nowMs) && this.inspector.task.running === null;
+    if (shipper !== null && view !== null && maySnapshot) this.#tendSnapshots(shipper, view, nowMs);
     this.#inspect(nowMs, view);
   }
 
@@ -192,30 +189,35 @@ export class Backup {
   }
 
   async #follow(): Promise<void> {
-    const startMs = (this.#last.look = performance.now());
+    const startMs = performance.now();
+    this.#last.look = startMs;
     this.#isHoldingLog = false;
     const damage = stateOf(this.recorder.record);
     this.#setView(await this.#look(), startMs, damage);
   }
 
   #lead(nowMs: number): void {
-    const { options, serving } = this.#host;
-    if (!serving.group.isCaughtUpLeader) return;
+    if (!this.#host.serving.group.isCaughtUpLeader) return;
     const mustLook =
       this.#shipper === null ||
       this.#logTask.failure !== null ||
       this.#isOutdated ||
       nowMs - this.#last.look >= this.#host.slowMs;
-    const shipped = this.#shipper?.shipped ?? Infinity;
-    const periodMs = this.#backlog.lastIndex > shipped ? options.backupEveryMs : this.#host.slowMs;
-    const mustShip =
-      serving.group.appliedIndex > shipped &&
-      (nowMs - this.#last.ship >= periodMs || fillsObject(serving.log, shipped));
+    const mustShip = this.#isShippingDue(nowMs);
     if (!mustLook && !mustShip) return;
     void this.#logTask.run(async () => {
       if (mustLook && !(await this.#confirm())) return;
       await this.#ship();
     });
+  }
+
+  #isShippingDue(nowMs: number): boolean {
+    const { options, serving, slowMs } = this.#host;
+    const shipped = this.#shipper?.shipped ?? null;
+    if (shipped === null || serving.group.appliedIndex <= shipped) return false;
+    const hasUnshippedChanges = this.#backlog.lastIndex > shipped;
+    const periodMs = hasUnshippedChanges ? options.backupEveryMs : slowMs;
+    return nowMs - this.#last.ship >= periodMs || fillsObject(serving.log, shipped);
   }
 
   /** Lists the backup, and returns whether this leader may continue it (B3). */
@@ -260,13 +262,14 @@ export class Backup {
 
   /** Makes a new listing the current view, and reacts if objects have disappeared since the previous one. */
   #setView(view: View, startMs: number, damage: string): void {
-    if ((view.end?.index ?? 0) < (this.#view?.end?.index ?? 0)) {
+    const hasShrunk = (view.end?.index ?? 0) < (this.#view?.end?.index ?? 0);
+    if (hasShrunk) {
       this.#backlog.setBack();
       this.inspector.suspect();
     }
-    if ((this.#view?.snapshot ?? null) !== null && !view.hasSnapshots) {
-      this.#snapshotsLostMs = startMs;
-      this.#wasPromised = (this.recorder.record?.fromMs ?? 0) > 0;
+    const hadSnapshot = (this.#view?.snapshot ?? null) !== null;
+    if (hadSnapshot && !view.hasSnapshots) {
+      this.#snapshotLoss = { atMs: startMs, wasPromised: (this.recorder.record?.fromMs ?? 0) > 0 };
       this.#host.logger.error({ code: LOSS.code }, LOSS.message);
     }
     this.#view = view;
@@ -300,41 +303,39 @@ export class Backup {
 
   /** Starts a pruning or a snapshot, if one is due. */
   #tendSnapshots(shipper: Shipper, view: View, nowMs: number): void {
-    const { rareMs, serving, slowMs } = this.#host;
+    const { serving } = this.#host;
     const { keepMs, record } = this.recorder;
     // A snapshot at or after `soundIndex` is within the promised period, and later than all known damage.
     const soundIndex = Math.max(record?.fromIndex ?? 0, ...damageIn(record).map((name) => indexOf(name) + 1));
-    const isDamaged = damageIn(record).some((name) => indexOf(name) >= (view.snapshot?.index ?? 0));
-    const [lastRepair, soundMs] = [this.#lastRepair, record?.verifiedMs || (record?.sinceMs ?? 0)];
-    // If damage recurs soon after a repair, with no verification in between, the next repair backs off.
-    const isRecurringDamage =
-      isDamaged &&
-      soundMs === lastRepair.soundMs &&
-      nowMs - lastRepair.atMs < lastRepair.pauseMs + 2 * rareMs;
-    const isPaused = isRecurringDamage && nowMs - lastRepair.atMs < lastRepair.pauseMs;
+    const repair = this.#repairs.needed(record, view, nowMs);
+    const isPaused = repair?.isPaused === true;
     const snapshotReason =
       this.#logTask.failure === null && !isPaused ? shipper.whySnapshot(view, keepMs, soundIndex) : null;
-    // Pruning gets its turn after a failed snapshot, because it may make room for the next one.
+    if (this.#isPruningDue(nowMs, keepMs, snapshotReason)) {
+      // Nothing is pruned while the voters' clocks do not agree.
+      const agreedMs = serving.group.time.agreedMs();
+      if (agreedMs !== null) {
+        this.#last.prune = nowMs;
+        void this.#snapshotTask.run(() => this.#prune(agreedMs, keepMs));
+        return;
+      }
+    }
+    if (snapshotReason === null) return;
+    void this.#snapshotTask.run(async () => {
+      await this.#snapshot(shipper, snapshotReason);
+      if (repair !== null) this.#repairs.done(repair);
+    });
+  }
+
+  #isPruningDue(nowMs: number, keepMs: number, snapshotReason: string | null): boolean {
     const { failingSinceMs } = this.#snapshotTask;
-    const mayPrune = (snapshotReason === null || failingSinceMs !== null) && this.recorder.mayPrune(nowMs);
+    // A snapshot comes first. Once it has failed, pruning gets its turn, because it may make room for the next one.
+    if (snapshotReason !== null && failingSinceMs === null) return false;
+    if (!this.recorder.mayPrune(nowMs)) return false;
     // Only a success ends a failure. An attempt may read a whole snapshot, so the pauses between attempts double.
-    const retryPruneMs =
-      snapshotReason === null && failingSinceMs !== null ? this.#last.prune - failingSinceMs : Infinity;
-    const pruneEveryMs = Math.min(this.#host.rareMs, keepMs / 2, retryPruneMs);
-    // The cluster's agreed time is null unless a pruning is due, and also while the voters' clocks do not agree.
-    const agreedMs =
-      mayPrune && nowMs - this.#last.prune >= pruneEveryMs ? serving.group.time.agreedMs() : null;
-    if (agreedMs !== null) {
-      this.#last.prune = nowMs;
-      void this.#snapshotTask.run(() => this.#prune(agreedMs, keepMs));
-    } else if (snapshotReason !== null)
-      void this.#snapshotTask.run(async () => {
-        await this.#snapshot(shipper, snapshotReason);
-        const pauseMs = isRecurringDamage
-          ? Math.min(2 * lastRepair.pauseMs, REPAIR_PERIODS_MAX * rareMs)
-          : slowMs;
-        if (isDamaged) this.#lastRepair = { atMs: performance.now(), pauseMs, soundMs };
-      });
+    const isRetry = snapshotReason === null && failingSinceMs !== null;
+    const retryPauseMs = isRetry ? this.#last.prune - failingSinceMs : Infinity;
+    return nowMs - this.#last.prune >= Math.min(this.#host.rareMs, keepMs / 2, retryPauseMs);
   }
 
   async #prune(agreedMs: number, keepMs: number): Promise<void> {
@@ -342,8 +343,9 @@ export class Backup {
     const { record } = this.recorder;
     const snapshots = (await folder.list("snapshots")).filter(({ name }) => !damageIn(record).includes(name));
     const oldestToKeep = oldestNeeded(snapshots, agreedMs, keepMs);
-    if (oldestToKeep === null || (oldestToKeep === snapshots[0] && oldestToKeep.index === this.#prunedIndex))
-      return;
+    if (oldestToKeep === null) return;
+    const isPrunedAlready = oldestToKeep === snapshots[0] && oldestToKeep.index === this.#prunedIndex;
+    if (isPrunedAlready) return;
     const release = (): Promise<boolean> => this.recorder.release(oldestToKeep, keepMs);
     const objects = await prune(retrying, oldestToKeep, release).catch((error: unknown) => {
       // Damage before the promised period has been accepted, and only makes the pruning wait for the next snapshot.
