@@ -99,16 +99,10 @@ export class CatchUp {
     this.#timer = null;
     const [first] = this.#queue;
     if (first === undefined) return;
-    // If the leader is silent, drop its queued appends. They would count as heartbeats and delay an election (R4).
     if (performance.now() - this.#heardMs > this.#options.pace.electionTimeoutMs) {
-      if (this.#seemsSilent) {
-        this.drop();
-        return;
-      }
-      // The leader may only seem silent because this process was paused. Read pending input, then check again.
-      this.#seemsSilent = true;
-      const timer = setTimeout(() => setImmediate(() => this.#timer === timer && this.#drain()), 1);
-      this.#timer = timer;
+      // A silent leader's queued appends would count as heartbeats and delay an election (R4).
+      if (this.#seemsSilent) this.drop();
+      else this.#checkSilenceAgain();
       return;
     }
     this.#seemsSilent = false;
@@ -122,6 +116,16 @@ export class CatchUp {
     if (this.#queue.length === 0) return;
     this.#timer ??= setTimeout(this.#drain, isFar ? this.#options.cpuThrottle.pauseMs() : 0);
   };
+
+  /** The leader may only seem silent because this process was paused, so pending input is read first. */
+  #checkSilenceAgain(): void {
+    this.#seemsSilent = true;
+    const drainUnlessCancelled = (): void => {
+      if (this.#timer === timer) this.#drain();
+    };
+    const timer: Timer = setTimeout(() => setImmediate(drainUnlessCancelled), 1);
+    this.#timer = timer;
+  }
 
   #isFullWith({ entries }: Append): boolean {
     return this.#queue.length > 0 && this.#queuedBytes + entries.length > QUEUED_BYTES_MAX;

@@ -171,13 +171,21 @@ export class LeaderDuties {
 
   /** Returns the next command to propose, or null if none is due. */
   next(): LogProposal | null {
-    if (this.#hasCaughtUp) this.#pauseOrResumeLogTime();
-    if (!this.#hasCaughtUp || this.#proposalInFlight !== null) return null;
+    if (!this.#hasCaughtUp) return null;
+    this.#pauseOrResumeLogTime();
+    if (this.#proposalInFlight !== null) return null;
     const machine = this.#options.machine();
-    const command = machine === null ? null : (this.#dueCommand(machine) ?? this.#dueUpkeep(machine));
+    if (machine === null) return null;
+    const command =
+      this.#dueSettings(machine) ??
+      this.#dueLogFormat(machine) ??
+      this.#dueTimeEntry(machine) ??
+      this.#dueCompaction(machine) ??
+      this.#dueHashCheck(machine) ??
+      this.#dueUpkeep(machine);
     if (command === null) return null;
     // With authentication on, a compaction needs an authorized user, so the leader proposes it as `MEMBER_USER`.
-    const isAsMember = command.kind === "compact" && machine?.users.enabled === true;
+    const isAsMember = command.kind === "compact" && machine.users.enabled;
     const envelope = isAsMember ? { ...NO_SESSION, user: MEMBER_USER } : NO_SESSION;
     const proposal: LogProposal = new OwnProposal(command, envelope, () => {
       if (this.#proposalInFlight !== proposal) return;
@@ -210,44 +218,33 @@ export class LeaderDuties {
     }
   }
 
-  #dueUpkeep(machine: StateMachine): Command | null {
-    if (machine.settings.logFormat < STREAMS_FORMAT || this.#options.room() < ROOM.deletes) return null;
-    if (this.#upkeep?.machine !== machine)
-      this.#upkeep = new Upkeep(machine, () => this.#options.time.agreedMs());
-    return this.#upkeep.next(this.stampMs());
+  #dueSettings(machine: StateMachine): Command | null {
+    if (machine.settings === this.#matchingSettings) return null;
+    const settings = settingsToReplicate(this.#options.settings, machine.settings);
+    if (!isSame(machine.settings, settings)) return { kind: "settingsChange", settings };
+    this.#matchingSettings = machine.settings;
+    return null;
   }
 
-  /**
-   * Returns the first that is due of: settings, a newer log format, the calendar, a clock entry, a compaction, a hash
-   * check.
-   */
-  #dueCommand(machine: StateMachine): Command | null {
-    const { formatOfAll, hashCheckDue, nowMs, time } = this.#options;
-    if (machine.settings !== this.#matchingSettings) {
-      const settings = settingsToReplicate(this.#options.settings, machine.settings);
-      if (!isSame(machine.settings, settings)) return { kind: "settingsChange", settings };
-      this.#matchingSettings = machine.settings;
-    }
+  #dueLogFormat(machine: StateMachine): Command | null {
     const { logFormat } = machine.settings;
-    const formatMax = logFormat < LOG_FORMAT ? formatOfAll() : null;
-    if (formatMax !== null && formatMax > logFormat)
-      return { kind: "settingsChange", settings: { logFormat: Math.min(formatMax, LOG_FORMAT) } };
-    const calendarCommand = this.#pausedAtMs === null ? time.due() : null;
-    if (calendarCommand !== null) return calendarCommand;
-    const nextDueMs = this.#pausedAtMs === null ? machine.nextDueMs : null;
-    if (nextDueMs !== null && this.#clock.untilMs(nextDueMs, nowMs()) === 0) return { kind: "clock" };
-    const revision = this.#compactionDue(machine);
-    if (revision !== null) return { kind: "compact", revision };
-    // A hash check covers one key range if the log format allows that, and otherwise all keys.
-    const wholeCheck: Command = { kind: "hashCheck" };
-    const start = formatOf(wholeCheck) <= logFormat ? hashCheckDue(nowMs()) : null;
-    if (start === null) return null;
-    const partCheck: Command = { kind: "hashPart", start };
-    return formatOf(partCheck) <= logFormat ? partCheck : wholeCheck;
+    const formatMax = logFormat < LOG_FORMAT ? this.#options.formatOfAll() : null;
+    if (formatMax === null || formatMax <= logFormat) return null;
+    return { kind: "settingsChange", settings: { logFormat: Math.min(formatMax, LOG_FORMAT) } };
   }
 
-  /** Returns the revision to compact to, as in etcd's periodic compaction, or null if no compaction is due. */
-  #compactionDue(machine: StateMachine): number | null {
+  /** Returns a change of the calendar, or a clock entry that lets a lease or session expire. */
+  #dueTimeEntry(machine: StateMachine): Command | null {
+    if (this.#pausedAtMs !== null) return null;
+    const { nowMs, time } = this.#options;
+    const calendarCommand = time.due();
+    if (calendarCommand !== null) return calendarCommand;
+    const { nextDueMs } = machine;
+    return nextDueMs !== null && this.#clock.untilMs(nextDueMs, nowMs()) === 0 ? { kind: "clock" } : null;
+  }
+
+  /** Compacts by age, as etcd's periodic compaction does. */
+  #dueCompaction(machine: StateMachine): Command | null {
     const historyKeepMs = this.#options.historyKeepMs();
     const { isHeld, skippedMs } = machine.calendar;
     // History keeps ageing while log time is paused for a full disk, because compacting it may free the disk.
@@ -257,7 +254,25 @@ export class LeaderDuties {
     const revision = machine.revisionAt(nowMs + skippedMs - historyKeepMs);
     if (revision <= this.#options.floor()) return null;
     this.#compactedAtMs = nowMs;
-    return revision;
+    return { kind: "compact", revision };
+  }
+
+  /** A hash check covers one key range if the log format allows that, and otherwise all keys. */
+  #dueHashCheck(machine: StateMachine): Command | null {
+    const { hashCheckDue, nowMs } = this.#options;
+    const { logFormat } = machine.settings;
+    const wholeCheck: Command = { kind: "hashCheck" };
+    const start = formatOf(wholeCheck) <= logFormat ? hashCheckDue(nowMs()) : null;
+    if (start === null) return null;
+    const partCheck: Command = { kind: "hashPart", start };
+    return formatOf(partCheck) <= logFormat ? partCheck : wholeCheck;
+  }
+
+  #dueUpkeep(machine: StateMachine): Command | null {
+    if (machine.settings.logFormat < STREAMS_FORMAT || this.#options.room() < ROOM.deletes) return null;
+    if (this.#upkeep?.machine !== machine)
+      this.#upkeep = new Upkeep(machine, () => this.#options.time.agreedMs());
+    return this.#upkeep.next(this.stampMs());
   }
 }
 

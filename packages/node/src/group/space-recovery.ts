@@ -64,11 +64,7 @@ export class SpaceRecovery {
 
   async #round(group: Group): Promise<void> {
     const { progress } = group.status;
-    // A follower reports its store's size only while it may lack space, so any reported size is a sign of that.
-    const mayLackRoom =
-      !this.#disk.admits ||
-      group.data?.snapshots.lacksRoom === true ||
-      progress.some(({ id }) => (this.#roomReports.get(id)?.storeBytes ?? NaN) >= 0);
+    const mayLackRoom = this.#mayAnyLackRoom(group, progress);
     const store = group.data?.replica.store;
     const sizes = mayLackRoom ? await store?.sizes() : undefined;
     // A follower without a usable store reports 0, so that the leader reports its own size.
@@ -85,19 +81,29 @@ export class SpaceRecovery {
     for (const { id: peer } of strandedMembers) group.happened({ kind: "unreachable", peer });
   }
 
+  #mayAnyLackRoom(group: Group, followers: readonly { readonly id: ServerId }[]): boolean {
+    if (!this.#disk.admits || group.data?.snapshots.lacksRoom === true) return true;
+    // A follower reports its store's size only while it may lack space, and NaN otherwise.
+    return followers.some(({ id }) => (this.#roomReports.get(id)?.storeBytes ?? NaN) >= 0);
+  }
+
   /**
    * Handles a snapshot that did not fit on this disk. It retries if the snapshot may fit now. Otherwise it considers
    * deleting this member's store, if the snapshot would fit in its place.
    */
   async #fitSnapshot(group: Group): Promise<void> {
     const index = group.appliedIndex;
-    const bytes = this.#roomReports.get(group.status.leader ?? "")?.storeBytes ?? NaN;
-    if (Number.isNaN(bytes)) return;
-    // Retry if this member has applied entries since the last attempt, or if the leader's store has shrunk enough.
-    const mayFit = index !== this.#lastAttempt.index || bytes < SHRUNK_PART * this.#lastAttempt.bytes;
-    if (mayFit || bytes > this.#lastAttempt.bytes) this.#lastAttempt = { bytes, index };
-    if (mayFit) group.data?.snapshots.retry();
-    else if (bytes < this.storeBytes + this.#disk.headroomBytes)
+    const leaderBytes = this.#roomReports.get(group.status.leader ?? "")?.storeBytes ?? NaN;
+    if (Number.isNaN(leaderBytes)) return;
+    const hasAppliedSince = index !== this.#lastAttempt.index;
+    const hasLeaderShrunk = leaderBytes < SHRUNK_PART * this.#lastAttempt.bytes;
+    if (hasAppliedSince || hasLeaderShrunk) {
+      this.#lastAttempt = { bytes: leaderBytes, index };
+      group.data?.snapshots.retry();
+      return;
+    }
+    if (leaderBytes > this.#lastAttempt.bytes) this.#lastAttempt = { bytes: leaderBytes, index };
+    if (leaderBytes < this.storeBytes + this.#disk.headroomBytes)
       giveUpStoreIfRedundant(group, await this.#askStores());
   }
 }

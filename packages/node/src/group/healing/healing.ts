@@ -44,6 +44,8 @@ export interface HealingOptions {
  * Replaces a damaged store with a snapshot from another member, while the Raft core keeps voting and acknowledging
  * entries (R26, S12). The snapshot is downloaded next to the damaged store, and is renamed into place once the local
  * log has reached the snapshot's index. If the leader sends a snapshot anyway, the leader's snapshot is used instead.
+ *
+ * A healing begins in `takes`. `tick` then requests a snapshot and installs it, and `replaced` ends the healing.
  */
 export class Healing {
   readonly #options: HealingOptions;
@@ -153,20 +155,29 @@ export class Healing {
    * snapshot is damaged itself, healing goes on or begins, and the result is false.
    */
   replaced(index: LogIndex): boolean {
-    const { healingsMax, logger, onFailed, replica } = this.#options;
+    const { onFailed, replica } = this.#options;
     const { damage } = replica;
     if (damage === null) {
-      if (this.#damage !== null) this.#end(index);
-    } else if (this.#damage === null) {
-      if (!this.takes(damage)) onFailed(damage);
-    } else if ((this.#healed += 1) >= healingsMax) onFailed(damage);
-    else {
-      logger.error({ code: damage.code }, `the received snapshot is damaged too: ${damage.message}`);
-      this.#damage = damage;
-      this.#sources.reset();
-      this.#saveDamageNote(damage);
+      if (this.isUnderWay) this.#end(index);
+      return true;
     }
-    return damage === null;
+    if (this.isUnderWay) this.#startOver(damage);
+    else if (!this.takes(damage)) onFailed(damage);
+    return false;
+  }
+
+  /** Goes on healing after a snapshot that was damaged too. The attempt counts towards `healingsMax`. */
+  #startOver(damage: StoreCorruptError): void {
+    const { healingsMax, logger, onFailed } = this.#options;
+    this.#healed += 1;
+    if (this.#healed >= healingsMax) {
+      onFailed(damage);
+      return;
+    }
+    logger.error({ code: damage.code }, `the received snapshot is damaged too: ${damage.message}`);
+    this.#damage = damage;
+    this.#sources.reset();
+    this.#saveDamageNote(damage);
   }
 
   #end(index: LogIndex): void {

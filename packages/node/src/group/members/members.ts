@@ -139,11 +139,10 @@ export class Members {
   refused({ command, reason }: Refusal): boolean {
     const request = this.#active;
     if (request === null) return false;
-    if (command === "transferLeadership" && request.doing === "transfer")
-      this.#transferRefused(request, reason);
-    else if (command !== "transferLeadership" && request.doing === "change")
-      this.#changeRefused(request, reason);
-    else return false;
+    const refusedAction = command === "transferLeadership" ? "transfer" : "change";
+    if (refusedAction !== request.doing) return false;
+    if (refusedAction === "transfer") this.#transferRefused(request, reason);
+    else this.#changeRefused(request, reason);
     return true;
   }
 
@@ -230,26 +229,30 @@ export class Members {
   #begin(request: QueuedRequest): void {
     const { leader, raft } = this.#options;
     const { requester, operation } = request;
-    if (!raft.isLeader) {
-      requester?.refused(notLeader(leader()));
-      return;
-    }
-    if (operation.kind === "transfer") {
-      this.#beginTransfer(request, operation.to);
-      return;
-    }
-    if (operation.kind === "leases") {
-      this.#beginLeases(request, operation);
-      return;
-    }
+    if (!raft.isLeader) requester?.refused(notLeader(leader()));
+    else if (operation.kind === "transfer") this.#beginTransfer(request, operation.to);
+    else if (operation.kind === "leases") this.#beginLeases(request, operation);
+    else this.#beginPlanned(request, operation);
+  }
+
+  #beginPlanned(request: QueuedRequest, operation: MembersChange | Binding): void {
     const view = this.#view();
     const plan = planOf(operation, view);
-    if (plan.kind === "refused") requester?.refused(plan.refusal);
-    else if (plan.kind === "done") this.#succeed(request);
-    else if (plan.kind === "change") this.#beginChange(request, plan.change);
-    // The plan is `handOver`: the request removes this leader, which first tries to transfer its leadership.
-    else if (request.removesItself) this.#beginChange(request, removalOf(view.own, view));
-    else this.#stepTransfer(request, null);
+    switch (plan.kind) {
+      case "refused":
+        request.requester?.refused(plan.refusal);
+        return;
+      case "done":
+        this.#succeed(request);
+        return;
+      case "change":
+        this.#beginChange(request, plan.change);
+        return;
+      case "handOver":
+        // The request removes this leader, which first tries to transfer its leadership.
+        if (request.removesItself) this.#beginChange(request, removalOf(view.own, view));
+        else this.#stepTransfer(request, null);
+    }
   }
 
   #beginChange(request: QueuedRequest, change: MembershipChange): void {
@@ -285,16 +288,25 @@ export class Members {
 
   /** Answers the active request if its outcome is now known, and starts the next one. */
   #settle(): void {
-    const { leader, raft } = this.#options;
     const request = this.#active;
     if (request === null) return;
-    if (request.doing === "transfer") {
-      // The reply names the new leader, so wait until the new leader is known.
-      if (raft.isLeader || leader() === null) return;
-      this.#active = null;
-      if (request.operation.kind === "transfer") this.#succeed(request);
-      else request.requester?.refused(notLeader(leader()));
-    } else if (request.entry !== null && request.entry.index <= raft.commitIndex) {
+    if (request.doing === "transfer") this.#settleTransfer(request);
+    else this.#settleChange(request);
+    if (this.#active === null) this.#beginNext();
+  }
+
+  #settleTransfer(request: ActiveRequest): void {
+    const { leader, raft } = this.#options;
+    // The reply names the new leader, so wait until the new leader is known.
+    if (raft.isLeader || leader() === null) return;
+    this.#active = null;
+    if (request.operation.kind === "transfer") this.#succeed(request);
+    else request.requester?.refused(notLeader(leader()));
+  }
+
+  #settleChange(request: ActiveRequest): void {
+    const { leader, raft } = this.#options;
+    if (request.entry !== null && request.entry.index <= raft.commitIndex) {
       const committedTerm = raft.termAt(request.entry.index);
       this.#active = null;
       if (committedTerm === request.entry.term) this.#succeed(request);
@@ -305,7 +317,6 @@ export class Members {
       this.#active = null;
       request.requester?.refused(request.entry === null ? notLeader(leader()) : OUTCOME_UNKNOWN);
     }
-    if (this.#active === null) this.#beginNext();
   }
 
   #succeed({ requester }: QueuedRequest): void {

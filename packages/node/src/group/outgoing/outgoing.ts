@@ -8,6 +8,7 @@ import { QuickFollowers } from "./quick-followers.js";
 
 /** The most entry bytes in one frame to a peer, unless a single entry is larger. */
 const FRAME_BYTES_TARGET = 1024 * 1024;
+const NO_ENTRIES = Buffer.alloc(0);
 
 export interface OutgoingOptions {
   readonly group: GroupId;
@@ -111,19 +112,25 @@ export class Outgoing {
         batches.set(key, batch);
       }
       const bytes = fullMessage.kind === "appendRequest" ? fullMessage.entries.length : 0;
-      if (batch.bytes > 0 && batch.bytes + bytes > FRAME_BYTES_TARGET) {
-        this.#emit(peer, lane, batch.wire);
-        batch.wire = [];
-        batch.bytes = 0;
-      }
-      batch.wire.push(peerMessageToWire(fullMessage));
-      batch.bytes += bytes;
+      this.#addToBatch(batch, fullMessage, bytes);
       if (message.kind === "appendRequest") batch.lastIndex = logIndex(message.entries.to - 1);
       // Entries may be delayed only for a spare follower. For a message without entries, its kind decides.
-      if (bytes > 0 ? !spareFollowers.has(peer) : !isDelayable(fullMessage)) batch.mayWait = false;
+      const messageMayWait = bytes > 0 ? spareFollowers.has(peer) : isDelayable(fullMessage);
+      if (!messageMayWait) batch.mayWait = false;
     }
     for (const batch of batches.values()) this.#sendOrDelay(batch);
     this.#lastJoin = null;
+  }
+
+  /** Adds a message with `bytes` of entries. If the frame would grow too large, the batch so far is sent first. */
+  #addToBatch(batch: Batch, message: PeerMessage, bytes: number): void {
+    if (batch.bytes > 0 && batch.bytes + bytes > FRAME_BYTES_TARGET) {
+      this.#emit(batch.peer, batch.lane, batch.wire);
+      batch.wire = [];
+      batch.bytes = 0;
+    }
+    batch.wire.push(peerMessageToWire(message));
+    batch.bytes += bytes;
   }
 
   #sendOrDelay({ peer, lane, wire, bytes, lastIndex, mayWait }: Batch): void {
@@ -181,8 +188,10 @@ export class Outgoing {
     const { group, log } = this.#options;
     const { from, to, runs } = message.entries;
     const frames: Frame[] = [];
-    for (let next = from; next < to; next = logIndex((frames.at(-1)?.index ?? next) + 1)) {
+    let next = from;
+    while (next < to) {
       frames.push(...(await log.read(group, { from: next, to }, { maxBytes: FRAME_BYTES_TARGET })));
+      next = logIndex((frames.at(-1)?.index ?? next) + 1);
     }
     // Another leader may have replaced the entries during the read, which makes the message obsolete.
     let at = 0;
@@ -206,8 +215,6 @@ export class Outgoing {
     return bytes;
   }
 }
-
-const NO_ENTRIES = Buffer.alloc(0);
 
 /** Whether a read failed only because the entries were replaced or compacted, or the log was closed (R17). */
 function isOutdated(error: unknown): boolean {

@@ -170,13 +170,20 @@ export class PendingReads {
    */
   tick(nowMs: number): void {
     this.#survey?.tick();
-    if (this.#awaitingApply.length > 0) this.#isStoreStalled = this.#unapplied?.tick() === true;
-    if (this.#awaitingApply.length > 0 && this.#isStoreStalled) {
-      for (const batch of this.#awaitingApply) this.#grantUnaffected(batch);
-      this.#awaitingApply = this.#awaitingApply.filter(({ reads }) => reads.length > 0);
-      if (this.#awaitingApply.length > 0) this.#startSurvey();
+    if (this.#awaitingApply.length > 0) {
+      this.#isStoreStalled = this.#unapplied?.tick() === true;
+      if (this.#isStoreStalled) this.#bypassStalledStore();
     }
-    if (nowMs - this.#lastExpiryMs < EXPIRY_INTERVAL_MS) return;
+    if (nowMs - this.#lastExpiryMs >= EXPIRY_INTERVAL_MS) this.#refuseLate(nowMs);
+  }
+
+  #bypassStalledStore(): void {
+    for (const batch of this.#awaitingApply) this.#grantUnaffected(batch);
+    this.#awaitingApply = this.#awaitingApply.filter(({ reads }) => reads.length > 0);
+    if (this.#awaitingApply.length > 0) this.#startSurvey();
+  }
+
+  #refuseLate(nowMs: number): void {
     this.#lastExpiryMs = nowMs;
     const late: ReadRequest[] = [];
     for (const { readId, reads } of this.#awaitingIndex.values()) {

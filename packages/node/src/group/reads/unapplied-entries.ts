@@ -10,6 +10,7 @@ import type { Frame, LogIndex } from "raft-ts";
 const DECODE_BYTES_MAX = 256 * 1024;
 /** Commands that change no key and make no revision unreadable. */
 const HARMLESS: ReadonlySet<(Command | Op)["kind"]> = new Set([
+  "get",
   "leaseGrant",
   "leaseKeepAlive",
   "sessionOpen",
@@ -17,12 +18,6 @@ const HARMLESS: ReadonlySet<(Command | Op)["kind"]> = new Set([
   "sessionClose",
   "hashCheck",
   "hashPart",
-] as const);
-/** Commands that change only the chunks of streams. */
-const STREAM_COMMANDS: ReadonlySet<(Command | Op)["kind"]> = new Set([
-  "append",
-  "streamChange",
-  "streamUpkeep",
 ] as const);
 
 /** The part of the state on which a get or range read depends. */
@@ -123,6 +118,7 @@ class PossibleChanges {
   readonly #ranges: KeyRange[] = [];
   readonly #revokedLeases = new Set<number>();
   #mayExpireLeases = false;
+  /** Whether some entry changes a stream, whose records are stored under chunk keys. */
   #changesChunks = false;
 
   constructor(appliedIndex: number) {
@@ -158,16 +154,37 @@ class PossibleChanges {
   }
 
   #addCommand(command: Command | Op): void {
-    if (command.kind === "put" || command.kind === "increment") this.#keys.add(keyAsText(command.key));
-    else if (command.kind === "delete") this.#addRange(command.range);
-    else if (command.kind === "txn")
-      for (const op of [...command.then, ...command.else]) this.#addCommand(op);
-    else if (command.kind === "leaseRevoke") this.#revokedLeases.add(command.lease);
-    else if (command.kind === "expire") for (const key of command.keys) this.#keys.add(keyAsText(key));
-    else if (STREAM_COMMANDS.has(command.kind)) this.#changesChunks = true;
-    else if (command.kind === "compact") this.compacts = true;
-    else if (command.kind === "clock") this.#mayExpireLeases = true;
-    else if (command.kind !== "get" && !HARMLESS.has(command.kind)) this.isUnknown = true;
+    switch (command.kind) {
+      case "put":
+      case "increment":
+        this.#keys.add(keyAsText(command.key));
+        return;
+      case "expire":
+        for (const key of command.keys) this.#keys.add(keyAsText(key));
+        return;
+      case "delete":
+        this.#addRange(command.range);
+        return;
+      case "txn":
+        for (const op of [...command.then, ...command.else]) this.#addCommand(op);
+        return;
+      case "leaseRevoke":
+        this.#revokedLeases.add(command.lease);
+        return;
+      case "clock":
+        this.#mayExpireLeases = true;
+        return;
+      case "append":
+      case "streamChange":
+      case "streamUpkeep":
+        this.#changesChunks = true;
+        return;
+      case "compact":
+        this.compacts = true;
+        return;
+      default:
+        if (!HARMLESS.has(command.kind)) this.isUnknown = true;
+    }
   }
 
   /** The range is copied, because the log reuses the memory of its entries. */

@@ -82,10 +82,7 @@ export class HashChecks {
   readonly #options: HashChecksOptions;
   readonly #reports = new Reports();
   readonly #differing = new Set<ServerId>();
-  /**
-   * The latest check, or null if there has been none or it was abandoned. The test `?.hash === null` is therefore true
-   * only while this replica is hashing.
-   */
+  /** The latest check, or null if there has been none or it was abandoned. */
   #latestCheck: OwnCheck | null = null;
   /** Whether every earlier part of the current round was hashed with all its values, and matched on all members. */
   #isRoundClean = false;
@@ -107,24 +104,24 @@ export class HashChecks {
       .filter((server) => members.includes(server))
       .map(this.#options.nameOf)
       .sort();
-    const differingAlarm =
-      names.length === 0
-        ? null
-        : `${names.join(", ")} differ${names.length === 1 ? "s" : ""} from the majority`;
-    // A tie (conflicting hashes without a majority) raises the alarm. Leave out the hashes of members that have since
-    // been removed or found to differ. If the remaining hashes agree, the tie is resolved without waiting for another
-    // check.
-    const tiedHashes = [...(this.#tie?.hashes ?? [])].filter(
-      ([server]) =>
-        server === this.#options.self || (members.includes(server) && !this.#differing.has(server)),
-    );
-    const isTieUnresolved = new Set(tiedHashes.map(([, hash]) => hash)).size > 1;
     return {
       comparedIndex: this.#comparedIndex,
       compared: this.#compared,
       differing: names,
-      alarm: isTieUnresolved ? (this.#tie?.message ?? null) : differingAlarm,
+      alarm: this.#tieAlarm(members) ?? differingAlarm(names),
     };
+  }
+
+  /**
+   * Returns the message of an unresolved tie, or null. The hashes of members that have since been removed or found to
+   * differ do not count, so a tie can resolve without another check.
+   */
+  #tieAlarm(others: readonly ServerId[]): string | null {
+    if (this.#tie === null) return null;
+    const counts = (server: ServerId): boolean =>
+      server === this.#options.self || (others.includes(server) && !this.#differing.has(server));
+    const hashes = [...this.#tie.hashes].filter(([server]) => counts(server)).map(([, hash]) => hash);
+    return new Set(hashes).size > 1 ? this.#tie.message : null;
   }
 
   /**
@@ -135,7 +132,8 @@ export class HashChecks {
   due(nowMs: number): Uint8Array | null {
     const { intervalMs } = this.#options;
     const check = this.#latestCheck;
-    if (intervalMs === 0 || this.#stopped || check?.hash === null) return null;
+    const isHashing = check !== null && check.hash === null;
+    if (intervalMs === 0 || this.#stopped || isHashing) return null;
     const continuesRound = check !== null && check.isAgreed && check.next !== null;
     if (!continuesRound && nowMs - this.#intervalStartMs < intervalMs) return null;
     if (this.#others().length === 0) return null;
@@ -147,16 +145,17 @@ export class HashChecks {
     this.#intervalStartMs = performance.now();
     if (this.#stopped) return;
     const { logger } = this.#options;
-    if (this.#latestCheck?.hash === null) {
+    const previous = this.#latestCheck;
+    if (previous !== null && previous.hash === null) {
       logger.info(
         { index: point.index },
-        `no hash at index ${point.index}: the hash at index ${this.#latestCheck.index} is still being computed`,
+        `no hash at index ${point.index}: the hash at index ${previous.index} is still being computed`,
       );
       return;
     }
     const start = point.start ?? FIRST_KEY;
-    const { isAgreed = false, next = null } = this.#latestCheck ?? {};
-    const continuesRound = isAgreed && next !== null && Buffer.compare(next, start) === 0;
+    const continuesRound =
+      previous?.isAgreed === true && previous.next !== null && Buffer.compare(previous.next, start) === 0;
     this.#isRoundClean = start.length === 0 || (this.#isRoundClean && continuesRound);
     const check = { index: logIndex(point.index), hash: null, next: null, where: "", isAgreed: false };
     this.#latestCheck = check;
@@ -270,25 +269,19 @@ export class HashChecks {
   }
 
   #compare(index: LogIndex): void {
-    const { configuration, logger, nameOf, onDiffers, self } = this.#options;
+    const { configuration, nameOf, onDiffers, self } = this.#options;
     const hashByServer = this.#reports.at(index);
     const ownHash = hashByServer.get(self);
     if (ownHash === undefined) return;
     const verdict = this.#reports.verdict(index, dataVoters(configuration()));
     const latest = index === this.#latestCheck?.index ? this.#latestCheck : null;
-    // A tie is reported only for the latest check. A majority verdict is acted on for an older check too.
-    if (verdict.kind === "open" || (verdict.kind === "tie" && latest === null)) return;
-    const where = latest?.where ?? "";
+    if (verdict.kind === "open") return;
     if (verdict.kind === "tie") {
-      const message = [...hashByServer]
-        .map(([server, hash]) => `${nameOf(server)} ${hash.slice(0, 16)}`)
-        .sort()
-        .join(", ");
-      const tie = `replicas differ at index ${index}${where}, and no majority says yet which is right: ${message}`;
-      if (tie !== this.#tie?.message) logger.error({ index }, tie);
-      this.#tie = { message: tie, hashes: new Map(hashByServer) };
+      // A tie is reported only for the latest check. A majority verdict is acted on for an older check too.
+      if (latest !== null) this.#reportTie(latest, hashByServer);
       return;
     }
+    const where = latest?.where ?? "";
     const majorityHash = verdict.hash;
     if (ownHash !== majorityHash) {
       const agreed = [...hashByServer]
@@ -304,6 +297,19 @@ export class HashChecks {
     }
     this.#compareOthers(index, where, majorityHash);
     if (latest !== null) this.#conclude(latest, majorityHash);
+  }
+
+  #reportTie({ index, where }: OwnCheck, hashByServer: ReadonlyMap<ServerId, string>): void {
+    const { logger, nameOf } = this.#options;
+    const hashes = [...hashByServer]
+      .map(([server, hash]) => `${nameOf(server)} ${hash.slice(0, 16)}`)
+      .sort()
+      .join(", ");
+    const message =
+      `replicas differ at index ${index}${where}, ` +
+      `and no majority says yet which is right: ${hashes}`;
+    if (message !== this.#tie?.message) logger.error({ index }, message);
+    this.#tie = { message, hashes: new Map(hashByServer) };
   }
 
   #compareOthers(index: LogIndex, where: string, majorityHash: string): void {
@@ -330,6 +336,11 @@ export class HashChecks {
     this.#differing.clear();
     this.#tie = null;
   }
+}
+
+function differingAlarm(names: readonly string[]): string | null {
+  if (names.length === 0) return null;
+  return `${names.join(", ")} ${names.length === 1 ? "differs" : "differ"} from the majority`;
 }
 
 function hashedState({ floor, state }: HashPoint): Promise<string> {

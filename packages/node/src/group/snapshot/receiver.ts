@@ -134,7 +134,8 @@ export class SnapshotReceiver {
 
   /** Ends the wait that follows a lack of room. */
   retry(): void {
-    [this.#retryAtMs, this.#lacksRoom] = [0, false];
+    this.#retryAtMs = 0;
+    this.#lacksRoom = false;
   }
 
   get receivedBytes(): number {
@@ -184,9 +185,10 @@ export class SnapshotReceiver {
 
   /** The core no longer awaits the snapshot. One that is arriving goes on, since the next leader may announce one. */
   release(nowMs: number): void {
-    if (this.#incoming === null || this.arriving === null) return this.discard();
+    const incoming = this.#incoming;
+    if (incoming === null || incoming.wanted.term === HEALING_TERM) return this.discard();
     this.#latestAnnouncement = null;
-    this.#incoming.releasedMs = nowMs;
+    incoming.releasedMs = nowMs;
   }
 
   discard(): void {
@@ -253,7 +255,8 @@ export class SnapshotReceiver {
   /** Returns the announcement whose sender supplies the chunks, or null. A released stream keeps its first sender. */
   #announcementToFetch(): Announcement | null {
     const incoming = this.#incoming;
-    return incoming === null || incoming.releasedMs === null ? this.#validAnnouncement() : incoming.wanted;
+    const isReleased = incoming !== null && incoming.releasedMs !== null;
+    return isReleased ? incoming.wanted : this.#validAnnouncement();
   }
 
   /** Returns the latest announcement if a snapshot from its sender and term is still expected, and otherwise null. */
@@ -326,7 +329,8 @@ export class SnapshotReceiver {
     incoming.isSenderQuiet = false;
     if (incoming.queued >= QUEUED_CHUNKS_MAX) return;
     this.#lastFetchActivityMs = nowMs;
-    incoming.heardMs = incoming.lastChunkMs = nowMs;
+    incoming.heardMs = nowMs;
+    incoming.lastChunkMs = nowMs;
     this.#queueFor(incoming, async () => {
       const { writer } = incoming;
       // Ignore a chunk that follows a lost one. `tick` repeats the fetch from the lost chunk on.
@@ -337,16 +341,19 @@ export class SnapshotReceiver {
       incoming.isChunkQuiet = isSenderQuiet;
       await writer.add(message.bytes);
       incoming.arrival.add(message.bytes.length, nowMs);
-      if (nowMs - incoming.hurriedMs >= HURRY_MS) {
-        incoming.hurriedMs = nowMs;
-        this.#options.cpuThrottle.hurry();
-      }
+      this.#loosenThrottleIfDue(incoming, nowMs);
       await this.#throttle(incoming);
       this.#receivedBytes += message.bytes.length;
       if (this.#incoming !== incoming) return;
       this.#acknowledge(incoming, writer);
       if (writer.complete) await this.#finish(incoming, writer);
     });
+  }
+
+  #loosenThrottleIfDue(incoming: Incoming, nowMs: number): void {
+    if (nowMs - incoming.hurriedMs < HURRY_MS) return;
+    incoming.hurriedMs = nowMs;
+    this.#options.cpuThrottle.hurry();
   }
 
   /** Returns the pause that the throttle asks for, or null. */

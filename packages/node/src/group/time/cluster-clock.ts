@@ -89,7 +89,8 @@ export class ClusterClock {
    */
   nowMs(notBeforeMs: number): number {
     const { monotonicMs, wallMs } = this.#options;
-    const [nowMs, ownMs] = [monotonicMs(), wallMs()];
+    const nowMs = monotonicMs();
+    const ownMs = wallMs();
     const timeMs =
       this.#lastAgreedOffsetMs === null
         ? this.#earliestPlausibleMs(nowMs, ownMs, notBeforeMs)
@@ -155,19 +156,26 @@ export class ClusterClock {
     const voters = [...new Set([...members.voters, ...members.outgoing])];
     const cannotBePolled = (voter: ServerId): boolean => (logFormatOf(voter) ?? Infinity) < CALENDAR_FORMAT;
     const offsetMs = agreedOffset(this.#readings, members, this.#round.ownOffsetMs);
-    if (voters.length === 1 || (offsetMs === null && voters.some(cannotBePolled))) {
-      // No majority can be polled: this is the only voter, or some voters run a version without clock requests. The
-      // leader falls back on its own clock, once all voters that can respond have done so and none disagrees.
-      const isResponseDue = (voter: ServerId): boolean =>
-        !this.#readings.has(voter) && (logFormatOf(voter) ?? 0) >= CALENDAR_FORMAT;
-      const contradicts = (voter: ServerId): boolean => {
-        const reading = this.#readings.get(voter);
-        return reading !== undefined && isOff(reading, this.#round.ownOffsetMs);
-      };
-      if (!voters.some(isResponseDue))
-        this.#settle(voters.some(contradicts) ? null : this.#trustedOwnOffset());
-    } else if (offsetMs !== null || voters.every((voter) => this.#readings.has(voter)))
-      this.#settle(offsetMs);
+    const lacksPollableMajority = voters.length === 1 || (offsetMs === null && voters.some(cannotBePolled));
+    const haveAllResponded = voters.every((voter) => this.#readings.has(voter));
+    if (lacksPollableMajority) this.#decideByOwnClock(voters);
+    else if (offsetMs !== null || haveAllResponded) this.#settle(offsetMs);
+  }
+
+  /**
+   * The fallback for a leader that is the only voter, or whose voters run a version without clock requests. It takes
+   * its own clock, once all voters that can respond have done so and none disagrees.
+   */
+  #decideByOwnClock(voters: readonly ServerId[]): void {
+    const { logFormatOf } = this.#options;
+    const isResponseDue = (voter: ServerId): boolean =>
+      !this.#readings.has(voter) && (logFormatOf(voter) ?? 0) >= CALENDAR_FORMAT;
+    if (voters.some(isResponseDue)) return;
+    const contradicts = (voter: ServerId): boolean => {
+      const reading = this.#readings.get(voter);
+      return reading !== undefined && isOff(reading, this.#round.ownOffsetMs);
+    };
+    this.#settle(voters.some(contradicts) ? null : this.#trustedOwnOffset());
   }
 
   /** Returns the leader's own offset, or null if its clock jumped recently. Suspending the machine is not a jump. */
@@ -192,8 +200,11 @@ export class ClusterClock {
   }
 
   #endRound(): void {
-    if (!this.#round.isDecided && (this.#silentRounds += 1) >= SILENT_ROUNDS_MAX) this.#settle(null);
-    if (!this.#round.isDecided) return;
+    if (!this.#round.isDecided) {
+      this.#silentRounds += 1;
+      if (this.#silentRounds < SILENT_ROUNDS_MAX) return;
+      this.#settle(null);
+    }
     const alarm = this.#describeAlarm();
     const { logger } = this.#options;
     if (alarm !== null && alarm !== this.#alarm) logger.warn({ alarm }, alarm);

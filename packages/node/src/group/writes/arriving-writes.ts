@@ -78,17 +78,10 @@ export class ArrivingWrites {
    */
   take(unanswered: number): readonly LogProposal[] | null {
     const nowMs = this.#nowMs();
-    // Do not wait for more writes if one pipelining client is the only writer. It has already batched its writes.
-    const isSinglePipeline =
-      this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
     // Writes sent directly to the leader do not wait for a crowd of forwarded writes.
     const isCrowd = this.#wasLastBatchCrowd && this.#forwardedCount === this.#waiting.length;
-    const lingerMs = this.#linger.waitMs(
-      isSinglePipeline ? 0 : this.#waiting.length,
-      unanswered,
-      nowMs,
-      isCrowd,
-    );
+    // `Linger` is called even if no write waits, because it counts the answers of every turn.
+    const lingerMs = this.#linger.waitMs(this.#lingeringCount(), unanswered, nowMs, isCrowd);
     if (this.#waiting.length === 0) return null;
     const crowdWaitMs = isCrowd && unanswered > 0 ? this.#crowdWaitMs(nowMs) : 0;
     const leftMs = Math.max(lingerMs, crowdWaitMs, this.#diskWaitMs(nowMs));
@@ -96,6 +89,19 @@ export class ArrivingWrites {
       this.#wakeIn(leftMs, nowMs);
       return null;
     }
+    const proposals = refuseExpired(this.#closeBatch(nowMs), nowMs);
+    return proposals.length === 0 ? null : this.#limitToTurn(proposals);
+  }
+
+  /** Returns how many writes may wait for more. Those of a lone pipelining client do not, as it has batched them. */
+  #lingeringCount(): number {
+    const isSinglePipeline =
+      this.#pipelineSession !== 0 && pipelineSessionOf(this.#waiting) === this.#pipelineSession;
+    return isSinglePipeline ? 0 : this.#waiting.length;
+  }
+
+  /** Returns the waiting writes, and ends all waits. */
+  #closeBatch(nowMs: number): readonly LogProposal[] {
     const batch = this.#waiting;
     this.#waiting = [];
     this.#diskWaitSinceMs = null;
@@ -105,10 +111,7 @@ export class ArrivingWrites {
     this.#pipelineSession = pipelineSessionOf(batch);
     this.#stopTimer();
     this.#linger.leave(batch.length, nowMs);
-    const proposals = batch.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
-    if (proposals.length < batch.length)
-      for (const proposal of batch) if (proposal.expiresAtMs <= nowMs) proposal.refused(TOO_LATE);
-    return proposals.length === 0 ? null : this.#limitToTurn(proposals);
+    return batch;
   }
 
   /** Returns as many proposals as the log accepts at a time, and keeps the rest for the next turn. */
@@ -159,6 +162,14 @@ export class ArrivingWrites {
     this.#diskWaitSinceMs ??= nowMs;
     return this.#diskWaitSinceMs + DISK_WAIT_MS_MAX - nowMs;
   }
+}
+
+/** Refuses the writes whose deadline has passed, and returns the others. */
+function refuseExpired(batch: readonly LogProposal[], nowMs: number): readonly LogProposal[] {
+  const proposals = batch.filter(({ expiresAtMs }) => expiresAtMs > nowMs);
+  if (proposals.length < batch.length)
+    for (const proposal of batch) if (proposal.expiresAtMs <= nowMs) proposal.refused(TOO_LATE);
+  return proposals;
 }
 
 /** Returns the session if all the writes belong to one session's pipeline (each names a predecessor), otherwise 0. */
