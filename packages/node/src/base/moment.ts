@@ -43,8 +43,10 @@ export function agoMsOf(pasted: string): number | null {
   const span = withoutDecoration(pasted)
     .replace(/^-| ago$/i, "")
     .replace(/^an? /i, "1 ")
+    // "1 hour and 30 minutes" becomes "1h30m".
     .replaceAll(UNIT_WORD, (word) => word.trim().charAt(0).toLowerCase())
     .replaceAll(/(?<=[a-z]),? (?:and )?(?=\d)/g, "")
+    // `millisecondsOf` knows no weeks, so "2w3d" becomes "17d".
     .replace(
       /^(\d+(?:\.\d+)?) ?w(?:(\d+)d)?/,
       (_, weeks: string, days = "0") => `${7 * Number(weeks) + Number(days)}d`,
@@ -62,18 +64,23 @@ export function lastMsOf(pasted: string): number {
 function inIsoOrder(text: string, nowMs: number): string {
   const plain = text
     .replace(WEEKDAY, "")
+    // An offset makes the zone's name after it redundant, as in "+0100 CET".
     .replace(/(?<=[+-]\d{4}) (?:\(.*\)|[A-Z]{3,5})$/, "")
     .replace(/^(\d{4})\/(\d\d)\/(\d\d)/, "$1-$2-$3")
     // People write CET in summer too, so a zone's name counts only after seconds, where a program has put it.
     .replace(/(?<=:\d\d:[\d.]+ (?:[AP]M )?)[A-Z]{3,4}\b/, (name) => ZONES[name] ?? name);
-  const [, dayFirst, monthLast, month = monthLast, day = dayFirst, year, rest = ""] =
-    NAMED_DAY.exec(plain) ?? [];
-  const monthNumber = MONTHS.findIndex((name) => name.startsWith(month?.toLowerCase() ?? "?")) + 1;
-  if (monthNumber === 0) return plain;
+  const [, dayBefore, monthAfter, monthBefore, dayAfter, year, rest = ""] = NAMED_DAY.exec(plain) ?? [];
+  const month = (monthBefore ?? monthAfter)?.toLowerCase();
+  if (month === undefined) return plain;
+  const monthIndex = MONTHS.findIndex((name) => name.startsWith(month));
+  if (monthIndex === -1) return plain;
   // `date` and git print the year after the time of day.
   const lateYear = year === undefined ? / (\d{4})\b/.exec(rest) : null;
-  const date = [year ?? lateYear?.[1] ?? new Date(nowMs).getFullYear(), monthNumber, day];
-  return `${date.map((part) => String(part).padStart(2, "0")).join("-")} ${rest.replace(lateYear?.[0] ?? "", "")}`.trim();
+  const date = [year ?? lateYear?.[1] ?? new Date(nowMs).getFullYear(), monthIndex + 1, dayAfter ?? dayBefore]
+    .map((part) => String(part).padStart(2, "0"))
+    .join("-");
+  const time = lateYear === null ? rest : rest.replace(lateYear[0], "");
+  return `${date} ${time}`.trim();
 }
 
 /** Returns Unix milliseconds, or NaN. A time without a zone is in `localZone`, or else in that of this machine. */
@@ -85,25 +92,37 @@ export function momentOf(pasted: string, nowMs: number, localZone?: string): num
   if (/^@\d+(?:\.\d+)?$/.test(text)) return Math.round(Number(text.slice(1)) * 1000);
   // Unix milliseconds must have 13 digits, because a shorter number could be seconds or a date without dashes.
   if (/^\d{13}$/.test(text)) return Number(text);
-  const [, day, hour, rest = "", meridiem, zone = localZone] = MOMENT.exec(inIsoOrder(text, nowMs)) ?? [];
+  return calendarMomentOf(inIsoOrder(text, nowMs), nowMs, localZone);
+}
+
+/** Parses a day, a time of day, or both. Returns Unix milliseconds, or NaN. */
+function calendarMomentOf(text: string, nowMs: number, localZone: string | undefined): number {
+  const [, day, hour, rest = "", meridiem, zone = localZone] = MOMENT.exec(text) ?? [];
   if (day === undefined && hour === undefined) return Number.NaN;
   const offset = offsetOf(zone);
   const timeOnDate = (date: string): number =>
     Date.parse(`${date}T${clockOf(hour, rest, meridiem)}${offset}`);
-  if (day !== undefined && /^\d/.test(day)) {
-    // The day is checked by a round trip, because `Date` would silently turn February 30 into a day in March.
-    const noon = new Date(`${day}T12:00Z`);
-    return Number.isNaN(noon.getTime()) || !noon.toISOString().startsWith(day) ? Number.NaN : timeOnDate(day);
-  }
-  // Which date is "today" depends on the zone. Midnight of 1970-01-01 in a zone is minus that zone's offset.
-  const utcOffsetMs =
-    offset === "" ? -60_000 * new Date(nowMs).getTimezoneOffset() : -Date.parse(`1970-01-01T00:00${offset}`);
+  if (day !== undefined && /^\d/.test(day)) return isRealDate(day) ? timeOnDate(day) : Number.NaN;
+  // Which date is "today" depends on the zone.
+  const utcOffsetMs = utcOffsetMsOf(offset, nowMs);
   if (Number.isNaN(utcOffsetMs)) return Number.NaN;
   const daysAgo = (days: number): number =>
     timeOnDate(new Date(nowMs + utcOffsetMs - days * DAY_MS).toISOString().slice(0, 10));
   // A time of day alone means the last time that the clock showed it.
   const isYesterday = day === undefined ? daysAgo(0) > nowMs + AHEAD_MS_MAX : /^y/i.test(day);
   return daysAgo(isYesterday ? 1 : 0);
+}
+
+/** Checks by a round trip, because `Date` would silently turn February 30 into a day in March. */
+function isRealDate(date: string): boolean {
+  const noon = new Date(`${date}T12:00Z`);
+  return !Number.isNaN(noon.getTime()) && noon.toISOString().startsWith(date);
+}
+
+function utcOffsetMsOf(offset: string, nowMs: number): number {
+  if (offset === "") return -60_000 * new Date(nowMs).getTimezoneOffset();
+  // Midnight of 1970-01-01 in a zone is minus that zone's offset.
+  return -Date.parse(`1970-01-01T00:00${offset}`);
 }
 
 /** Returns whether the text is only a time of day, and one that has not come yet today. */
@@ -118,6 +137,7 @@ function clockOf(hour = "0", rest = "", meridiem = ""): string {
   return `${String(hours).padStart(2, "0")}${rest === "" ? ":00" : rest.replace(",", ".")}`;
 }
 
+/** Returns the ISO 8601 suffix for a zone: "Z", an offset such as "+02:00", or "" for this machine's zone. */
 function offsetOf(zone: string | undefined): string {
   if (zone === undefined) return "";
   const [, hours, minutes = "00"] = /([+-]\d\d):?(\d\d)?/.exec(zone) ?? [];

@@ -41,6 +41,9 @@ const WARNING = { part: 1 / 10, bytesMax: 4 * 1024 ** 3 };
  */
 const INODES = { reserveBytes: 256, segmentBytes: 2 };
 
+/** The free and the total inodes, as `statfs` names them. `files` is 0 if the file system does not limit them. */
+type InodeCounts = Readonly<Record<"ffree" | "files", number>>;
+
 /**
  * The free bytes that each use of the disk requires, from most to least: optional data (`spare`), client writes,
  * deletions, compactions and renewals (`upkeep`), and the next chunk of an incoming snapshot.
@@ -128,7 +131,9 @@ export class DiskSpace {
 
   get room(): Room {
     const { deletes, upkeep, writes } = this.#allows;
-    return writes ? ROOM.writes : deletes ? ROOM.deletes : upkeep ? ROOM.upkeep : ROOM.none;
+    if (writes) return ROOM.writes;
+    if (deletes) return ROOM.deletes;
+    return upkeep ? ROOM.upkeep : ROOM.none;
   }
 
   /** Whether client writes are accepted. */
@@ -228,35 +233,53 @@ export class DiskSpace {
     const { inflightBytes, unappliedBytes } = this.#options;
     // Accepted writes and unapplied entries will take space that the file system still reports as free.
     const availableBytes = this.#freeBytes - Math.max(COPIES * inflightBytes(), unappliedBytes());
-    const { directory, hasNextSegment, logger, onFull, segmentBytes } = this.#options;
-    const inodeThresholds = watermarks(files, INODES);
     const wasAdmitting = this.admits;
+    this.#updateAllows(availableBytes, { ffree, files });
+    this.#updateInodes({ ffree, files });
+    if (this.admits !== wasAdmitting) this.#reportAdmission();
+  }
+
+  /** Decides which uses are allowed, and how far the free space may fall before that is decided again. */
+  #updateAllows(availableBytes: number, { ffree, files }: InodeCounts): void {
+    const inodeThresholds = watermarks(files, INODES);
     this.#recheckBelowBytes = -Infinity;
     for (const use of USES) {
-      // The lower thresholds omit the next log segment once it is allocated. Otherwise that allocation could take the
-      // disk past several thresholds at once.
-      const isAllocated = use !== "spare" && use !== "writes" && hasNextSegment();
-      const bytes = this.#thresholds[use] - (isAllocated ? segmentBytes : 0);
+      const bytes = this.#bytesRequiredFor(use);
       if (use === "upkeep") this.#bytesForEntries = availableBytes - bytes;
       const wasAllowed = this.#allows[use];
       const hasInodes = files === 0 || ffree >= withHysteresis(inodeThresholds[use], wasAllowed);
       this.#allows[use] = hasInodes && availableBytes >= withHysteresis(bytes, wasAllowed);
-      if (this.#allows[use] && use !== "spare")
-        this.#recheckBelowBytes = Math.max(this.#recheckBelowBytes, bytes);
+      if (this.#allows[use] && use !== "spare") this.#recheckBelow(bytes);
     }
     // Others may use the same disk, so the last check is not trusted for more than a reserve's worth of writes.
-    if (this.admits)
-      this.#recheckBelowBytes = Math.max(
-        this.#recheckBelowBytes,
-        this.#freeBytes - this.#options.reserveBytes,
-      );
-    const { admits, hasSpare } = this;
-    const areLow = ffree < withHysteresis(inodeThresholds.spare, hasSpare);
-    this.#inodes =
-      files === 0 ? null : { free: ffree, needed: withHysteresis(inodeThresholds.writes, admits), areLow };
-    if (admits === wasAdmitting) return;
+    if (this.admits) this.#recheckBelow(this.#freeBytes - this.#options.reserveBytes);
+  }
+
+  /**
+   * The lower thresholds omit the next log segment once it is allocated. Otherwise that allocation could take the disk
+   * past several thresholds at once.
+   */
+  #bytesRequiredFor(use: keyof SpaceThresholds): number {
+    const { hasNextSegment, segmentBytes } = this.#options;
+    const isAllocated = use !== "spare" && use !== "writes" && hasNextSegment();
+    return this.#thresholds[use] - (isAllocated ? segmentBytes : 0);
+  }
+
+  #recheckBelow(bytes: number): void {
+    this.#recheckBelowBytes = Math.max(this.#recheckBelowBytes, bytes);
+  }
+
+  #updateInodes({ ffree, files }: InodeCounts): void {
+    const { spare, writes } = watermarks(files, INODES);
+    const needed = withHysteresis(writes, this.admits);
+    const areLow = ffree < withHysteresis(spare, this.hasSpare);
+    this.#inodes = files === 0 ? null : { free: ffree, needed, areLow };
+  }
+
+  #reportAdmission(): void {
+    const { directory, logger, onFull } = this.#options;
     const facts = { directory, freeBytes: this.#freeBytes, neededBytes: this.neededBytes };
-    if (admits) {
+    if (this.admits) {
       logger.info(facts, `writes are accepted again: ${this.#freeBytes} bytes are free in ${directory}`);
       return;
     }

@@ -1,3 +1,4 @@
+// Creates, reads and checks `node.json`, which says who this server is and to which cluster it belongs.
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -73,21 +74,9 @@ export function recordPath(dataDir: string): string {
  * @throws {DataDirectoryError} if the directory is unusable, or is empty and neither --init nor --join was given.
  */
 export function checkDataDirectory(options: NodeOptions): void {
-  const { dataDir, name, start } = options;
+  const { dataDir, start } = options;
   if (existsSync(recordPath(dataDir))) {
-    const record = withOptions(readRecord(dataDir), options);
-    if (record.name !== name)
-      throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
-    if (record.removed) throw removedError(name);
-    if (record.clusterId !== null && record.clusterId !== (options.clusterId ?? record.clusterId)) {
-      const allowed = `${record.clusterId}, the cluster whose data ${dataDir} holds`;
-      throw new ConfigurationError("--cluster-id", options.clusterId ?? null, allowed);
-    }
-    if (record.unfinished) throw unfinishedError(dataDir);
-    if (record.olderCopy !== undefined) throw new OlderCopyError(dataDir, record, record.olderCopy);
-    if (options.witness && !isWitness(record)) {
-      throw new ConfigurationError("--witness", "true", `left out: ${dataDir} holds a member with data`);
-    }
+    checkRecord(withOptions(readRecord(dataDir), options), options);
     return;
   }
   if (existsSync(join(dataDir, "groups"))) throw missingRecord(dataDir);
@@ -97,6 +86,22 @@ export function checkDataDirectory(options: NodeOptions): void {
       `${dataDir} holds no node: give --init to start a new cluster, or --join to join an existing one, or --auto for either`,
     );
   }
+}
+
+function checkRecord(record: NodeRecord, options: NodeOptions): void {
+  const { dataDir, name } = options;
+  if (record.name !== name)
+    throw new ConfigurationError("--name", name, `"${record.name}", whose data ${dataDir} holds`);
+  if (record.removed) throw removedError(name);
+  const wantedClusterId = options.clusterId ?? null;
+  if (record.clusterId !== null && wantedClusterId !== null && record.clusterId !== wantedClusterId) {
+    const allowed = `${record.clusterId}, the cluster whose data ${dataDir} holds`;
+    throw new ConfigurationError("--cluster-id", wantedClusterId, allowed);
+  }
+  if (record.unfinished) throw unfinishedError(dataDir);
+  if (record.olderCopy !== undefined) throw new OlderCopyError(dataDir, record, record.olderCopy);
+  if (options.witness && !isWitness(record))
+    throw new ConfigurationError("--witness", "true", `left out: ${dataDir} holds a member with data`);
 }
 
 /** A removed server may not restart, because it has missed the cluster's decisions since its removal (R25). */

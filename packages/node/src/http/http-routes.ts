@@ -90,49 +90,17 @@ async function answer(
     return;
   }
   if (sendIfRefused(response, await httpRefusal(request, url, options.authority, options.options))) return;
-  const healing = healingOf(options);
   switch (url.pathname) {
-    case "/health": {
-      const failure = failureOf(options);
-      const warning = foreignWarning(options.formation.foreign.all);
-      const extraFields = { ...protocols.health(url.searchParams), ...(warning === null ? {} : { warning }) };
-      const { refusal } = options.formation;
-      if (failure !== null) sendJson(response, 503, { status: "failed", ...extraFields, ...failure });
-      // A node that waits for its replacement must keep answering the leader, so a liveness probe must not restart it.
-      else if (refusal?.isWaiting === true)
-        sendJson(response, 200, { status: "waiting", ...extraFields, reason: refusal.message });
-      else if (refusal !== null)
-        sendJson(response, 503, {
-          status: "refused",
-          ...extraFields,
-          code: refusal.code,
-          reason: whyRefused(options.formation, refusal),
-        });
-      // A node that is replacing its damaged store with a snapshot ("healing") reports 200. Otherwise a liveness probe
-      // would restart the node, and the snapshot transfer would start over.
-      else if (healing !== null)
-        sendJson(response, 200, { status: "healing", ...extraFields, reason: healing });
-      else sendJson(response, 200, { status: "ok", ...extraFields });
+    case "/health":
+      health(options, protocols, response, url.searchParams);
       return;
-    }
-    case "/ready": {
-      const failure = failureOf(options);
-      const reason = failure === null ? await unreadyReason(options) : null;
-      if (failure !== null) sendJson(response, 503, { status: "not ready", ...failure });
-      else if (reason !== null) sendJson(response, 503, { status: "not ready", reason });
-      else sendJson(response, 200, { status: "ready" });
+    case "/ready":
+      await ready(options, response);
       return;
-    }
     case "/voting":
-    case "/reached": {
-      const probe = url.pathname.slice(1);
-      const unready = failureOf(options)?.reason ?? (await unreadyReason(options));
-      const notVoting = unready ?? (options.formation.isVoter ? null : "this member is not a voter");
-      const reason = notVoting ?? (probe === "reached" ? await reached.whyNot() : null);
-      if (reason === null) sendJson(response, 200, { status: probe });
-      else sendJson(response, 503, { status: `not ${probe}`, reason });
+    case "/reached":
+      await voterProbe(options, reached, response, url.pathname.slice(1));
       return;
-    }
     case "/v1/status":
       await status(options, enqueue, request, response, url.searchParams);
       return;
@@ -191,6 +159,55 @@ function failureOf(options: HttpRoutesOptions): { readonly code: string; readonl
 function healingOf({ authority, serving }: HttpRoutesOptions): string | null {
   const reason = serving()?.group.healing?.reason ?? null;
   return reason && authority.forAnybody(reason);
+}
+
+/**
+ * The liveness probe, whose failure restarts the node. Two kinds of node pass although they do not serve. One that
+ * waits for its replacement must keep answering the leader. One that is replacing its damaged store with a snapshot
+ * ("healing") would have to start the transfer over.
+ */
+function health(
+  options: HttpRoutesOptions,
+  protocols: CombinedHandler,
+  response: ServerResponse,
+  query: URLSearchParams,
+): void {
+  const { formation } = options;
+  const healing = healingOf(options);
+  const failure = failureOf(options);
+  const warning = foreignWarning(formation.foreign.all);
+  const extraFields = { ...protocols.health(query), ...(warning === null ? {} : { warning }) };
+  const send = (httpStatus: number, state: string, details: object): void =>
+    sendJson(response, httpStatus, { status: state, ...extraFields, ...details });
+  const { refusal } = formation;
+  if (failure !== null) send(503, "failed", failure);
+  else if (refusal?.isWaiting === true) send(200, "waiting", { reason: refusal.message });
+  else if (refusal !== null)
+    send(503, "refused", { code: refusal.code, reason: whyRefused(formation, refusal) });
+  else if (healing !== null) send(200, "healing", { reason: healing });
+  else send(200, "ok", {});
+}
+
+async function ready(options: HttpRoutesOptions, response: ServerResponse): Promise<void> {
+  const failure = failureOf(options);
+  const reason = failure === null ? await unreadyReason(options) : null;
+  if (failure !== null) sendJson(response, 503, { status: "not ready", ...failure });
+  else if (reason !== null) sendJson(response, 503, { status: "not ready", reason });
+  else sendJson(response, 200, { status: "ready" });
+}
+
+/** The probe "voting" requires a ready voter. The probe "reached" also requires that `Reached` has no objection. */
+async function voterProbe(
+  options: HttpRoutesOptions,
+  reached: Reached,
+  response: ServerResponse,
+  probe: string,
+): Promise<void> {
+  let reason = failureOf(options)?.reason ?? (await unreadyReason(options));
+  if (reason === null && !options.formation.isVoter) reason = "this member is not a voter";
+  if (reason === null && probe === "reached") reason = await reached.whyNot();
+  if (reason === null) sendJson(response, 200, { status: probe });
+  else sendJson(response, 503, { status: `not ${probe}`, reason });
 }
 
 async function status(
@@ -294,15 +311,9 @@ async function snapshot(
     if (denial === null) await announceSize(response, options.serving()?.store ?? null);
     return denial;
   };
-  const { hasDefaultBandwidth = false, snapshotBytesPerSecond, snapshotIdleMs } = options.options;
-  // Earlier releases cannot read a snapshot with stamps, so the caller must ask for them (S17).
-  const withStamps = url.searchParams.get("stamps") === "true";
-  // A program may have changed the limit in the options after they were parsed.
-  const isDefaultBandwidth =
-    hasDefaultBandwidth && snapshotBytesPerSecond === KNOBS.snapshotBytesPerSecond.default;
-  const asksAuto = isDefaultBandwidth && url.searchParams.get("bandwidth") === "auto";
-  const save = (take: TakePiece) =>
-    options.service().save(take, authorizeAndAnnounce, { withStamps, asksAuto });
+  const { snapshotIdleMs } = options.options;
+  const saveOptions = saveOptionsOf(options, url.searchParams);
+  const save = (take: TakePiece) => options.service().save(take, authorizeAndAnnounce, saveOptions);
   const isResumable = url.searchParams.get("resumable") === "true";
   const send = () => (isResumable ? saves.send(response, save) : sendSaved(response, snapshotIdleMs, save));
   let refusal = await send();
@@ -310,6 +321,21 @@ async function snapshot(
   if (refusal?.code === "OVERLOADED" && (await saves.makeRoom())) refusal = await send();
   if (refusal !== null && !sendIfRefused(response, denial))
     sendJson(response, 503, { error: refusal.message });
+}
+
+function saveOptionsOf(
+  { options }: HttpRoutesOptions,
+  query: URLSearchParams,
+): { readonly withStamps: boolean; readonly asksAuto: boolean } {
+  const { hasDefaultBandwidth = false, snapshotBytesPerSecond } = options;
+  // A program may have changed the limit in the options after they were parsed.
+  const isDefaultBandwidth =
+    hasDefaultBandwidth && snapshotBytesPerSecond === KNOBS.snapshotBytesPerSecond.default;
+  return {
+    // Earlier releases cannot read a snapshot with stamps, so the caller must ask for them (S17).
+    withStamps: query.get("stamps") === "true",
+    asksAuto: isDefaultBandwidth && query.get("bandwidth") === "auto",
+  };
 }
 
 /** Serializes hash requests, because each reads the whole store. Requests of closed sockets are skipped. */

@@ -71,22 +71,28 @@ export class LineOutput {
   #writeAll(): Flushed {
     try {
       for (;;) {
-        const next =
-          this.#remainder ??
-          (this.#unreportedDrops > 0 ? Buffer.from(this.gapLine(this.#unreportedDrops)) : this.#waiting[0]);
+        const next = this.#remainder ?? this.#peekLine();
         if (next === undefined) return "written";
         const writtenBytes = this.#writeNow(next);
         if (writtenBytes === 0) return "full";
         // A line leaves the queue as soon as its first bytes are written. Any rest of it becomes `#remainder`.
-        if (this.#remainder === null) {
-          if (this.#unreportedDrops > 0) this.#unreportedDrops = 0;
-          else this.#shift();
-        }
+        if (this.#remainder === null) this.#takeLine();
         this.#remainder = writtenBytes < next.length ? next.subarray(writtenBytes) : null;
       }
     } catch (error) {
       return (error as NodeJS.ErrnoException).code === "EAGAIN" ? "full" : "failed";
     }
+  }
+
+  /** Returns the next line to write. A gap line comes before the queued lines. */
+  #peekLine(): Buffer | undefined {
+    return this.#unreportedDrops > 0 ? Buffer.from(this.gapLine(this.#unreportedDrops)) : this.#waiting[0];
+  }
+
+  /** Removes the line that `#peekLine` has returned. */
+  #takeLine(): void {
+    if (this.#unreportedDrops > 0) this.#unreportedDrops = 0;
+    else this.#shift();
   }
 
   #shift(): void {

@@ -103,6 +103,53 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   for (const metric of processMetrics().getMetricsAsArray()) {
     registry.registerMetric(metric as unknown as Parameters<Registry["registerMetric"]>[0]);
   }
+  const { rangesWaiting, serving, timings, traffic } = source;
+  registerRaft(registry, source);
+  gauge(registry, "raftkv_ranges_waiting", "Range reads and large reads that are queued", rangesWaiting);
+  timings.register(registry);
+  traffic.register(registry);
+  registerProtocolCalls(registry, () => source.clients().handler);
+  registerFollowerMetrics(registry, {
+    tickMs: source.tickMs,
+    raft: () => {
+      const group = serving()?.group;
+      return group?.leads === true ? group.status : null;
+    },
+    nameOf: source.nameOf,
+  });
+  registerLeaseMetrics(registry, () => serving()?.group ?? null);
+  registerStoreMetrics(registry, () => serving()?.store ?? null);
+  counter(
+    registry,
+    "raftkv_log_lines_dropped_total",
+    "Log lines that were dropped because nobody read them",
+    droppedLines,
+  );
+  registerElectionsAndProposals(registry, source);
+  registerLog(registry, source);
+  registerSnapshots(registry, source);
+  registerStateMachine(registry, source);
+  registerTimeMetrics(registry, () => serving()?.group.time ?? null);
+  registerBackupMetrics(registry, source.backup);
+  registerHistoryMetrics(registry, () => serving()?.group.history ?? null, source.historyKeepMs);
+  registerHashChecks(registry, source);
+  registerFailures(registry, source);
+  registerWatches(registry, source);
+  registerWriteAdmission(registry, source);
+  registerConnections(registry, source);
+  registerPeerMetrics(registry, source.peers);
+  registerCertificateMetric(registry, { client: source.clients, peer: source.peers });
+  registerBuildAndMode(registry, source);
+  counter(
+    registry,
+    "raftkv_raft_leader_changes_total",
+    "Changes to another leader that this node saw",
+    leaderChanges,
+  );
+  return registry;
+}
+
+function registerRaft(registry: Registry, source: MetricsSource): void {
   const { serving } = source;
   const raftGauge = (name: string, help: string, read: (group: Group) => number): void => {
     gauge(registry, name, help, () => {
@@ -131,27 +178,10 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
     "Index of the last checkpoint since the start, 0 before the first",
     (group) => group.checkpointIndex ?? 0,
   );
-  const { rangesWaiting, timings, traffic } = source;
-  gauge(registry, "raftkv_ranges_waiting", "Range reads and large reads that are queued", rangesWaiting);
-  timings.register(registry);
-  traffic.register(registry);
-  registerProtocolCalls(registry, () => source.clients().handler);
-  registerFollowerMetrics(registry, {
-    tickMs: source.tickMs,
-    raft: () => {
-      const group = serving()?.group;
-      return group?.leads === true ? group.status : null;
-    },
-    nameOf: source.nameOf,
-  });
-  registerLeaseMetrics(registry, () => serving()?.group ?? null);
-  registerStoreMetrics(registry, () => serving()?.store ?? null);
-  counter(
-    registry,
-    "raftkv_log_lines_dropped_total",
-    "Log lines that were dropped because nobody read them",
-    droppedLines,
-  );
+}
+
+function registerElectionsAndProposals(registry: Registry, source: MetricsSource): void {
+  const { serving } = source;
   counter(registry, "raftkv_elections_stood_total", "Terms in which this node stood for election", () => {
     return serving()?.group.elections.stood ?? 0;
   });
@@ -167,37 +197,29 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
       return serving()?.group.commandsCommitted ?? 0;
     },
   );
-  counter(
-    registry,
-    "raftkv_wal_fsyncs_total",
-    "Synced writes of the log",
-    () => serving()?.log.stats().fsyncs ?? 0,
-  );
-  counter(
-    registry,
-    "raftkv_wal_batches_total",
-    "Batches written to the log",
-    () => serving()?.log.stats().batches ?? 0,
-  );
-  gauge(
-    registry,
-    "raftkv_wal_bytes",
-    "Bytes in use in the log's segments",
-    () => serving()?.log.stats().bytes ?? 0,
-  );
-  gauge(registry, "raftkv_wal_segments", "Segments of the log", () => serving()?.log.stats().segments ?? 0);
+}
+
+function registerLog(registry: Registry, { serving }: MetricsSource): void {
+  const stats = (): ReturnType<LogWriter["stats"]> | undefined => serving()?.log.stats();
+  counter(registry, "raftkv_wal_fsyncs_total", "Synced writes of the log", () => stats()?.fsyncs ?? 0);
+  counter(registry, "raftkv_wal_batches_total", "Batches written to the log", () => stats()?.batches ?? 0);
+  gauge(registry, "raftkv_wal_bytes", "Bytes in use in the log's segments", () => stats()?.bytes ?? 0);
+  gauge(registry, "raftkv_wal_segments", "Segments of the log", () => stats()?.segments ?? 0);
   gauge(
     registry,
     "raftkv_wal_queued_appends",
     "Appends to the log that are not durable yet",
-    () => serving()?.log.stats().queuedAppends ?? 0,
+    () => stats()?.queuedAppends ?? 0,
   );
   gauge(
     registry,
     "raftkv_wal_queued_bytes",
     "Bytes of appends to the log that are not durable yet",
-    () => serving()?.log.stats().queuedBytes ?? 0,
+    () => stats()?.queuedBytes ?? 0,
   );
+}
+
+function registerSnapshots(registry: Registry, { serving }: MetricsSource): void {
   const snapshotCounter = (name: string, help: string, read: (counts: SnapshotCounts) => number): void => {
     counter(registry, name, help, () => {
       const data = serving()?.data ?? null;
@@ -220,6 +242,9 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
     "Bytes of snapshots received",
     (counts) => counts.receivedBytes,
   );
+}
+
+function registerStateMachine(registry: Registry, { serving }: MetricsSource): void {
   const machine = (): StateMachine | null => {
     const { data = null, store = null } = serving() ?? {};
     return data === null || store === null ? null : data.replica.machine;
@@ -227,9 +252,10 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   gauge(registry, "raftkv_sessions", "Open client sessions", () => machine()?.sessionsCount ?? 0);
   gauge(registry, "raftkv_leases", "Active leases", () => machine()?.leasesCount ?? 0);
   registerStreamMetrics(registry, machine);
-  registerTimeMetrics(registry, () => serving()?.group.time ?? null);
-  registerBackupMetrics(registry, source.backup);
-  registerHistoryMetrics(registry, () => serving()?.group.history ?? null, source.historyKeepMs);
+}
+
+function registerHashChecks(registry: Registry, source: MetricsSource): void {
+  const { serving } = source;
   const hashChecksState = (): HashChecksState | null => serving()?.data?.hashChecks.state ?? null;
   counter(
     registry,
@@ -244,19 +270,24 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
     () => hashChecksState()?.comparedIndex ?? 0,
   );
   gauge(registry, "raftkv_hash_differs", "1 while any replica is known to have diverged", () => {
-    return (hashChecksState()?.alarm ?? null) !== null || source.failure() instanceof ReplicaDiffersError
-      ? 1
-      : 0;
+    const hasAlarm = (hashChecksState()?.alarm ?? null) !== null;
+    return hasAlarm || source.failure() instanceof ReplicaDiffersError ? 1 : 0;
   });
+}
+
+function registerFailures(registry: Registry, source: MetricsSource): void {
+  const { serving } = source;
   gauge(registry, "raftkv_failed", "1 after this node has failed and stopped serving", () => {
     return source.failure() === null ? 0 : 1;
   });
-  raftGauge("raftkv_store_healing", "1 while the store is damaged and waits for a snapshot", (group) =>
-    group.healing?.isUnderWay === true ? 1 : 0,
+  gauge(registry, "raftkv_store_healing", "1 while the store is damaged and waits for a snapshot", () =>
+    serving()?.group.healing?.isUnderWay === true ? 1 : 0,
   );
   const healed = (): number => serving()?.group.healing?.healed ?? 0;
   counter(registry, "raftkv_store_healed_total", "Damaged stores that a snapshot has replaced", healed);
-  const { budget, watches } = source;
+}
+
+function registerWatches(registry: Registry, { watches }: MetricsSource): void {
   gauge(registry, "raftkv_watches", "Watches that are open", () => watches().size);
   gauge(
     registry,
@@ -265,6 +296,10 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
     () => watches().behind,
   );
   counter(registry, "raftkv_watch_events_total", "Events sent to watches", () => watches().eventsSent);
+}
+
+function registerWriteAdmission(registry: Registry, source: MetricsSource): void {
+  const { budget } = source;
   gauge(
     registry,
     "raftkv_append_inflight_bytes",
@@ -289,7 +324,9 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
   gauge(registry, "raftkv_disk_full", "1 while writes are refused because the disk is full", () => {
     return source.space().admits ? 0 : 1;
   });
-  const { clients } = source;
+}
+
+function registerConnections(registry: Registry, { clients }: MetricsSource): void {
   gauge(
     registry,
     "raftkv_kept_bytes",
@@ -315,8 +352,9 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
     "Rejected connections and HTTP requests",
     () => clients().refused,
   );
-  registerPeerMetrics(registry, source.peers);
-  registerCertificateMetric(registry, { client: clients, peer: source.peers });
+}
+
+function registerBuildAndMode(registry: Registry, source: MetricsSource): void {
   const build = new Gauge({
     name: "raftkv_build_info",
     help: "1, with the version",
@@ -331,11 +369,4 @@ function createRegistry(source: MetricsSource, leaderChanges: () => number): Reg
     registers: [registry],
   });
   for (const name of ["sync", "nosync"]) mode.set({ mode: name }, name === source.fsmSyncMode ? 1 : 0);
-  counter(
-    registry,
-    "raftkv_raft_leader_changes_total",
-    "Changes to another leader that this node saw",
-    leaderChanges,
-  );
-  return registry;
 }

@@ -99,40 +99,29 @@ export class AuthService {
       .catch(onFailed);
   }
 
-  /**
-   * Calls `serve` if the client may make this membership or leadership request. Only the leader authorizes these.
-   *
-   * The leader can authorize at once if any login suffices, or if it has applied an entry of its own term.
-   */
+  /** Calls `serve` if the client may make this membership or leadership request. Only the leader authorizes these. */
   guard(request: ClientRequest, requester: Requester, serve: () => void): void {
     const { authority, serving } = this.#options;
     const { deadlineMs, op, requestId } = request;
     const accessLevel = accessLevelFor(op);
     const servingGroup = serving();
+    if (servingGroup === null || accessLevel === "anybody") return serve();
+    const { group } = servingGroup;
+    const redirect = (): void => requester.refused(requestId, notLeader(group.leader));
+    // A follower may have outdated permissions, so it redirects the client to the leader. It calls `serve` only if
+    // authentication is off, because `serve` may queue the request and run it unchecked after this node is elected.
+    if (!group.leads) return authority.users()?.enabled === false ? serve() : redirect();
     const authorize = (): void => {
       const refusal = authority.authorize(requester.login ?? ANONYMOUS, accessLevel);
       if (refusal === null) serve();
       else requester.refused(requestId, refusal);
     };
-    if (servingGroup === null || accessLevel === "anybody") serve();
-    else if (!servingGroup.group.leads) {
-      // A follower may have outdated permissions, so it redirects the client to the leader. It calls `serve` only if
-      // authentication is off, because `serve` may queue the request and run it unchecked after this node is elected.
-      if (authority.users()?.enabled === false) serve();
-      else requester.refused(requestId, notLeader(servingGroup.group.leader));
-    } else if (accessLevel === "login" || servingGroup.store?.applied.term === servingGroup.group.term)
-      authorize();
+    // The leader can authorize at once if any login suffices, or if it has applied an entry of its own term.
+    if (accessLevel === "login" || servingGroup.store?.applied.term === group.term) return authorize();
     // A witness stores no users, so it cannot authorize the request even as the leader.
-    else if (!servingGroup.group.hasData) requester.refused(requestId, rejected("witness", null));
-    else {
-      // A new leader may not have applied the latest permission changes yet, so it waits for a read index first.
-      const refused = (): void => requester.refused(requestId, notLeader(servingGroup.group.leader));
-      servingGroup.group.read({
-        expiresAtMs: expiryOf(deadlineMs, this.#options),
-        granted: authorize,
-        refused,
-      });
-    }
+    if (!group.hasData) return requester.refused(requestId, rejected("witness", null));
+    // A new leader may not have applied the latest permission changes yet, so it waits for a read index first.
+    group.read({ expiresAtMs: expiryOf(deadlineMs, this.#options), granted: authorize, refused: redirect });
   }
 
   /**
@@ -173,7 +162,8 @@ export class AuthService {
       return authority.enabled && authority.isVoid(baseLogin) ? NO_LOGIN : baseLogin;
     }
     const login = await authority.ofTicket(baseLogin, proof.ticket);
-    if (login !== null || !authority.enabled) return login ?? new Login(baseLogin.address, 0);
+    if (login !== null) return login;
+    if (!authority.enabled) return new Login(baseLogin.address, 0);
     if (authority.isAhead(proof.ticket) && !authority.isConfirmed) return NOT_CURRENT;
     authority.audit.refused(baseLogin, WRONG_TICKET);
     return WRONG_TICKET;

@@ -78,6 +78,8 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   turn = 0;
   turnBytes = 0;
   largeAnswerAtMs: number | null = null;
+  /** Whether the client's protocol version is too old to receive warnings. */
+  isOld = true;
   readonly #host: ConnectionHost;
   readonly #webSocket: WebSocket;
   readonly #remote: string;
@@ -88,8 +90,6 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   #isHelloAccepted = false;
   /** Counts this client's requests and bytes. Null until the hello has named the client. */
   #meter: Meter | null = null;
-  /** Whether the client's protocol version is too old to receive warnings. */
-  isOld = true;
   /** Buffers output until the end of the turn, because one socket write costs as much as a dozen small frames. */
   readonly #outbox: Outbox;
   #isTurnEndWanted = false;
@@ -131,7 +131,13 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       () => this.#cut("no hello came in time", null),
       host.address.limits.handshakeMs,
     );
-    socket.on("data", (bytes: Buffer) => {
+    this.#listen();
+  }
+
+  #listen(): void {
+    const host = this.#host;
+    const webSocket = this.#webSocket;
+    this.socket.on("data", (bytes: Buffer) => {
       host.address.throttle.received(this, bytes.length);
       host.address.received(bytes.length);
     });
@@ -142,7 +148,8 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
       else this.#cut("it broke the protocol", "text frames are not supported");
     });
     webSocket.on("pong", (data: Buffer) => {
-      if (!this.#pauseIfClosed() && !this.#keepAlive.heardPong(data)) this.#cut(TOO_MANY_PINGS, null);
+      if (this.#pauseIfClosed()) return;
+      if (!this.#keepAlive.heardPong(data)) this.#cut(TOO_MANY_PINGS, null);
     });
     webSocket.on("ping", (data: Buffer) => {
       if (this.#pauseIfClosed()) return;
@@ -256,7 +263,7 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): void {
     this.#keepAlive.allowPings();
     if (this.#closed || !this.#isHelloAccepted) return;
-    if (this.#isInboxFull || this.#isPausedByThrottle) {
+    if (this.#isPaused) {
       this.#keepAlive.notListening(nowMs);
       return;
     }
@@ -272,8 +279,12 @@ export class ClientConnection implements Requester, Throttled, ThrottledSocket, 
     this.#webSocket.terminate();
   }
 
+  get #isPaused(): boolean {
+    return this.#isInboxFull || this.#isPausedByThrottle;
+  }
+
   #pauseOrResume(): void {
-    if (this.#isInboxFull || this.#isPausedByThrottle) this.#webSocket.pause();
+    if (this.#isPaused) this.#webSocket.pause();
     else this.#webSocket.resume();
   }
 

@@ -87,13 +87,18 @@ export class NativeListener implements UpgradeHandler {
         request.url === PEER_PATH ? DIALLED_BY_MEMBER : "the upgrade is not for the client protocol";
       this.#address.turnAway(why, socket);
       refuseWithStatus(socket, "404 Not Found");
-    } else if (this.#hasRoomFor(socket)) {
-      const member = request.headers[MEMBER_HEADER]?.toString();
-      if (member !== undefined) {
-        if (!this.#relays.takePage(member, socket)) this.#pages.serve(socket, originOfSocket(socket));
-      } else if (request.headers[RELAY_HEADER] === undefined || !this.#relays.take(request, socket, head))
-        this.#accept(request, socket, head, originOfSocket(socket));
+      return;
     }
+    if (!this.#hasRoomFor(socket)) return;
+    const member = request.headers[MEMBER_HEADER]?.toString();
+    if (member !== undefined) {
+      const isRelayed = this.#relays.takePage(member, socket);
+      if (!isRelayed) this.#pages.serve(socket, originOfSocket(socket));
+      return;
+    }
+    const asksForLeader = request.headers[RELAY_HEADER] !== undefined;
+    const isRelayed = asksForLeader && this.#relays.take(request, socket, head);
+    if (!isRelayed) this.#accept(request, socket, head, originOfSocket(socket));
   }
 
   /** Accepts a client whose connection another member relays to this node's peer address (C13). */

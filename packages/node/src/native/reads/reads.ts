@@ -206,15 +206,11 @@ export class Reads {
       : store.usage({ prefix, sampleBytes, isWanted: () => context.isWanted() }));
     if (!context.isWanted()) return TOO_LATE;
     // Halve the number of rows until the report fits into a frame. The largest rows come first, and so are kept.
-    for (
-      let rows = 512;
-      rows > 0 && replyBytes(usageReply(requestId, report)) > this.#options.limits.frameBytes;
-      rows >>= 1
-    )
-      report =
-        "folders" in report
-          ? { ...report, folders: report.folders.slice(0, rows) }
-          : { ...report, clients: report.clients.slice(0, rows) };
+    const { frameBytes } = this.#options.limits;
+    for (let rows = 512; rows > 0 && replyBytes(usageReply(requestId, report)) > frameBytes; rows >>= 1) {
+      if ("folders" in report) report = { ...report, folders: report.folders.slice(0, rows) };
+      else report = { ...report, clients: report.clients.slice(0, rows) };
+    }
     return usageReply(requestId, report);
   }
 
@@ -230,7 +226,8 @@ export class Reads {
     const { rangeEntries: limit } = this.#options.limits;
     const { keys, more } = await store.keysOfLease(lease, { maxKeys: limit, maxBytes: RANGE_REPLY_BYTES });
     const denial = authorizeLeaseKeys(keys, rights);
-    if (denial !== null || !more) return denial ?? leaseTimeToLiveReply(requestId, status, keys);
+    if (denial !== null) return denial;
+    if (!more) return leaseTimeToLiveReply(requestId, status, keys);
     return { code: "TOO_LARGE", message: "more keys are attached to the lease than fit into a reply", limit };
   }
 }
