@@ -55,12 +55,10 @@ type Keys = AsyncGenerator<KeyValue, undefined>;
 export async function* pairsOf(source: Keys, target: Keys): AsyncGenerator<Pair> {
   let { value: targetKv } = await target.next();
   for await (const sourceKv of source) {
-    for (
-      ;
-      targetKv !== undefined && targetKv.key.compare(sourceKv.key) < 0;
-      targetKv = (await target.next()).value
-    )
+    while (targetKv !== undefined && targetKv.key.compare(sourceKv.key) < 0) {
       yield [undefined, targetKv];
+      targetKv = (await target.next()).value;
+    }
     const isSame = targetKv?.key.equals(sourceKv.key) === true;
     yield [sourceKv, isSame ? targetKv : undefined];
     if (isSame) targetKv = (await target.next()).value;
@@ -79,42 +77,34 @@ export async function planCopy(
   pairs: AsyncIterable<Pair>,
   { isDone = isEqual, reordersAll = true },
 ): Promise<Plan> {
-  const [surplus, sourceKeys, leases] = [[] as string[], [] as PlannedKey[], new Set<Id>()];
+  const surplus: string[] = [];
   const surplusLeases = new Set<Id>();
-  let cachedBytes = 0;
+  const sourceKeys: PlannedKey[] = [];
+  const leases = new Set<Id>();
+  let bytesToWrite = 0;
   for await (const [sourceKv, targetKv] of pairs) {
     const key = ((sourceKv ?? targetKv) as KeyValue).key.toString("latin1");
     if (sourceKv === undefined) {
       surplus.push(key);
       surplusLeases.add(targetKv?.lease ?? 0);
-    } else {
-      const {
-        create_revision: created,
-        lease,
-        value: { length: bytes },
-      } = sourceKv;
-      const step = targetKv === undefined ? "create" : isDone([sourceKv, targetKv]) ? "none" : "update";
-      const value =
-        step !== "none" && (cachedBytes += bytes) <= CACHED_BYTES_MAX
-          ? sourceKv.value.toString("latin1")
-          : null;
-      sourceKeys.push({
-        key,
-        value,
-        bytes,
-        lease,
-        created,
-        createdThere: targetKv?.create_revision ?? 0,
-        step,
-      });
-      leases.add(lease);
+      continue;
     }
+    const { create_revision: created, lease } = sourceKv;
+    const createdThere = targetKv?.create_revision ?? 0;
+    const bytes = sourceKv.value.length;
+    let step: PlannedKey["step"] = "create";
+    if (targetKv !== undefined) step = isDone([sourceKv, targetKv]) ? "none" : "update";
+    if (step !== "none") bytesToWrite += bytes;
+    const isCached = step !== "none" && bytesToWrite <= CACHED_BYTES_MAX;
+    const value = isCached ? sourceKv.value.toString("latin1") : null;
+    sourceKeys.push({ key, value, bytes, lease, created, createdThere, step });
+    leases.add(lease);
   }
   sourceKeys.sort((a, b) => a.created - b.created);
   // Keys with and without a lease are ordered separately. Otherwise one old lock that has expired in the target would
   // cause all newer keys to be rewritten.
-  for (const isLeased of reordersAll ? [true, false] : [true])
-    markMisplaced(sourceKeys.filter(({ lease }) => (lease !== 0) === isLeased));
+  markMisplaced(sourceKeys.filter(({ lease }) => lease !== 0));
+  if (reordersAll) markMisplaced(sourceKeys.filter(({ lease }) => lease === 0));
   return {
     keys: sourceKeys.length,
     surplus,
@@ -131,7 +121,8 @@ export async function planCopy(
 function markMisplaced(keys: readonly PlannedKey[]): void {
   // The highest create revision in the target among all keys so far, and among the strictly older keys. A key that is
   // yet to be created counts as Infinity.
-  let [highestSoFar, highestOfOlder] = [0, 0];
+  let highestSoFar = 0;
+  let highestOfOlder = 0;
   for (const [at, key] of keys.entries()) {
     if (key.created !== keys[at - 1]?.created) highestOfOlder = highestSoFar;
     // A large transaction is split when it is imported, so a tie is allowed, except for leased keys such as a lock's.
@@ -148,39 +139,41 @@ export async function* roundsOf(
   source: Link,
   revision: number,
 ): AsyncGenerator<[Change[], number]> {
-  const deletion = (key: string): Change => ({
-    key: Buffer.from(key, "latin1"),
-    value: null,
-    lease: 0,
-    exists: true,
-    group: 0,
-  });
-  const putOf = async ({
-    created,
-    key: name,
-    lease,
-    step,
-    value: cachedValue,
-  }: PlannedKey): Promise<Change> => {
-    const key = Buffer.from(name, "latin1");
-    const value =
-      cachedValue === null
-        ? ((await source.call(KV.Range, { key, revision })).kvs[0] as KeyValue).value
-        : Buffer.from(cachedValue, "latin1");
-    return { key, value, lease, exists: step === "update", group: step === "update" ? 0 : created };
-  };
   for (let at = 0; at < surplus.length; at += ROUND_KEYS)
-    yield [surplus.slice(at, at + ROUND_KEYS).map(deletion), at];
-  for (let from = 0, to = 0; from < puts.length; from = to) {
-    for (let bytes = 0; to < puts.length && to - from < ROUND_KEYS && bytes < ROUND_BYTES; to += 1)
-      bytes += puts[to]?.bytes ?? 0;
+    yield [surplus.slice(at, at + ROUND_KEYS).map(deletionOf), at];
+  let from = 0;
+  while (from < puts.length) {
+    const to = endOfRound(puts, from);
     const roundKeys = puts.slice(from, to);
+    const roundPuts = await Promise.all(roundKeys.map((planned) => putOf(planned, source, revision)));
     // A put follows its deletion at once, so that a copy that stops leaves at most one key deleted.
-    const changes = (await Promise.all(roundKeys.map(putOf))).flatMap((put, at) =>
-      roundKeys[at]?.step === "recreate" ? [deletion(roundKeys[at].key), put] : [put],
+    const changes = roundPuts.flatMap((put, at) =>
+      roundKeys[at]?.step === "recreate" ? [deletionOf(roundKeys[at].key), put] : [put],
     );
     yield [changes, surplus.length + to];
+    from = to;
   }
+}
+
+function endOfRound(puts: readonly PlannedKey[], from: number): number {
+  let to = from;
+  for (let bytes = 0; to < puts.length && to - from < ROUND_KEYS && bytes < ROUND_BYTES; to += 1)
+    bytes += puts[to]?.bytes ?? 0;
+  return to;
+}
+
+function deletionOf(key: string): Change {
+  return { key: Buffer.from(key, "latin1"), value: null, lease: 0, exists: true, group: 0 };
+}
+
+async function putOf(planned: PlannedKey, source: Link, revision: number): Promise<Change> {
+  const key = Buffer.from(planned.key, "latin1");
+  const value =
+    planned.value === null
+      ? ((await source.call(KV.Range, { key, revision })).kvs[0] as KeyValue).value
+      : Buffer.from(planned.value, "latin1");
+  const isUpdate = planned.step === "update";
+  return { key, value, lease: planned.lease, exists: isUpdate, group: isUpdate ? 0 : planned.created };
 }
 
 /**

@@ -45,7 +45,9 @@ export class Fence {
   #keysMax: number | null = null;
 
   constructor(parts: { client: Client; target: Link; state: ImportState }, stopped: AbortSignal) {
-    ({ client: this.#client, target: this.#target, state: this.#state } = parts);
+    this.#client = parts.client;
+    this.#target = parts.target;
+    this.#state = parts.state;
     this.#stopped = stopped;
   }
 
@@ -65,8 +67,9 @@ export class Fence {
     return this.#inTurn(async () => {
       await this.#check();
       const onRevision = (revision: number): void => void this.#ownRevisions.add(revision);
+      this.#keysMax ??= await this.#keysInTransaction();
       const batches = new KeyBatches(this.#client, {
-        keysMax: (this.#keysMax ??= await this.#keysInTransaction()),
+        keysMax: this.#keysMax,
         pipelineSize: PIPELINE_SIZE,
         batchTimeoutMs: RETRY_FOR_MS,
         onRevision,
@@ -102,13 +105,15 @@ export class Fence {
   }
 
   async #check(): Promise<void> {
-    const [{ checked }, revision] = [this.#state, await this.#target.revision()];
+    const revision = await this.#target.revision();
+    const { checked } = this.#state;
     let keys = checked.keys + this.#addedKeys;
-    // If all new revisions are our own, there is nothing to examine.
-    if (revision - checked.revision !== this.#ownRevisions.size) {
-      const keysByRevision = await this.#changesFromWatch(checked.revision, revision);
-      for (const [changeRevision, key] of keysByRevision ??
-        (await this.#changesFromKeys(checked.revision, revision, keys)))
+    const areAllRevisionsOwn = revision - checked.revision === this.#ownRevisions.size;
+    if (!areAllRevisionsOwn) {
+      const keysByRevision =
+        (await this.#changesFromWatch(checked.revision, revision)) ??
+        (await this.#changesFromKeys(checked.revision, revision, keys));
+      for (const [changeRevision, key] of keysByRevision)
         if (!this.#ownRevisions.has(changeRevision)) await this.#requireHarmless(key, changeRevision);
     }
     if (this.hasDrifted) keys = await countKeys(this.#target, revision);
@@ -125,14 +130,8 @@ export class Fence {
       const keysByRevision = new Map<number, Buffer>();
       const stream = client.open(Watch.Watch, options);
       stream.send({ create_request: { ...this.#target.range, start_revision: from + 1 } });
-      for await (const {
-        cancel_reason: message,
-        canceled,
-        compact_revision,
-        created,
-        events,
-        header,
-      } of stream) {
+      for await (const response of stream) {
+        const { cancel_reason: message, canceled, compact_revision, created, events, header } = response;
         if (compact_revision > 0) return null;
         if (canceled) throw new StatusError({ code: STATUS.failedPrecondition, message });
         for (const { kv } of events)
@@ -161,13 +160,16 @@ export class Fence {
   async #requireHarmless(key: Buffer, revision: number): Promise<void> {
     const history = this.#client.history(key, { toRevision: revision, limit: 1, timeoutMs: RETRY_FOR_MS });
     const [entry] = (await unlessTooOld(history, null))?.entries ?? [];
-    const { client = null, kind = "client" } = (entry?.revision === revision ? entry.author : null) ?? {};
-    const where = this.#target.range.key[0] === 0 ? "to the cluster" : "below the prefix";
-    if (kind !== "leaseExpiry" && kind !== "expiry" && client !== this.#state.author)
+    const author = entry?.revision === revision ? entry.author : null;
+    const isExpiry = author?.kind === "leaseExpiry" || author?.kind === "expiry";
+    const isOwn = author?.client === this.#state.author;
+    if (!isExpiry && !isOwn) {
+      const where = this.#target.range.key[0] === 0 ? "to the cluster" : "below the prefix";
       throw new Stop(
         "OTHER_WRITER",
         `another client is writing ${where}: it changed ${quoted(key)} at revision ${revision}`,
       );
+    }
     this.hasDrifted = true;
   }
 }
@@ -177,10 +179,11 @@ function guarded({ exists, key, lease, value }: Change, checked: number): KeyCha
   const { modRevision } = compare(key);
   // `anyKey` allows an etcd key that happens to look like the internal key of a stream's records.
   const anyKey = streamOfKey(key) !== null;
+  const isUnchanged = exists
+    ? [modRevision.greaterThan(0), modRevision.lessThan(checked + 1)]
+    : [modRevision.equals(0)];
   const change = txn<Uint8Array>()
-    .if(
-      ...(exists ? [modRevision.greaterThan(0), modRevision.lessThan(checked + 1)] : [modRevision.equals(0)]),
-    )
+    .if(...isUnchanged)
     .then(value === null ? del(key) : put(key, value, { anyKey, lease: leaseNumberOf(lease) }))
     .else(put(key, "", { anyKey, lease: NO_SUCH_LEASE }));
   // The key occurs several times in the compares and branches, so its size is multiplied.

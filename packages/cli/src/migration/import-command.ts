@@ -37,7 +37,8 @@ const STOP_SIGNALS = ["SIGINT", "SIGTERM"] as const;
 
 export async function importFromEtcd(context: Context, argv: Arguments): Promise<ExitCode> {
   const { fromCacert: cacert, fromCert: cert, fromEtcd: endpoints, fromKey: tlsKey, fromUser: user } = argv;
-  const [prefix, bumpRevision] = [prefixOf(argv), bumpOf(argv)];
+  const prefix = prefixOf(argv);
+  const bumpRevision = bumpOf(argv);
   const span = spanOf({ prefix: prefix ?? Buffer.alloc(0) });
   const state = new ImportState(
     argv.state === undefined ? null : fileArgument(context, "--state", unescapeText(argv.state)),
@@ -83,15 +84,15 @@ async function prepareImport(parts: Parts, { replace, withUsers }: Arguments): P
     state.save();
   }
   etcd.onConnected = (client, options) => checkLineage(state, etcd.range.key, client, options);
-  if ((await countKeys(etcd)) === 0)
-    warn(
-      `etcd has no keys${where}${prefix === null ? "" : ": check --from-prefix, and whether it begins with a /"}`,
-    );
+  if ((await countKeys(etcd)) === 0) {
+    const hint = prefix === null ? "" : ": check --from-prefix, and whether it begins with a /";
+    warn(`etcd has no keys${where}${hint}`);
+  }
   const protectionWarning = await lostProtection(etcd, cluster);
-  if (protectionWarning !== null)
-    warn(
-      `${protectionWarning}. ${withUsers ? "Set the passwords" : "Copy etcd's users and roles with --with-users"}, and run \`raftkv auth enable\``,
-    );
+  if (protectionWarning !== null) {
+    const firstStep = withUsers ? "Set the passwords" : "Copy etcd's users and roles with --with-users";
+    warn(`${protectionWarning}. ${firstStep}, and run \`raftkv auth enable\``);
+  }
 }
 
 async function requireReplaceable(
@@ -114,7 +115,7 @@ async function requireReplaceable(
     );
 }
 
-/** Runs the mirror to its end. A `Stop` is saved in the state, so that the same import cannot be resumed. */
+/** Runs the mirror to its end, and reports the outcome. */
 async function runMirror(context: Context, argv: Arguments, parts: Parts): Promise<void> {
   const { cluster, etcd, state, timeoutMs } = parts;
   const switchRequest = new AbortController();
@@ -142,23 +143,37 @@ async function runMirror(context: Context, argv: Arguments, parts: Parts): Promi
   try {
     await mirror.run();
   } catch (error) {
-    if (!(error instanceof CliError) || !(error instanceof Stop || error.code === "UNAVAILABLE")) throw error;
-    const progressText =
-      mirror.revision === 0
-        ? "a copy was under way, so the cluster may lack keys"
-        : `etcd was followed up to revision ${mirror.revision}`;
-    const message = `${error.message}; ${error instanceof Stop ? "the import changes nothing more; " : ""}${progressText}${error instanceof Stop ? NEXT_STEP : ""}`;
-    if (error instanceof Stop) state.stopped = { code: error.code, message };
-    state.save();
-    throw new CliError(error.code, error.exitCode, message, { etcdRevision: mirror.revision });
+    if (error instanceof Stop || (error instanceof CliError && error.code === "UNAVAILABLE"))
+      throw recordFailure(state, error, mirror.revision);
+    throw error;
   } finally {
     // This call removes the signal handlers.
     onSignal();
   }
-  const [{ keys, revision }, leases] = [state.checked, mirror.leases.count];
+  const { keys, revision } = state.checked;
+  const leases = mirror.leases.count;
   const totals = `${counted(keys, "key")} and ${counted(leases, "lease")}`;
   if (argv.json) sayJson(context, { keys, leases, etcdRevision: mirror.revision, revision });
   else {
     say(context, `imported ${totals} of etcd's revision ${mirror.revision}; the cluster is at ${revision}`);
   }
+}
+
+/**
+ * Saves the state, and returns the error with how far the import came. A `Stop` is saved too, so that the same import
+ * cannot be resumed.
+ */
+function recordFailure(state: ImportState, error: CliError, etcdRevision: number): CliError {
+  const { code, exitCode } = error;
+  const progress =
+    etcdRevision === 0
+      ? "a copy was under way, so the cluster may lack keys"
+      : `etcd was followed up to revision ${etcdRevision}`;
+  let message = `${error.message}; ${progress}`;
+  if (error instanceof Stop) {
+    message = `${error.message}; the import changes nothing more; ${progress}${NEXT_STEP}`;
+    state.stopped = { code, message };
+  }
+  state.save();
+  return new CliError(code, exitCode, message, { etcdRevision });
 }

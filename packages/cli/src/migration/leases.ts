@@ -60,12 +60,10 @@ export class Leases {
 
   /** `client` is a client of the target, if that is raftkv. Without `copiesAll`, only the leases of keys are copied. */
   constructor(parts: { source: Link; target: Link; copiesAll: boolean; client: Client | null }) {
-    ({
-      source: this.#source,
-      target: this.#target,
-      copiesAll: this.#copiesAll,
-      client: this.#client,
-    } = parts);
+    this.#source = parts.source;
+    this.#target = parts.target;
+    this.#copiesAll = parts.copiesAll;
+    this.#client = parts.client;
   }
 
   get count(): number {
@@ -190,9 +188,9 @@ export class Leases {
 
   async #fetchTerm(): Promise<number> {
     const request = { key: this.#target.range.key, count_only: true };
-    return (this.term = Number(
-      (await this.#target.call(KV.Range, request, SMALL_CALL_MS)).header?.raft_term,
-    ));
+    const { header } = await this.#target.call(KV.Range, request, SMALL_CALL_MS);
+    this.term = Number(header?.raft_term);
+    return this.term;
   }
 
   /**
@@ -208,8 +206,10 @@ export class Leases {
     const term = await this.#fetchTerm();
     for (const [id, { renewed }] of copies) {
       const ageMs = agesMs.get(leaseNumberOf(id)) ?? Infinity;
-      // `ageMs` is the time since anyone renewed the lease. It is stretched by the leader's possible clock error.
-      if (renewed?.term === term && 1.01 * ageMs + CLOCK_SLACK_MS < askedMs - renewed.atMs)
+      if (renewed === null || renewed.term !== term) continue;
+      const sinceAnyRenewalMs = 1.01 * ageMs + CLOCK_SLACK_MS;
+      const sinceOwnRenewalMs = askedMs - renewed.atMs;
+      if (sinceAnyRenewalMs < sinceOwnRenewalMs)
         throw new Stop("OTHER_WRITER", `another client renews ${nameOf(id)} in the cluster`);
     }
   }
@@ -217,26 +217,33 @@ export class Leases {
   async #renew(dueMs: number, isAlone: boolean): Promise<void> {
     const dueLeases = [...this.#copies].filter(([, { renewAtMs }]) => renewAtMs <= dueMs);
     if (isAlone) await this.refuseOtherRenewals([...this.#copies]);
-    // This small request resets `silentMs` if the source is only slow with a large read.
-    if (this.#source.silentMs > PASS_MS.max && this.#ping === null)
-      this.#ping = Promise.allSettled([this.#source.revision()]).then(() => (this.#ping = null));
+    this.#pingSilentSource();
     if (dueLeases.length === 0 || this.#source.silentMs > SOURCE_SILENCE_MS_MAX) return;
     const term = await this.#fetchTerm();
     for (const [, leaseCopy] of dueLeases) leaseCopy.renewed = null;
-    for (let at = 0; at < dueLeases.length; at += RENEWALS_AT_ONCE) {
-      await this.#target.attempt(async (client, options) => {
-        const unanswered = new Map(dueLeases.slice(at, at + RENEWALS_AT_ONCE));
-        const stream = client.open(Lease.LeaseKeepAlive, options);
-        for (const ID of unanswered.keys()) stream.send({ ID });
-        for await (const { ID, TTL } of stream) {
-          const leaseCopy = unanswered.get(ID);
-          if (leaseCopy !== undefined) this.#recordRenewal(ID, leaseCopy, TTL > 0, term);
-          unanswered.delete(ID);
-          if (unanswered.size === 0) return;
-        }
-        throw new StatusError({ code: STATUS.unavailable, message: "renewals were left unanswered" });
-      }, SMALL_CALL_MS);
-    }
+    for (let at = 0; at < dueLeases.length; at += RENEWALS_AT_ONCE)
+      await this.#sendRenewals(dueLeases.slice(at, at + RENEWALS_AT_ONCE), term);
+  }
+
+  /** This small request resets `silentMs` if the source is only slow with a large read. */
+  #pingSilentSource(): void {
+    if (this.#source.silentMs > PASS_MS.max && this.#ping === null)
+      this.#ping = Promise.allSettled([this.#source.revision()]).then(() => (this.#ping = null));
+  }
+
+  #sendRenewals(leases: readonly (readonly [Id, LeaseCopy])[], term: number): Promise<void> {
+    return this.#target.attempt(async (client, options) => {
+      const unanswered = new Map(leases);
+      const stream = client.open(Lease.LeaseKeepAlive, options);
+      for (const ID of unanswered.keys()) stream.send({ ID });
+      for await (const { ID, TTL } of stream) {
+        const leaseCopy = unanswered.get(ID);
+        if (leaseCopy !== undefined) this.#recordRenewal(ID, leaseCopy, TTL > 0, term);
+        unanswered.delete(ID);
+        if (unanswered.size === 0) return;
+      }
+      throw new StatusError({ code: STATUS.unavailable, message: "renewals were left unanswered" });
+    }, SMALL_CALL_MS);
   }
 
   #recordRenewal(id: Id, leaseCopy: LeaseCopy, isAlive: boolean, term: number): void {

@@ -106,37 +106,30 @@ export class Link {
     act: (client: GrpcClient, options: CallOptions) => Promise<T>,
     limitMs = CALL_MS,
   ): Promise<T> {
-    const { addresses, name, warn } = this.#options;
     const startMs = performance.now();
     for (let failures = 1; ; failures += 1) {
       const switchCountAtStart = this.#switchCount;
       this.#waitingSinceMs ??= performance.now();
       try {
-        const { client, metadata } = await (this.#connection ??= this.#connect());
+        this.#connection ??= this.#connect();
+        const { client, metadata } = await this.#connection;
         const answer = await act(client, { metadata, signal: AbortSignal.timeout(limitMs) });
-        if (this.#hasWarnedOfOutage) warn(`${name} answers again`);
-        this.#hasWarnedOfOutage = false;
-        this.#hasWorked = true;
-        this.#waitingSinceMs = null;
+        this.#noteAnswer();
         return answer;
       } catch (error) {
         if (!isTransient(error) || this.#closed.signal.aborted) {
-          [this.refusal, this.#waitingSinceMs] = [error, null];
+          this.refusal = error;
+          this.#waitingSinceMs = null;
           throw error;
         }
         // Concurrent calls fail together, and only the first of them switches to the next member.
         if (switchCountAtStart === this.#switchCount) this.moveOn();
         // Every address is tried once before the call pauses or gives up.
-        if (failures % addresses.length !== 0) continue;
-        const cause = /\(caused by: (.*)\)$/s.exec(error.message)?.[1] ?? error.message;
-        const text = `${name} does not answer at ${addresses.join(",")}: ${cause}`;
+        if (failures % this.#options.addresses.length !== 0) continue;
         if (performance.now() - startMs >= this.retryForMs)
-          throw new CliError("UNAVAILABLE", EXIT.unavailable, text);
+          throw new CliError("UNAVAILABLE", EXIT.unavailable, this.#outageText(error));
         // A single failure is not worth a warning, because reconnecting usually fixes it.
-        if (!this.#hasWarnedOfOutage && failures > 1 && this.retryForMs === Infinity) {
-          this.#hasWarnedOfOutage = true;
-          warn(`${text}; still trying`);
-        }
+        if (failures > 1 && this.retryForMs === Infinity) this.#warnOnceOfOutage(error);
         await delay(RETRY_MS);
       }
     }
@@ -154,6 +147,26 @@ export class Link {
     this.moveOn();
   }
 
+  #noteAnswer(): void {
+    const { name, warn } = this.#options;
+    if (this.#hasWarnedOfOutage) warn(`${name} answers again`);
+    this.#hasWarnedOfOutage = false;
+    this.#hasWorked = true;
+    this.#waitingSinceMs = null;
+  }
+
+  #warnOnceOfOutage(error: StatusError): void {
+    if (this.#hasWarnedOfOutage) return;
+    this.#hasWarnedOfOutage = true;
+    this.#options.warn(`${this.#outageText(error)}; still trying`);
+  }
+
+  #outageText({ message }: StatusError): string {
+    const { addresses, name } = this.#options;
+    const cause = /\(caused by: (.*)\)$/s.exec(message)?.[1] ?? message;
+    return `${name} does not answer at ${addresses.join(",")}: ${cause}`;
+  }
+
   async #connect(): Promise<Connection> {
     if (this.#closed.signal.aborted)
       throw new StatusError({ code: STATUS.canceled, message: "the import has ended" });
@@ -169,7 +182,8 @@ export class Link {
     this.#clusterId ??= header?.cluster_id ?? 0;
     if (header?.cluster_id !== this.#clusterId)
       throw new StatusError({ code: STATUS.unavailable, message: `${address} belongs to another cluster` });
-    [this.hasToken, this.hasCertificate] = ["token" in metadata, tls?.cert !== undefined];
+    this.hasToken = "token" in metadata;
+    this.hasCertificate = tls?.cert !== undefined;
     await this.onConnected?.(client, { metadata, signal });
     return { client, metadata };
   }

@@ -10,7 +10,7 @@
 import { RaftKvError } from "@raftkv/client";
 import type { Client } from "@raftkv/client";
 import { EVENT_TYPE, KV, STATUS, StatusError } from "@raftkv/etcd";
-import type { WatchResponse } from "@raftkv/etcd";
+import type { Id, KeyValue, WatchResponse } from "@raftkv/etcd";
 import type { Output } from "../base/context.js";
 import { CliError } from "../base/errors.js";
 import { EXIT } from "../base/exit-codes.js";
@@ -18,7 +18,7 @@ import { throttled } from "../output/progress-lines.js";
 import { allKeys, countKeys, isUnchanged } from "./all-keys.js";
 import { Changes } from "./changes.js";
 import { ROUND_KEYS, pairsOf, planCopy, requireEqual } from "./copy.js";
-import type { Change } from "./copy.js";
+import type { Change, Plan } from "./copy.js";
 import { Fence } from "./fence.js";
 import { Leases } from "./leases.js";
 import { checkLineage, noteVersion } from "./lineage.js";
@@ -43,6 +43,9 @@ const COPIES_IN_A_ROW_MAX = 6;
 const UNSAVED_MS = 3_000;
 const COMPACTED = "etcd has compacted revisions that were not copied yet";
 const DRIFTED = "the copy of a lease has expired";
+/** Whether a renewal of the leases throws a `Stop` if another client renews one of them too. */
+const REFUSE_OTHERS = true;
+const ALLOW_OTHERS = false;
 
 type Phase = "copying" | "following" | "catchingUp" | "comparing" | "done";
 
@@ -68,9 +71,8 @@ class MustCopy extends Error {
 /**
  * Copies an etcd cluster (the source) into a raftkv cluster (the target), and keeps the target up to date.
  *
- * The mirror renews the target's copies of etcd's leases. With `true`, `renewAll` and `renewDue` throw a `Stop` if
- * another client renews one too. `state.seen` has etcd's highest known revision, and `state.checked` has the target's
- * revision up to which no other client has written.
+ * The mirror renews the target's copies of etcd's leases. `state.seen` has etcd's highest known revision, and
+ * `state.checked` has the target's revision up to which no other client has written.
  */
 export class Mirror {
   readonly leases: Leases;
@@ -106,7 +108,11 @@ export class Mirror {
     this.#changes = new Changes(source);
     this.#mayBump = bumpRevision !== null || state.checked.revision <= 1;
     let lastLine = "";
-    this.#report = throttled((line) => void (line !== lastLine && err.write(`${(lastLine = line)}\n`)));
+    this.#report = throttled((line) => {
+      if (line === lastLine) return;
+      lastLine = line;
+      err.write(`${line}\n`);
+    });
   }
 
   /** The last revision of etcd that the target has, or 0 while a full copy is being written. */
@@ -126,10 +132,10 @@ export class Mirror {
     };
     repeat(signal, async () => this.#save(), stop);
     repeat(signal, () => this.#fence.check(), stop);
-    repeat(signal, () => this.leases.renewDue(this.#phase !== "comparing"), stop);
+    repeat(signal, () => this.leases.renewDue(this.#phase === "comparing" ? ALLOW_OTHERS : REFUSE_OTHERS), stop);
     try {
       while (this.#phase !== "done")
-        this.#phase = await this.#step().catch((error: unknown) => this.#afterFailure(error));
+        this.#phase = await this.#step(this.#phase).catch((error: unknown) => this.#afterFailure(error));
     } catch (error) {
       throw signal.aborted ? signal.reason : error;
     } finally {
@@ -138,10 +144,17 @@ export class Mirror {
     }
   }
 
-  #step(): Promise<Phase> {
-    if (this.#phase === "copying") return this.#copy();
-    if (this.#phase === "following") return this.#follow();
-    return this.#phase === "catchingUp" ? this.#catchUp() : this.#compare();
+  #step(phase: Exclude<Phase, "done">): Promise<Phase> {
+    switch (phase) {
+      case "copying":
+        return this.#copy();
+      case "following":
+        return this.#follow();
+      case "catchingUp":
+        return this.#catchUp();
+      case "comparing":
+        return this.#compare();
+    }
   }
 
   /** Rethrows `error` if a new copy would not fix it. */
@@ -149,7 +162,8 @@ export class Mirror {
     const reason = reasonToCopy(error);
     if (reason === null) throw error;
     await this.#fence.check();
-    if ((this.#failuresInARow += 1) >= COPIES_IN_A_ROW_MAX)
+    this.#failuresInARow += 1;
+    if (this.#failuresInARow >= COPIES_IN_A_ROW_MAX)
       throw new CliError(
         "SIDES_DIFFER",
         EXIT.refused,
@@ -157,7 +171,7 @@ export class Mirror {
       );
     this.#options.err.write(`warning: ${reason}; copying again\n`);
     this.#changes.close();
-    await this.leases.renewAll(true);
+    await this.leases.renewAll(REFUSE_OTHERS);
     return "copying";
   }
 
@@ -165,25 +179,22 @@ export class Mirror {
     const { err, follow, source, state, target } = this.#options;
     const isFinalCopy = follow === null || this.#switchSignal?.aborted === true;
     await this.#fence.check();
-    this.#fence.hasDrifted = this.leases.hasLost = false;
+    this.#fence.hasDrifted = false;
+    this.leases.hasLost = false;
     const revision = await this.#fetchSourceRevision();
     const steps = stepsFrom(source, revision, err);
-    // This filter accepts every key. It notes the newest version for `checkLineage`, and that there is a key to import.
-    const keys = steps.keys("reading", (kv) => (noteVersion(state, kv), (this.#mayBump = true)));
+    const noteAndAccept = (kv: KeyValue): boolean => {
+      noteVersion(state, kv);
+      this.#mayBump = true;
+      return true;
+    };
+    const keys = steps.keys("reading", noteAndAccept);
     await this.leases.compare();
     const plan = await planCopy(pairsOf(keys, allKeys(target, 0)), { reordersAll: !state.replaces });
-    // A lease's holder may have switched to the cluster while no import was running. So no lease of a key that the plan
-    // deletes may have been renewed since the last run ended. That time is converted to `performance.now()`'s scale.
-    const renewed = {
-      ...this.#lastRun,
-      atMs: this.#lastRun.atMs + UNSAVED_MS - Date.now() + performance.now(),
-    };
-    const orphanedLeases = [...plan.surplusLeases].filter((id) => !this.leases.has(id));
-    if (!this.#hasCheckedLastRun)
-      await this.leases.refuseOtherRenewals(orphanedLeases.map((id) => [id, { renewed }]));
+    if (!this.#hasCheckedLastRun) await this.leases.refuseOtherRenewals(this.#orphanedLeases(plan));
     this.#hasCheckedLastRun = true;
     await this.leases.copy(plan.leases);
-    await this.leases.renewAll(true);
+    await this.leases.renewAll(REFUSE_OTHERS);
     await this.#bump();
     state.copied = 0;
     this.#save();
@@ -196,17 +207,28 @@ export class Mirror {
     return "following";
   }
 
+  /**
+   * Lists the leases of the keys that the plan deletes, as last renewed when the last run ended. A later renewal means
+   * that the lease's holder has switched to the cluster while no import was running.
+   */
+  #orphanedLeases({ surplusLeases }: Plan): [Id, { renewed: ImportState["alive"] }][] {
+    // The time is converted to `performance.now()`'s scale.
+    const atMs = this.#lastRun.atMs + UNSAVED_MS - Date.now() + performance.now();
+    const renewed = { ...this.#lastRun, atMs };
+    return [...surplusLeases].filter((id) => !this.leases.has(id)).map((id) => [id, { renewed }]);
+  }
+
   async #follow(): Promise<Phase> {
-    for (let nextPollMs = 0; this.#switchSignal?.aborted === false;) {
+    let nextPollMs = 0;
+    while (this.#switchSignal?.aborted === false) {
       if (performance.now() >= nextPollMs) {
         const latest = await this.#poll();
         if (performance.now() >= this.#nextSkipMs) await this.#skipTo(latest);
         this.#report(`at revision ${this.revision} of etcd, ${latest - this.revision} behind`);
         nextPollMs = performance.now() + POLL_EVERY_MS;
       }
-      await this.#apply(
-        await this.#changes.next(this.revision + 1, Math.max(0, nextPollMs - performance.now())),
-      );
+      const waitMs = Math.max(0, nextPollMs - performance.now());
+      await this.#apply(await this.#changes.next(this.revision + 1, waitMs));
     }
     return "catchingUp";
   }
@@ -214,7 +236,8 @@ export class Mirror {
   async #catchUp(): Promise<Phase> {
     const finalRevision = await this.#poll();
     await this.#skipTo(finalRevision);
-    for (let lastProgressMs = performance.now(); this.revision < finalRevision;) {
+    let lastProgressMs = performance.now();
+    while (this.revision < finalRevision) {
       const before = this.revision;
       const responses = await this.#changes.next(before + 1, POLL_EVERY_MS);
       await (responses.length === 0 ? this.#skipTo(finalRevision) : this.#apply(responses));
@@ -233,13 +256,9 @@ export class Mirror {
     const { err, source, state, target } = this.#options;
     const targetKeys = allKeys(target, state.checked.revision);
     await requireEqual(pairsOf(stepsFrom(source, this.revision, err).keys("comparing"), targetKeys));
-    const isCurrent = await isUnchanged(
-      source,
-      this.revision,
-      await this.#fetchSourceRevision(),
-      state.checked.keys,
-    );
-    await this.leases.renewAll(false);
+    const latest = await this.#fetchSourceRevision();
+    const isCurrent = await isUnchanged(source, this.revision, latest, state.checked.keys);
+    await this.leases.renewAll(ALLOW_OTHERS);
     if (this.leases.hasLost) throw new MustCopy(DRIFTED);
     const behind = `warning: etcd has changed since revision ${this.revision}, and the cluster lacks those changes: stop its writers, and import again`;
     err.write(`${isCurrent ? "compared both sides: they are equal" : behind}\n`);
@@ -248,26 +267,8 @@ export class Mirror {
 
   /** Writes watch events to the target in rounds. A round holds whole revisions, and no key twice. */
   async #apply(responses: readonly WatchResponse[]): Promise<void> {
-    const { prefix, source, state } = this.#options;
-    const changesByRevision = new Map<number, Change[]>();
-    for (const { cancel_reason, canceled, compact_revision, events } of responses) {
-      if (compact_revision > 0) throw new MustCopy(COMPACTED);
-      if (canceled) {
-        const refusal = new StatusError({ code: STATUS.failedPrecondition, message: cancel_reason });
-        if (!isTransient(refusal)) throw refusal;
-        source.moveOn();
-      }
-      for (const { kv, type } of events) {
-        if (kv === null || kv.mod_revision <= this.revision) continue;
-        const { key, lease, mod_revision: group, version } = kv;
-        const value = type === EVENT_TYPE.DELETE ? null : kv.value;
-        if (value !== null) noteVersion(state, kv);
-        if (!changesByRevision.has(group)) changesByRevision.set(group, []);
-        changesByRevision
-          .get(group)
-          ?.push({ key, value, lease, exists: value === null || version > 1, group });
-      }
-    }
+    const { prefix } = this.#options;
+    const changesByRevision = this.#newChangesIn(responses);
     const round = new Map<string, Change>();
     const endMs = performance.now() + APPLY_MS_MAX;
     let roundRevision = this.revision;
@@ -285,6 +286,30 @@ export class Mirror {
     if (round.size > 0) await this.#write(round, roundRevision);
   }
 
+  /** Returns the changes that the target lacks, by revision. It also reacts to a watch that etcd has cancelled. */
+  #newChangesIn(responses: readonly WatchResponse[]): Map<number, Change[]> {
+    const { source, state } = this.#options;
+    const changesByRevision = new Map<number, Change[]>();
+    for (const { cancel_reason, canceled, compact_revision, events } of responses) {
+      if (compact_revision > 0) throw new MustCopy(COMPACTED);
+      if (canceled) {
+        const refusal = new StatusError({ code: STATUS.failedPrecondition, message: cancel_reason });
+        if (!isTransient(refusal)) throw refusal;
+        source.moveOn();
+      }
+      for (const { kv, type } of events) {
+        if (kv === null || kv.mod_revision <= this.revision) continue;
+        const { key, lease, mod_revision: revision, version } = kv;
+        const value = type === EVENT_TYPE.DELETE ? null : kv.value;
+        if (value !== null) noteVersion(state, kv);
+        const changes = changesByRevision.get(revision) ?? [];
+        changes.push({ key, value, lease, exists: value === null || version > 1, group: revision });
+        changesByRevision.set(revision, changes);
+      }
+    }
+    return changesByRevision;
+  }
+
   /** Writes and empties a round, which brings the target to etcd's `revision`. */
   async #write(round: Map<string, Change>, revision: number): Promise<void> {
     const { seen } = this.#options.state;
@@ -293,7 +318,7 @@ export class Mirror {
     this.#mayBump = true;
     // A deletion may mean that a lease expired in etcd because its holder switched to the cluster. `renewDue` detects
     // that holder's renewals.
-    if (changes.some(({ value }) => value === null)) await this.leases.renewDue(true);
+    if (changes.some(({ value }) => value === null)) await this.leases.renewDue(REFUSE_OTHERS);
     await this.leases.copy(new Set(changes.map(({ lease }) => lease)));
     await this.#bump();
     await this.#fence.write(changes);
@@ -351,17 +376,18 @@ export class Mirror {
    */
   async #bump(): Promise<void> {
     const { bumpRevision, client, prefix, state, target } = this.#options;
-    const [latest, bump] = [state.seen.revision, bumpRevision ?? BUMP_REVISION];
+    const latest = state.seen.revision;
+    const bump = bumpRevision ?? BUMP_REVISION;
     // etcd's revision keeps growing. The bump is repeated only once half of its lead is used up.
     const floorMin = Math.floor(latest + 1 + bump / 2);
     if (!this.#mayBump || this.#floor > floorMin) return;
     // If an earlier import has compacted far enough, compacting again would only discard other prefixes' history.
-    const probe = { key: target.range.key, revision: floorMin, count_only: true };
-    if (
-      (prefix !== null || this.#lastRun.atMs > 0) &&
-      (await target.call(KV.Range, probe).then(() => false, isCompacted))
-    )
-      return;
+    const mayFollowAnImport = prefix !== null || this.#lastRun.atMs > 0;
+    if (mayFollowAnImport) {
+      const probe = { key: target.range.key, revision: floorMin, count_only: true };
+      const isCompactedEnough = await target.call(KV.Range, probe).then(() => false, isCompacted);
+      if (isCompactedEnough) return;
+    }
     await this.#fence.check();
     this.#save();
     if (this.#floor === 0 && state.checked.revision > 1)

@@ -40,43 +40,39 @@ export async function copyUsers(source: Link, target: Link, state: ImportState):
     state.save();
     return true;
   };
-  const textOf = (permissions: readonly Permission[]): string =>
-    permissions
-      .map((permission) => JSON.stringify(permission))
-      .sort()
-      .join();
-  const ignoreIfExists = (error: unknown): void => {
-    if (!isEtcdError(error, "already exists")) throw error;
-  };
-  const [notes, addedUsers, differingRoles] = [[] as string[], [] as string[], [] as string[]];
+  const notes: string[] = [];
   const { roles: targetRoles } = await target.call(Auth.RoleList, {});
   const { users: targetUsers } = await target.call(Auth.UserList, {});
-  for (const name of (await source.call(Auth.RoleList, {})).roles.filter((role) => role !== "root")) {
+
+  const differingRoles: string[] = [];
+  const { roles: sourceRoles } = await source.call(Auth.RoleList, {});
+  for (const name of sourceRoles.filter((role) => role !== "root")) {
     const { perm: permissions } = await source.call(Auth.RoleGet, { role: name });
     if (beginCreating(`role ${name}`, targetRoles.includes(name))) {
-      await target.call(Auth.RoleAdd, { name }).catch(ignoreIfExists);
-      for (const perm of permissions) await target.call(Auth.RoleGrantPermission, { name, perm });
-    } else if (textOf((await target.call(Auth.RoleGet, { role: name })).perm) !== textOf(permissions)) {
+      await createRole(target, name, permissions);
+    } else if (!(await hasPermissions(target, name, permissions))) {
       differingRoles.push(name);
       notes.push(
         `the cluster's role ${JSON.stringify(name)} differs from etcd's, so it stays as it is, and is granted to nobody`,
       );
     }
   }
-  for (const name of (await source.call(Auth.UserList, {})).users) {
+
+  const addedUsers: string[] = [];
+  const { users: sourceUsers } = await source.call(Auth.UserList, {});
+  for (const name of sourceUsers) {
     const { roles } = await source.call(Auth.UserGet, { name });
     if (beginCreating(`user ${name}`, targetUsers.includes(name))) {
-      await target.call(Auth.UserAdd, { name, options: { no_password: true } }).catch(ignoreIfExists);
-      for (const role of roles)
-        if (!differingRoles.includes(role)) await target.call(Auth.UserGrantRole, { user: name, role });
+      const grantedRoles = roles.filter((role) => !differingRoles.includes(role));
+      await createUser(target, name, grantedRoles);
       addedUsers.push(JSON.stringify(name));
-    } else if (
-      (await target.call(Auth.UserGet, { name })).roles.toSorted().join() !== roles.toSorted().join()
-    )
+    } else if (!(await hasRoles(target, name, roles))) {
       notes.push(
         `the cluster's user ${JSON.stringify(name)} has other roles than etcd's, and stays as it is`,
       );
+    }
   }
+
   if (addedUsers.length > 0)
     notes.push(
       `etcd gives out no passwords, so these users need \`raftkv user passwd NAME\` (etcdctl cannot give a first one) or a certificate: ${addedUsers.join(", ")}`,
@@ -84,4 +80,33 @@ export async function copyUsers(source: Link, target: Link, state: ImportState):
   if (unfinished !== "")
     notes.push("`raftkv user list` shows which users of the interrupted run need a password");
   return notes;
+}
+
+async function createRole(target: Link, name: string, permissions: readonly Permission[]): Promise<void> {
+  await target.call(Auth.RoleAdd, { name }).catch(ignoreIfExists);
+  for (const perm of permissions) await target.call(Auth.RoleGrantPermission, { name, perm });
+}
+
+async function createUser(target: Link, name: string, roles: readonly string[]): Promise<void> {
+  await target.call(Auth.UserAdd, { name, options: { no_password: true } }).catch(ignoreIfExists);
+  for (const role of roles) await target.call(Auth.UserGrantRole, { user: name, role });
+}
+
+function ignoreIfExists(error: unknown): void {
+  if (!isEtcdError(error, "already exists")) throw error;
+}
+
+async function hasPermissions(target: Link, role: string, expected: readonly Permission[]): Promise<boolean> {
+  const { perm: actual } = await target.call(Auth.RoleGet, { role });
+  const toText = (permission: Permission): string => JSON.stringify(permission);
+  return isSameInAnyOrder(actual.map(toText), expected.map(toText));
+}
+
+async function hasRoles(target: Link, name: string, expected: readonly string[]): Promise<boolean> {
+  const { roles } = await target.call(Auth.UserGet, { name });
+  return isSameInAnyOrder(roles, expected);
+}
+
+function isSameInAnyOrder(one: readonly string[], other: readonly string[]): boolean {
+  return one.toSorted().join() === other.toSorted().join();
 }
