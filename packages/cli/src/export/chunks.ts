@@ -100,30 +100,31 @@ export async function* ordinaryPages(
   };
   let keysLeft = options.limit || Infinity;
   let revision = options.revision ?? 0;
-  for (let nextSpan: Span | null = span; nextSpan !== null;) {
-    const pages: AsyncIterable<RangeResult<Uint8Array>> = client.rangePages<Uint8Array>(nextSpan, {
-      ...options,
-      limit: 0,
-      revision,
-    });
+  let nextSpan: Span | null = span;
+  while (nextSpan !== null) {
     const currentSpan: Span = nextSpan;
     nextSpan = null;
-    for await (const page of pages) {
-      ({ revision } = page);
+    const readOptions: RangeOptions = { ...options, limit: 0, revision };
+    for await (const page of client.rangePages<Uint8Array>(currentSpan, readOptions)) {
+      revision = page.revision;
       const entries = page.entries.filter((kv) => streamOf(kv) === null);
       // `more` is true only if the limit cut off an ordinary key.
       yield { revision, entries: entries.slice(0, keysLeft), more: entries.length > keysLeft };
       keysLeft -= entries.length;
       if (keysLeft < 0) return;
       const last = page.entries.at(-1);
-      const name = page.more && last !== undefined ? streamOf(last) : null;
-      if (name === null) continue;
-      const { start, end } = chunksOf(name);
-      nextSpan = overlap(
-        currentSpan,
-        options.order === "descending" ? { start: currentSpan.start, end: start } : { start: end, end: null },
-      );
-      break;
+      const streamAtEnd = page.more && last !== undefined ? streamOf(last) : null;
+      if (streamAtEnd !== null) {
+        nextSpan = spanBeyond(streamAtEnd, currentSpan, options.order);
+        break;
+      }
     }
   }
+}
+
+/** Returns the part of `span` that follows a stream's chunks in the order of reading, or null if there is none. */
+function spanBeyond(stream: Uint8Array, span: Span, order: RangeOptions["order"]): Span | null {
+  const chunks = chunksOf(stream);
+  if (order === "descending") return overlap(span, { start: span.start, end: chunks.start });
+  return overlap(span, { start: chunks.end, end: null });
 }

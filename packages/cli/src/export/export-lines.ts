@@ -39,31 +39,37 @@ export class ExportLines {
       yield text;
       text = "";
     }
-    // The second pass writes the records, and skips the ordinary keys between the streams.
-    const chunks = streams.map(({ name }) => chunksOf(name));
-    let at = 0;
-    const startOfNextStream = (key: Buffer) => {
-      while (at < chunks.length - 1 && key.compare((chunks[at] as Chunks).end) >= 0) at += 1;
-      return (chunks[at] as Chunks).start;
-    };
-    const [first, last] = [chunks[0], chunks.at(-1)];
-    if (first !== undefined && last !== undefined)
-      for await (const entries of this.#read({ start: first.start, end: last.end }, startOfNextStream))
-        yield entries.map((kv) => this.#chunkLines(kv)).join("");
+    yield* this.#recordPages(streams);
     // A stream without records has not got its line yet.
     for (const stream of this.#streams.values()) text += this.#streamLineOnce(stream, stream.info.first);
     yield text + endLine(this.counts.keys, this.counts);
   }
 
+  /** The second pass writes the records, and skips the ordinary keys between the streams. */
+  async *#recordPages(streams: readonly SourceStream[]): AsyncGenerator<string, void, undefined> {
+    const chunks = streams.map(({ name }) => chunksOf(name));
+    const [first, last] = [chunks[0], chunks.at(-1)];
+    if (first === undefined || last === undefined) return;
+    let at = 0;
+    const startOfNextStream = (key: Buffer) => {
+      while (at < chunks.length - 1 && key.compare((chunks[at] as Chunks).end) >= 0) at += 1;
+      return (chunks[at] as Chunks).start;
+    };
+    for await (const entries of this.#read({ start: first.start, end: last.end }, startOfNextStream))
+      yield entries.map((kv) => this.#chunkLines(kv)).join("");
+  }
+
   /** Reads a span page by page. `skipTo` may name a later key to go on at, given the last key of a page. */
   async *#read(span: Span, skipTo: (last: Buffer) => Buffer | null) {
-    for (let { start } = span; span.end === null || Buffer.compare(start, span.end) < 0;) {
+    let { start } = span;
+    while (span.end === null || Buffer.compare(start, span.end) < 0) {
       const page = await this.#source.page({ start, end: span.end });
       const last = page?.entries.at(-1);
       if (page === undefined || last === undefined) return;
       yield page.entries;
       if (!page.more) return;
-      const [next, skipTarget] = [Buffer.concat([last.key, Buffer.of(0)]), skipTo(Buffer.from(last.key))];
+      const next = Buffer.concat([last.key, Buffer.of(0)]);
+      const skipTarget = skipTo(Buffer.from(last.key));
       start = skipTarget !== null && skipTarget.compare(next) > 0 ? skipTarget : next;
     }
   }

@@ -56,25 +56,25 @@ export class ExportReader {
       const fields = fieldsOf(text, number);
       const line = parseExportLine(fields, number, headNumber === null);
       unknown.check(fields, LINE_FIELDS[line.kind], number);
-      if (line.kind === "head") {
-        headNumber = number;
-        this.total = line.keys;
-      } else if (line.kind === "end") this.#end(line, number);
-      else if (line.kind === "stream" || line.kind === "record") yield this.#checkSequence(line, number);
-      else {
-        this.count += 1;
-        // Leased keys are skipped, because leases are not exported. A lock imported without its lease would never
-        // expire.
-        if (line.hasLease) this.withLease += 1;
-        else
-          yield {
-            kind: "entry",
-            key: line.key,
-            value: line.value,
-            ttlMs: line.ttlMs,
-            line: number,
-            isRepeated: this.#isRepeated(line.key, number),
-          };
+      switch (line.kind) {
+        case "head":
+          headNumber = number;
+          this.total = line.keys;
+          break;
+        case "entry": {
+          const { hasLease, key, ttlMs, value } = line;
+          this.count += 1;
+          // Leases are not exported, and a lock that is imported without its lease would never expire.
+          if (hasLease) this.withLease += 1;
+          else yield { kind: "entry", key, value, ttlMs, line: number, isRepeated: this.#isRepeated(key, number) };
+          break;
+        }
+        case "stream":
+        case "record":
+          yield this.#checkSequence(line, number);
+          break;
+        case "end":
+          this.#end(line, number);
       }
     }
     if (this.#repeats > REPEATS_NAMED) this.#warn(`${this.#repeats} lines in all repeat a key`);
@@ -103,18 +103,9 @@ export class ExportReader {
   #end(line: FurtherCounts & { readonly keys: number }, number: number): void {
     this.isEnded = true;
     this.total -= line.leftOut;
-    for (const [noun, statedCount, actualCount] of [
-      ["key", line.keys, this.count],
-      ["stream", line.streams, this.streams],
-      ["record", line.records, this.records],
-    ] as const) {
-      if (statedCount === actualCount) continue;
-      throw badLine(
-        number,
-        `counts ${counted(statedCount, noun)}, but the export has ${actualCount}: if lines were ${statedCount < actualCount ? "added" : "removed"} ` +
-          `on purpose, write "${noun}s":${actualCount} there${noun === "key" ? " and in the header" : ""}`,
-      );
-    }
+    requireCount("key", { stated: line.keys, actual: this.count }, number);
+    requireCount("stream", { stated: line.streams, actual: this.streams }, number);
+    requireCount("record", { stated: line.records, actual: this.records }, number);
   }
 
   #isRepeated(key: Buffer, number: number): boolean {
@@ -125,6 +116,18 @@ export class ExportReader {
       this.#warn(`line ${number} has the same key as line ${earlierLine}: the later value wins`);
     return true;
   }
+}
+
+function requireCount(
+  noun: "key" | "stream" | "record",
+  { actual, stated }: { readonly stated: number; readonly actual: number },
+  line: number,
+): void {
+  if (stated === actual) return;
+  const edited = stated < actual ? "added" : "removed";
+  const where = noun === "key" ? "there and in the header" : "there";
+  const advice = `if lines were ${edited} on purpose, write "${noun}s":${actual} ${where}`;
+  throw badLine(line, `counts ${counted(stated, noun)}, but the export has ${actual}: ${advice}`);
 }
 
 /** Warns once about each unknown field. It is not an error, because raftkv 0.1.0 and 0.2.0 accept unknown fields. */

@@ -5,47 +5,87 @@ import type { Pair } from "./tree.js";
 const NAME = /^\s*(?:export\s+)?([\w.-]+)\s*=(\s*)/;
 const COMMENT = /^\s*(?:#|$)/;
 
+interface Value {
+  /** The value as it stands in the file, with its quotes. */
+  readonly typed: string;
+  readonly value: string;
+}
+
 /** Reads a `.env` file. dotenv gets one assignment at a time, because it skips what it does not understand. */
 export function* assignmentsOf(text: string, warn: (text: string) => void): Generator<Pair> {
-  const endOfLine = (from: number): number => (text.indexOf("\n", from) + 1 || text.length + 1) - 1;
-  for (let at = 0, end = 0, line = 1; at < text.length; at = end + 1, line += 1) {
-    const statement = text.slice(at, (end = endOfLine(at)));
-    if (COMMENT.test(statement)) continue;
+  let at = 0;
+  let line = 1;
+  while (at < text.length) {
+    const statement = text.slice(at, endOfLine(text, at));
+    if (COMMENT.test(statement)) {
+      at += statement.length + 1;
+      line += 1;
+      continue;
+    }
     const [head, key = "", space = ""] = NAME.exec(statement) ?? [];
     if (head === undefined)
       throw badLine(line, "is not NAME=value, with a name of letters, digits, _, . and -");
     const start = at + head.length;
-    const quote = text.charAt(start);
-    if (/[‘’“”„]/.test(quote))
+    const firstCharacter = text.charAt(start);
+    if (/[‘’“”„]/.test(firstCharacter))
       throw badLine(line, "has typographic quotes: use straight ones, or put those around them");
-    let typed = (space + text.slice(start, end)).replace(/\s#.*/s, "").trim();
-    let value = typed;
-    if (/["'`]/.test(quote)) {
-      /** Checks whether only spaces or a comment follow the quote at `close` on its line. */
-      const isLast = (close: number): boolean =>
-        close > start && COMMENT.test(text.slice(close + 1, endOfLine(close)));
-      // The first unescaped quote closes the value. But a Windows path may end in a backslash, so the very first quote
-      // counts instead if it is on this line, and the unescaped one is missing, misplaced or on a later line.
-      const first = text.indexOf(quote, start + 1);
-      let close = first;
-      while (text[close - 1] === "\\") close = text.indexOf(quote, close + 1);
-      if ((!isLast(close) || (close > end && isLast(first))) && first < end && text[first + 1] !== "#")
-        close = first;
-      if (!isLast(close))
-        throw badLine(
-          line,
-          `opens a ${quote} that does not close at the end of the value, which must not contain that quote`,
-        );
-      [typed, end] = [text.slice(start, close + 1), endOfLine(close)];
-      if (quote === '"' && /\\[nr]/.test(typed) && /^"[a-z]:\\|\\[^nrt"$]/i.test(typed))
-        throw badLine(line, "has a \\n or \\r that may not mean a line break: put a path in single quotes");
-      value = parse(`value=${typed}`)["value"] ?? "";
-    } else if (/^\s+#\S/.test(space + text.slice(start, end))) warn(looksEmptied(line));
-    // Dialects of .env disagree on `$`, `#` and backslash escapes, so these are stored as typed, with a warning.
-    const [doubt] = (quote === '"' ? /\$(?=[{a-z_])|\\["\\$t]/i : /\$(?=[{a-z_])|#/i).exec(typed) ?? [];
-    if (doubt !== undefined && quote !== "'")
-      warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);
+    const { typed, value } = /["'`]/.test(firstCharacter)
+      ? quotedValue(text, start, line)
+      : bareValue(space + statement.slice(head.length), line, warn);
+    const doubt = doubtfulPartOf(typed);
+    if (doubt !== null) warn(`line ${line} has ${doubt} in the value of ${key}, which is stored as typed`);
     yield { line, key, value };
-    line += typed.split("\n").length - 1;
+    // A quoted value may span several lines.
+    at = endOfLine(text, start + typed.length) + 1;
+    line += typed.split("\n").length;
   }
+}
+
+function endOfLine(text: string, from: number): number {
+  const newline = text.indexOf("\n", from);
+  return newline === -1 ? text.length : newline;
+}
+
+function bareValue(afterEquals: string, line: number, warn: (text: string) => void): Value {
+  if (/^\s+#\S/.test(afterEquals)) warn(looksEmptied(line));
+  const typed = afterEquals.replace(/\s#.*/s, "").trim();
+  return { typed, value: typed };
+}
+
+function quotedValue(text: string, start: number, line: number): Value {
+  const quote = text.charAt(start);
+  const close = closingQuote(text, start);
+  if (close === null)
+    throw badLine(
+      line,
+      `opens a ${quote} that does not close at the end of the value, which must not contain that quote`,
+    );
+  const typed = text.slice(start, close + 1);
+  const looksLikePath = /^"[a-z]:\\|\\[^nrt"$]/i.test(typed);
+  if (quote === '"' && looksLikePath && /\\[nr]/.test(typed))
+    throw badLine(line, "has a \\n or \\r that may not mean a line break: put a path in single quotes");
+  return { typed, value: parse(`value=${typed}`)["value"] ?? "" };
+}
+
+/** Finds the quote that closes the one at `start`. Only spaces or a comment may follow it on its line. */
+function closingQuote(text: string, start: number): number | null {
+  const quote = text.charAt(start);
+  const lineEnd = endOfLine(text, start);
+  const endsLine = (at: number): boolean => at > start && COMMENT.test(text.slice(at + 1, endOfLine(text, at)));
+  const first = text.indexOf(quote, start + 1);
+  let unescaped = first;
+  while (text[unescaped - 1] === "\\") unescaped = text.indexOf(quote, unescaped + 1);
+  // The first unescaped quote closes the value. But a Windows path may end in a backslash, so the very first quote
+  // counts instead if it is on this line, and the unescaped one is missing, misplaced or on a later line.
+  const isUnescapedDoubtful = !endsLine(unescaped) || (unescaped > lineEnd && endsLine(first));
+  const mayFirstClose = first < lineEnd && text[first + 1] !== "#";
+  const close = isUnescapedDoubtful && mayFirstClose ? first : unescaped;
+  return endsLine(close) ? close : null;
+}
+
+/** Dialects of .env disagree on `$`, `#` and backslash escapes, except in single quotes. Returns the first of these. */
+function doubtfulPartOf(typed: string): string | null {
+  if (typed.startsWith("'")) return null;
+  const doubtful = typed.startsWith('"') ? /\$(?=[{a-z_])|\\["\\$t]/i : /\$(?=[{a-z_])|#/i;
+  return doubtful.exec(typed)?.[0] ?? null;
 }

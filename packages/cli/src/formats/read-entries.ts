@@ -45,11 +45,9 @@ export async function readEntries(
     throw (error as CliError).code === "TOO_LARGE" ? new CliError("TOO_LARGE", EXIT.refused, message) : error;
   });
   try {
-    const entries = entriesOf(
-      READERS[format](textOf(bytes), warn),
-      into,
-      format === "env" || format === "lines" ? warn : null,
-    );
+    const pairs = READERS[format](textOf(bytes), warn);
+    const mayRepeatKeys = format === "env" || format === "lines";
+    const entries = entriesOf(pairs, into, mayRepeatKeys ? warn : null);
     if (entries.length === 0) throw usageError("it holds no keys", "BAD_INPUT");
     return entries;
   } catch (error) {
@@ -81,7 +79,8 @@ function entriesOf(pairs: Iterable<Pair>, into: Buffer, onRepeat: Warn | null): 
   const entries = new Map<string, ExportEntry>();
   const extent = new Extent();
   for (const { line, ttlMs = 0, ...pair } of pairs) {
-    const [key, value] = [Buffer.concat([into, bytesOf(pair.key, line)]), bytesOf(pair.value, line)];
+    const key = Buffer.concat([into, bytesOf(pair.key, line)]);
+    const value = bytesOf(pair.value, line);
     if (pair.key.length === 0) throw badLine(line, "has an empty key");
     if (streamOfKey(key) !== null)
       throw badLine(line, "has a key that is reserved for the records of a stream");

@@ -26,26 +26,32 @@ export function* consulPairs(text: string, warn: (text: string) => void): Genera
 export function* linePairs(text: string, warn: (text: string) => void): Generator<Pair> {
   const known = new Set(LINE_FIELDS);
   for (const record of recordsOf(text)) {
-    const [{ line }, fields] = [record, fieldsOf(record)];
+    const { line } = record;
+    const fields = fieldsOf(record);
     for (const name of fields.keys()) {
       if (!known.has(name))
         warn(`line ${line} has the field ${JSON.stringify(name)}, which is ignored here and in later lines`);
       known.add(name);
     }
-    const bytesOf = (name: string): string | Buffer => {
-      const [plain, bytes] = [fields.get(name), fromBase64(fields.get(`${name}Base64`))];
-      if (bytes !== null && textOf(plain) === null) return bytes;
-      if (bytes === null && plain !== undefined && (name === "value" || textOf(plain) !== null))
-        return valueOf(plain);
-      throw badLine(line, `needs either "${name}" or "${name}Base64"`);
-    };
     const ttlMs = Number(textOf(fields.get("ttlMs")));
     if (!Number.isInteger(ttlMs) || ttlMs < 0 || ttlMs > TTL_MS_MAX)
       throw badLine(line, `needs a whole number up to ${TTL_MS_MAX} in "ttlMs"`);
     if ((textOf(fields.get("lease")) ?? "0") !== "0")
       warn(`line ${line} is left out, because it has a lease`);
-    else yield { line, key: bytesOf("key"), value: bytesOf("value"), ttlMs };
+    else yield { line, key: bytesOf(record, "key"), value: bytesOf(record, "value"), ttlMs };
   }
+}
+
+/** Reads the field `name` or `nameBase64`, of which a record must have exactly one. */
+function bytesOf(record: Tree, name: "key" | "value"): string | Buffer {
+  const fields = fieldsOf(record);
+  const plain = fields.get(name);
+  const decoded = fromBase64(fields.get(`${name}Base64`));
+  const hasText = textOf(plain) !== null;
+  if (decoded !== null && !hasText) return decoded;
+  // JSON's null is a valid value, but not a valid key.
+  if (decoded === null && plain !== undefined && (hasText || name === "value")) return valueOf(plain);
+  throw badLine(record.line, `needs either "${name}" or "${name}Base64"`);
 }
 
 /**

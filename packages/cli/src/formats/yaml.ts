@@ -1,5 +1,5 @@
 import { Composer, Lexer, LineCounter, Parser, isAlias, isMap, isScalar } from "yaml";
-import type { CST, ParsedNode, YAMLMap } from "yaml";
+import type { Alias, CST, ParsedNode, Scalar, YAMLMap } from "yaml";
 import { DEPTH_MAX, Extent, addMember, badLine, looksEmptied, tooDeep } from "./tree.js";
 import type { Tree } from "./tree.js";
 
@@ -17,10 +17,11 @@ export function parseYaml(text: string, warn: (text: string) => void): Tree {
   const composer = new Composer({ schema: "failsafe", uniqueKeys: false });
   for (const { contents, errors } of composer.compose(tokensOf(text, lines), true, text.length)) {
     const [error] = errors;
-    if (error !== undefined && text.slice(...error.pos).includes("\u00a0"))
-      throw badLine(lineAt(error.pos[0]), NO_BREAK_SPACE_MESSAGE);
-    if (error !== undefined)
-      throw badLine(lineAt(error.pos[0]), `is not YAML: ${error.message.split(": ")[0]}`);
+    if (error !== undefined) {
+      const hasNoBreakSpace = text.slice(...error.pos).includes("\u00a0");
+      const what = hasNoBreakSpace ? NO_BREAK_SPACE_MESSAGE : `is not YAML: ${error.message.split(": ")[0]}`;
+      throw badLine(lineAt(error.pos[0]), what);
+    }
     if (contents === null || (isScalar(contents) && contents.source === "")) continue;
     const line = lineAt(contents.range[0]);
     if (root !== null) throw badLine(line, "begins a second document: import one at a time");
@@ -59,50 +60,58 @@ class Converter {
 
   tree(node: ParsedNode | null, line: number, depth: number): Tree {
     if (node === null) return { kind: "string", line, text: "" };
-    const extent = this.#extent;
-    if (isAlias(node)) {
-      const anchor = this.#anchors.get(node.source);
-      if (anchor === undefined)
-        throw badLine(
-          line,
-          "has an alias without a whole anchor before it: put text that begins with * in quotes",
-        );
-      extent.add(line, anchor.bytes, anchor.values);
-      this.#recordDepth(line, depth + anchor.height);
-      return { ...anchor.tree, line };
-    }
+    if (isAlias(node)) return this.#resolve(node, line, depth);
     if (!PLAIN_TAG.test(node.tag ?? "!"))
       throw badLine(
         line,
         "has a tag that raftkv cannot resolve: write the value itself, in quotes if it begins with !",
       );
     // An anchor needs this node's size and height, which are measured as the growth of the counters.
-    const [{ bytes: bytesBefore, values: valuesBefore }, deepestBefore] = [extent, this.#deepest];
+    const extent = this.#extent;
+    const before = { bytes: extent.bytes, values: extent.values, deepest: this.#deepest };
     this.#deepest = depth;
     extent.add(line, isScalar(node) ? node.source.length : 0);
-    let tree: Tree;
-    if (isScalar(node)) {
-      // YAML takes a no-break space for a letter, so one in place of a space would silently change the paths.
-      if (node.type === "PLAIN" && /^(?:-|\w[\w.-]*:)?\u00a0/.test(node.source))
-        throw badLine(this.#lineAt(node.range[0]), NO_BREAK_SPACE_MESSAGE);
-      // An unquoted value that begins with & or # is read as an anchor or a comment, which leaves the value empty.
-      const mayHaveLostValue = node.anchor !== undefined || /^\S/.test(node.comment ?? "");
-      if (node.type === "PLAIN" && node.source === "" && mayHaveLostValue) this.#warn(looksEmptied(line));
-      const isLiteral = node.type === "PLAIN" && node.tag === undefined && JSON_LITERAL.test(node.source);
-      tree = { kind: isLiteral ? "literal" : "string", line, text: node.source };
-    } else if (isMap(node)) tree = { kind: "object", line, members: this.#members(node, depth + 1) };
-    else {
-      const items = node.items.map((item) => this.tree(item, this.#lineAt(item.range[0]), depth + 1));
-      tree = { kind: "list", line, items };
-    }
+    const tree = this.#convert(node, line, depth);
     const size = {
-      bytes: extent.bytes - bytesBefore,
-      values: extent.values - valuesBefore,
+      bytes: extent.bytes - before.bytes,
+      values: extent.values - before.values,
       height: this.#deepest - depth,
     };
     if (node.anchor !== undefined) this.#anchors.set(node.anchor, { tree, ...size });
-    this.#recordDepth(line, deepestBefore);
+    this.#recordDepth(line, before.deepest);
     return tree;
+  }
+
+  #resolve(alias: Alias.Parsed, line: number, depth: number): Tree {
+    const anchor = this.#anchors.get(alias.source);
+    if (anchor === undefined)
+      throw badLine(
+        line,
+        "has an alias without a whole anchor before it: put text that begins with * in quotes",
+      );
+    this.#extent.add(line, anchor.bytes, anchor.values);
+    this.#recordDepth(line, depth + anchor.height);
+    return { ...anchor.tree, line };
+  }
+
+  #convert(node: Exclude<ParsedNode, Alias.Parsed>, line: number, depth: number): Tree {
+    if (isScalar(node)) return this.#scalar(node, line);
+    if (isMap(node)) return { kind: "object", line, members: this.#members(node, depth + 1) };
+    const items = node.items.map((item) => this.tree(item, this.#lineAt(item.range[0]), depth + 1));
+    return { kind: "list", line, items };
+  }
+
+  #scalar(node: Scalar.Parsed, line: number): Tree {
+    const text = node.source;
+    if (node.type !== "PLAIN") return { kind: "string", line, text };
+    // YAML takes a no-break space for a letter, so one in place of a space would silently change the paths.
+    if (/^(?:-|\w[\w.-]*:)?\u00a0/.test(text))
+      throw badLine(this.#lineAt(node.range[0]), NO_BREAK_SPACE_MESSAGE);
+    // An unquoted value that begins with & or # is read as an anchor or a comment, which leaves the value empty.
+    const mayHaveLostValue = node.anchor !== undefined || /^\S/.test(node.comment ?? "");
+    if (text === "" && mayHaveLostValue) this.#warn(looksEmptied(line));
+    const isLiteral = node.tag === undefined && JSON_LITERAL.test(text);
+    return { kind: isLiteral ? "literal" : "string", line, text };
   }
 
   #recordDepth(line: number, depth: number): void {
@@ -115,7 +124,8 @@ class Converter {
     const mergeSources: Tree[] = [];
     for (const { key, value } of items) {
       const line = this.#lineAt(key.range[0]);
-      const [name, tree] = [this.tree(key, line, depth), this.tree(value, line, depth)];
+      const name = this.tree(key, line, depth);
+      const tree = this.tree(value, line, depth);
       if (!("text" in name))
         throw badLine(line, "has a name that is not text: put a template's {{ }} in quotes");
       if (name.text === "<<" && isScalar(key) && key.type === "PLAIN") mergeSources.push(tree);

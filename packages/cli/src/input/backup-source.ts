@@ -84,14 +84,20 @@ export async function withCatalog<T>(
   try {
     const url = locationOf({ setting: "LOCATION", text: unescapeText(escaped) }, context);
     const clusters = await list(url);
-    const [, parentUrl, cluster, query = ""] = /^([^?]+)\/([\da-f]{32})\/?(\?.*)?$/.exec(url) ?? [];
-    if (clusters.length > 0 || cluster === undefined)
-      return await body({ node, url, clusters, cluster: null });
-    return await body({ node, url: parentUrl + query, clusters: await list(parentUrl + query), cluster });
+    const folder = clusters.length === 0 ? asClusterFolder(url) : null;
+    if (folder === null) return await body({ node, url, clusters, cluster: null });
+    const { cluster, parentUrl } = folder;
+    return await body({ node, url: parentUrl, clusters: await list(parentUrl), cluster });
   } catch (error) {
     const { code = "", message, name } = error as NodeJS.ErrnoException;
     throw name === "BackupError" ? new CliError(code, EXIT_BY_CODE[code] ?? EXIT.usage, message) : error;
   }
+}
+
+/** Splits a URL whose path ends in a cluster's id. Returns null for any other. */
+function asClusterFolder(url: string): { readonly parentUrl: string; readonly cluster: string } | null {
+  const [, parent = "", cluster, query = ""] = /^([^?]+)\/([\da-f]{32})\/?(\?.*)?$/.exec(url) ?? [];
+  return cluster === undefined ? null : { parentUrl: parent + query, cluster };
 }
 
 /** Runs `body` with one cluster's backup, and with a temporary directory and a progress bar for replaying it. */
@@ -232,28 +238,29 @@ export function withSnapshotOf<T>(
       );
     });
   return withScratch(async (path) => {
-    const fetched = await withBackup(context, argv, { doing: "replaying", point }, async (opened) => {
-      requireLatest(opened);
-      const { backup, clusters, isGuess, node } = opened;
-      const formerCluster = clusters.find(({ clusterId }) => clusterId === argv.own?.clusterId);
-      // The guess is doubtful if it began after the node's own cluster, or (below) if it ran on other machines.
-      if (isGuess && formerCluster !== undefined && backup.fromMs > formerCluster.fromMs)
-        refuseOrWarnOfCopy(opened, argv, formerCluster.clusterId);
-      const file = await open(path, "wx", 0o600);
-      try {
-        const snapshot = await opened.node.fetchSnapshot(opened, opened.work, (piece) =>
-          file.writeFile(piece),
-        );
-        if (isGuess && node.isCopyFor(snapshot.record, argv.own?.peer ?? ""))
-          refuseOrWarnOfCopy(opened, argv, null);
-        return { ...snapshot, nextRevision: opened.node.revisionAfter(opened.clusters) };
-      } finally {
-        await file.close();
-      }
-    });
+    const fetched = await withBackup(context, argv, { doing: "replaying", point }, (opened) =>
+      fetchInto(path, opened, argv),
+    );
     context.err.write(`taking ${reachedText(fetched, point)}\n`);
     return body(path, fetched);
   });
+}
+
+async function fetchInto(path: string, opened: OpenBackup, argv: BackupArguments): Promise<FromBackup> {
+  requireLatest(opened);
+  const { backup, clusters, isGuess, node, work } = opened;
+  const formerCluster = clusters.find(({ clusterId }) => clusterId === argv.own?.clusterId);
+  // The guess is doubtful if it began after the node's own cluster, or (below) if it ran on other machines.
+  if (isGuess && formerCluster !== undefined && backup.fromMs > formerCluster.fromMs)
+    refuseOrWarnOfCopy(opened, argv, formerCluster.clusterId);
+  const file = await open(path, "wx", 0o600);
+  try {
+    const snapshot = await node.fetchSnapshot(opened, work, (piece) => file.writeFile(piece));
+    if (isGuess && node.isCopyFor(snapshot.record, argv.own?.peer ?? "")) refuseOrWarnOfCopy(opened, argv, null);
+    return { ...snapshot, nextRevision: node.revisionAfter(clusters) };
+  } finally {
+    await file.close();
+  }
 }
 
 /** Like `withSnapshotOf`, but runs `body` with the snapshot opened as a temporary store. */
@@ -265,21 +272,7 @@ export function withStoreOf<T>(
 ): Promise<T> {
   return withSnapshotOf(context, argv, point, (path) =>
     withScratch(async (directory) => {
-      const { Replay } = await import("@raftkv/node/internal");
-      const progress = bytesProgress(context, "reading");
-      const total = statSync(path).size;
-      let done = 0;
-      const onBytes = (bytes: number): void => progress.at((done += bytes), total);
-      const replay = await Replay.ofFile(path, createReadStream(path, { highWaterMark: READ_BYTES }), {
-        directory,
-        onBytes,
-      })
-        .catch((error: NodeJS.ErrnoException) => {
-          throw error.code === "SNAPSHOT_DAMAGED"
-            ? new CliError(error.code, EXIT.negative, error.message)
-            : error;
-        })
-        .finally(() => progress.end());
+      const replay = await replayFile(context, path, directory);
       try {
         return await body(replay);
       } finally {
@@ -287,4 +280,18 @@ export function withStoreOf<T>(
       }
     }),
   );
+}
+
+async function replayFile(context: Context, path: string, directory: string): Promise<NodePackage.Replay> {
+  const { Replay } = await import("@raftkv/node/internal");
+  const progress = bytesProgress(context, "reading");
+  const total = statSync(path).size;
+  let done = 0;
+  const onBytes = (bytes: number): void => progress.at((done += bytes), total);
+  const input = createReadStream(path, { highWaterMark: READ_BYTES });
+  return Replay.ofFile(path, input, { directory, onBytes })
+    .catch((error: NodeJS.ErrnoException) => {
+      throw error.code === "SNAPSHOT_DAMAGED" ? new CliError(error.code, EXIT.negative, error.message) : error;
+    })
+    .finally(() => progress.end());
 }

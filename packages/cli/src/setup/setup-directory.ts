@@ -171,21 +171,9 @@ export async function renew(
     throw usageError("--new-ca replaces all certificates, so it takes no names");
   const authority = await (isNewCa ? Authority.create() : openAuthority(directory));
   const ca = authority.credentials;
-  const certificates = KINDS.filter((kind) => existsSync(join(directory, kind)))
-    .flatMap((kind) => readdirSync(join(directory, kind)).map((name) => ({ kind, name })))
-    .map((folder) => ({ ...folder, path: join(directory, folder.kind, folder.name, CLIENT_FILES.cert) }))
-    .filter(({ name, path }) => !name.startsWith(".") && existsSync(path));
-  const unknownName = names.find((name) => !certificates.some((folder) => folder.name === name));
-  if (unknownName !== undefined || certificates.length === 0) {
-    const knownNames = certificates.map(({ name }) => name).join(", ") || "none";
-    throw usageError(
-      `${directory} has no certificate for ${unknownName ?? "a node or client"}; it has ${knownNames}`,
-    );
-  }
   const files = new Map<string, string>();
   const renewed: Issued[] = [];
-  for (const { kind, name, path } of certificates) {
-    if (names.length > 0 && !names.includes(name)) continue;
+  for (const { kind, name, path } of certificatesOf(directory, names)) {
     const { cert, key } = await reading(path, async () =>
       isNewCa
         ? authority.reissue(readCertificate(path), lifetimeMs)
@@ -208,4 +196,20 @@ export async function renew(
     files.set(join(directory, CA.folder, CA.cert), ca.cert).set(join(directory, CA.folder, CA.key), ca.key);
   writeAll(files);
   return renewed;
+}
+
+/** Finds the certificates of the named nodes and clients, or all of them if `names` is empty. */
+function certificatesOf(directory: string, names: readonly string[]) {
+  const certificates = KINDS.filter((kind) => existsSync(join(directory, kind)))
+    .flatMap((kind) => readdirSync(join(directory, kind)).map((name) => ({ kind, name })))
+    .map((folder) => ({ ...folder, path: join(directory, folder.kind, folder.name, CLIENT_FILES.cert) }))
+    .filter(({ name, path }) => !name.startsWith(".") && existsSync(path));
+  const unknownName = names.find((name) => !certificates.some((folder) => folder.name === name));
+  if (unknownName !== undefined || certificates.length === 0) {
+    const knownNames = certificates.map(({ name }) => name).join(", ") || "none";
+    throw usageError(
+      `${directory} has no certificate for ${unknownName ?? "a node or client"}; it has ${knownNames}`,
+    );
+  }
+  return names.length === 0 ? certificates : certificates.filter(({ name }) => names.includes(name));
 }

@@ -59,13 +59,11 @@ function keysIn(fields: Fields, where: string): Keys {
       throw badTxn(where, "beside a prefix, start and end must begin with the prefix");
     return { prefix, ...(start ? { start } : {}), ...(end ? { end } : {}) };
   }
-  const selectors = [key, prefix, start].filter((bytes) => bytes !== null && bytes !== undefined);
-  const [bytes] = selectors;
-  if (selectors.length !== 1 || bytes === undefined) throw badTxn(where, "give one of key, prefix and start");
-  if (end && bytes !== start) throw badTxn(where, "end requires start");
-  if (bytes === key) return bytes;
-  if (bytes === prefix) return { prefix: bytes };
-  return { start: bytes, ...(end ? { end } : {}) };
+  if ([key, prefix, start].filter(Boolean).length !== 1)
+    throw badTxn(where, "give one of key, prefix and start");
+  if (start) return end ? { start, end } : { start };
+  if (end) throw badTxn(where, "end requires start");
+  return key ?? { prefix: prefix as Buffer };
 }
 
 function numberIn(fields: Fields, name: string, where: string): number {
