@@ -65,19 +65,15 @@ export async function connectOnly(
       signal?.addEventListener("abort", onAbort, { once: true });
       onChange = () => {
         // `finder.limits` is null until the first node has completed its handshake.
-        const refusal =
-          finder.limits === null
-            ? (finder.refusalOfAll ?? channel.logins?.failure ?? null)
-            : (finder.otherClusters.mixture ?? channel.logins?.failure ?? null);
-        if (refusal !== null) fail(refusal);
-        else if (finder.limits === null) return;
-        else if (finder.hasHeardAll) succeed();
+        const hasNode = finder.limits !== null;
+        const refusalOfNodes = hasNode ? finder.otherClusters.mixture : finder.refusalOfAll;
+        const refusal = refusalOfNodes ?? channel.logins?.failure ?? null;
+        if (refusal !== null) return fail(refusal);
+        if (!hasNode) return;
+        if (finder.hasHeardAll) return succeed();
         // Wait for the other endpoints at least as long as the first one took, in case the machine or network is slow.
-        else
-          othersTimer ??= setTimeout(
-            succeedAfterReading,
-            Math.max(settings.headStartMs, performance.now() - startedAt),
-          );
+        const waitMs = Math.max(settings.headStartMs, performance.now() - startedAt);
+        othersTimer ??= setTimeout(succeedAfterReading, waitMs);
       };
       if (settings.clusterId === null) finder.askAll();
       else finder.seek();

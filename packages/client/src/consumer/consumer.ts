@@ -39,8 +39,8 @@ class RecordFailure extends Error {
     super(`the record ${seq} has failed`, { cause });
     // Tag the error with `recordSeq`, so that the caller can see which record failed. If the error is a primitive or is
     // frozen, it cannot be tagged, so the record is named in a warning instead.
-    if (!(cause === Object(cause) && Reflect.set(Object(cause), "recordSeq", seq)))
-      process.emitWarning(`a consumer ends: ${this.message}`, { code: "RAFTKV_CONSUMER_FAILED" });
+    const isTagged = cause === Object(cause) && Reflect.set(Object(cause), "recordSeq", seq);
+    if (!isTagged) process.emitWarning(`a consumer ends: ${this.message}`, { code: "RAFTKV_CONSUMER_FAILED" });
   }
 }
 
@@ -72,7 +72,7 @@ export class Consumer {
     try {
       for (;;) {
         try {
-          if (await this.#consume()) return;
+          if ((await this.#consume()) === "finished") return;
         } catch (error) {
           plan.signal?.throwIfAborted();
           if (plan.follow && context.closed.aborted && isCausedByClose(error)) return;
@@ -89,12 +89,11 @@ export class Consumer {
     }
   }
 
-  /** Consumes from the stored position. Returns true when finished, and false if the position must be reread. */
-  async #consume(): Promise<boolean> {
+  /** Consumes from the stored position. "again" means that the position must be reread. */
+  async #consume(): Promise<"finished" | "again"> {
     const { context, name, plan } = this.#config;
     const start = await this.#positionKey.settle();
-    // There is no stream to read yet. Its first record means another try, and the end of the read means finished.
-    if (start === null) return !(await this.#awaitStream());
+    if (start === null) return (await this.#awaitStream()) ? "again" : "finished";
     let { position } = start;
     // Without `follow`, stop where the stream ended when it was first read. If the end moved with the stream, a standby
     // copy might never reach it.
@@ -105,16 +104,17 @@ export class Consumer {
     for await (const records of new StreamReading(context, name, resumePlan).batches()) {
       for (let at = 0; at < records.length;) {
         // The worker's role is claimed before the first batch, and again whenever the lease has lapsed.
-        if (!(isWorker && this.#claim.mayWork) && !(await this.#becomeWorker(position))) return false;
+        const mustClaim: boolean = !isWorker || !this.#claim.mayWork;
+        if (mustClaim && !(await this.#becomeWorker(position))) return "again";
         isWorker = true;
         const batch = records.slice(at, at + this.#batchLimit.records);
         const nextPosition = await this.#commit(batch, position);
-        if (nextPosition === null) return false;
+        if (nextPosition === null) return "again";
         position = nextPosition;
         at += batch.length;
       }
     }
-    return true;
+    return "finished";
   }
 
   /** Waits for the stream's first record. Returns false if the read ends before one arrives. */

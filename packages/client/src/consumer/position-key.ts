@@ -19,6 +19,8 @@ const EMPTY_POSITION: Position = {
   stream: null,
   fromTimestampMs: null,
 };
+/** Stored in place of a worker's id while no copy of the consumer is active. */
+const NO_WORKER = 0;
 /** While an import may be running, the stream is polled every `lookMs` until `looks` polls in a row see no growth. */
 const IMPORT = { lookMs: 250, looks: 20 };
 
@@ -65,12 +67,11 @@ export class PositionKey {
    * @throws {RaftKvError} NOT_A_NUMBER; STREAM_TRIMMED if the record at `from` has been trimmed.
    */
   async settle(): Promise<{ readonly position: Position; readonly stream: StreamInfo } | null> {
-    // After each write the key is read again, since another copy of the consumer may have written first. The worker 0
-    // in these writes means that no copy is active.
+    // After each write the key is read again, since another copy of the consumer may have written first.
     for (;;) {
       const stored = await this.read();
       if (stored === null) {
-        await this.write(await this.#initialPosition(), 0, null);
+        await this.write(await this.#initialPosition(), NO_WORKER, null);
         continue;
       }
       const { stream } = await this.#peek(null);
@@ -81,7 +82,7 @@ export class PositionKey {
       }
       const position = await this.#resolveIn(stream, stored);
       if (stored.isOriginal && isSame(position, stored)) return { position, stream };
-      await this.write(position, 0, stored.kv);
+      await this.write(position, NO_WORKER, stored.kv);
     }
   }
 
@@ -107,12 +108,14 @@ export class PositionKey {
   async #awaitImport(streamAtStart: StreamInfo, stored: StoredPosition): Promise<boolean> {
     const why = `which may be an unfinished import: it ends before the position ${stored.next}`;
     this.#warn(`a consumer waits for ${this.#source().shownName}, ${why}`);
-    for (let { next } = streamAtStart, pollsWithoutGrowth = 0; pollsWithoutGrowth < IMPORT.looks;) {
+    let lastNext = streamAtStart.next;
+    let pollsWithoutGrowth = 0;
+    while (pollsWithoutGrowth < IMPORT.looks) {
       await delay(IMPORT.lookMs, {});
       const { stream } = await this.#peek(null);
       if (stream?.id !== streamAtStart.id || !mayBeUnderImport(stream, stored)) return true;
-      pollsWithoutGrowth = stream.next === next ? pollsWithoutGrowth + 1 : 0;
-      ({ next } = stream);
+      pollsWithoutGrowth = stream.next === lastNext ? pollsWithoutGrowth + 1 : 0;
+      lastNext = stream.next;
     }
     return false;
   }

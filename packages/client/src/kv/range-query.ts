@@ -87,22 +87,21 @@ export class RangeReader {
     const signal = toSignal(options.signal);
     let revision = toCount("revision", options.revision, 0);
     const skipsStreams = options.skipStreams === true;
-    // In `keysLeft`, `pageSize` and `limit`, 0 means no limit. Each request takes the stricter of the first two.
+    // This is 0 if the caller has set no limit.
     let keysLeft = selection.limit;
     let unreadRange: KeyRange | null = range;
     while (unreadRange !== null) {
-      const limit = keysLeft === 0 || (pageSize > 0 && pageSize < keysLeft) ? pageSize : keysLeft;
+      const limit = stricterLimit(keysLeft, pageSize);
       const call = new RangeCall(
         { ...selection, range: unreadRange, limit, linearizable, revision },
         asText,
         AT_LEADER in Object(options),
       );
-      const rawPage: FoundPage = await (unreadRange === range
+      const isFirstPage: boolean = unreadRange === range;
+      const rawPage: FoundPage = await (isFirstPage
         ? this.#page(call, timeoutMs, signal)
         : this.#nextPage(call, timeoutMs, signal));
-      const page = skipsStreams
-        ? { ...rawPage, entries: rawPage.entries.filter(({ key }) => !isChunkKey(key)) }
-        : rawPage;
+      const page: FoundPage = skipsStreams ? withoutChunks(rawPage) : rawPage;
       const { lastKey } = page;
       // A stream stores its records in consecutive keys, its chunks. If the page ends among them, skip the others.
       const endsInStream = skipsStreams && lastKey !== null && isChunkKey(lastKey);
@@ -165,6 +164,16 @@ export class RangeReader {
     for await (const { entries } of this.pages("count", keys, listOptions)) count += entries.length;
     return count;
   }
+}
+
+/** A limit of 0 means none. */
+function stricterLimit(one: number, other: number): number {
+  if (one === 0) return other;
+  return other === 0 ? one : Math.min(one, other);
+}
+
+function withoutChunks(page: FoundPage): FoundPage {
+  return { ...page, entries: page.entries.filter(({ key }) => !isChunkKey(key)) };
 }
 
 /** Returns the last key that this chunk's stream can have in the given order, so that the next page skips the stream. */

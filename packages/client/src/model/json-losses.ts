@@ -35,12 +35,17 @@ function keepsContents(value: object, field: string | number | null): boolean {
   if (tag === "String" || tag === "Number" || tag === "Boolean") return false;
   const name = (value.constructor as { readonly name?: string } | undefined)?.name ?? "Object";
   const kind = `an object of the class ${name === "Object" || name === "" ? tag : name}`;
-  if (tag === "Error" || value instanceof Error)
+  if (tag === "Error" || value instanceof Error) {
     warn(`an Error of the class ${name}`, field, "an object without its message");
-  else if (Object.keys(value).length === 0 && (tag !== "Object" || name !== "Object"))
+    return false;
+  }
+  const isPlain = tag === "Object" && name === "Object";
+  if (!isPlain && Object.keys(value).length === 0) {
     warn(kind, field, "{}");
-  else if (tag !== "Object" && tag !== "Module") warn(kind, field, "a plain object");
-  else return true;
+    return false;
+  }
+  if (tag === "Object" || tag === "Module") return true;
+  warn(kind, field, "a plain object");
   return false;
 }
 

@@ -82,17 +82,17 @@ export function checkKeysAndOptions<Options extends object>(
   const nonOptionFields: string[] = [];
   for (const field in keys) {
     const value: unknown = Reflect.get(keys, field);
-    if (!names.passes(field)) nonOptionFields.push(field);
-    else if (
-      names.names.includes(field) &&
-      value !== undefined &&
-      Reflect.get(Object(options), field) !== value
-    ) {
-      // An option inside the range has no effect, unless the same object is also passed as the options.
+    if (!names.passes(field)) {
+      nonOptionFields.push(field);
+      continue;
+    }
+    // An option inside the range has no effect, unless the same object is also passed as the options.
+    const isMisplacedOption =
+      names.names.includes(field) && value !== undefined && Reflect.get(Object(options), field) !== value;
+    if (isMisplacedOption)
       warnOfOption(
         `a range has no field "${field}": it belongs in the options of ${call}(), after the range`,
       );
-    }
   }
   checkFields(keys, nonOptionFields);
 }
@@ -128,20 +128,20 @@ export function refuseWiderRange(call: string, verb: string, keys: Bytes | Range
   for (const name of Object.keys(options)) {
     if (!selectsPart(options, name)) continue;
     if (!RANGE_FIELDS.includes(name)) refuse(name);
-    // The range may have been built from the options, as in `delete({ prefix: query.prefix }, query)`.
-    else if (Reflect.get(keys, name) !== Reflect.get(options, name) && !hasLongerPrefix(keys, options, name))
+    else if (!isImpliedByRange(keys, options, name))
       refuse(name, "give { prefix } in the place of the key, with start and end beside it");
   }
 }
 
-/** A prefix in the options restricts nothing if the range's own prefix extends it. */
-function hasLongerPrefix(range: Range, options: object, name: string): boolean {
-  const [rangePrefix, optionsPrefix]: unknown[] = [Reflect.get(range, name), Reflect.get(options, name)];
-  return (
-    name === "prefix" &&
-    isBytes(optionsPrefix) &&
-    isWithin(prefixRange(Buffer.from(optionsPrefix)), rangePrefix)
-  );
+/**
+ * Returns whether a `prefix`, `start` or `end` in the options restricts nothing, because the range has the same one or
+ * a longer prefix. The range may have been built from the options, as in `delete({ prefix: query.prefix }, query)`.
+ */
+function isImpliedByRange(range: Range, options: object, name: string): boolean {
+  const inRange: unknown = Reflect.get(range, name);
+  const inOptions: unknown = Reflect.get(options, name);
+  if (inRange === inOptions) return true;
+  return name === "prefix" && isBytes(inOptions) && isWithin(prefixRange(Buffer.from(inOptions)), inRange);
 }
 
 function hasFields(keys: Bytes | Range): keys is Range {

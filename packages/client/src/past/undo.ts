@@ -95,56 +95,78 @@ export async function runUndo(source: UndoSource, query: UndoQuery, mode: UndoMo
   // The steps of a revert are always partial, because some skipped keys are no conflict for it (see `stopsRevert`).
   // Whether a conflict stops the whole procedure depends on `mode.isPartial` alone.
   const isPartial = mode.isPartial || isRevert(query);
-  const skipped: { key: Uint8Array; reason: SkipReason }[] = [];
-  const changesToRevert: CheckedChange[] = [];
-  const restoredKeys: Uint8Array[] = [];
-  const revisions: number[] = [];
-  const cancelledChanges: CheckedChange[] = [];
-  let [checked, unchanged, done] = [0, 0, 0];
-  const result = (keys: readonly Uint8Array[]): UndoRun => ({
-    restored: keys.length,
-    keys: keys.slice(0, KEYS_SHOWN),
-    revisions,
-    unchanged,
-    skipped,
-    rest: cancelledChanges.concat(changesToRevert.slice(done)),
-  });
+  const tally = new Tally();
+  const { changesToRevert, skipped } = tally;
   for await (const { changes } of pages(source, query)) {
-    for (const change of changes) {
-      const { key, verdict } = change;
-      const isOfQueue = QUEUE_KEY.test(asBuffer(key).toString("latin1"));
-      // A revert does not count the keys of a job that was added and finished within the period as unchanged keys.
-      if (verdict === "done" && isOfQueue && isRevert(query)) continue;
-      checked += 1;
-      if (verdict === "done") unchanged += 1;
-      // A restored job could run twice, or beside its own later state (F15).
-      else if (isOfQueue) skipped.push({ key, reason: "queue" });
-      else if (verdict === "restore" || (verdict === "expired" && isRevert(query)))
-        changesToRevert.push(change);
-      else skipped.push({ key, reason: verdict });
-    }
-    onProgress?.({ checked, total: null, done });
+    for (const change of changes) tally.addChecked(change, query);
+    onProgress?.({ checked: tally.checked, total: null, done: tally.done });
   }
-  if (isDryRun) return result(changesToRevert.map(({ key }) => key));
+  if (isDryRun) return tally.result(changesToRevert.map(({ key }) => key));
   for (const changes of steps(changesToRevert, source.limits())) {
     if (!mode.isPartial && hasConflict(query, skipped)) break;
-    const { revision, verdicts } = await source.write({ kind: "undo", changes, isPartial });
+    const outcome = await source.write({ kind: "undo", changes, isPartial });
+    tally.addWritten(changes, outcome, { isPartial });
+    onProgress?.({ checked: tally.checked, total: changesToRevert.length, done: tally.done });
+  }
+  return tally.result(tally.restoredKeys);
+}
+
+/** Sorts the keys of one undo by their verdicts, first those of the check and then those of the writes. */
+class Tally {
+  checked = 0;
+  readonly skipped: { key: Uint8Array; reason: SkipReason }[] = [];
+  readonly changesToRevert: CheckedChange[] = [];
+  /** How many of `changesToRevert` have been sent. */
+  done = 0;
+  readonly restoredKeys: Uint8Array[] = [];
+  #unchanged = 0;
+  readonly #revisions: number[] = [];
+  readonly #cancelledChanges: CheckedChange[] = [];
+
+  addChecked(change: CheckedChange, query: UndoQuery): void {
+    const { key, verdict } = change;
+    const isOfQueue = QUEUE_KEY.test(asBuffer(key).toString("latin1"));
+    // A revert does not count the keys of a job that was added and finished within the period as unchanged keys.
+    if (verdict === "done" && isOfQueue && isRevert(query)) return;
+    this.checked += 1;
+    if (verdict === "done") this.#unchanged += 1;
+    // A restored job could run twice, or beside its own later state (F15).
+    else if (isOfQueue) this.skipped.push({ key, reason: "queue" });
+    else if (verdict === "restore" || (verdict === "expired" && isRevert(query)))
+      this.changesToRevert.push(change);
+    else this.skipped.push({ key, reason: verdict });
+  }
+
+  addWritten(
+    changes: readonly CheckedChange[],
+    { revision, verdicts }: UndoOutcome,
+    { isPartial }: { readonly isPartial: boolean },
+  ): void {
     for (const [at, { key }] of changes.entries()) {
       const verdict = verdicts[at] ?? "changed";
-      if (verdict === "done") unchanged += 1;
-      else if (verdict !== "restore") skipped.push({ key, reason: verdict });
+      if (verdict === "done") this.#unchanged += 1;
+      else if (verdict !== "restore") this.skipped.push({ key, reason: verdict });
     }
     // Unless the step is partial, the cluster has written none of its keys if it has skipped one.
     const restorableChanges = changes.filter((_, at) => verdicts[at] === "restore");
-    if (!isPartial && skipped.length > 0) cancelledChanges.push(...restorableChanges);
+    if (!isPartial && this.skipped.length > 0) this.#cancelledChanges.push(...restorableChanges);
     else if (restorableChanges.length > 0) {
-      restoredKeys.push(...restorableChanges.map(({ key }) => key));
-      revisions.push(revision);
+      this.restoredKeys.push(...restorableChanges.map(({ key }) => key));
+      this.#revisions.push(revision);
     }
-    done += changes.length;
-    onProgress?.({ checked, total: changesToRevert.length, done });
+    this.done += changes.length;
   }
-  return result(restoredKeys);
+
+  result(keys: readonly Uint8Array[]): UndoRun {
+    return {
+      restored: keys.length,
+      keys: keys.slice(0, KEYS_SHOWN),
+      revisions: this.#revisions,
+      unchanged: this.#unchanged,
+      skipped: this.skipped,
+      rest: this.#cancelledChanges.concat(this.changesToRevert.slice(this.done)),
+    };
+  }
 }
 
 async function* pages(source: UndoSource, firstQuery: UndoQuery): AsyncGenerator<UndoPage, void, void> {
@@ -163,13 +185,17 @@ function* steps(
 ): Generator<CheckedChange[]> {
   const changesMax = Math.min(STEP_CHANGES_MAX, limits.operationsInTxn);
   const keyBytesMax = Math.min(STEP_KEY_BYTES_MAX, limits.frameBytes / 4);
-  let [step, keyBytes, valueBytes] = [[] as CheckedChange[], 0, 0];
+  let step: CheckedChange[] = [];
+  let keyBytes = 0;
+  let valueBytes = 0;
   for (const change of changes) {
     const exceedsBytes =
       keyBytes + change.key.length > keyBytesMax || valueBytes + change.bytes > STEP_VALUE_BYTES_MAX;
     if (step.length === changesMax || (exceedsBytes && step.length > 0)) {
       yield step;
-      [step, keyBytes, valueBytes] = [[], 0, 0];
+      step = [];
+      keyBytes = 0;
+      valueBytes = 0;
     }
     step.push(change);
     keyBytes += change.key.length;

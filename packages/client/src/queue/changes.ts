@@ -74,10 +74,10 @@ async function retriesOf(
   const { clock, layout } = context;
   const jobs = await Promise.all(
     dead.map(async (kv) => {
-      const [id, job] = [kv.key.slice(layout.dead.length), decodeJob(kv.value)];
-      return (await dataOf(context, id, job, { ...options, revision })) === undefined
-        ? []
-        : [{ id, job, kv }];
+      const id = kv.key.slice(layout.dead.length);
+      const job = decodeJob(kv.value);
+      const data = await dataOf(context, id, job, { ...options, revision });
+      return data === undefined ? [] : [{ id, job, kv }];
     }),
   );
   await refreshWithin(clock, options);
@@ -129,7 +129,8 @@ export async function promoteJob(
     const job = decodeJob(kv.value);
     if ((job.id ?? name) !== id) break;
     if (job.isDamaged === true) throw damagedJob(id);
-    const [entry, blockKey] = [entryOf(name, kv), layout.delay + name];
+    const entry = entryOf(name, kv);
+    const blockKey = layout.delay + name;
     const ifUnchanged = client.txn().if(compare(kv.key).modRevision.equals(kv.modRevision));
     // Workers ignore a key under `delay` that is older than the entry's version, so such a key is written again.
     if (delay === null || delay.modRevision < kv.modRevision) {
@@ -160,11 +161,11 @@ export async function removeJob(
       .txn()
       .then(get(layout.job + id), get(layout.due + id), get(layout.result + id, { keysOnly: true }))
       .commit(options);
-    const [pointer, firstEntry] = [found(results[0]), found(results[1])];
+    const [pointer = null, firstEntry = null, result = null] = results.map(found);
     // A job without a key under `job` is still in its first entry, whose name is the id.
     const kv =
       pointer ?? (firstEntry !== null && decodeJob(firstEntry.value).id === null ? firstEntry : null);
-    if (kv === null) return found(results[2]) !== null && deleteKey(context, layout.result + id, options);
+    if (kv === null) return result !== null && deleteKey(context, layout.result + id, options);
     const { succeeded } = await client
       .txn()
       .if(compare(kv.key).modRevision.equals(kv.modRevision))
@@ -179,52 +180,85 @@ export async function purgeJobs(
   which: "dead" | "done" | "all",
   options: RequestOptions,
 ): Promise<number> {
-  const { client, clock, layout } = context;
-  const limit = pageOf(context);
-  const deleteAll = async (prefix: string, filter: { maxCreateRevision?: number } = {}): Promise<number> => {
-    let deleted = 0;
-    const paging = { ...options, ...filter, limit, keysOnly: true };
-    for await (const { entries } of pages(client, prefixed(prefix), paging))
-      deleted += await commitEach(
-        context,
-        entries.map(({ key }) => txn().then(del(key))),
-        options,
-      );
-    return deleted;
-  };
-  if (which === "done") return deleteAll(layout.result);
-  const revisionNow = async (): Promise<number> =>
-    (await client.txn().then(get(layout.job)).commit(options)).revision;
-  const startRevision = await revisionNow();
+  const { clock, layout } = context;
+  const purge = new Purge(context, options);
+  if (which === "done") return purge.deleteKeys(layout.result);
+  const startRevision = await purge.revisionNow();
+  if (which === "dead") return purge.removeJobs("dead");
   // Results are deleted first. Removing a job also deletes an earlier result with its id, which would go uncounted.
-  let removed = which === "all" ? await deleteAll(layout.result) : 0;
-  for (const prefix of which === "all" ? [layout.due, layout.dead] : [layout.dead]) {
-    for await (const { entries } of pages(client, prefixed(prefix), { ...options, limit })) {
+  let removed = await purge.deleteKeys(layout.result);
+  removed += await purge.removeJobs("due");
+  removed += await purge.removeJobs("dead");
+  removed += await purge.removeMovedJobs();
+  // A claim from before the purge lists only entries that are gone now.
+  for (const prefix of [layout.claim, layout.claimed])
+    await purge.deleteKeys(prefix, { maxCreateRevision: startRevision });
+  removed += await purge.deleteKeys(layout.result);
+  await clock.erase(options);
+  return removed;
+}
+
+/** The passes of `purgeJobs`. Each goes through one prefix page by page, and returns how much it has removed. */
+class Purge {
+  readonly #context: QueueContext;
+  readonly #options: RequestOptions;
+  readonly #pageSize: number;
+
+  constructor(context: QueueContext, options: RequestOptions) {
+    this.#context = context;
+    this.#options = options;
+    this.#pageSize = pageOf(context);
+  }
+
+  async revisionNow(): Promise<number> {
+    const { client, layout } = this.#context;
+    return (await client.txn().then(get(layout.job)).commit(this.#options)).revision;
+  }
+
+  async deleteKeys(prefix: string, filter: { maxCreateRevision?: number } = {}): Promise<number> {
+    let deleted = 0;
+    for await (const { entries } of this.#pages(prefix, { ...filter, keysOnly: true })) {
+      const deletions = entries.map(({ key }) => txn().then(del(key)));
+      deleted += await commitEach(this.#context, deletions, this.#options);
+    }
+    return deleted;
+  }
+
+  async removeJobs(state: "due" | "dead"): Promise<number> {
+    const { layout } = this.#context;
+    const prefix = layout[state];
+    let removed = 0;
+    for await (const { entries } of this.#pages(prefix, {})) {
       const removals = entries.map(({ key, value }) => {
         const nameOrId = key.slice(prefix.length);
-        const keys =
-          prefix === layout.due
+        const deletions =
+          state === "due"
             ? removal(layout, decodeJob(value).id ?? nameOrId, nameOrId)
             : removal(layout, nameOrId, "");
         return txn()
           .if(compare(key).version.greaterThan(0))
-          .then(...keys);
+          .then(...deletions);
       });
-      removed += await commitEach(context, removals, options);
+      removed += await commitEach(this.#context, removals, this.#options);
     }
+    return removed;
   }
-  if (which === "dead") return removed;
-  // A job that has failed or was retried meanwhile has a new entry, which the pass may have missed.
-  const moved = { ...options, limit, keysOnly: true, maxCreateRevision: await revisionNow() };
-  for await (const { entries } of pages(client, prefixed(layout.job), moved))
-    for (const { key } of entries)
-      if (await removeJob(context, key.slice(layout.job.length), options)) removed += 1;
-  // A claim from before the purge lists only entries that are gone now.
-  for (const prefix of [layout.claim, layout.claimed])
-    await deleteAll(prefix, { maxCreateRevision: startRevision });
-  removed += await deleteAll(layout.result);
-  await clock.erase(options);
-  return removed;
+
+  /** A job that has failed or was retried meanwhile has a new entry, which `removeJobs` may have missed. */
+  async removeMovedJobs(): Promise<number> {
+    const prefix = this.#context.layout.job;
+    const maxCreateRevision = await this.revisionNow();
+    let removed = 0;
+    for await (const { entries } of this.#pages(prefix, { keysOnly: true, maxCreateRevision }))
+      for (const { key } of entries)
+        if (await removeJob(this.#context, key.slice(prefix.length), this.#options)) removed += 1;
+    return removed;
+  }
+
+  #pages(prefix: string, selection: { keysOnly?: boolean; maxCreateRevision?: number }) {
+    const paging = { ...this.#options, ...selection, limit: this.#pageSize };
+    return pages(this.#context.client, prefixed(prefix), paging);
+  }
 }
 
 /**

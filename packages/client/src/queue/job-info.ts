@@ -109,23 +109,15 @@ export async function* readJobs(
   options: RequestOptions,
 ): AsyncGenerator<JobPage> {
   if (state === "active") {
-    const claims = await Claims.read(reader, options);
-    const atRevision = { ...options, revision: claims.revision };
-    const versions = claims.heldByLiveEpochs().filter((version) => version > after);
-    versions.sort();
-    for (let at = 0; at < versions.length; at += PAGE) {
-      const page = versions.slice(at, at + PAGE);
-      const list = await readVersions(reader, page, atRevision);
-      const jobs = list.map((entry) => describeEntry(reader, entry, { claims, nowMs }, atRevision));
-      yield { jobs: await Promise.all(jobs), after: page.at(-1) ?? "" };
-    }
+    yield* readActiveJobs(reader, after, nowMs, options);
     return;
   }
   // The cursor is the index of a range, as one digit, followed by the last key without its prefix.
   for (const [at, { from, prefix, to }] of rangesOf(reader.layout, state, nowMs).entries()) {
-    // Skip the ranges before the cursor's range, and resume that one after the cursor's key.
-    if (`${at + 1}` <= after) continue;
-    const start = `${at}` < after ? `${after.slice(1)}\0` : from;
+    const isBeforeCursor = `${at + 1}` <= after;
+    if (isBeforeCursor) continue;
+    const containsCursor = `${at}` < after;
+    const start = containsCursor ? `${after.slice(1)}\0` : from;
     const range = { start: prefix + start, end: to === null ? endOf(prefix) : prefix + to };
     for await (const { entries, revision } of pages(reader.client, range, { ...options, limit: PAGE })) {
       const atRevision = { ...options, revision };
@@ -136,6 +128,25 @@ export async function* readJobs(
       const last = entries.at(-1)?.key.slice(prefix.length);
       yield { jobs: jobs.filter((job) => job.state === state), after: `${at}${last}` };
     }
+  }
+}
+
+/** Active jobs are found through the claims, so the cursor `after` is an entry's version. */
+async function* readActiveJobs(
+  reader: QueueReader,
+  after: string,
+  nowMs: number,
+  options: RequestOptions,
+): AsyncGenerator<JobPage> {
+  const claims = await Claims.read(reader, options);
+  const atRevision = { ...options, revision: claims.revision };
+  const versions = claims.heldByLiveEpochs().filter((version) => version > after);
+  versions.sort();
+  for (let at = 0; at < versions.length; at += PAGE) {
+    const page = versions.slice(at, at + PAGE);
+    const list = await readVersions(reader, page, atRevision);
+    const jobs = list.map((entry) => describeEntry(reader, entry, { claims, nowMs }, atRevision));
+    yield { jobs: await Promise.all(jobs), after: page.at(-1) ?? "" };
   }
 }
 
@@ -184,13 +195,14 @@ async function describeEntry(
   atRevision: GetOptions,
 ): Promise<JobInfo> {
   const { client, layout } = reader;
-  const [job, holder] = [decodeJob(value), claims.holderOf(version)];
+  const job = decodeJob(value);
+  const holder = claims.holderOf(version);
   const id = job.id ?? name;
   const info = describe(id, job, await dataOf(reader, id, job, atRevision));
   if (holder !== null && claims.isAlive(holder.epoch)) {
     const progress = parsed((await client.get(layout.progress + version, atRevision))?.value);
-    const [worker, sinceMs] = [claims.workerOf(holder.epoch), claimedAtMsOf(holder)];
-    return { ...info, state: "active", worker, sinceMs, progress };
+    const worker = claims.workerOf(holder.epoch);
+    return { ...info, state: "active", worker, sinceMs: claimedAtMsOf(holder), progress };
   }
   if (dueMsOf(name) > nowMs || (await client.get(layout.delay + name, atRevision)) !== null)
     return { ...info, state: "delayed", dueAtMs: readyAtMsOf(name) };
@@ -203,8 +215,9 @@ async function describeEnded(
   { key, value }: KeyValue<string>,
   atRevision: GetOptions,
 ): Promise<JobInfo> {
-  const { dead, result } = reader.layout;
-  const [id, job] = [key.slice((state === "dead" ? dead : result).length), decodeJob(value)];
+  const prefix = state === "dead" ? reader.layout.dead : reader.layout.result;
+  const id = key.slice(prefix.length);
+  const job = decodeJob(value);
   // A done job's payload has been deleted, so a payload under its id would belong to a later job.
   const data = state === "dead" ? await dataOf(reader, id, job, atRevision) : parsed(job.data);
   return { ...describe(id, job, data), state, sinceMs: job.diedAtMs };

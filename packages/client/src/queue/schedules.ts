@@ -74,15 +74,17 @@ export function decodeSchedule(value: Uint8Array): StoredSchedule {
  * times than here. Returns null otherwise.
  */
 export function doubtAbout(cron: string): string | null {
-  // The names are those of a six-field expression. With five fields, `hour` holds the day and `month` the weekday.
-  const [, , hour, day, month, weekday] = cron.trim().split(/\s+/);
-  const hasNumericWeekday = /(?:^|[,-])\d/.test(weekday ?? month ?? "");
+  const fields = cron.trim().split(/\s+/);
+  const isNumeric = (weekday = ""): boolean => /(?:^|[,-])\d/.test(weekday);
   const numbering = "the weekday 1 is Monday here, not Sunday: write weekdays as names, such as MON";
-  if (weekday === undefined)
-    return hour === "?" && hasNumericWeekday ? `looks like one of AWS, but ${numbering}` : null;
+  if (fields.length < 6) {
+    const [, , day, , weekday] = fields;
+    return day === "?" && isNumeric(weekday) ? `looks like one of AWS, but ${numbering}` : null;
+  }
+  const [, , hour, day, month, weekday] = fields;
   if (hour === "?" || month === "?")
     return "looks like one of AWS, but six fields begin with the second here: leave out the year, and write weekdays as names";
-  return day === "?" && hasNumericWeekday ? `looks like one of Quartz, but ${numbering}` : null;
+  return day === "?" && isNumeric(weekday) ? `looks like one of Quartz, but ${numbering}` : null;
 }
 
 /** Counts the times that have passed since a due schedule's `nextAtMs`, and returns the first one after them. */
@@ -122,17 +124,20 @@ export async function declareSchedule(
       oldSchedule?.cron === declaration.cron && oldSchedule.timeZone === declaration.timeZone;
     if (hasSameTimes && asBuffer(oldSchedule.job).equals(declaration.job)) return false;
     await refreshWithin(clock, options);
-    const [nowMs, oldAtMs] = [clock.latestMs, oldSchedule?.nextAtMs ?? Infinity];
+    const nowMs = clock.latestMs;
+    const oldAtMs = oldSchedule?.nextAtMs ?? Infinity;
     // A time that is already due is kept. Otherwise a deployment would skip a run that no worker has begun yet.
-    const keepsNextTime = oldSchedule !== null && (hasSameTimes || (oldAtMs > 0 && oldAtMs <= nowMs));
-    const nextAtMs = keepsNextTime ? oldSchedule.nextAtMs : await calendar.after(declaration, nowMs);
-    if (nextAtMs === null && !keepsNextTime)
-      throw invalid(`the schedule ${JSON.stringify(declaration.cron)} has no time in the future`);
-    const earlier = !keepsNextTime
-      ? undefined
-      : hasSameTimes
-        ? oldSchedule.earlier
-        : await earlierOf(calendar, oldSchedule, nowMs);
+    const isDue = oldAtMs > 0 && oldAtMs <= nowMs;
+    let nextAtMs: number | null;
+    let earlier: Earlier | undefined;
+    if (oldSchedule !== null && (hasSameTimes || isDue)) {
+      nextAtMs = oldSchedule.nextAtMs;
+      earlier = hasSameTimes ? oldSchedule.earlier : await earlierOf(calendar, oldSchedule, nowMs);
+    } else {
+      nextAtMs = await calendar.after(declaration, nowMs);
+      if (nextAtMs === null)
+        throw invalid(`the schedule ${JSON.stringify(declaration.cron)} has no time in the future`);
+    }
     const { succeeded } = await client
       .txn()
       .if(compare(key).modRevision.equals(kv?.modRevision ?? 0))

@@ -69,22 +69,7 @@ export class Batcher {
 
   #flush(): void {
     const operationsMax = this.#context.limits().operationsInTxn;
-    const batches: Batch[] = [];
-    for (const pending of this.#pending.splice(0)) {
-      const { keys, operation } = pending.step;
-      const operations = weightOf(operation.op);
-      const usedKeys = keys === undefined ? [] : [...keys.keys()];
-      // All compares of a transaction see the state before it, so a step must not use a key that an earlier one writes.
-      const fits = (candidate: Batch): boolean =>
-        candidate.operations + operations <= operationsMax &&
-        !usedKeys.some((key) => candidate.written.has(key));
-      // A new batch starts at one operation, which is the compare `#isAlive`.
-      let batch = batches.find(fits);
-      if (batch === undefined) batches.push((batch = { members: [], written: new Set(), operations: 1 }));
-      batch.members.push(pending);
-      batch.operations += operations;
-      for (const [key, isWritten] of keys ?? []) if (isWritten) batch.written.add(key);
-    }
+    const batches = packSteps(this.#pending.splice(0), operationsMax);
     for (const { members } of batches) void this.#send(members, 0);
   }
 
@@ -115,16 +100,7 @@ export class Batcher {
       for (const { reject } of members) reject(signal.reason);
     } else if (isOutage(error)) {
       report(error);
-      const { code, outcomeKnown } = error as RaftKvError;
-      // A full disk still takes deletes, so the steps that store nothing are sent apart from the others.
-      const [storing, others]: [PendingStep[], PendingStep[]] = [[], []];
-      for (const member of members) {
-        const { isNeedless, operation } = member.step;
-        member.mayHaveBeenApplied ||= !outcomeKnown;
-        if (isNeedless?.(member.mayHaveBeenApplied) === true) member.reject(error);
-        else (code === "NO_SPACE" && stores(operation.op) ? storing : others).push(member);
-      }
-      for (const part of [others, storing]) if (part.length > 0) void this.#send(part, tries + 1);
+      this.#retry(members, tries, error as RaftKvError);
     } else if (members.length === 1) {
       members[0]?.reject(error);
     } else {
@@ -133,6 +109,43 @@ export class Batcher {
       for (const part of [members.slice(0, half), members.slice(half)]) void this.#send(part, 0);
     }
   }
+
+  #retry(members: readonly PendingStep[], tries: number, outage: RaftKvError): void {
+    // A full disk still takes deletes, so the steps that store nothing are sent apart from the others.
+    const needingSpace: PendingStep[] = [];
+    const others: PendingStep[] = [];
+    for (const member of members) {
+      const { isNeedless, operation } = member.step;
+      member.mayHaveBeenApplied ||= !outage.outcomeKnown;
+      if (isNeedless?.(member.mayHaveBeenApplied) === true) member.reject(outage);
+      else if (outage.code === "NO_SPACE" && stores(operation.op)) needingSpace.push(member);
+      else others.push(member);
+    }
+    for (const part of [others, needingSpace]) if (part.length > 0) void this.#send(part, tries + 1);
+  }
+}
+
+/** Puts each step into the first batch that can take it. */
+function packSteps(steps: readonly PendingStep[], operationsMax: number): Batch[] {
+  const batches: Batch[] = [];
+  for (const pending of steps) {
+    const { keys, operation } = pending.step;
+    const operations = weightOf(operation.op);
+    const usedKeys = keys === undefined ? [] : [...keys.keys()];
+    // All compares of a transaction see the state before it, so a step must not use a key that an earlier one writes.
+    const fits = (candidate: Batch): boolean =>
+      candidate.operations + operations <= operationsMax && !usedKeys.some((key) => candidate.written.has(key));
+    let batch = batches.find(fits);
+    if (batch === undefined) {
+      // A new batch starts at one operation, which is the compare `#isAlive`.
+      batch = { members: [], written: new Set(), operations: 1 };
+      batches.push(batch);
+    }
+    batch.members.push(pending);
+    batch.operations += operations;
+    for (const [key, isWritten] of keys ?? []) if (isWritten) batch.written.add(key);
+  }
+  return batches;
 }
 
 function stores(op: TxnOp): boolean {

@@ -98,7 +98,8 @@ export class ClaimedJobs {
   async #writeClaim(prefix: string, entries: readonly Entry[], isDraining: () => boolean): Promise<void> {
     if (entries.length === 0) return;
     this.#sequence = Math.max(this.#sequence + 1, this.#context.clock.shownMs * 1000);
-    const [key, size] = [`${prefix}${this.#epoch}/${this.#sequence}`, entries.length];
+    const key = `${prefix}${this.#epoch}/${this.#sequence}`;
+    const size = entries.length;
     const claim = { key, size, sentMs: performance.now(), open: size + 1 };
     this.#openClaimKeys.add(key);
     this.undecided += size;
@@ -128,16 +129,16 @@ export class ClaimedJobs {
     for (const version of versions) {
       const claimedEntry = this.#byName.get(nameOf(version));
       // Only this worker's undecided entries matter, and only in the version that the claim lists.
-      if (claimedEntry?.run !== null || claimedEntry.entry.version !== version) continue;
+      const isUndecided = claimedEntry !== undefined && claimedEntry.run === null;
+      if (!isUndecided || claimedEntry.entry.version !== version) continue;
       const { claim, entry } = claimedEntry;
       const isLost = key !== claim.key;
       this.contention.record(isLost, claim.size, nowMs - claim.sentMs);
       if (isLost) this.#drop(claimedEntry);
-      else
-        [claimedEntry.run, this.undecided] = [
-          this.#onWon(entry, claimedEntry.isHeldBack),
-          this.undecided - 1,
-        ];
+      else {
+        claimedEntry.run = this.#onWon(entry, claimedEntry.isHeldBack);
+        this.undecided -= 1;
+      }
     }
   }
 

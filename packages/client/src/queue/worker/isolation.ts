@@ -23,6 +23,12 @@ interface Suspect {
   readonly limit: number;
 }
 
+/**
+ * The state of one `take`. It is "empty" until a job is admitted, and then "filling". No further job is admitted once a
+ * suspect runs "alone", or is "waiting" for the workers to become idle.
+ */
+type Admission = "empty" | "filling" | "alone" | "waiting";
+
 function hasSpareAttempt({ value }: Entry): boolean {
   const { attempts, failed } = decodeJob(value);
   return attempts - failed > 1;
@@ -73,35 +79,42 @@ export class Isolation {
   take(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
     this.#suspects = this.#suspects.filter(({ entry }) => this.#claimedJobs.has(entry));
     const isolatingEpoch = [...this.#epochs].find((epoch) => epoch.#holdsOneAlone);
-    if (isolatingEpoch !== undefined) {
-      // The suspect may hang, or depend on another job. After `PATIENCE_MS`, jobs with an attempt to spare may
-      // therefore join it. Much later, so may jobs on their last attempt, which would otherwise starve.
-      const aloneMs = performance.now() - isolatingEpoch.#aloneSinceMs;
-      if (aloneMs <= PATIENCE_MS) return [];
-      const mayJoin = (entry: Entry): boolean =>
-        this.#limitOf(entry) === null && (aloneMs > 10 * PATIENCE_MS || hasSpareAttempt(entry));
-      return backlog.take(choice, mayJoin);
-    }
+    if (isolatingEpoch === undefined) return this.#takeWithinLimits(backlog, choice);
+    // The suspect may hang, or depend on another job. After `PATIENCE_MS`, jobs with an attempt to spare may therefore
+    // join it. Much later, so may jobs on their last attempt, which would otherwise starve.
+    const aloneMs = performance.now() - isolatingEpoch.#aloneSinceMs;
+    if (aloneMs <= PATIENCE_MS) return [];
+    const mayJoin = (entry: Entry): boolean =>
+      this.#limitOf(entry) === null && (aloneMs > 10 * PATIENCE_MS || hasSpareAttempt(entry));
+    return backlog.take(choice, mayJoin);
+  }
+
+  /** Takes jobs while no suspect runs alone. */
+  #takeWithinLimits(backlog: Pick<Backlog, "take">, choice: Parameters<Backlog["take"]>[0]): Entry[] {
     const mayWait = this.#mayWait();
-    // `isFirst`: no job is admitted yet. `isClosed`: no further job will be, because a suspect either runs alone or
-    // waits for the workers to become idle. `isWaiting`: it waits.
-    let [isFirst, isClosed, isWaiting] = [true, false, false];
+    let admission = "empty" as Admission;
     const admits = (entry: Entry): boolean => {
-      if (isClosed) return false;
+      if (admission === "alone" || admission === "waiting") return false;
       const limit = this.#limitOf(entry);
       if (limit === ALONE) {
-        const canRunAlone = isFirst && [...this.#epochs].every((epoch) => epoch.#isIdle);
-        [isClosed, isWaiting] = [canRunAlone || mayWait, !canRunAlone && mayWait];
-        if (!canRunAlone) return false;
-        [this.#patienceMs, this.#aloneSinceMs] = [PATIENCE_MS, performance.now()];
-      } else if (limit !== null && this.#suspects.length >= this.#strictestLimit(limit)) return false;
+        const canRunAlone = admission === "empty" && [...this.#epochs].every((epoch) => epoch.#isIdle);
+        if (!canRunAlone) {
+          if (mayWait) admission = "waiting";
+          return false;
+        }
+        this.#patienceMs = PATIENCE_MS;
+        this.#aloneSinceMs = performance.now();
+      } else if (limit !== null && this.#suspects.length >= this.#strictestLimit(limit)) {
+        return false;
+      }
       if (limit !== null) this.#suspects.push({ entry, limit });
-      isFirst = false;
+      admission = limit === ALONE ? "alone" : "filling";
       return true;
     };
     // A random choice might miss the suspect that the epoch is waiting for.
     const taken = backlog.take(this.#waitingSinceMs === null ? choice : { ...choice, among: 0 }, admits);
-    this.#waitingSinceMs = isWaiting ? (this.#waitingSinceMs ?? performance.now()) : null;
+    if (admission === "waiting") this.#waitingSinceMs ??= performance.now();
+    else this.#waitingSinceMs = null;
     return taken;
   }
 

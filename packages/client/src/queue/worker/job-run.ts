@@ -134,7 +134,8 @@ export class JobRun implements Controls {
 
   /** Runs the handler and stores the outcome. It never rejects. */
   async run(): Promise<void> {
-    this.#begin();
+    this.#startTimeLimit();
+    this.#publishStart();
     try {
       await new Promise((resolve, reject) => {
         this.#stopWaiting = reject;
@@ -146,28 +147,30 @@ export class JobRun implements Controls {
       this.#leaveHandler();
       this.#epoch.renewals.keepUp();
       if (this.#diagnostics !== null) this.#diagnostics.error = error;
-      if (!this.#isVoid) await (this.#cutShortBy?.isFailure === false ? this.giveBack() : this.#fail(error));
+      const countsAsFailure = this.#cutShortBy?.isFailure ?? true;
+      if (!this.#isVoid) await (countsAsFailure ? this.#fail(error) : this.giveBack());
     }
     void this.#progress?.close();
     if (this.#diagnostics !== null)
       JOB_END.publish(Object.assign(this.#diagnostics, { outcome: this.#outcome }));
   }
 
-  #begin(): void {
-    const { context, timeLimitMs } = this.#epoch;
-    if (timeLimitMs !== null) {
-      const timeoutError = () =>
-        new RaftKvError("TIMEOUT", `the attempt has reached its time limit of ${timeLimitMs} ms`);
-      this.#timer = setTimeout(() => this.cutShort(timeoutError(), { isFailure: true }), timeLimitMs);
-    }
+  #startTimeLimit(): void {
+    const { timeLimitMs } = this.#epoch;
+    if (timeLimitMs === null) return;
+    const timeoutError = () =>
+      new RaftKvError("TIMEOUT", `the attempt has reached its time limit of ${timeLimitMs} ms`);
+    this.#timer = setTimeout(() => this.cutShort(timeoutError(), { isFailure: true }), timeLimitMs);
+  }
+
+  #publishStart(): void {
     if (!JOB_START.hasSubscribers && !JOB_END.hasSubscribers) return;
     const { attempt, id, stored } = this.#job;
-    const [queue, trace] = [context.name, { ...stored.extras?.trace }];
     this.#diagnostics = {
-      queue,
+      queue: this.#epoch.context.name,
       id,
       attempt,
-      trace,
+      trace: { ...stored.extras?.trace },
       around: (handler) => handler(),
       outcome: null,
       error: undefined,
@@ -208,19 +211,23 @@ export class JobRun implements Controls {
     this.#epoch.renewals.keepUp();
     // A handler that returns after the abort may have left its work undone.
     this.#stop?.signal.throwIfAborted();
-    const [changes, delayMs] = [tx.changes(), this.#postponedMs];
-    if (delayMs !== null && result !== POSTPONED) this.#epoch.warnOfPostpone();
-    if (delayMs !== null || changes.compares.length === 0) this.#markEnding();
+    const changes = tx.changes();
+    const delayMs = this.#postponedMs;
+    const isPostponed = delayMs !== null;
+    if (isPostponed && result !== POSTPONED) this.#epoch.warnOfPostpone();
+    const mayConflict = !isPostponed && changes.compares.length > 0;
+    if (!mayConflict) this.#markEnding();
     this.#isCommitting = true;
     try {
-      if (delayMs === null && giveWay !== null && (await (this.#deferral = giveWay()).isOutdated)) {
-        this.#applyInterruptions();
-        return false;
+      if (!isPostponed && giveWay !== null) {
+        this.#deferral = giveWay();
+        if (await this.#deferral.isOutdated) {
+          this.#applyInterruptions();
+          return false;
+        }
       }
-      const ending = await (delayMs === null
-        ? this.#job.finish(tx, changes, result)
-        : this.#job.postpone(delayMs));
-      if (ending === "committed") this.#outcome = delayMs === null ? "done" : "postponed";
+      const ending = await (isPostponed ? this.#job.postpone(delayMs) : this.#job.finish(tx, changes, result));
+      if (ending === "committed") this.#outcome = isPostponed ? "postponed" : "done";
       if (ending === "conflict") this.#applyInterruptions();
       return ending !== "conflict";
     } catch (error) {
@@ -257,7 +264,8 @@ export class JobRun implements Controls {
 
   /** Applies the interruptions that were deferred during a commit that has failed. */
   #applyInterruptions(): void {
-    [this.#isCommitting, this.#deferral] = [false, null];
+    this.#isCommitting = false;
+    this.#deferral = null;
     if (this.#isEntryGone) this.entryGone();
     if (this.#cutShortBy !== null) this.cutShort(this.#cutShortBy.reason, this.#cutShortBy);
   }
