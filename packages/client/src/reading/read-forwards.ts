@@ -74,25 +74,39 @@ export class ForwardReader {
   async #locate(): Promise<View> {
     const source = this.#source;
     if (source.plan.follow && this.#lastChunkSeq < 0) await this.#awaitStream();
-    let { at } = this.#resumeAt;
-    const { by } = this.#resumeAt;
-    if (by === "last") at = Math.max(0, (await source.fetchView(null)).stream.next - at);
-    const view = await source.fetchView({ by: by === "timestampMs" ? "time" : "seq", at });
-    const { first } = view.stream;
-    if (by === "seq") source.checkNotTrimmed(at, first, this.#endSeq);
-    this.#nextRecordSeq = Math.max(first, by === "timestampMs" ? view.chunk : at);
+    const { by, at } = this.#resumeAt;
+    switch (by) {
+      case "first":
+        return this.#startAt(at, await source.fetchView({ by: "seq", at }));
+      case "seq": {
+        const view = await source.fetchView({ by: "seq", at });
+        source.checkNotTrimmed(at, view.stream.first, this.#endSeq);
+        return this.#startAt(at, view);
+      }
+      case "timestampMs": {
+        const view = await source.fetchView({ by: "time", at });
+        return this.#startAt(view.chunk, view);
+      }
+      case "last": {
+        const seq = Math.max(0, (await source.fetchView(null)).stream.next - at);
+        const view = await source.fetchView({ by: "seq", at: seq });
+        // Turn `{ last: n }` into a fixed position, so that a retry after an outage does not start from a newer tail.
+        this.#resumeAt = { by: seq > view.stream.first ? "seq" : "first", at: seq };
+        return this.#startAt(seq, view);
+      }
+    }
+  }
+
+  #startAt(seq: number, view: View): View {
+    this.#nextRecordSeq = Math.max(view.stream.first, seq);
     this.#nextChunkSeq = view.chunk;
-    // Turn `{ last: n }` into a fixed position, so that a retry after an outage does not start from a newer tail.
-    if (by === "last") this.#resumeAt = { by: at > first ? "seq" : "first", at };
     return view;
   }
 
   async #awaitStream(): Promise<void> {
-    for (
-      let reply = await this.#source.peek(null);
-      reply.stream === null;
-      reply = await this.#source.peek(null)
-    ) {
+    for (;;) {
+      const reply = await this.#source.peek(null);
+      if (reply.stream !== null) return;
       // The stream does not exist yet, so all its records will be new.
       if (this.#resumeAt.by === "last") this.#resumeAt = { by: "first", at: 0 };
       const watch = new ChunkWatch(this.#source, reply.revision + 1);
@@ -109,8 +123,8 @@ export class ForwardReader {
       if (page.length > 0) yield page;
       if (!isContiguous) return;
     }
-    if (this.#source.plan.follow && this.#nextChunkSeq === view.stream.next && !this.#isAtEnd)
-      yield* this.#follow(view);
+    const isAtTail = this.#nextChunkSeq === view.stream.next;
+    if (this.#source.plan.follow && isAtTail && !this.#isAtEnd) yield* this.#follow(view);
   }
 
   async *#follow({ revision, stream }: View): Pages {
@@ -182,6 +196,9 @@ export class ForwardReader {
 
 function decodeOnce(kv: KeyValue): readonly StreamRecord[] {
   let records = decodedChunks.get(kv);
-  if (records === undefined) decodedChunks.set(kv, (records = recordsOf(seqOf(kv), kv.value)));
+  if (records === undefined) {
+    records = recordsOf(seqOf(kv), kv.value);
+    decodedChunks.set(kv, records);
+  }
   return records;
 }

@@ -103,12 +103,9 @@ class Bounds {
     let count = 0;
     for (const { body, timestampMs } of page) {
       const isPastEndTime = isBackwards ? timestampMs <= endMs : timestampMs >= endMs;
-      if (
-        isPastEndTime ||
-        this.#records === limit ||
-        (this.#records > 0 && this.#bytes + body.length > maxBytes)
-      )
-        break;
+      // The first record is returned even if it exceeds `maxBytes`.
+      const exceedsBytes = this.#records > 0 && this.#bytes + body.length > maxBytes;
+      if (isPastEndTime || exceedsBytes || this.#records === limit) break;
       this.#records += 1;
       this.#bytes += body.length;
       count += 1;

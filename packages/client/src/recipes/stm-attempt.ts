@@ -54,6 +54,8 @@ export type StmBody<Result> = (tx: Stm) => Promise<Result> | Result;
 /** An internal body, which may use all of `Attempt` and not only `Stm`. */
 export type AttemptBody<Result> = (tx: Attempt) => Promise<Result> | Result;
 
+type Snapshot = Promise<{ readonly revision: number }>;
+
 /** The number of times that a read may be retried at a newer revision because its revision was compacted. */
 const SNAPSHOT_ADVANCES_MAX = 3;
 
@@ -70,7 +72,7 @@ export class Attempt implements Stm {
    * The snapshot is the revision at which all keys are read, and the first read sets it. If that revision is compacted,
    * the snapshot advances to the current revision, provided that every key read so far is unchanged.
    */
-  #snapshot: Promise<{ readonly revision: number }> | null = null;
+  #snapshot: Snapshot | null = null;
   /**
    * The entries that were read, by key name. Null means that the key did not exist.
    * Keys are copied to strings, because the caller may reuse a key's array.
@@ -228,11 +230,9 @@ export class Attempt implements Stm {
   }
 
   /** Reads at the snapshot's revision. After a compaction the snapshot advances, so that a slow body can finish. */
-  async #readAtSnapshot(
-    name: string,
-    from: Promise<{ readonly revision: number }>,
-  ): Promise<KeyValue | null> {
-    for (let snapshot = from, advances = 0; ; snapshot = this.#snapshot ?? from, advances += 1) {
+  async #readAtSnapshot(name: string, from: Snapshot): Promise<KeyValue | null> {
+    for (let advances = 0; ; advances += 1) {
+      const snapshot: Snapshot = this.#snapshot ?? from;
       const { revision } = await snapshot;
       try {
         const kv = await this.#client.get(keyOf(name), { ...this.#options(), revision });

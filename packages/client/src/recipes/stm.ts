@@ -135,15 +135,19 @@ class RetryLoop {
           this.#inviteBehind(attempt);
           return outcome.result;
         }
-        this.#runMs = Math.max(1, performance.now() - startedMs - (this.#deferredMs ?? 0));
-        if (this.#conflicts === 0 && this.#isTimedFromConflict)
-          this.#deadlineMs = performance.now() + this.#timeoutMs;
-        this.#conflicts += 1;
+        this.#noteConflict(startedMs);
         await this.#awaitNextRun(attempt.keys(prefix));
       }
     } finally {
       this.#releaseTurn();
     }
+  }
+
+  #noteConflict(runStartedMs: number): void {
+    this.#runMs = Math.max(1, performance.now() - runStartedMs - (this.#deferredMs ?? 0));
+    if (this.#conflicts === 0 && this.#isTimedFromConflict)
+      this.#deadlineMs = performance.now() + this.#timeoutMs;
+    this.#conflicts += 1;
   }
 
   get #leftMs(): number {
@@ -181,18 +185,8 @@ class RetryLoop {
   /** Resolves with false if nothing was written. Commit errors, especially OUTCOME_UNKNOWN, propagate unchanged. */
   async #commit(attempt: Attempt, result: unknown): Promise<boolean> {
     const { prefix, requestTimeoutMs, turns } = this.#context;
-    const turn = this.#turn;
-    if (turn !== null) turns.noteReads(prefix, attempt.reads);
-    // A waiting transaction may be invited to run before its turn, in the hope that it writes nothing. If the run does
-    // update a key that the transaction is still waiting for, it gives way. Committing it would cause a conflict for
-    // the transaction whose turn it is.
-    const isOutOfTurn =
-      turn !== null &&
-      turn.blockedIn > 0 &&
-      !attempt.updatedKeys(prefix).every((name) => turns.isInFront(turn, name));
-    // A first run has no turn. It gives way to an urgent transaction, provided that it has enough time left to wait.
-    const mayGiveWay = this.#conflicts === 0 && attempt.reads.size > 0 && this.#leftMs > this.#timeoutMs / 2;
-    const givesWay = isOutOfTurn || (mayGiveWay && turns.isClaimed(attempt.keys(prefix)));
+    if (this.#turn !== null) turns.noteReads(prefix, attempt.reads);
+    const givesWay = this.#isOutOfTurn(attempt) || this.#wouldOvertakeUrgent(attempt);
     if (this.#customCommit !== undefined)
       return this.#customCommit(attempt, result, givesWay ? () => this.#defer(attempt) : null);
     if (givesWay) return false;
@@ -200,10 +194,30 @@ class RetryLoop {
     return attempt.commit(this.#requestOptions(Math.min(overdueMs, requestTimeoutMs)));
   }
 
+  /**
+   * A waiting transaction may be invited to run before its turn, in the hope that it writes nothing. If the run does
+   * update a key that it is still waiting for, a commit would cause a conflict for the transaction whose turn it is.
+   */
+  #isOutOfTurn(attempt: Attempt): boolean {
+    const { prefix, turns } = this.#context;
+    const turn = this.#turn;
+    if (turn === null || turn.blockedIn === 0) return false;
+    return attempt.updatedKeys(prefix).some((name) => !turns.isInFront(turn, name));
+  }
+
+  /** A first run has no turn. It gives way to an urgent transaction, provided that it has enough time left to wait. */
+  #wouldOvertakeUrgent(attempt: Attempt): boolean {
+    const { prefix, turns } = this.#context;
+    const mayGiveWay = this.#conflicts === 0 && attempt.reads.size > 0 && this.#leftMs > this.#timeoutMs / 2;
+    return mayGiveWay && turns.isClaimed(attempt.keys(prefix));
+  }
+
   /** Queues a finished run for its turn instead of discarding it. `end` stops the wait early. */
   #defer(attempt: Attempt): Deferral {
     const { prefix, turns } = this.#context;
-    const [turn, sinceMs] = [(this.#turn ??= turns.join(attempt.keys(prefix))), performance.now()];
+    this.#turn ??= turns.join(attempt.keys(prefix));
+    const turn = this.#turn;
+    const sinceMs = performance.now();
     turn.isInvited = false;
     const isOutdated = this.#awaitTurn(turn).then(() => {
       this.#deferredMs = performance.now() - sinceMs;

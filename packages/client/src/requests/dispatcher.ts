@@ -139,16 +139,14 @@ export class Dispatcher implements SessionTransport {
       const request = inFlightOn(connection).get(reply.requestId);
       if (request === undefined) continue; // the request has already timed out or been aborted
       if (isRefusal(reply)) {
-        connection.inFlight.delete(request.id);
-        request.connection = null;
+        removeInFlight(connection, request);
         this.#refused(request, reply, connection);
         continue;
       }
       // `whoami` has found the connection without a user, as after a login that failed during an election. Other
       // requests trigger a new login by being refused, but `whoami` is never refused, so the login is repeated here.
       if (reply.op === Op.login && reply.enabled && reply.user === null && this.#logins !== null) {
-        connection.inFlight.delete(request.id);
-        request.connection = null;
+        removeInFlight(connection, request);
         request.refusals += 1;
         void this.#logins.logIn(connection).then((failure) => this.#afterLogin(request, failure));
         continue;
@@ -185,8 +183,7 @@ export class Dispatcher implements SessionTransport {
   superseded(connection: Connection): void {
     for (const request of inFlightOn(connection).values()) {
       if (!request.isRepeatable) continue;
-      connection.inFlight.delete(request.id);
-      request.connection = null;
+      removeInFlight(connection, request);
       // A read gets a new id, because the retry may go to the same node, which would then answer it twice. With the old
       // id, a resent watch could accept the reply to its first attempt, assume the wrong start revision, and miss
       // events (F6).
@@ -243,11 +240,14 @@ export class Dispatcher implements SessionTransport {
   #refused(request: PendingRequest, reply: ErrorReply, connection: Connection): void {
     const { call, session, chain, hasLostReply, refusals } = request;
     if (reply.code === "SESSION_EXPIRED" && session !== null) this.#sessions.lost(session);
-    const inSession = session !== null;
-    const isWrite = call.isWrite && !call.isIdempotent;
-    const mayBeStale = call.route === "serializable";
-    const state = { isWrite, inSession, inChain: chain !== null, hasLostReply, refusals, mayBeStale };
-    const decision = afterRefusal(reply, state);
+    const decision = afterRefusal(reply, {
+      isWrite: call.isWrite && !call.isIdempotent,
+      inSession: session !== null,
+      inChain: chain !== null,
+      hasLostReply,
+      refusals,
+      mayBeStale: call.route === "serializable",
+    });
     request.refusals += 1;
     if (reply.code !== "OUTCOME_UNKNOWN") request.refusal = { reply, address: connection.address };
     if (reply.code === "UNAUTHENTICATED" && this.#logins !== null) {
@@ -273,17 +273,21 @@ export class Dispatcher implements SessionTransport {
         this.#awaitPredecessor(request);
         break;
       case "later":
-        // Remember that the write may have been applied, so that a later timeout is reported as OUTCOME_UNKNOWN (C1).
-        request.hasLostReply ||= call.isWrite && reply.code === "OUTCOME_UNKNOWN";
-        // A write that had no effect leaves its session while it waits. If the session was full, others can now be
-        // sent.
-        if (isWrite && chain === null && !request.hasLostReply && leaveSession(request))
-          this.#queue.schedule();
-        // A retry that is under way at the deadline would turn a plain refusal into an unknown outcome (C1).
-        if (reply.code === "NO_SPACE" && request.isNearDeadline(performance.now() + decision.delayMs)) break;
-        this.#delays.add(new Delay(request), decision.delayMs);
+        this.#retryLater(request, reply, decision.delayMs);
         break;
     }
+  }
+
+  #retryLater(request: PendingRequest, reply: ErrorReply, delayMs: number): void {
+    const { call, chain } = request;
+    // Remember that the write may have been applied, so that a later timeout is reported as OUTCOME_UNKNOWN (C1).
+    if (call.isWrite && reply.code === "OUTCOME_UNKNOWN") request.hasLostReply = true;
+    // A write that had no effect leaves its session while it waits. If the session was full, others can now be sent.
+    const hadNoEffect = call.isWrite && !call.isIdempotent && !request.hasLostReply;
+    if (hadNoEffect && chain === null && leaveSession(request)) this.#queue.schedule();
+    // A retry that is under way at the deadline would turn a plain refusal into an unknown outcome (C1).
+    if (reply.code === "NO_SPACE" && request.isNearDeadline(performance.now() + delayMs)) return;
+    this.#delays.add(new Delay(request), delayMs);
   }
 
   /**
@@ -359,14 +363,24 @@ export class Dispatcher implements SessionTransport {
     const cause = failure === null || failure instanceof RaftKvError ? failure : closedError();
     for (const batch of chain.ended(request, cause)) batch.session?.remove(batch);
     request.waiter = null;
-    // All batches that were waiting behind this one are requeued together, in order.
-    for (let next = waiter; next !== null;) {
-      const nextWaiter: PendingRequest | null = next.waiter;
-      next.waiter = null;
-      this.#queue.add(next);
-      next = nextWaiter;
+    this.#requeueWaiters(waiter);
+  }
+
+  /** Requeues a batch and all batches that wait behind it, in order. */
+  #requeueWaiters(first: PendingRequest | null): void {
+    let batch = first;
+    while (batch !== null) {
+      const next: PendingRequest | null = batch.waiter;
+      batch.waiter = null;
+      this.#queue.add(batch);
+      batch = next;
     }
   }
+}
+
+function removeInFlight(connection: Connection, request: PendingRequest): void {
+  connection.inFlight.delete(request.id);
+  request.connection = null;
 }
 
 /** Only the dispatcher sends requests on a connection, so they are all its own. */

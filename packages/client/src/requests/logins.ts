@@ -81,12 +81,7 @@ export class Logins {
     const login = this.#prove(connection, isRenewal)
       .then(
         () => (this.failure = null),
-        async (error: RaftKvError) => {
-          if (!error.retryable) this.failure = error;
-          if (this.#keepsCertificateUser(connection) && (await this.#mayBeAnotherUser(connection)))
-            connection.fail(new RaftKvError("UNAVAILABLE", `the login failed: ${error.message}`));
-          return error.retryable ? null : error;
-        },
+        (error: RaftKvError) => this.#loginFailed(connection, error),
       )
       .finally(() => {
         this.#cancelTimer(deadlineTimer);
@@ -99,6 +94,14 @@ export class Logins {
   close(): void {
     this.#closed = true;
     for (const timer of this.#timers) this.#cancelTimer(timer);
+  }
+
+  /** Resolves with the error if it is permanent. A connection that may now act as another user is closed (A5). */
+  async #loginFailed(connection: Connection, error: RaftKvError): Promise<RaftKvError | null> {
+    if (!error.retryable) this.failure = error;
+    if (this.#keepsCertificateUser(connection) && (await this.#mayBeAnotherUser(connection)))
+      connection.fail(new RaftKvError("UNAVAILABLE", `the login failed: ${error.message}`));
+    return error.retryable ? null : error;
   }
 
   /** Returns whether the node would run requests as the certificate's user after a failed login. */
@@ -121,23 +124,32 @@ export class Logins {
     const ticket = this.#ticket;
     // A rejected ticket is kept until a password login replaces it, because the node may just be lagging.
     if (ticket !== null && (await this.#isAccepted(connection, { kind: "ticket", ticket }))) return;
-    const logInWith = (password: Uint8Array): Promise<LoginReply> =>
-      this.#sendProof(connection, { kind: "password", name: this.#credentials.user, password });
-    const passwordLogin = this.#credentials.password().then(logInWith, async (error: unknown) => {
-      // The password is unavailable. Without any login, the node would keep the certificate's user, who may be a
-      // different one. A login with an empty password fails, and makes the node drop that user (A5).
-      if (this.#owner.hasTls === true && !this.#disowned.has(connection))
-        await logInWith(new Uint8Array()).catch(({ code }: RaftKvError) => {
-          if (code === "LOGIN_FAILED") this.#disowned.add(connection);
-        });
-      throw error;
-    });
+    const passwordLogin = this.#credentials.password().then(
+      (password) => this.#sendPassword(connection, password),
+      (error: unknown) => this.#failWithoutPassword(connection, error),
+    );
     this.#passwordLogin = passwordLogin;
     try {
       await passwordLogin;
     } finally {
       if (this.#passwordLogin === passwordLogin) this.#passwordLogin = null;
     }
+  }
+
+  #sendPassword(connection: Connection, password: Uint8Array): Promise<LoginReply> {
+    return this.#sendProof(connection, { kind: "password", name: this.#credentials.user, password });
+  }
+
+  /**
+   * Throws `error`, the reason why the password is unavailable. Without any login, the node would keep the user of the
+   * certificate, who may be a different one. A login with an empty password fails, and makes it drop that user (A5).
+   */
+  async #failWithoutPassword(connection: Connection, error: unknown): Promise<never> {
+    if (this.#owner.hasTls === true && !this.#disowned.has(connection))
+      await this.#sendPassword(connection, new Uint8Array()).catch(({ code }: RaftKvError) => {
+        if (code === "LOGIN_FAILED") this.#disowned.add(connection);
+      });
+    throw error;
   }
 
   async #isAccepted(connection: Connection, proof: LoginProof): Promise<boolean> {
@@ -163,10 +175,13 @@ export class Logins {
           this.#storeTicket(reply.ticket, reply.ttlMs);
         return reply;
       }
-      if (!isRefusal(reply))
+      if (!isRefusal(reply)) {
+        // The next try finds the connection ended, and throws.
         connection.fail(new ProtocolError(`a login was answered as operation ${reply.op}`));
-      else if (reply.code !== "OVERLOADED") throw refusalError(reply, connection.address);
-      else await this.#pause(wantedWaitMs(reply) ?? backoffMs(tries, RETRY_MS));
+        continue;
+      }
+      if (reply.code !== "OVERLOADED") throw refusalError(reply, connection.address);
+      await this.#pause(wantedWaitMs(reply) ?? backoffMs(tries, RETRY_MS));
     }
   }
 

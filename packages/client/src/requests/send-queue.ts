@@ -66,6 +66,11 @@ export class SendQueue {
     return this.#lastReadId;
   }
 
+  #nextWrite(): number {
+    this.#lastWriteId += 2;
+    return this.#lastWriteId;
+  }
+
   /** Returns whether a write has yet to join a session. A `chain` links the batches that must be applied in order. */
   wantsSession({ call, session, chain }: PendingRequest): boolean {
     if (!call.isWrite || call.isIdempotent || call.isOutsideSessions === true || session !== null)
@@ -125,8 +130,7 @@ export class SendQueue {
       return true;
     }
     if (!this.wantsSession(request)) {
-      this.#lastWriteId += 2;
-      request.id = this.#lastWriteId;
+      request.id = this.#nextWrite();
       return true;
     }
     const session = this.#sessions.currentAt(now);
@@ -136,8 +140,7 @@ export class SendQueue {
       return false;
     }
     if (request.chain !== null && !this.#isInOrder(request, session)) return false;
-    this.#lastWriteId += 2;
-    request.id = this.#lastWriteId;
+    request.id = this.#nextWrite();
     session.add(request);
     return true;
   }
@@ -175,17 +178,13 @@ export class SendQueue {
 const VERSION_OF_PAST_EXPIRY = 5;
 const VERSION_OF_REVERT = 6;
 
-/**
- * A node would disconnect on a request of a newer protocol version, or ignore its new fields.
- *
- * `isOfVersionN` marks a call that needs at least version N, and every call of version 6 has `isOfVersion5` too. The
- * constants stand for 6, 5, 4 and 3, in the order of their use below.
- */
+/** A node would disconnect on a request of a newer protocol version, or ignore its new fields. */
 function isTooOld({ welcome }: Connection, call: PendingRequest["call"]): boolean {
   if (welcome === null || welcome.version >= VERSION_OF_REVERT) return false;
-  if (welcome.version >= VERSION_OF_PAST_EXPIRY) return call.isOfVersion6 === true;
-  if (welcome.version >= VERSION_OF_KEY_TTL || call.isOfVersion5 === true) return call.isOfVersion5 === true;
-  return call.isOfVersion4 === true || (call.isOfVersion3 === true && welcome.version < VERSION_OF_STREAMS);
+  if (call.isOfVersion6 === true) return true;
+  if (call.isOfVersion5 === true) return welcome.version < VERSION_OF_PAST_EXPIRY;
+  if (call.isOfVersion4 === true) return welcome.version < VERSION_OF_KEY_TTL;
+  return welcome.version < VERSION_OF_STREAMS && call.isOfVersion3 === true;
 }
 
 function rangeReadsInFlight({ inFlight }: Connection): number {

@@ -89,8 +89,8 @@ export class StreamWriter {
   readonly #unsent = new Unsent<Ticket>();
   /** The sent batches whose outcomes have not been reported yet, in order. */
   readonly #sentBatches: SentBatch[] = [];
-  /** The pending flushes. Each resolves once `taken` appends have been reported. */
-  readonly #flushes: { readonly taken: number; readonly resolve: () => void }[] = [];
+  /** The pending flushes. Each resolves once `appends` appends have been reported. */
+  readonly #flushes: { readonly appends: number; readonly resolve: () => void }[] = [];
   /** The stream and the conditions of the next batch. `matchSeq` advances with every batch that is sent. */
   #target: AppendTarget;
   #appendCount = 0;
@@ -210,8 +210,8 @@ export class StreamWriter {
 
   #send(): void {
     while (this.#failure === null && this.#sentBatches.length < this.pipelineSize) {
-      const batch =
-        this.#isDue || this.#unsent.fills(this.#batchMax) ? this.#unsent.cut(this.#batchMax) : null;
+      if (!this.#isDue && !this.#unsent.fills(this.#batchMax)) break;
+      const batch = this.#unsent.cut(this.#batchMax);
       if (batch === null) break;
       this.#submit(batch);
     }
@@ -243,25 +243,28 @@ export class StreamWriter {
     for (const { ticket } of members) ticket.accept?.();
   }
 
-  /** Reports the outcomes of all answered batches at the front of the pipeline, in order (C3). */
-  #answered(answeredBatch: SentBatch, outcome: AppendResult | RaftKvError): void {
-    answeredBatch.outcome = outcome;
-    for (
-      let batch = this.#sentBatches[0];
-      batch !== undefined && batch.outcome !== null;
-      batch = this.#sentBatches[0]
-    ) {
-      this.#sentBatches.shift();
-      if (batch.outcome instanceof RaftKvError)
-        for (const { ticket } of batch.members) this.#report(ticket, null, batch.outcome);
-      else this.#reportAppended(batch, batch.outcome);
-    }
+  #answered(batch: SentBatch, outcome: AppendResult | RaftKvError): void {
+    batch.outcome = outcome;
+    this.#reportAnsweredBatches();
     if (this.#failure !== null && this.#sentBatches.length === 0) {
       const error = brokenError(this.#failure);
       for (const ticket of this.#unsent.drain()) this.#report(ticket, null, error);
     }
     this.#send();
-    while ((this.#flushes[0]?.taken ?? Infinity) <= this.#reportedCount) this.#flushes.shift()?.resolve();
+    while (this.#flushes[0] !== undefined && this.#flushes[0].appends <= this.#reportedCount)
+      this.#flushes.shift()?.resolve();
+  }
+
+  /** Stops at the first batch that is still in flight, so that outcomes are reported in order (C3). */
+  #reportAnsweredBatches(): void {
+    for (;;) {
+      const batch = this.#sentBatches[0];
+      if (batch === undefined || batch.outcome === null) return;
+      this.#sentBatches.shift();
+      if (batch.outcome instanceof RaftKvError)
+        for (const { ticket } of batch.members) this.#report(ticket, null, batch.outcome);
+      else this.#reportAppended(batch, batch.outcome);
+    }
   }
 
   #reportAppended({ call, members }: SentBatch, result: AppendResult): void {
@@ -283,7 +286,7 @@ export class StreamWriter {
   #settled(): Promise<void> {
     if (this.#reportedCount === this.#appendCount) return ACCEPTED;
     this.#sendAll();
-    return new Promise((resolve) => this.#flushes.push({ taken: this.#appendCount, resolve }));
+    return new Promise((resolve) => this.#flushes.push({ appends: this.#appendCount, resolve }));
   }
 }
 

@@ -90,28 +90,17 @@ export class ConnectionPool {
   }
 
   /**
-   * Dials the connections that are missing. Without a usable leader, endpoints are dialed one after another. Each
-   * attempt gets a head start of `headStartMs` unless it fails sooner, so a silent endpoint does not cost a full
-   * timeout.
+   * Dials the connections that are missing, and drops the spare ones.
    * @param hint the last known leader.
    * @param leader the open connection to that leader, or null.
    */
   seek(hint: LeaderHint | null, leader: Connection | null): void {
     if (this.#closed) return;
     const now = performance.now();
-    if (leader !== null && leader.mayAsk) {
-      const standby = this.#standby(leader);
-      this.#dropSpare(leader, standby, leader.isRelayed ? hint : null);
-      if (this.home !== null && this.#mayDial(this.home, now)) this.#dial(this.home);
-      else if (standby === null) this.#dialStandby(leader, now);
-    } else if (now >= this.#nextDialAt) {
-      const address = this.#nextToDial(leader === null ? hint : null, now);
-      if (address !== null) {
-        this.#nextDialAt = now + this.#settings.headStartMs;
-        this.#dial(address);
-      }
-    }
-    this.#setTimer(leader, this.#seekRelay(hint, leader, now));
+    if (leader !== null && leader.mayAsk) this.#keepHomeAndStandby(hint, leader, now);
+    else this.#dialNextEndpoint(leader === null ? hint : null, now);
+    const nextRelayAt = this.#seekRelay(hint, leader, now);
+    this.#setTimer(leader, nextRelayAt);
   }
 
   /** Dials all endpoints at once to learn their clusters. None is dropped before it has answered. */
@@ -153,6 +142,25 @@ export class ConnectionPool {
     await Promise.all(connections.map((connection) => connection.close()));
   }
 
+  #keepHomeAndStandby(hint: LeaderHint | null, leader: Connection, now: number): void {
+    const standby = this.#standby(leader);
+    this.#dropSpare(leader, standby, leader.isRelayed ? hint : null);
+    if (this.home !== null && this.#mayDial(this.home, now)) this.#dial(this.home);
+    else if (standby === null) this.#dialStandby(leader, now);
+  }
+
+  /**
+   * Without a usable leader, endpoints are dialed one after another. Each attempt gets a head start of `headStartMs`
+   * unless it fails sooner, so a silent endpoint does not cost a full timeout.
+   */
+  #dialNextEndpoint(unconnectedLeader: LeaderHint | null, now: number): void {
+    if (now < this.#nextDialAt) return;
+    const address = this.#nextToDial(unconnectedLeader, now);
+    if (address === null) return;
+    this.#nextDialAt = now + this.#settings.headStartMs;
+    this.#dial(address);
+  }
+
   /**
    * Picks the next address to dial. The leader's address comes first if it may be dialed now. After that comes the
    * endpoint with the fewest failures.
@@ -166,7 +174,8 @@ export class ConnectionPool {
   /** Starts the dial that relaying needs, if it is due. Returns the time at which the next one is due. */
   #seekRelay(hint: LeaderHint | null, leader: Connection | null, now: number): number {
     const nextDial = this.relays.next(hint, leader, this.all);
-    if (nextDial === null || nextDial.at > now) return nextDial?.at ?? Number.POSITIVE_INFINITY;
+    if (nextDial === null) return Number.POSITIVE_INFINITY;
+    if (nextDial.at > now) return nextDial.at;
     this.relays.dialed(nextDial, now);
     this.#dial(nextDial.address, nextDial.isRelayed);
     return Number.POSITIVE_INFINITY;
@@ -216,8 +225,9 @@ export class ConnectionPool {
   #dropSpare(leader: Connection, standby: Connection | null, relayedLeader: LeaderHint | null): void {
     for (const connection of this.#connections.values()) {
       if (connection === leader || connection === standby || connection.isDirectTo(this.home)) continue;
-      if (relayedLeader !== null && !connection.isOpen && connection.isDirectTo(relayedLeader.address))
-        continue;
+      const mayReplaceRelay =
+        relayedLeader !== null && !connection.isOpen && connection.isDirectTo(relayedLeader.address);
+      if (mayReplaceRelay) continue;
       if (connection.inFlight.size > 0 || this.#pendingHandshakes.has(connection)) continue;
       this.#remove(connection);
       this.#owner.left(connection);
@@ -236,18 +246,10 @@ export class ConnectionPool {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
     const now = performance.now();
-    let wakeAt = Number.POSITIVE_INFINITY;
-    if (leader === null || !leader.mayAsk) {
-      wakeAt = Math.max(this.#nextDialAt, this.endpoints.nextRetryAt(this.#hasConnection));
-    } else if (this.home !== null && !this.#hasConnection(this.home)) {
-      wakeAt = this.endpoints.get(this.home).retryAt;
-    } else if (this.#standby(leader) === null) {
-      wakeAt = this.endpoints.nextRetryAt(this.#standbyExclusion(leader));
-    }
+    let wakeAt = Math.min(this.#nextDirectDialAt(leader), relayAt);
     for (const connection of this.#connections.values()) {
       if (!connection.mayAsk) wakeAt = Math.min(wakeAt, connection.askAgainAt);
     }
-    wakeAt = Math.min(wakeAt, relayAt);
     if (wakeAt === Number.POSITIVE_INFINITY) return;
     this.#timer = setTimeout(
       () => {
@@ -257,6 +259,15 @@ export class ConnectionPool {
       },
       Math.max(1, Math.ceil(wakeAt - now)),
     );
+  }
+
+  /** Returns the time at which `seek` can dial the next missing connection, or infinity if none is missing. */
+  #nextDirectDialAt(leader: Connection | null): number {
+    if (leader === null || !leader.mayAsk)
+      return Math.max(this.#nextDialAt, this.endpoints.nextRetryAt(this.#hasConnection));
+    if (this.home !== null && !this.#hasConnection(this.home)) return this.endpoints.get(this.home).retryAt;
+    if (this.#standby(leader) === null) return this.endpoints.nextRetryAt(this.#standbyExclusion(leader));
+    return Number.POSITIVE_INFINITY;
   }
 
   /**

@@ -29,6 +29,7 @@ import type {
   TopologyListener,
 } from "./connection-listeners.js";
 import { closeErrorOf, dialErrorOf, refusedUpgrade, unfitRuntime } from "./dial-errors.js";
+import { FrameBuilder } from "./frame-builder.js";
 import type { Settings } from "../options/options.js";
 import { SilenceDetector } from "./silence-detector.js";
 import { WebSocket, closeSocket, openSocket } from "./web-socket.js";
@@ -76,13 +77,7 @@ export class Connection {
   #stream: Socket | null = null;
   #ended = false;
   #congested = false;
-  /** The requests of the frame that is being built. */
-  #frame: WireRequest[] = [];
-  /** The session of `#frame`, or null for none. It is undefined while no request in the frame has determined it. */
-  #frameSession: FrameSession | null | undefined;
-  /** What `#frame` counts against the node's limit `frameRequests`. */
-  #frameWeight = 0;
-  #frameBytes = 0;
+  readonly #frame = new FrameBuilder();
   #lastError: Error | null = null;
   #handshakeTimer: Timer | null;
   #silence: SilenceDetector | null = null;
@@ -106,49 +101,7 @@ export class Connection {
     this.#handshakeTimer = setTimeout(() => {
       this.fail(new RaftKvError("UNAVAILABLE", `no welcome within ${settings.connectTimeoutMs} ms`));
     }, settings.connectTimeoutMs);
-    this.#socket.on("upgrade", (response) => {
-      this.#stream = response.socket ?? null;
-    });
-    this.#socket.on("open", () => {
-      if (this.#stream === null) {
-        this.fail(unfitRuntime());
-        return;
-      }
-      const ticket = requester.ticket();
-      this.#socket.send(
-        encodeHello({
-          versionMin: PROTOCOL_VERSION_MIN,
-          versionMax: PROTOCOL_VERSION_MAX,
-          clusterId,
-          clientName: settings.clientName,
-          ...(ticket === null ? {} : { ticket }),
-        }),
-      );
-    });
-    this.#socket.on("message", (data, isBinary) => this.#received(data, isBinary));
-    this.#socket.on("ping", (data) => {
-      // A node that keeps pinging without reading the pongs must not exhaust this process's memory (C7).
-      if (this.#socket.bufferedAmount < settings.maxBufferedBytes) this.#socket.pong(data);
-    });
-    this.#socket.on("pong", () => {
-      this.#silence?.heard(performance.now());
-    });
-    this.#socket.on("unexpected-response", (request, response) => {
-      request.destroy();
-      this.fail(refusedUpgrade(response, isRelayed));
-    });
-    // This listener is never removed, because an unhandled "error" event would crash the process.
-    this.#socket.on("error", (error) => {
-      this.#lastError = error;
-    });
-    this.#socket.on("close", (code, reason) => {
-      const error = this.#lastError;
-      this.fail(
-        error === null
-          ? closeErrorOf(code, reason.toString("utf8"))
-          : dialErrorOf(error, settings.secureDial !== null),
-      );
-    });
+    this.#listen(clusterId);
   }
 
   get isOpen(): boolean {
@@ -182,38 +135,22 @@ export class Connection {
    */
   send(request: Outgoing, now: number): void {
     if (this.welcome === null || this.#ended) return;
-    const { frameBytes, frameRequests } = this.welcome.limits;
     const wire = request.toWire(now);
     const bytes = requestBytes(wire);
     const weight = requestWeight(wire);
-    const { call, session } = request;
-    // A frame has one session header. Plain reads fit in any frame, but a request with another session needs a new one.
-    const hasFixedSession = call.isWrite || call.isOutsideSessions === true || session !== null;
-    const frameSession = hasFixedSession ? session : undefined;
-    const isOtherSession =
-      frameSession !== undefined && this.#frameSession !== undefined && frameSession !== this.#frameSession;
-    if (isOtherSession || this.#frameWeight + weight > frameRequests || this.#frameBytes + bytes > frameBytes)
-      this.flush();
-    this.#frame.push(wire);
-    if (frameSession !== undefined) this.#frameSession = frameSession;
-    this.#frameWeight += weight;
-    this.#frameBytes += bytes;
+    if (!this.#frame.fits(request, weight, bytes, this.welcome.limits)) this.flush();
+    this.#frame.add(request, wire, weight, bytes);
     request.connection = this;
     this.inFlight.set(request.id, request);
     // Send a large frame at once. It may fill the socket, and the caller must see `congested` before it sends more.
-    if (this.#frameBytes >= this.#settings.maxBufferedBytes) this.flush();
+    if (this.#frame.bytes >= this.#settings.maxBufferedBytes) this.flush();
   }
 
   flush(): void {
-    const frame = this.#frame;
-    if (frame.length === 0) return;
-    const session = this.#frameSession ?? null;
-    const bytes = this.#frameBytes;
-    this.#frame = [];
-    this.#frameSession = undefined;
-    this.#frameWeight = 0;
-    this.#frameBytes = 0;
-    this.#sendFrame(frame, session, bytes);
+    const { requests, session, bytes } = this.#frame;
+    if (requests.length === 0) return;
+    this.#frame.clear();
+    this.#sendFrame(requests, session, bytes);
   }
 
   /** Closes the session without waiting for the reply, because the session would expire anyway. */
@@ -261,13 +198,61 @@ export class Connection {
     return closeSocket(this.#socket);
   }
 
+  #listen(clusterId: string | null): void {
+    const socket = this.#socket;
+    socket.on("upgrade", (response) => {
+      this.#stream = response.socket ?? null;
+    });
+    socket.on("open", () => {
+      if (this.#stream === null) this.fail(unfitRuntime());
+      else this.#sendHello(clusterId);
+    });
+    socket.on("message", (data, isBinary) => this.#received(data, isBinary));
+    socket.on("ping", (data) => {
+      // A node that keeps pinging without reading the pongs must not exhaust this process's memory (C7).
+      if (socket.bufferedAmount < this.#settings.maxBufferedBytes) socket.pong(data);
+    });
+    socket.on("pong", () => {
+      this.#silence?.heard(performance.now());
+    });
+    socket.on("unexpected-response", (request, response) => {
+      request.destroy();
+      this.fail(refusedUpgrade(response, this.isRelayed));
+    });
+    // This listener is never removed, because an unhandled "error" event would crash the process.
+    socket.on("error", (error) => {
+      this.#lastError = error;
+    });
+    socket.on("close", (code, reason) => {
+      if (this.#lastError === null) this.fail(closeErrorOf(code, reason.toString("utf8")));
+      else this.fail(dialErrorOf(this.#lastError, this.#settings.secureDial !== null));
+    });
+  }
+
+  #sendHello(clusterId: string | null): void {
+    const ticket = this.#requester.ticket();
+    this.#socket.send(
+      encodeHello({
+        versionMin: PROTOCOL_VERSION_MIN,
+        versionMax: PROTOCOL_VERSION_MAX,
+        clusterId,
+        clientName: this.#settings.clientName,
+        ...(ticket === null ? {} : { ticket }),
+      }),
+    );
+  }
+
   #end(): void {
     this.#ended = true;
     keepSocketsGoing();
-    if (this.#handshakeTimer !== null) clearTimeout(this.#handshakeTimer);
-    this.#handshakeTimer = null;
+    this.#stopHandshakeTimer();
     this.#silence?.stop();
     this.#pendingLogin?.resolve(null);
+  }
+
+  #stopHandshakeTimer(): void {
+    if (this.#handshakeTimer !== null) clearTimeout(this.#handshakeTimer);
+    this.#handshakeTimer = null;
   }
 
   #sendFrame(frame: readonly WireRequest[], session: FrameSession | null, expectedBytes = 0): void {
@@ -290,23 +275,26 @@ export class Connection {
   #received(data: RawData, isBinary: boolean): void {
     if (this.#ended) return;
     this.#silence?.heard(performance.now());
-    if (!isBinary || !Buffer.isBuffer(data)) {
+    if (!isBinary || !Buffer.isBuffer(data))
       this.fail(new ProtocolError("the node sent text, where only binary messages are spoken"));
-    } else if (this.welcome === null) {
-      const answer = this.#decode(decodeHelloAnswer, data);
-      if (answer === null) return;
-      if (!answer.accepted) this.fail(answer.error);
-      else if (answer.limits.frameBytes > this.#settings.maxFrameBytes)
-        this.fail(this.#framesTooLarge(answer));
-      else this.#welcomed(answer);
-    } else {
-      const frame = this.#decode(decodeNodeFrame, data);
-      if (frame === null) return;
-      if (this.#pendingLogin !== null && frame.kind === "replies") this.#settleLogin(frame.replies);
-      if (this.#deferredFrames === null) this.#handleFrame(frame);
-      else if (frame.kind === "leader" || frame.kind === "members")
-        this.#deferredFrames.set(frame.kind, frame);
-    }
+    else if (this.welcome === null) this.#receivedHelloAnswer(data);
+    else this.#receivedFrame(data);
+  }
+
+  #receivedHelloAnswer(data: Buffer): void {
+    const answer = this.#decode(decodeHelloAnswer, data);
+    if (answer === null) return;
+    if (!answer.accepted) this.fail(answer.error);
+    else if (answer.limits.frameBytes > this.#settings.maxFrameBytes) this.fail(this.#framesTooLarge(answer));
+    else this.#welcomed(answer);
+  }
+
+  #receivedFrame(data: Buffer): void {
+    const frame = this.#decode(decodeNodeFrame, data);
+    if (frame === null) return;
+    if (this.#pendingLogin !== null && frame.kind === "replies") this.#settleLogin(frame.replies);
+    if (this.#deferredFrames === null) this.#handleFrame(frame);
+    else if (frame.kind === "leader" || frame.kind === "members") this.#deferredFrames.set(frame.kind, frame);
   }
 
   #settleLogin(replies: readonly Reply[]): void {
@@ -367,8 +355,7 @@ export class Connection {
 
   #welcomed(welcome: Welcome): void {
     this.welcome = welcome;
-    if (this.#handshakeTimer !== null) clearTimeout(this.#handshakeTimer);
-    this.#handshakeTimer = null;
+    this.#stopHandshakeTimer();
     this.#silence = new SilenceDetector(this.#stream, this.#settings.silenceTimeoutMs, {
       ping: () => {
         if (this.#socket.readyState === WebSocket.OPEN) this.#socket.ping();
@@ -378,9 +365,9 @@ export class Connection {
       },
     });
     const { logIn } = this.#requester;
-    if (logIn === null || !this.supportsLogin || welcome.tookTicket === true)
-      this.#topology.opened(this, welcome);
-    else void this.#openAfterLogin(logIn(this), welcome);
+    const needsLogin = logIn !== null && this.supportsLogin && welcome.tookTicket !== true;
+    if (needsLogin) void this.#openAfterLogin(logIn(this), welcome);
+    else this.#topology.opened(this, welcome);
   }
 
   async #openAfterLogin(login: Promise<unknown>, welcome: Welcome): Promise<void> {

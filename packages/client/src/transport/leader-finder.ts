@@ -80,15 +80,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
    */
   lessBusy(leader: Connection | null, ranges: (connection: Connection) => number): Connection | null {
     if (leader === null || this.#pool.home !== null || leader !== this.#leaderConnection()) return leader;
-    const helper = this.#pool.firstOpen(
-      (connection) =>
-        connection !== leader &&
-        !connection.isSuperseded &&
-        !connection.isSlow &&
-        connection.mayAsk &&
-        connection.isWritable &&
-        !connection.congested,
-    );
+    const helper = this.#pool.firstOpen((connection) => connection !== leader && canHelp(connection));
     if (helper === null || ranges(helper) >= ranges(leader)) return leader;
     this.#watchHelper(helper);
     return helper;
@@ -111,13 +103,8 @@ export class LeaderFinder implements ConnectionPoolOwner {
 
   /** Returns the connection for a route, or null if no suitable node is available. */
   connectionFor(route: Route): Connection | null {
+    if (route === "serializable") return this.#anyConnection();
     const home = route === "write" ? null : this.#pool.openHome;
-    if (route === "serializable") {
-      const fallback =
-        this.#leaderConnection() ??
-        this.#pool.firstOpen((connection) => !connection.isSuperseded && connection.mayAsk);
-      return (home !== null && home.mayAsk ? home : fallback) ?? this.#pool.firstOpen(() => true);
-    }
     // If the caller gave only one endpoint (`home`), read from that node. Use the leader instead while that node cannot
     // serve, for example just after it has started.
     const leader = this.#leaderConnection();
@@ -125,10 +112,16 @@ export class LeaderFinder implements ConnectionPoolOwner {
     if (leader !== null) return leader.mayAsk ? leader : null;
     if (this.#leader !== null && this.#pool.isConnecting(this.#leader)) return null;
     // No reachable leader is known. Any other node will reply with a leader hint, at the cost of one round trip.
-    const upToDateNode = this.#pool.firstOpen((connection) => connection.mayAsk && !connection.isSuperseded);
-    return (
-      upToDateNode ?? (this.#leader === null ? this.#pool.firstOpen((connection) => connection.mayAsk) : null)
-    );
+    const upToDateNode = this.#pool.firstOpen(isUpToDate);
+    if (upToDateNode !== null) return upToDateNode;
+    return this.#leader === null ? this.#pool.firstOpen((connection) => connection.mayAsk) : null;
+  }
+
+  /** Prefers `home`, then the leader, then an up-to-date node. */
+  #anyConnection(): Connection | null {
+    const home = this.#pool.openHome;
+    if (home !== null && home.mayAsk) return home;
+    return this.#leaderConnection() ?? this.#pool.firstOpen(isUpToDate) ?? this.#pool.firstOpen(() => true);
   }
 
   /** Dials the connections that are missing. */
@@ -254,7 +247,7 @@ export class LeaderFinder implements ConnectionPoolOwner {
     connection.fail(new RaftKvError("UNAVAILABLE", "its cluster has just formed"));
   }
 
-  /** Adopts a leader hint from `source`, unless it is stale. A new term also moves requests off the other nodes. */
+  /** Adopts a leader hint from `source`, unless it is stale. */
   #adoptHint(hint: LeaderHint | null, source: Connection): void {
     if (hint === null || hint.term < this.#leaderTerm) return;
     source.isSuperseded = false;
@@ -262,7 +255,11 @@ export class LeaderFinder implements ConnectionPoolOwner {
     const previousLeader = this.#leaderConnection();
     this.#leader = hint;
     this.#leaderTerm = hint.term;
-    if (!isNewTerm) return;
+    if (isNewTerm) this.#enterTerm(hint, source, previousLeader);
+  }
+
+  /** Ends the new leader's pause, and moves requests off the nodes that have not reported this leader. */
+  #enterTerm(hint: LeaderHint, source: Connection, previousLeader: Connection | null): void {
     // The new leader may now accept requests that it rejected earlier.
     this.#pool.elected(hint);
     const leader =
@@ -298,16 +295,25 @@ export class LeaderFinder implements ConnectionPoolOwner {
     const leader = this.#leader;
     if (leader === null) return null;
     // The advertised address comes first, because a removed member with the leader's name may still be connected.
-    return (
-      this.#pool.firstOpen(
-        (connection) => connection.isDirectTo(leader.address) && this.#isLeader(connection, leader),
-      ) ??
-      this.#pool.firstOpen(
-        (connection) => !connection.isRelayed && this.#isLeader(connection, leader) && connection.mayAsk,
-      ) ??
-      this.#pool.firstOpen(
-        (connection) => connection.isRelayed && this.#isLeader(connection, leader) && connection.mayAsk,
-      )
+    const atOwnAddress = this.#pool.firstOpen(
+      (connection) => connection.isDirectTo(leader.address) && this.#isLeader(connection, leader),
+    );
+    if (atOwnAddress !== null) return atOwnAddress;
+    const atOtherAddress = this.#pool.firstOpen(
+      (connection) => !connection.isRelayed && this.#isLeader(connection, leader) && connection.mayAsk,
+    );
+    if (atOtherAddress !== null) return atOtherAddress;
+    return this.#pool.firstOpen(
+      (connection) => connection.isRelayed && this.#isLeader(connection, leader) && connection.mayAsk,
     );
   }
+}
+
+/** Returns whether the node may be asked, and has missed no leader change. */
+function isUpToDate(connection: Connection): boolean {
+  return connection.mayAsk && !connection.isSuperseded;
+}
+
+function canHelp(connection: Connection): boolean {
+  return isUpToDate(connection) && !connection.isSlow && connection.isWritable && !connection.congested;
 }

@@ -49,8 +49,9 @@ export class RelayPlanner {
     if (hint === null || leader === null) return this.#nextRelay(hint, [...connections]);
     this.#leaderMissingSince = null;
     this.#lastFailure = null;
-    if (!leader.isRelayed || [...connections].some((connection) => connection.isDirectTo(hint.address)))
-      return null;
+    if (!leader.isRelayed) return null;
+    const isProbing = [...connections].some((connection) => connection.isDirectTo(hint.address));
+    if (isProbing) return null;
     const at = Math.max(this.#nextDirectAt, this.#endpoints.get(hint.address).retryAt);
     return { address: hint.address, isRelayed: false, at };
   }
@@ -85,14 +86,12 @@ export class RelayPlanner {
   #nextRelay(hint: LeaderHint | null, connections: readonly Connection[]): PlannedDial | null {
     this.#leaderMissingSince ??= performance.now();
     const openConnections = connections.filter((connection) => connection.isOpen);
-    if (connections.some((connection) => connection.isRelayed && !connection.isOpen)) return null;
+    const isDialingRelay = connections.some((connection) => connection.isRelayed && !connection.isOpen);
+    if (isDialingRelay) return null;
     const leaderEndpoint = hint === null ? null : this.#endpoints.get(hint.address);
     // A leader that is connected but paused, or that has too many clients, would be no different behind a relay.
-    if (
-      leaderEndpoint?.isFull === true ||
-      openConnections.some(({ welcome }) => welcome?.nodeName === hint?.name)
-    )
-      return null;
+    const isLeaderConnected = openConnections.some(({ welcome }) => welcome?.nodeName === hint?.name);
+    if (isLeaderConnected || leaderEndpoint?.isFull === true) return null;
     // While no leader is known, only the address of a load balancer can lead to a node that knows more.
     const candidates = openConnections.filter(
       ({ address, isRelayed }) => !isRelayed && (hint !== null || this.#endpoints.mayBeShared(address)),

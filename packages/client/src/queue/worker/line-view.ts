@@ -42,9 +42,7 @@ export class LineView {
   #cursor: string | null;
   /** The names of entries before the cursor whose key under `delay` has expired. They have to be read again. */
   readonly #expiredDelays = new Set<string>();
-  /**
-   * The events that arrive during a read. They are applied again after it, since it may predate them. Otherwise null.
-   */
+  /** Null unless a read is running. These events are applied again after the read, which may predate them. */
   #eventsDuringRead: WatchEvent<string>[] | null = null;
 
   constructor(context: QueueContext, claims: Claims, line: Line) {
@@ -84,12 +82,15 @@ export class LineView {
    * that `admits` refuses stays, and a later one of the first `due` takes its place.
    */
   take({ among, count, due }: Choice, admits: (entry: Entry) => boolean): Entry[] {
-    const [taken, skipped]: [Entry[], Entry[]] = [[], []];
+    const taken: Entry[] = [];
+    const skipped: Entry[] = [];
     for (let at = 0; at < due && taken.length < count; at += 1) {
-      const [entry, wanted] = [this.#free[at] as Entry, count - taken.length];
+      const entry = this.#free[at] as Entry;
+      const wanted = count - taken.length;
       // Selection sampling: the chance is the number of jobs still wanted, divided by the number of candidates left.
       const isDrawn = among - at <= wanted || Math.random() * (among - at) < wanted;
-      (isDrawn && admits(entry) ? taken : skipped).push(entry);
+      if (isDrawn && admits(entry)) taken.push(entry);
+      else skipped.push(entry);
     }
     this.#free.splice(0, taken.length + skipped.length, ...skipped);
     return taken;
@@ -116,14 +117,19 @@ export class LineView {
     }
     // The delays come second, because an entry and the key that holds it back are written at the same revision.
     for (const { key, kind } of events) {
-      const name = key.startsWith(delay) ? key.slice(delay.length) : null;
-      if (name === null || !this.#isBeforeCursor(name)) continue;
+      if (!key.startsWith(delay)) continue;
+      const name = key.slice(delay.length);
+      if (!this.#isBeforeCursor(name)) continue;
       if (kind === "put") this.#set(name, null);
       else this.#expiredDelays.add(name);
     }
-    // A view that has grown too large drops its later entries, and moves the cursor back to read them again.
-    if (this.#eventsDuringRead === null && this.#free.length > WINDOW_ENTRIES_MAX)
-      this.#cursor = (this.#free.splice(WINDOW_ENTRIES_MAX / 2)[0] as Entry).name;
+    if (this.#eventsDuringRead === null && this.#free.length > WINDOW_ENTRIES_MAX) this.#shrink();
+  }
+
+  /** Drops the later entries, and moves the cursor back so that they are read again. */
+  #shrink(): void {
+    const dropped = this.#free.splice(WINDOW_ENTRIES_MAX / 2);
+    this.#cursor = (dropped[0] as Entry).name;
   }
 
   /** Reads the entries whose delay has ended, or else the next page. */
@@ -149,7 +155,8 @@ export class LineView {
     const range = { start: layout.due + (this.#cursor ?? ""), end: layout.due + this.#line.end };
     const page = await client.getRange(range, { ...options, limit: PAGE_ENTRIES });
     const all = page.entries.map((kv) => entryOf(kv.key.slice(layout.due.length), kv));
-    const [first, last] = [all[0]?.name, all.at(-1)?.name];
+    const first = all[0]?.name;
+    const last = all.at(-1)?.name;
     if (first === undefined) return { cursor: null, entries: [] };
     // This read may see a later revision than the page, because the watch reports whatever happened in between.
     const delays = { start: layout.delay + first, end: `${layout.delay}${last}\0` };
@@ -174,10 +181,11 @@ export class LineView {
 
   #set(name: string, entry: Entry | null): void {
     const at = this.#positionOf(name);
-    const present = this.#free[at]?.name === name ? 1 : 0;
+    const isPresent = this.#free[at]?.name === name;
     const isFree = entry !== null && isNameInLine(name) && this.#claims.holderOf(entry.version) === null;
-    if (isFree) this.#free.splice(at, present, entry);
-    else if (present === 1) this.#free.splice(at, 1);
+    if (isFree && isPresent) this.#free[at] = entry;
+    else if (isFree) this.#free.splice(at, 0, entry);
+    else if (isPresent) this.#free.splice(at, 1);
   }
 
   #positionOf(name: string): number {

@@ -17,6 +17,8 @@ const POLL_MS = 1_000;
  * The timeout of a request in a window longer than this. It is generous because an unknown outcome loses the permits.
  */
 const REQUEST_MS = 120_000;
+/** This number is below that of every real window. */
+const NO_WINDOW = -1;
 
 /**
  * One worker's part in a rate limit that all workers share (C20). An "epoch" is a worker under one lease.
@@ -30,7 +32,7 @@ export class Permits {
   readonly #context: QueueContext;
   readonly #rate: Rate;
   /** The number of the window that `#permitsLeft`, `#isExhausted` and `#surplus` describe. It may be a future one. */
-  #window = -1;
+  #window = NO_WINDOW;
   /** The permits that were granted and are not used yet. */
   #permitsLeft = 0;
   /** Whether the counter of the window has reached the limit. */
@@ -77,12 +79,9 @@ export class Permits {
       this.#hasLongWindows && this.#window === currentWindow
         ? Math.max(0, this.#pollAtMs - performance.now())
         : Infinity;
+    const untilWindowMs = usableWindow * this.#rate.perMs - this.#context.clock.earliestMs + 1;
     // The estimate of the cluster's time may jump, so the wait is at most one window.
-    return Math.min(
-      untilPollMs,
-      this.#rate.perMs,
-      usableWindow * this.#rate.perMs - this.#context.clock.earliestMs + 1,
-    );
+    return Math.min(untilPollMs, untilWindowMs, this.#rate.perMs);
   }
 
   use(): boolean {
@@ -101,7 +100,8 @@ export class Permits {
     if (!this.#hasLongWindows || this.#request !== null || this.#window < this.#windowAfter(0)) return null;
     const keptPermits = Math.min(this.#permitsLeft, needed);
     const count = this.#surplus + this.#permitsLeft - keptPermits;
-    [this.#permitsLeft, this.#surplus] = [keptPermits, 0];
+    this.#permitsLeft = keptPermits;
+    this.#surplus = 0;
     return count === 0 ? null : this.#track(this.#giveBack(count));
   }
 
@@ -112,9 +112,11 @@ export class Permits {
   }
 
   #track(request: Promise<void>): Promise<void> {
-    return (this.#request = request.finally(() => {
-      [this.#request, this.#pollAtMs] = [null, performance.now() + POLL_MS];
-    }));
+    this.#request = request.finally(() => {
+      this.#request = null;
+      this.#pollAtMs = performance.now() + POLL_MS;
+    });
+    return this.#request;
   }
 
   async #giveBack(count: number): Promise<void> {
@@ -129,7 +131,8 @@ export class Permits {
 
   /** Resolves with the counter's new value. */
   async #addToCounter(window: number, by: number): Promise<number> {
-    const [{ client, layout }, { perMs }] = [this.#context, this.#rate];
+    const { client, layout } = this.#context;
+    const { perMs } = this.#rate;
     const ttlSeconds = Math.min(2 * perMs + SPARE_MS, TTL_MS_MAX) / 1000;
     const counting = client.txn().then(increment(layout.counter(perMs, window), { by, ttlSeconds }));
     const [result] = (await counting.commit(perMs > REQUEST_MS ? { timeoutMs: REQUEST_MS } : {})).results;
@@ -143,34 +146,40 @@ export class Permits {
     await clock.refresh();
     this.#forgetAfterReset();
     this.#askedAtMs = clock.earliestMs;
-    if (
-      this.#hasLongWindows &&
-      this.#isExhausted &&
-      !this.#asksAhead &&
-      this.#window === this.#windowAfter(0)
-    ) {
+    const mayPoll = this.#hasLongWindows && this.#isExhausted && !this.#asksAhead;
+    if (mayPoll && this.#window === this.#windowAfter(0)) {
       // Only poll the counter, to see whether another worker has given permits back.
       this.#isExhausted = Number((await client.get(layout.counter(perMs, this.#window)))?.text()) >= max;
       return;
     }
+    const window = this.#windowToAsk();
+    const sentMs = performance.now();
+    const total = await this.#addToCounter(window, count);
+    if (window !== this.#window) {
+      this.#window = window;
+      this.#permitsLeft = 0;
+      this.#surplus = 0;
+    }
+    const granted = Math.max(0, Math.min(count, max - (total - count)));
+    this.#permitsLeft += granted;
+    this.#surplus += count - granted;
+    this.#isExhausted = total >= max;
+    const cameTooLate = window < this.#windowAfter(0);
+    this.#lateMs = [this.#lateMs[1], cameTooLate ? performance.now() - sentMs : 0];
+  }
+
+  #windowToAsk(): number {
     // A worker whose requests take longer than a window would never get a permit in time, so it asks ahead.
     const windowAtReply = this.#windowAfter(Math.min(...this.#lateMs));
-    const [window, sentMs] = [
-      Math.max(windowAtReply, this.#isExhaustedWithNoneLeft ? this.#window + 1 : 0),
-      performance.now(),
-    ];
-    const total = await this.#addToCounter(window, count);
-    const granted = Math.max(0, Math.min(count, max - (total - count)));
-    this.#permitsLeft = granted + (window === this.#window ? this.#permitsLeft : 0);
-    this.#surplus = count - granted + (window === this.#window ? this.#surplus : 0);
-    [this.#window, this.#isExhausted] = [window, total >= max];
-    this.#lateMs = [this.#lateMs[1], window < this.#windowAfter(0) ? performance.now() - sentMs : 0];
+    return Math.max(windowAtReply, this.#isExhaustedWithNoneLeft ? this.#window + 1 : 0);
   }
 
   /** An operator may set the queue's time back, and the epoch must then not wait for the window that it had reached. */
   #forgetAfterReset(): void {
     if (this.#context.clock.earliestMs >= this.#askedAtMs - HOLD_MS_MAX) return;
-    [this.#window, this.#permitsLeft, this.#isExhausted] = [-1, 0, false];
+    this.#window = NO_WINDOW;
+    this.#permitsLeft = 0;
+    this.#isExhausted = false;
   }
 
   get #hasLongWindows(): boolean {

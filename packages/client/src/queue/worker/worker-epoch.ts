@@ -169,70 +169,67 @@ export class WorkerEpoch {
     this.#claimDue(backlog, nowMs);
   }
 
-  /**
-   * Claims as many due jobs as there are free handlers. A job occupies a handler while its claim is `undecided`, while
-   * it is won but not started (`pending`), and while it runs. Competing workers choose among the first `spread` due
-   * jobs, so that their claims collide less often.
-   */
+  /** Claims due jobs for the free handlers. Workers choose among the first `spread` jobs, to collide less often. */
   #claimDue(backlog: Backlog, nowMs: number): void {
-    const { concurrency, context, signal } = this.#shared;
-    const { contention, undecided } = this.#claimedJobs;
-    let room = concurrency - undecided - this.#starter.pending;
-    for (const run of this.#running.runs) if (!run.isEnding) room -= 1;
-    const entriesPerValue = Math.max(1, Math.floor(context.limits().valueBytes / CLAIM_BYTES_PER_ENTRY));
-    const places = Math.max(0, Math.min(room, entriesPerValue, CLAIM_ENTRIES_MAX));
+    const { contention } = this.#claimedJobs;
+    const places = this.#placesInClaim();
     const spread = contention.spread(Math.max(places, 1));
-    const read = (wanted: number): void => {
-      for (const reading of backlog.read(wanted, nowMs, { signal, timeoutMs: READ_TIMEOUT_MS }))
-        this.#wakeAfter(reading);
-    };
-    read(spread + READ_AHEAD);
+    this.#fillBacklog(backlog, spread + READ_AHEAD, nowMs);
     const due = backlog.countDue(nowMs);
     if (due === 0) this.#hasHesitated = false;
-    const passOver = (): void => {
-      // Suspects that must wait can fill the view, and hide the jobs behind them.
-      if (due < PASSED_OVER_MAX) read(due + 1);
-      this.#wakeIn(PASSED_OVER_MS);
-    };
     let wanted = Math.min(places, due);
     if (this.#permits !== null && wanted > 0) {
       // A permit for a job that the epoch may not claim would be lost to all workers.
       wanted = this.#isolation.count(backlog, { count: wanted, due, nowMs });
-      if (wanted === 0) passOver();
+      if (wanted === 0) this.#passOverSuspects(backlog, due, nowMs);
     }
     const count = this.#permitted(wanted);
     if (count === 0) return;
     // If workers compete for few jobs, wait once for a random time, so that they do not all claim the same ones.
     const hesitationMs = due < spread && !this.#hasHesitated ? contention.hesitationMs() : 0;
     this.#hasHesitated = hesitationMs >= 1;
-    if (this.#hasHesitated) this.#restUntilMs = performance.now() + hesitationMs;
-    else {
-      const among = Math.min(due, contention.spread(count));
-      const entries = this.#isolation.take(backlog, { count, among, due, nowMs });
-      if (entries.length === 0) return passOver();
-      void this.#claim(entries);
-    }
+    if (this.#hasHesitated) return this.#rest(hesitationMs);
+    const among = Math.min(due, contention.spread(count));
+    const entries = this.#isolation.take(backlog, { count, among, due, nowMs });
+    if (entries.length === 0) return this.#passOverSuspects(backlog, due, nowMs);
+    void this.#claim(entries);
     this.wake();
+  }
+
+  /** A job occupies a handler while its claim is `undecided`, while it is won but `pending`, and while it runs. */
+  #placesInClaim(): number {
+    const { concurrency, context } = this.#shared;
+    let freeHandlers = concurrency - this.#claimedJobs.undecided - this.#starter.pending;
+    for (const run of this.#running.runs) if (!run.isEnding) freeHandlers -= 1;
+    const entriesPerValue = Math.max(1, Math.floor(context.limits().valueBytes / CLAIM_BYTES_PER_ENTRY));
+    return Math.max(0, Math.min(freeHandlers, entriesPerValue, CLAIM_ENTRIES_MAX));
+  }
+
+  #fillBacklog(backlog: Backlog, wanted: number, nowMs: number): void {
+    const options = { signal: this.#shared.signal, timeoutMs: READ_TIMEOUT_MS };
+    for (const reading of backlog.read(wanted, nowMs, options)) this.#wakeAfter(reading);
+  }
+
+  /** Reads on, because suspects that must wait can fill the view, and hide the jobs behind them. */
+  #passOverSuspects(backlog: Backlog, due: number, nowMs: number): void {
+    if (due < PASSED_OVER_MAX) this.#fillBacklog(backlog, due + 1, nowMs);
+    this.#wakeIn(PASSED_OVER_MS);
   }
 
   /** Returns how many of `wanted` further jobs the rate allows now, and asks for permits or gives them back. */
   #permitted(wanted: number): number {
     if (this.#permits === null) return wanted;
     const unstartedJobs = this.#claimedJobs.undecided + this.#starter.pending;
-    const returning = this.#permits.giveBack(unstartedJobs + wanted);
-    if (returning !== null) this.#wakeAfter(returning);
+    this.#wakeAfter(this.#permits.giveBack(unstartedJobs + wanted));
     const spare = this.#permits.available - unstartedJobs;
     if (spare >= wanted || this.#isPaused) return wanted;
     const waitMs = this.#permits.waitMs({ isHolding: this.#starter.pending > 0 });
-    const asking = waitMs > 0 ? null : this.#permits.ask(wanted - spare);
-    if (asking !== null) this.#wakeAfter(asking);
     if (waitMs > 0) this.#wakeIn(waitMs);
+    else this.#wakeAfter(this.#permits.ask(wanted - spare));
     return Math.max(0, spare);
   }
 
-  /**
-   * Wakes the epoch when the next job is due. A stale reading of the cluster's time may lag, so it is renewed first.
-   */
+  /** Wakes the epoch when the next job is due. A stale reading of the cluster's time may lag, so is renewed first. */
   #awaitDue(ms: number): void {
     const { clock } = this.#shared.context;
     if (clock.isFresh) return this.#wakeIn(ms);
@@ -285,7 +282,8 @@ export class WorkerEpoch {
         signal,
         onDisconnected: (error) => report(error, null),
       });
-      [this.#view, this.#mayHaveOrphans] = [view, true];
+      this.#view = view;
+      this.#mayHaveOrphans = true;
       this.wake();
       for await (const events of watch.transactions()) this.#apply(view, events);
     } catch (error) {
@@ -295,7 +293,8 @@ export class WorkerEpoch {
       if (this.#isDraining && !isOutage(error)) this.#abandon(error);
       throw error;
     } finally {
-      [this.#view, this.#isFollowing] = [null, false];
+      this.#view = null;
+      this.#isFollowing = false;
     }
   }
 
@@ -321,7 +320,8 @@ export class WorkerEpoch {
   #notePause(claims: Claims): void {
     const isIgnored = claims.isPaused && claims.outdatedWorkers > 0;
     if (isIgnored && !this.#isPauseIgnored) this.#shared.report(pauseIgnored(claims.outdatedWorkers), null);
-    [this.#isPaused, this.#isPauseIgnored] = [claims.isPaused, isIgnored];
+    this.#isPaused = claims.isPaused;
+    this.#isPauseIgnored = isIgnored;
   }
 
   #apply({ backlog, claims, scheduleRunner }: View, events: readonly WatchEvent<string>[]): void {
@@ -333,7 +333,8 @@ export class WorkerEpoch {
       }
       if (kv !== null && key.startsWith(delay)) this.#claimedJobs.delayed(key.slice(delay.length), revision);
       if (key.startsWith(cron)) scheduleRunner.apply(key, kv);
-      this.#mayHaveOrphans ||= kv === null && key.startsWith(claimer);
+      const hasWorkerDied = kv === null && key.startsWith(claimer);
+      if (hasWorkerDied) this.#mayHaveOrphans = true;
       const claim = claims.apply(key, kv);
       if (claim === null) continue;
       // An import brings the claims of epochs that this cluster has never seen.
@@ -346,8 +347,8 @@ export class WorkerEpoch {
     this.wake();
   }
 
-  #wakeAfter(request: Promise<void>): void {
-    request.then(
+  #wakeAfter(request: Promise<void> | null): void {
+    request?.then(
       () => this.wake(),
       (error: unknown) => this.#failed(error),
     );
@@ -356,7 +357,11 @@ export class WorkerEpoch {
   #failed(error: unknown): void {
     if (this.#stop.signal.aborted) return;
     this.#shared.report(error, null);
-    this.#restUntilMs = performance.now() + backoffMs(this.#failures++, RETRY_MS);
+    this.#rest(backoffMs(this.#failures++, RETRY_MS));
+  }
+
+  #rest(ms: number): void {
+    this.#restUntilMs = performance.now() + ms;
     this.wake();
   }
 

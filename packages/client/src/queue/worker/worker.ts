@@ -50,24 +50,14 @@ export class Worker {
       throw invalid(`the handler is ${typeof handler}: a function is expected`);
     const concurrency = toAmount("concurrency", options.concurrency ?? 1, CONCURRENCY_MAX);
     const ttlSeconds = toTtlMs(options.ttlSeconds ?? TTL_SECONDS) / 1000;
-    const timeLimitMs = ifValid("work", options.timeLimitMs, (ms) => toTimerMs("timeLimitMs", ms, 1)) ?? null;
-    if ("timeoutMs" in Object(options) && timeLimitMs === null)
-      warnOfMisuse(context.name, 'work() ignores "timeoutMs": a job\'s time limit is "timeLimitMs"');
-    const rate = ifValid("work", options.rate, toRate) ?? null;
-    if (rate === null && Boolean(options.rate))
-      warnOfMisuse(context.name, "a worker runs without any rate limit");
+    const timeLimitMs = timeLimitOf(context.name, options);
+    const rate = rateOf(context.name, options);
     const listener = toCallback("onError", options.onError) ?? warningListener(context.name);
     const report: WorkerErrorListener = (error, job) => {
       // Closing the client fails every request, which is no news to the program that closed it.
       if (!context.stm.closed.aborted) callListener(() => listener(error, job));
     };
-    if (context.stm.closed.aborted)
-      warnOfMisuse(context.name, "work() does nothing, because the client is closed");
-    if (Object.prototype.toString.call(handler).endsWith("GeneratorFunction]"))
-      warnOfMisuse(
-        context.name,
-        "the handler is a generator, so jobs end without running its body: remove the *",
-      );
+    warnIfIdle(context, handler);
     let hasWarned = false;
     const warnOfPostpone = (): void => {
       if (!hasWarned) warnOfMisuse(context.name, UNRETURNED_POSTPONE);
@@ -160,6 +150,26 @@ export class Worker {
 /** Programs of 0.3.0 must keep running, so these mistakes are not refused. */
 export function warnOfMisuse(queue: string, mistake: string): void {
   process.emitWarning(`in the queue ${queue}, ${mistake}`, { code: "RAFTKV_QUEUE_MISUSE" });
+}
+
+function timeLimitOf(queue: string, options: WorkerOptions): number | null {
+  const timeLimitMs = ifValid("work", options.timeLimitMs, (ms) => toTimerMs("timeLimitMs", ms, 1)) ?? null;
+  if ("timeoutMs" in Object(options) && timeLimitMs === null)
+    warnOfMisuse(queue, 'work() ignores "timeoutMs": a job\'s time limit is "timeLimitMs"');
+  return timeLimitMs;
+}
+
+function rateOf(queue: string, options: WorkerOptions): WorkerConfig["rate"] {
+  const rate = ifValid("work", options.rate, toRate) ?? null;
+  if (rate === null && Boolean(options.rate)) warnOfMisuse(queue, "a worker runs without any rate limit");
+  return rate;
+}
+
+/** Warns of the two mistakes with which a worker never runs its handler's body. */
+function warnIfIdle({ name, stm }: QueueContext, handler: JobHandler): void {
+  if (stm.closed.aborted) warnOfMisuse(name, "work() does nothing, because the client is closed");
+  if (Object.prototype.toString.call(handler).endsWith("GeneratorFunction]"))
+    warnOfMisuse(name, "the handler is a generator, so jobs end without running its body: remove the *");
 }
 
 function warningListener(queue: string): WorkerErrorListener {

@@ -1,0 +1,40 @@
+import type { Limits, WireRequest } from "@raftkv/protocol";
+import type { FrameSession, Outgoing } from "./connection-listeners.js";
+
+/** Collects the requests that will share a connection's next frame. */
+export class FrameBuilder {
+  requests: WireRequest[] = [];
+  bytes = 0;
+  /** The frame's one session header, or null for none. */
+  session: FrameSession | null = null;
+  /** Whether some request has determined `session`. Plain reads do not, because they fit in any frame. */
+  #isSessionFixed = false;
+  /** What the requests count against the node's limit `frameRequests`. */
+  #weight = 0;
+
+  fits(request: Outgoing, weight: number, bytes: number, limits: Limits): boolean {
+    if (this.#isSessionFixed && fixesSession(request) && request.session !== this.session) return false;
+    return this.#weight + weight <= limits.frameRequests && this.bytes + bytes <= limits.frameBytes;
+  }
+
+  add(request: Outgoing, wire: WireRequest, weight: number, bytes: number): void {
+    this.requests.push(wire);
+    this.#weight += weight;
+    this.bytes += bytes;
+    if (!fixesSession(request)) return;
+    this.session = request.session;
+    this.#isSessionFixed = true;
+  }
+
+  clear(): void {
+    this.requests = [];
+    this.bytes = 0;
+    this.session = null;
+    this.#isSessionFixed = false;
+    this.#weight = 0;
+  }
+}
+
+function fixesSession({ call, session }: Outgoing): boolean {
+  return call.isWrite || call.isOutsideSessions === true || session !== null;
+}
