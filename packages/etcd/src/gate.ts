@@ -1,8 +1,8 @@
 import { isLearnerToEtcd } from "./cluster/cluster-service.js";
-import type { Call, Route } from "./calls/call.js";
+import type { Call, DuplexHandler, Handler, RequestListener, Route } from "./calls/call.js";
 import type { Status } from "./wire/status.js";
 import { KV, Maintenance } from "./wire/index.js";
-import type { RangeRequest } from "./wire/index.js";
+import type { Method, RangeRequest } from "./wire/index.js";
 import { statusOfFailure } from "./api/caller.js";
 import { NOT_FOR_LEARNER, NO_LEADER } from "./wire/errors.js";
 import { requiresLeader } from "./api/local-member.js";
@@ -35,27 +35,10 @@ export class Gate {
 
   /** Wraps a route in the checks. A route with a stream of requests has `open`, and every other route has `handle`. */
   guard(route: Route): Route {
-    if (route.handle === null) return { ...route, open: (call) => this.#open(route.open, call) };
-    const { handle, method } = route;
-    const isAllowedOnLearner = (request: unknown): boolean =>
-      method === Maintenance.Status ||
-      method === Maintenance.Snapshot ||
-      (method === KV.Range && (request as RangeRequest).serializable);
-    const isStream = method.kind !== "unary";
-    return {
-      ...route,
-      handle: (request, call) => {
-        const isVoterWithLeader = this.#hasLeader && !this.#isLearner;
-        const refusal = isVoterWithLeader
-          ? null
-          : this.#refusalOf(call, isStream, isAllowedOnLearner(request));
-        if (isStream && requiresLeader(call)) this.#leaderRequiredStreams.add(call);
-        if (refusal !== null) call.fail(refusal);
-        else if (isStream && this.#leaderSeenMs !== null && this.#lacksLeader(call))
-          this.#streamsAwaitingLeader.set(call, () => handle(request, call));
-        else handle(request, call);
-      },
-    };
+    const { method } = route;
+    if (route.handle === null) return { ...route, open: (call) => this.#open(route.open, method, call) };
+    const { handle } = route;
+    return { ...route, handle: (request, call) => this.#handle(handle, method, request, call) };
   }
 
   leaderChanged(): void {
@@ -71,6 +54,11 @@ export class Gate {
     if (nowMs < this.#nextCheckMs) return;
     this.#nextCheckMs = nowMs + CHECK_INTERVAL_MS;
     this.#refreshRole();
+    this.#checkStreams();
+  }
+
+  /** Fails the streams that require a leader once the grace period is over, and forgets those that have ended. */
+  #checkStreams(): void {
     for (const call of this.#leaderRequiredStreams) {
       if (this.#isGraceOver && !call.isOver) {
         // `fail` does not call `onCancel`, but the stream's handler needs that call to clean up.
@@ -95,8 +83,23 @@ export class Gate {
     }
   }
 
-  #open(open: NonNullable<Route["open"]>, call: Call<unknown>): ReturnType<typeof open> {
-    const refusal = this.#refusalOf(call, true, false);
+  #handle(handle: Handler<unknown, unknown>, method: Method, request: unknown, call: Call<unknown>): void {
+    const isStream = method.kind !== "unary";
+    const isVoterWithLeader = this.#hasLeader && !this.#isLearner;
+    const refusal = isVoterWithLeader ? null : this.#refusalOf(call, method, request);
+    if (isStream && requiresLeader(call)) this.#leaderRequiredStreams.add(call);
+    if (refusal !== null) return call.fail(refusal);
+    const mustWait = isStream && this.#leaderSeenMs !== null && this.#lacksLeader(call);
+    if (mustWait) this.#streamsAwaitingLeader.set(call, () => handle(request, call));
+    else handle(request, call);
+  }
+
+  #open(
+    open: DuplexHandler<unknown, unknown>,
+    method: Method,
+    call: Call<unknown>,
+  ): RequestListener<unknown> {
+    const refusal = this.#refusalOf(call, method, null);
     if (refusal !== null) {
       call.fail(refusal);
       return { onRequest: () => undefined, onEnd: () => undefined };
@@ -105,11 +108,12 @@ export class Gate {
     return open(call);
   }
 
-  #refusalOf(call: Call<unknown>, isStream: boolean, isAllowedOnLearner: boolean): Status | null {
+  /** @param request null if the method takes a stream of requests. */
+  #refusalOf(call: Call<unknown>, method: Method, request: unknown): Status | null {
     // Refresh the cached role before rejecting the call, because this member may have just been promoted.
     if (this.#isLearner) this.#refreshRole();
-    if (this.#isLearner && !isAllowedOnLearner) return NOT_FOR_LEARNER;
-    const hasGrace = isStream && !this.#isGraceOver;
+    if (this.#isLearner && !isAllowedOnLearner(method, request)) return NOT_FOR_LEARNER;
+    const hasGrace = method.kind !== "unary" && !this.#isGraceOver;
     return !hasGrace && this.#lacksLeader(call) ? NO_LEADER : null;
   }
 
@@ -121,4 +125,9 @@ export class Gate {
     const { node } = this.#member;
     this.#isLearner = node.members().some((info) => info.serverId === node.serverId && isLearnerToEtcd(info));
   }
+}
+
+function isAllowedOnLearner(method: Method, request: unknown): boolean {
+  if (method === KV.Range) return (request as RangeRequest).serializable;
+  return method === Maintenance.Status || method === Maintenance.Snapshot;
 }

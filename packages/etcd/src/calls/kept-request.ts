@@ -52,23 +52,27 @@ export class KeptRequest {
     }
   }
 
+  /** Returns what the request keeps in place of `value`. */
   #visitValue(field: Field, value: unknown): unknown {
     if (field.type !== null) {
       this.bytes += PART_BYTES;
       this.#visitMessage(field.type(), value as Record<string, unknown>);
-    } else if (typeof value === "string") this.#count(field, value.length);
-    else if (Buffer.isBuffer(value)) {
-      if (value.length === 0) return NO_BYTES;
-      this.#count(field, value.length);
-      if (!this.isTooLarge) return ownBytes(value, this.#isShortLived);
+      return value;
     }
-    return value;
+    if (typeof value === "string") this.#count(field, value.length);
+    if (!Buffer.isBuffer(value)) return value;
+    if (value.length === 0) return NO_BYTES;
+    this.#count(field, value.length);
+    return this.isTooLarge ? value : ownBytes(value, this.#isShortLived);
   }
 
-  #count({ kind, name }: Field, length: number): void {
-    const { keyBytes, textBytes, valueBytes } = this.#limits;
-    const bytesMax = kind !== "bytes" ? textBytes : name === "value" ? valueBytes : keyBytes;
+  #count(field: Field, length: number): void {
     this.bytes += length;
-    if (length > bytesMax) this.isTooLarge = true;
+    if (length > this.#bytesMaxOf(field)) this.isTooLarge = true;
+  }
+
+  #bytesMaxOf({ kind, name }: Field): number {
+    if (kind !== "bytes") return this.#limits.textBytes;
+    return name === "value" ? this.#limits.valueBytes : this.#limits.keyBytes;
   }
 }

@@ -6,17 +6,18 @@ const INTEGER = /^-?\d{1,20}$/;
 
 const NAMES = new WeakMap<MessageType<unknown>, ReadonlyMap<string, Field>>();
 
+/** Returns a message's fields by both of the names that JSON may use: `range_end` and `rangeEnd`. */
 function fieldsOf(type: MessageType<unknown>): ReadonlyMap<string, Field> {
-  let names = NAMES.get(type);
-  if (names === undefined) {
-    const camelCase = (name: string): string =>
-      name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
-    names = new Map(
-      type.fields.flatMap((field) => [field.name, camelCase(field.name)].map((name) => [name, field])),
-    );
-    NAMES.set(type, names);
+  const known = NAMES.get(type);
+  if (known !== undefined) return known;
+  const fields = new Map<string, Field>();
+  for (const field of type.fields) {
+    const camelCaseName = field.name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
+    fields.set(field.name, field);
+    fields.set(camelCaseName, field);
   }
-  return names;
+  NAMES.set(type, fields);
+  return fields;
 }
 
 /**
@@ -82,21 +83,14 @@ function bytesOf(name: string, value: unknown): Buffer {
 
 function integerOf({ kind, name }: Field, value: unknown): Id {
   const isSigned = kind === "int64" || kind === "signedId";
+  const isId = kind === "signedId" || kind === "unsignedId";
+  const bits = kind === "uint32" ? 32 : 64;
   if (Number.isSafeInteger(value) || (typeof value === "string" && INTEGER.test(value))) {
     const whole = BigInt(value as number | string);
-    const truncated = isSigned
-      ? BigInt.asIntN(64, whole)
-      : BigInt.asUintN(kind === "uint32" ? 32 : 64, whole);
-    if (truncated === whole)
-      return kind === "signedId" || kind === "unsignedId" ? toId(whole) : Number(whole);
+    const truncated = isSigned ? BigInt.asIntN(bits, whole) : BigInt.asUintN(bits, whole);
+    if (truncated === whole) return isId ? toId(whole) : Number(whole);
   }
-  throw invalid(
-    name,
-    value,
-    isSigned
-      ? "a whole number of 64 bits"
-      : `a whole number of ${kind === "uint32" ? 32 : 64} bits, not below 0`,
-  );
+  throw invalid(name, value, `a whole number of ${bits} bits${isSigned ? "" : ", not below 0"}`);
 }
 
 function invalid(name: string, value: unknown, wanted: string): WireError {

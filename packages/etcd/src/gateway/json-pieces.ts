@@ -7,6 +7,7 @@ interface OpenMessage {
   readonly type: MessageType<unknown>;
   /** The offset at which the message ends, counted from the start of the first piece. */
   readonly end: number;
+  /** The field that was written last, or null before the first. */
   last: Field | null;
 }
 
@@ -31,27 +32,36 @@ export class JsonPieces {
       const { end, number, valueAt } = fieldAt(piece, at);
       const field = message.type.byNumber[number] as Field;
       const type = field.type?.() ?? null;
+      const endsInPiece = end <= piece.length;
       text += separator(message.last, field);
-      if (type === null) text += toJson(message.type, piece.subarray(at, end)).slice(1, -1);
-      else {
+      if (type === null) {
+        // A plain field is converted as a message of its own, whose braces are then cut off.
+        text += toJson(message.type, piece.subarray(at, end)).slice(1, -1);
+      } else {
         if (field !== message.last) text += `"${field.name}":${field.isList ? "[" : ""}`;
-        if (end <= piece.length) text += toJson(type, piece.subarray(valueAt, end));
-        else {
-          text += "{";
-          this.#open.push({ type, end: this.#bytesBefore + end, last: null });
-        }
+        if (endsInPiece) text += toJson(type, piece.subarray(valueAt, end));
+        else text += this.#openMessage(type, this.#bytesBefore + end);
       }
       message.last = field;
-      at = end <= piece.length ? end : valueAt;
+      at = endsInPiece ? end : valueAt;
       text += this.#closeAt(this.#bytesBefore + at);
     }
     this.#bytesBefore += piece.length;
     return text;
   }
 
+  #openMessage(type: MessageType<unknown>, end: number): string {
+    this.#open.push({ type, end, last: null });
+    return "{";
+  }
+
+  /** Closes the messages that end at this offset, each with the list that its last field may have left open. */
   #closeAt(offset: number): string {
     let text = "";
-    while (this.#open.at(-1)?.end === offset) text += this.#open.pop()?.last?.isList === true ? "]}" : "}";
+    while (this.#open.at(-1)?.end === offset) {
+      const { last } = this.#open.pop() as OpenMessage;
+      text += last?.isList === true ? "]}" : "}";
+    }
     return text;
   }
 }

@@ -23,6 +23,11 @@ const USUAL_HEADER_BYTES = 1024;
 /** The fixed CPU cost of one stream message, for throttling. The unit is the cost of one payload byte. */
 const MESSAGE_WORK_BYTES = 1024;
 
+const SECOND_REQUEST: Status = {
+  code: STATUS.internal,
+  message: "grpc: more than one request came for a method that takes one",
+};
+
 /** A gRPC call on one HTTP/2 stream. Flow-control window is granted as the stream's messages are dispatched. */
 export class GrpcCall extends ServedCall implements StreamListener, LongReceiver {
   readonly connection: GrpcConnection;
@@ -90,22 +95,15 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
 
   /**
    * Dispatches the buffered messages for as long as the call may. Once no whole message is left, it grants window for
-   * the next one, or handles the end of the request. A non-duplex call drops its buffer after its only message.
+   * the next one, or handles the end of the request.
    */
   pump(): void {
     const received = this.#received;
     if (received === null) return;
-    while (this.#hasMessage(received) && this.mayDispatch()) {
-      const bytes = received.view().subarray(0, this.#wantedBytes);
-      received.drop(bytes.length);
-      if (this.#isLong) this.connection.longMessageArrived();
-      this.#leaveLong();
-      if (this.method.kind !== "duplex") this.#received = null;
-      else this.connection.worked(MESSAGE_WORK_BYTES);
-      this.#decodeAndDispatch(bytes[0] as number, bytes.subarray(PREFIX_BYTES));
-    }
+    while (this.#hasMessage(received) && this.mayDispatch()) this.#dispatchFirstMessage(received);
     this.#countKept();
-    if (this.#received === null || received.length >= this.#wantedBytes) return;
+    const needsMoreBytes = this.#received !== null && received.length < this.#wantedBytes;
+    if (!needsMoreBytes) return;
     if (!this.#stream.hasRequestEnded) this.#grantWindow();
     else if (received.length === 0 && this.method.kind === "duplex") this.requestsEnded();
     else this.cancel({ code: STATUS.internal, message: "grpc: the request ended without a whole message" });
@@ -158,13 +156,22 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
     if (!this.#fits(length)) return false;
     this.#wantedBytes += length;
     if (this.method.kind === "duplex") return received.length >= this.#wantedBytes;
-    if (received.length <= this.#wantedBytes)
-      return received.length === this.#wantedBytes && this.#stream.hasRequestEnded;
-    this.cancel({
-      code: STATUS.internal,
-      message: "grpc: more than one request came for a method that takes one",
-    });
-    return false;
+    if (received.length > this.#wantedBytes) {
+      this.cancel(SECOND_REQUEST);
+      return false;
+    }
+    return received.length === this.#wantedBytes && this.#stream.hasRequestEnded;
+  }
+
+  #dispatchFirstMessage(received: ByteQueue): void {
+    const bytes = received.view().subarray(0, this.#wantedBytes);
+    received.drop(bytes.length);
+    if (this.#isLong) this.connection.longMessageArrived();
+    this.#leaveLong();
+    // Only a duplex call has further messages, so any other call drops its buffer.
+    if (this.method.kind === "duplex") this.connection.worked(MESSAGE_WORK_BYTES);
+    else this.#received = null;
+    this.#decodeAndDispatch(bytes[0] as number, bytes.subarray(PREFIX_BYTES));
   }
 
   /** Returns whether a message of this size is allowed, and cancels the call if not. */
@@ -185,18 +192,21 @@ export class GrpcCall extends ServedCall implements StreamListener, LongReceiver
       }
       request = decode(this.method.request, bytes, limits.decode);
     } catch (error) {
-      if (error instanceof WireError)
-        this.cancel({
-          code: STATUS.internal,
-          message: `grpc: error unmarshalling request: ${error.message}`,
-        });
-      else if (error instanceof StatusError) {
-        this.connection.worked(limits.messageBytes);
-        this.cancel(error);
-      } else throw error;
+      this.#cancelUndecodable(error);
       return;
     }
     this.dispatch(request, bytes.length);
+  }
+
+  #cancelUndecodable(error: unknown): void {
+    if (error instanceof WireError) {
+      this.cancel({ code: STATUS.internal, message: `grpc: error unmarshalling request: ${error.message}` });
+      return;
+    }
+    if (!(error instanceof StatusError)) throw error;
+    // A failed decompression may have produced up to the limit.
+    this.connection.worked(this.connection.shared.limits.messageBytes);
+    this.cancel(error);
   }
 
   /** Grants the window that the next message needs. One that exceeds the usual window must be admitted first. */

@@ -172,17 +172,19 @@ export class Http2Connection {
    * `wasAsleep` means that this process has stalled, and so may not have read the client's answer.
    */
   look(nowMs: number, wasAsleep: boolean, silenceMs: number): string | null {
-    // An idle client is pinged after half of `silenceMs`, and has the other half to answer.
     if (this.#hasEnded) {
       if (nowMs >= this.#deadlineMs) this.destroy();
-    } else if (wasAsleep || this.#isHeld) this.#pingedAtMs = null;
-    else if (!this.#hasSettings) return nowMs >= this.#deadlineMs ? "it sent no SETTINGS in time" : null;
-    else if (this.#pingedAtMs !== null)
-      return nowMs - this.#pingedAtMs >= silenceMs / 2 ? "it is silent" : null;
-    else if (nowMs - this.lastReadAtMs >= silenceMs / 2) {
-      this.#pingedAtMs = nowMs;
-      this.#writer.frame(FRAME.ping, 0, 0, Buffer.alloc(8));
-    } else if (this.streams.isDraining) this.flush();
+      return null;
+    }
+    if (wasAsleep || this.#isHeld) {
+      this.#pingedAtMs = null;
+      return null;
+    }
+    if (!this.#hasSettings) return nowMs >= this.#deadlineMs ? "it sent no SETTINGS in time" : null;
+    // An idle client is pinged after half of `silenceMs`, and has the other half to answer.
+    if (this.#pingedAtMs !== null) return nowMs - this.#pingedAtMs >= silenceMs / 2 ? "it is silent" : null;
+    if (nowMs - this.lastReadAtMs >= silenceMs / 2) this.#ping(nowMs);
+    else if (this.streams.isDraining) this.flush();
     return null;
   }
 
@@ -190,6 +192,11 @@ export class Http2Connection {
     this.#hasEnded = true;
     this.#socket.destroy();
     this.streams.closeAll();
+  }
+
+  #ping(nowMs: number): void {
+    this.#pingedAtMs = nowMs;
+    this.#writer.frame(FRAME.ping, 0, 0, Buffer.alloc(8));
   }
 
   get #mayRead(): boolean {
@@ -200,7 +207,8 @@ export class Http2Connection {
   #read(chunk: Buffer | null): void {
     if (!this.#hasEnded) {
       try {
-        if (chunk !== null || (this.#isPaused && this.#mayRead)) this.#reader.read(chunk, this.#takeFrame);
+        const isResuming = this.#isPaused && this.#mayRead;
+        if (chunk !== null || isResuming) this.#reader.read(chunk, this.#takeFrame);
         this.streams.sender.pump();
         this.#events.onProgress();
       } catch (error) {
@@ -211,16 +219,18 @@ export class Http2Connection {
   }
 
   #pauseOrResume(): void {
-    // Nothing changes if the socket is paused and may not be read, or is flowing and may be.
-    if (this.#isPaused !== this.#mayRead) return;
-    this.#isPaused = !this.#isPaused;
-    if (this.#isPaused) this.#socket.pause();
+    const shouldPause = !this.#mayRead;
+    if (shouldPause === this.#isPaused) return;
+    this.#isPaused = shouldPause;
+    if (shouldPause) this.#socket.pause();
     else this.#socket.resume();
   }
 
+  /** Returns whether the reader may go on to the next frame. */
   readonly #takeFrame = (frame: Frame): boolean => {
     const bytes = frame.to - frame.from;
-    this.#events.onWork(FRAME_WORK_BYTES + bytes + this.#handle(frame));
+    const extraWorkBytes = this.#handle(frame);
+    this.#events.onWork(FRAME_WORK_BYTES + bytes + extraWorkBytes);
     if (this.#hasEnded) return false;
     if (this.#mayRead) return true;
     // Pause now, while frames may still be buffered. When reading is allowed again, `#read(null)` processes those
@@ -259,19 +269,33 @@ export class Http2Connection {
   #control(frame: Frame): void {
     const { type, flags, streamId, bytes, from, to } = frame;
     this.#budget.spend();
-    if (type === FRAME.windowUpdate) {
-      const increment = read31(bytes, from);
-      if (streamId !== 0) this.streams.onWindowUpdate(streamId, increment);
-      else if (increment > 0) this.streams.sender.widen(increment);
-      else throw new ConnectionError(ERROR.protocol, "WINDOW_UPDATE has an increment of 0");
-    } else if (type === FRAME.ping) {
-      if ((flags & FLAG.ack) === 0)
-        this.#pings.answer(bytes.subarray(from, to), this.streams.sender.dataFrames);
-    } else if (type === FRAME.reset) this.streams.onReset(streamId);
-    else if (type === FRAME.settings) this.#settings(frame);
-    else if (type === FRAME.pushPromise) throw new ConnectionError(ERROR.protocol, "a client may not push");
-    else if (type === FRAME.priority && read31(bytes, from) === streamId)
-      throw new ConnectionError(ERROR.protocol, `stream ${streamId} depends on itself`);
+    switch (type) {
+      case FRAME.windowUpdate:
+        this.#windowUpdate(streamId, read31(bytes, from));
+        break;
+      case FRAME.ping:
+        if ((flags & FLAG.ack) === 0)
+          this.#pings.answer(bytes.subarray(from, to), this.streams.sender.dataFrames);
+        break;
+      case FRAME.reset:
+        this.streams.onReset(streamId);
+        break;
+      case FRAME.settings:
+        this.#settings(frame);
+        break;
+      case FRAME.pushPromise:
+        throw new ConnectionError(ERROR.protocol, "a client may not push");
+      case FRAME.priority:
+        if (read31(bytes, from) === streamId)
+          throw new ConnectionError(ERROR.protocol, `stream ${streamId} depends on itself`);
+        break;
+    }
+  }
+
+  #windowUpdate(streamId: number, increment: number): void {
+    if (streamId !== 0) this.streams.onWindowUpdate(streamId, increment);
+    else if (increment > 0) this.streams.sender.widen(increment);
+    else throw new ConnectionError(ERROR.protocol, "WINDOW_UPDATE has an increment of 0");
   }
 
   #settings({ flags, bytes, from, to }: Frame): void {
@@ -285,10 +309,7 @@ export class Http2Connection {
       const value = bytes.readUInt32BE(at + 2);
       if (id === SETTING.initialWindowSize) this.streams.setSendWindow(value);
       else if (id === SETTING.headerTableSize) this.#writer.mustSendTableSize = true;
-      else if (
-        (id === SETTING.enablePush && value > 1) ||
-        (id === SETTING.maxFrameSize && (value < FRAME_BYTES_MAX || value >= 2 ** 24))
-      )
+      else if (isOutOfRange(id, value))
         throw new ConnectionError(ERROR.protocol, `the setting ${id} may not be ${value}`);
     }
     this.#hasSettings = true;
@@ -320,4 +341,10 @@ export class Http2Connection {
     this.#socket.end();
     this.#pauseOrResume();
   }
+}
+
+/** Checks the settings that this server does not use, but must validate (RFC 9113, 6.5.2). */
+function isOutOfRange(id: number, value: number): boolean {
+  if (id === SETTING.enablePush) return value > 1;
+  return id === SETTING.maxFrameSize && (value < FRAME_BYTES_MAX || value >= 2 ** 24);
 }
