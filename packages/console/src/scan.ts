@@ -58,33 +58,46 @@ export class Scan {
 
   /** Yields batches until the keys or the time run out. */
   async *batches(): AsyncGenerator<readonly KeyValue[]> {
-    const { isWanted, machine, store } = this.#view;
+    const { isWanted, store } = this.#view;
     const { batch: limit, withValues = false } = this.#options;
-    const streamOf = (key: Uint8Array): Uint8Array | null => {
-      const name = parseChunkKey(key)?.name;
-      return name !== undefined && machine.streams.has(name) ? name : null;
-    };
     const pinned = store.hold(this.revision);
     try {
-      for (let range = this.#nextPart(); range !== null; range = this.isOverdue ? null : this.#nextPart()) {
+      do {
+        const range = this.#nextPart();
+        if (range === null) return;
         let steps = 0;
         // A batch may have to pass any number of deleted keys. It always takes its first step, so the cursor moves on.
         const goesOn = (): boolean => isWanted() && (steps++ === 0 || !this.isOverdue);
         const query = { range, limit, keysOnly: !withValues, maxBytes: BATCH_BYTES, isWanted: goesOn };
         const { cancelledAt, entries, more } = await pinned.range(query);
         if (!isWanted()) return;
-        const lastKey = entries.at(-1)?.key;
-        // If the batch has ended among a stream's records, the scan jumps over the rest of them. Otherwise it continues
-        // where the read was cancelled, after the last key, or after a range that has no more keys.
-        const stream = more && lastKey !== undefined ? streamOf(lastKey) : null;
-        if (stream !== null) this.#nextKey = chunkRange(stream).end;
-        else this.#nextKey = cancelledAt ?? (more && lastKey !== undefined ? singleKey(lastKey) : range).end;
+        const unfinishedAt = more ? entries.at(-1)?.key : undefined;
+        this.#nextKey = this.#keyAfterBatch(range, unfinishedAt, cancelledAt);
         for (const { key, value } of entries) this.bytes += key.length + value.length;
-        yield entries.filter(({ key }) => streamOf(key) === null);
-      }
+        yield entries.filter(({ key }) => this.#streamOf(key) === null);
+      } while (!this.isOverdue);
     } finally {
       pinned.release();
     }
+  }
+
+  /** @param unfinishedAt the batch's last key if the range has more keys. */
+  #keyAfterBatch(
+    range: KeyRange,
+    unfinishedAt: Uint8Array | undefined,
+    cancelledAt: Uint8Array | undefined,
+  ): Uint8Array | null {
+    if (unfinishedAt === undefined) return cancelledAt ?? range.end;
+    // If the batch has ended among a stream's records, the scan jumps over the rest of them.
+    const stream = this.#streamOf(unfinishedAt);
+    if (stream !== null) return chunkRange(stream).end;
+    return cancelledAt ?? singleKey(unfinishedAt).end;
+  }
+
+  /** Returns the name of the stream whose records the key holds, or null for an ordinary key. */
+  #streamOf(key: Uint8Array): Uint8Array | null {
+    const name = parseChunkKey(key)?.name;
+    return name !== undefined && this.#view.machine.streams.has(name) ? name : null;
   }
 
   /** Returns the next stretch of unread keys that the user may read, or null if there is none. */

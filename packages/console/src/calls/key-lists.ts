@@ -24,26 +24,34 @@ const browse = defineCall({
   run: (user, { from, limit, prefix }) =>
     user.read("login", async (view) => {
       const scan = new Scan(view, { prefix, from, batch: BATCH.browsing });
-      const [may, rows] = [rightsUnder(view, prefix), [] as Row[]];
+      const may = rightsUnder(view, prefix);
+      const rows: Row[] = [];
       for await (const entries of scan.batches()) {
         for (const { key } of entries) {
           const slash = key.indexOf(SLASH, prefix.length);
-          const name = byteString(slash === -1 ? key : key.subarray(0, slash + 1));
+          const isInFolder = slash !== -1;
+          const name = byteString(isInFolder ? key.subarray(0, slash + 1) : key);
           const lastRow = rows.at(-1);
-          if (lastRow?.kind === "folder" && lastRow.key === name) lastRow.count += 1;
-          else if (isFull(rows, limit, scan)) return { may, rows, next: name };
-          else
-            rows.push(slash === -1 ? keyRow(view, key) : { kind: "folder", key: name, count: 1, next: null });
+          if (lastRow?.kind === "folder" && lastRow.key === name) {
+            lastRow.count += 1;
+            continue;
+          }
+          if (isFull(rows, limit, scan)) return { may, rows, next: name };
+          rows.push(isInFolder ? { kind: "folder", key: name, count: 1, next: null } : keyRow(view, key));
         }
-        const [lastRow, { cursor }] = [rows.at(-1), scan];
-        if (lastRow?.kind !== "folder" || cursor?.startsWith(lastRow.key) !== true) continue;
-        // The batch has ended inside a folder. Skip the rest of that folder, which the page counts with later calls.
-        lastRow.next = cursor;
-        scan.moveTo(prefixRange(Buffer.from(lastRow.key, "latin1")).end);
+        skipRestOfFolder(scan, rows.at(-1));
       }
       return { may, rows, next: scan.cursor };
     }),
 });
+
+/** If a batch has ended inside a folder, the scan skips the rest of it, which the page counts with later calls. */
+function skipRestOfFolder(scan: Scan, lastRow: Row | undefined): void {
+  const { cursor } = scan;
+  if (lastRow?.kind !== "folder" || cursor === null || !cursor.startsWith(lastRow.key)) return;
+  lastRow.next = cursor;
+  scan.moveTo(prefixRange(Buffer.from(lastRow.key, "latin1")).end);
+}
 
 /** Lists the keys under a prefix that contain a text, in upper or lower case. */
 const search = defineCall({
@@ -54,7 +62,8 @@ const search = defineCall({
       const scan = new Scan(view, { prefix, from, batch: BATCH.scanning });
       const searchText = text.normalize().toLowerCase();
       const decoder = new TextDecoder();
-      const [may, rows] = [rightsUnder(view, prefix), [] as Row[]];
+      const may = rightsUnder(view, prefix);
+      const rows: Row[] = [];
       let searched = 0;
       for await (const entries of scan.batches()) {
         for (const { key } of entries) {
@@ -113,11 +122,13 @@ function rightsUnder({ rights: { readable, writable } }: View, prefix: Buffer) {
   const range = prefixRange(prefix);
   const remove = writable.covers(range) && readable.covers(range);
   // Look for a writable part of the range that also has a readable key.
-  let writablePart = writable.firstPartOf(range);
-  while (writablePart !== null && readable.firstPartOf(writablePart) === null)
-    writablePart =
-      writablePart.end === null ? null : writable.firstPartOf({ start: writablePart.end, end: range.end });
-  return { create: writablePart !== null, remove };
+  let part = writable.firstPartOf(range);
+  while (part !== null) {
+    if (readable.firstPartOf(part) !== null) return { create: true, remove };
+    if (part.end === null) break;
+    part = writable.firstPartOf({ start: part.end, end: range.end });
+  }
+  return { create: false, remove };
 }
 
 /** Every step returns at least one row, so that the page always gets further. */

@@ -34,22 +34,8 @@ export class Curves {
   ): void {
     const { fromSecond, lastSecond, stampMs } = span;
     const oldestSecond = lastSecond - KEPT_SECONDS + 1;
-    for (const [name, { marks, samples }] of reports) {
-      const history = this.#members.get(name) ?? { samples: new Map<number, Sample>(), marks: [] };
-      const startSecond = marks.find(({ kind }) => kind === "start")?.second ?? -Infinity;
-      // The estimate of a member's clock may have changed, which moves a known sample to another second.
-      for (const second of history.samples.keys())
-        if (second >= Math.max(fromSecond, startSecond)) history.samples.delete(second);
-      for (const sample of samples) history.samples.set(sample.second, sample);
-      // A member forgets its marks when it restarts.
-      history.marks = [...history.marks.filter(({ second }) => second < startSecond - 1), ...marks];
-      this.#members.set(name, history);
-      this.#firstSecond = Math.min(this.#firstSecond, startSecond);
-    }
-    for (const history of this.#members.values()) {
-      for (const second of history.samples.keys()) if (second < oldestSecond) history.samples.delete(second);
-      history.marks = history.marks.filter(({ second }) => second >= oldestSecond);
-    }
+    for (const [name, vitals] of reports) this.#merge(name, vitals, fromSecond);
+    this.#forgetBefore(oldestSecond);
     const from = Math.max(fromSecond, oldestSecond, this.#firstSecond);
     const boundsMs = [...reports.values()][0]?.boundsMs ?? [];
     this.#points = this.#points.filter(({ point: [second] }) => second >= oldestSecond && second < from);
@@ -79,11 +65,32 @@ export class Curves {
     return this.#points.filter((one) => one.stampMs > stampMs).map(({ point }) => point);
   }
 
+  #merge(name: string, { marks, samples }: Vitals, fromSecond: number): void {
+    const history = this.#members.get(name) ?? { samples: new Map<number, Sample>(), marks: [] };
+    const startSecond = marks.find(({ kind }) => kind === "start")?.second ?? -Infinity;
+    // The estimate of a member's clock may have changed, which moves a known sample to another second.
+    for (const second of history.samples.keys())
+      if (second >= Math.max(fromSecond, startSecond)) history.samples.delete(second);
+    for (const sample of samples) history.samples.set(sample.second, sample);
+    // A member forgets its marks when it restarts.
+    history.marks = [...history.marks.filter(({ second }) => second < startSecond - 1), ...marks];
+    this.#members.set(name, history);
+    this.#firstSecond = Math.min(this.#firstSecond, startSecond);
+  }
+
+  #forgetBefore(oldestSecond: number): void {
+    for (const history of this.#members.values()) {
+      for (const second of history.samples.keys()) if (second < oldestSecond) history.samples.delete(second);
+      history.marks = history.marks.filter(({ second }) => second >= oldestSecond);
+    }
+  }
+
   #pointOf(second: number, boundsMs: readonly number[]): Point {
     const samples = [...this.#members.values()].flatMap((member) => member.samples.get(second) ?? []);
     const mergedHistogram = (times: "writeTimes" | "readTimes"): number[] =>
       [...boundsMs, Infinity].map((_, at) => sum(samples.map((sample) => sample[times][at] ?? 0)));
-    const [writeBuckets, readBuckets] = [mergedHistogram("writeTimes"), mergedHistogram("readTimes")];
+    const writeBuckets = mergedHistogram("writeTimes");
+    const readBuckets = mergedHistogram("readTimes");
     return [
       second,
       sum(writeBuckets),
@@ -103,8 +110,9 @@ function quantile(counts: readonly number[], boundsMs: readonly number[], share:
   let remainingRank = share * sum(counts);
   for (const [at, count] of counts.entries()) {
     const lowMs = boundsMs[at - 1] ?? 0;
+    const highMs = boundsMs[at] ?? lowMs;
     if (count > 0 && remainingRank <= count)
-      return Number((lowMs + (((boundsMs[at] ?? lowMs) - lowMs) * remainingRank) / count).toPrecision(3));
+      return Number((lowMs + ((highMs - lowMs) * remainingRank) / count).toPrecision(3));
     remainingRank -= count;
   }
   return null;

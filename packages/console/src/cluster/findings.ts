@@ -22,12 +22,20 @@ export interface Situation {
   readonly nowMs: number;
 }
 
+/** A finding about one member, without the member's name. */
+interface Problem extends Pick<Finding, "level" | "reason" | "advice"> {
+  /** The member's condition in a word or two. */
+  readonly word: string;
+  /** What follows the name in the finding's title. */
+  readonly predicate: string;
+}
+
 /** Returns one line on how the cluster is, and the findings behind it, worst first. */
 export function diagnose(situation: Situation) {
   const { members, node } = situation;
   const voters = members.filter(({ isVoter }) => isVoter);
   const votersUp = voters.filter(isUp).length;
-  const majority = (voters.length >> 1) + 1;
+  const majority = majorityOf(voters);
   const leader = members.find(({ role }) => role === "leader");
   const findings = allFindings(situation);
   findings.sort((a, b) => Number(b.level === "bad") - Number(a.level === "bad"));
@@ -51,16 +59,7 @@ export function diagnose(situation: Situation) {
     const reached = `${node} reaches ${votersUp} of ${voters.length} voters, and a leader needs ${majority}.`;
     return verdict("bad", "The cluster has no majority.", `${reached} Writes and linearizable reads fail.`);
   }
-  const votersText = `${votersUp === voters.length ? "all" : `${votersUp} of`} ${voters.length} voters are up`;
-  // Without the leader's own report, this node cannot know how many voters the leader hears.
-  const belowMajorityText =
-    leader.vitals === null ? `${node} cannot see the others.` : "The leader is about to step down.";
-  const noToleranceText =
-    votersUp === majority ? "The next failure would stop the cluster." : belowMajorityText;
-  const toleranceText =
-    votersUp > majority ? `The cluster can lose ${votersUp - majority} of them.` : noToleranceText;
-  const term = Math.max(...members.map(({ vitals }) => vitals?.status.term ?? 0));
-  const detail = `${leader.name} leads in term ${term}, and ${voters.length === 1 ? "is the only voter." : `${votersText}. ${toleranceText}`}`;
+  const detail = describeLeadership(leader, voters, situation);
   const [worstFinding, ...more] = findings;
   if (worstFinding === undefined) return verdict("good", "The cluster is healthy.", detail);
   if (leader.vitals?.status.diskFull === true)
@@ -68,11 +67,28 @@ export function diagnose(situation: Situation) {
   const votersWithFullDisk = voters.filter((voter) => isUp(voter) && voter.vitals?.status.diskFull).length;
   if (votersWithFullDisk > 0 && votersUp - votersWithFullDisk < majority)
     return verdict("bad", "The cluster refuses writes, because no majority has disk space.", detail);
-  return verdict(
-    "warn",
-    `The cluster is serving, but ${worstFinding.title}${more.length > 0 ? ` (and ${more.length} more)` : ""}.`,
-    detail,
-  );
+  const andMore = more.length > 0 ? ` (and ${more.length} more)` : "";
+  return verdict("warn", `The cluster is serving, but ${worstFinding.title}${andMore}.`, detail);
+}
+
+function majorityOf(voters: readonly Member[]): number {
+  return (voters.length >> 1) + 1;
+}
+
+/** Says who leads, how many voters are up, and how many of them the cluster can lose. */
+function describeLeadership(leader: Member, voters: readonly Member[], { members, node }: Situation): string {
+  const term = Math.max(...members.map(({ vitals }) => vitals?.status.term ?? 0));
+  const leads = `${leader.name} leads in term ${term}`;
+  if (voters.length === 1) return `${leads}, and is the only voter.`;
+  const votersUp = voters.filter(isUp).length;
+  const howMany = votersUp === voters.length ? "all" : `${votersUp} of`;
+  const summary = `${leads}, and ${howMany} ${voters.length} voters are up.`;
+  const spareVoters = votersUp - majorityOf(voters);
+  if (spareVoters > 0) return `${summary} The cluster can lose ${spareVoters} of them.`;
+  if (spareVoters === 0) return `${summary} The next failure would stop the cluster.`;
+  // Without the leader's own report, this node cannot know how many voters the leader hears.
+  if (leader.vitals === null) return `${summary} ${node} cannot see the others.`;
+  return `${summary} The leader is about to step down.`;
 }
 
 /** A member counts towards the majority only if the leader reaches it, so the leader's view overrides this node's. */
@@ -82,7 +98,7 @@ function isUp({ isHeard, state, vitals }: Member): boolean {
 
 function allFindings(situation: Situation): Finding[] {
   const { members, nowMs, writesPerSecond } = situation;
-  const linkFindings = members.flatMap((member) => [...connectionFindings(member, situation)]);
+  const linkFindings = members.flatMap((member) => connectionFinding(member, situation) ?? []);
   const excessiveLag = (name: string): number | null => {
     const lag = members.find((member) => member.name === name)?.lag ?? 0;
     const isExplained = linkFindings.some(({ about }) => about?.name === name);
@@ -111,91 +127,65 @@ function statusOf(member: Member): NodeStatus[] {
     : [{ diskLow: vitals.isDiskLow ? "bytes" : null, certificateEnd, ...vitals.status }];
 }
 
-/**
- * Yields at most one finding, mostly by the outcome (`state`) of this node's request for the member's own report, its
- * `vitals`. A member is `older` if its version has no vitals. A failed or healing member is left to `findingsOf`.
- */
-function* connectionFindings(member: Member, situation: Situation): Generator<Finding> {
-  const { error, name, peer, role, state, vitals } = member;
-  const { isAuto, members, node } = situation;
-  const finding = (
-    level: Finding["level"],
-    word: string,
-    predicate: string,
-    reason: string,
-    advice: string,
-  ): Finding => ({
-    level,
-    about: { name, word },
-    title: `${name} ${predicate}`,
-    reason,
-    advice,
-  });
-  const replaceAdvice = members.some((other) => other.state === "older")
-    ? 'follow "Replace a member" in docs/maintain.md'
-    : isAuto
-      ? "start it with an empty data directory"
-      : `run \`raftkv member replace ${name}\`, and start it empty with \`--join\``;
-  // Only a leader can replace a member, and without one, an emptied directory may hold the last copy of a write.
-  const hasLeader = members.some((other) => other.role === "leader");
-  if (state === "down" || state === "cutOff") {
-    const reason = error?.includes("ECONNREFUSED")
-      ? `Nothing listens at its peer address, ${peer}`
-      : `There is no connection from ${node} to ${peer}${error === null ? "" : `: ${error}`}`;
-    if (state === "cutOff")
-      yield finding(
-        "warn",
-        "cut off",
-        `is cut off from ${node}`,
-        reason,
-        "Other members still hear it. If this lasts, check the network between the two.",
-      );
-    else if (role === "unstarted")
-      yield finding(
-        "warn",
-        "not started",
-        "has not started yet",
-        reason,
-        `Start it with \`--join\`, or run \`raftkv member remove ${name}\`.`,
-      );
-    else
-      yield finding(
-        "bad",
-        "down",
-        "is down",
-        reason,
-        `Start it. If it is running or exits again, read its log.${hasLeader ? ` If its data is lost, ${replaceAdvice}.` : ""}`,
-      );
-    return;
+/** Judges a member by the outcome (`state`) of this node's request for the member's own report, its `vitals`. */
+function connectionFinding(member: Member, situation: Situation): Finding | null {
+  const isUnreachable = member.state === "down" || member.state === "cutOff";
+  const problem = isUnreachable
+    ? problemOfUnreachable(member, situation)
+    : problemOfConnected(member, situation);
+  if (problem === null) return null;
+  const { name } = member;
+  const { level, word, predicate, reason, advice } = problem;
+  return { level, about: { name, word }, title: `${name} ${predicate}`, reason, advice };
+}
+
+function problemOfUnreachable({ error, name, peer, role, state }: Member, situation: Situation): Problem {
+  const { node } = situation;
+  const reason = error?.includes("ECONNREFUSED")
+    ? `Nothing listens at its peer address, ${peer}`
+    : `There is no connection from ${node} to ${peer}${error === null ? "" : `: ${error}`}`;
+  if (state === "cutOff") {
+    const advice = "Other members still hear it. If this lasts, check the network between the two.";
+    return { level: "warn", word: "cut off", predicate: `is cut off from ${node}`, reason, advice };
   }
-  if (state === "late")
-    yield finding(
-      "warn",
-      "silent",
-      "does not answer",
-      "It is connected, but it may be paused or overloaded",
-      "Check its machine's load, and the network.",
-    );
-  else if (vitals?.status.failure || vitals?.status.healing) return;
-  else if (vitals?.whyNotServing)
-    yield finding(
-      "warn",
-      "starting",
-      "does not serve yet",
-      vitals.whyNotServing,
-      "If this lasts, read its log.",
-    );
-  else if (
-    member.isHeard === false &&
-    !members.some((other) => other.role === "leader" && other.state === "cutOff")
-  )
-    yield finding(
-      "warn",
-      "cut off",
-      "is cut off from the leader",
-      "It is running, but the leader does not hear it",
-      "If this lasts, check the network between the two.",
-    );
+  if (role === "unstarted") {
+    const advice = `Start it with \`--join\`, or run \`raftkv member remove ${name}\`.`;
+    return { level: "warn", word: "not started", predicate: "has not started yet", reason, advice };
+  }
+  let advice = "Start it. If it is running or exits again, read its log.";
+  // Only a leader can replace a member, and without one, an emptied directory may hold the last copy of a write.
+  if (situation.members.some((other) => other.role === "leader"))
+    advice += ` If its data is lost, ${howToReplace(name, situation)}.`;
+  return { level: "bad", word: "down", predicate: "is down", reason, advice };
+}
+
+/** A member is `older` if its version has no vitals. */
+function howToReplace(name: string, { isAuto, members }: Situation): string {
+  if (members.some(({ state }) => state === "older")) return 'follow "Replace a member" in docs/maintain.md';
+  if (isAuto) return "start it with an empty data directory";
+  return `run \`raftkv member replace ${name}\`, and start it empty with \`--join\``;
+}
+
+function problemOfConnected({ isHeard, state, vitals }: Member, { members }: Situation): Problem | null {
+  if (state === "late") {
+    const reason = "It is connected, but it may be paused or overloaded";
+    const advice = "Check its machine's load, and the network.";
+    return { level: "warn", word: "silent", predicate: "does not answer", reason, advice };
+  }
+  // A failed or healing member is left to `findingsOf`.
+  if (vitals?.status.failure || vitals?.status.healing) return null;
+  if (vitals?.whyNotServing) {
+    const reason = vitals.whyNotServing;
+    const advice = "If this lasts, read its log.";
+    return { level: "warn", word: "starting", predicate: "does not serve yet", reason, advice };
+  }
+  const isLeaderCutOff = members.some((other) => other.role === "leader" && other.state === "cutOff");
+  if (isHeard === false && !isLeaderCutOff) {
+    const reason = "It is running, but the leader does not hear it";
+    const advice = "If this lasts, check the network between the two.";
+    return { level: "warn", word: "cut off", predicate: "is cut off from the leader", reason, advice };
+  }
+  return null;
 }
 
 /** Returns the expiry of the member's earlier certificate, or null without TLS. */
@@ -206,5 +196,6 @@ export function certificateEndMs({ vitals }: Member): number | null {
 
 /** A node's messages are lowercase clauses. One that begins with a name keeps that name's spelling. */
 function sentence(clause: string): string {
-  return `${clause.replace(/^(?:the|this|its?|no|an?|history|nothing|cannot)\b/, (word) => word.charAt(0).toUpperCase() + word.slice(1))}.`;
+  const ordinaryFirstWord = /^(?:the|this|its?|no|an?|history|nothing|cannot)\b/;
+  return `${clause.replace(ordinaryFirstWord, (word) => word.charAt(0).toUpperCase() + word.slice(1))}.`;
 }

@@ -29,17 +29,7 @@ export interface Member {
 export function membersOf(all: readonly MemberVitals[]): Member[] {
   const answers = all.filter((probe) => probe.state === "answered");
   const reports = answers.map(({ vitals }) => vitals);
-  // A deposed leader may not know of its successor yet, so only the newest term counts.
-  const term = Math.max(...reports.map(({ status }) => status.term));
-  const reportsWithLeader = reports.filter(({ status }) => status.term === term && status.leader !== null);
-  const namedLeader = reportsWithLeader[0]?.status.leader;
-  const isLeaderUnreachable = all.some(({ name, state }) => name === namedLeader && state === "unreachable");
-  // A node still names its leader for a while after losing the connection. So a leader that this node cannot reach
-  // counts only if another member reports a leader too.
-  const leader =
-    !isLeaderUnreachable || reportsWithLeader.some((report) => report !== reports[0])
-      ? namedLeader
-      : undefined;
+  const { leader, isLeaderUnreachable } = leaderOf(all, reports);
   const leaderReport = reports.find(({ status }) => status.name === leader);
   const roster = (leaderReport ?? reports[0])?.members ?? [];
   const lastIndex = Math.max(...reports.map(({ status }) => status.lastIndex));
@@ -48,23 +38,22 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
     const { name } = probe;
     const info = roster.find((member) => member.name === name);
     const vitals = probe.state === "answered" ? probe.vitals : null;
-    const isCandidate = vitals?.status.role === "candidate" || vitals?.status.role === "preCandidate";
-    const role = info?.role ?? "unstarted";
     // A new leader counts the whole log as missing until a member has answered it.
     const leadersLag = info?.lag === leaderReport?.status.lastIndex ? null : info?.lag;
+    const ownLag = vitals === null ? null : lastIndex - vitals.status.lastIndex;
     const isSelfCutOff = isLeaderUnreachable && leader !== undefined && probe === all[0];
     const isHeard = name === leader || (isSelfCutOff ? false : (info?.alive ?? null));
     return {
       name,
       peer: info?.peer ?? "",
       client: info?.client ?? null,
-      role: name === leader ? "leader" : role !== "voter" ? role : isCandidate ? "candidate" : "follower",
+      role: name === leader ? "leader" : roleOfNonLeader(info, vitals),
       isWitness: info?.witness ?? false,
-      isVoter: role === "voter",
-      state: probe.state !== "unreachable" ? probe.state : isHeard === true ? "cutOff" : "down",
+      isVoter: info?.role === "voter",
+      state: stateOf(probe, isHeard),
       isHeard,
       error: probe.state === "unreachable" ? probe.reason : null,
-      lag: leadersLag ?? (vitals && lastIndex - vitals.status.lastIndex),
+      lag: leadersLag ?? ownLag,
       clockAheadMs: probe.state === "answered" ? probe.clockAheadMs - medianMs : null,
       vitals,
     };
@@ -72,9 +61,35 @@ export function membersOf(all: readonly MemberVitals[]): Member[] {
   return members.sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
 }
 
+/** Returns the leader's name, if there is one, and whether this node fails to reach the reported leader. */
+function leaderOf(all: readonly MemberVitals[], reports: readonly Vitals[]) {
+  // A deposed leader may not know of its successor yet, so only the newest term counts.
+  const term = Math.max(...reports.map(({ status }) => status.term));
+  const reportsWithLeader = reports.filter(({ status }) => status.term === term && status.leader !== null);
+  const namedLeader = reportsWithLeader[0]?.status.leader;
+  const isLeaderUnreachable = all.some(({ name, state }) => name === namedLeader && state === "unreachable");
+  // A node still names its leader for a while after losing the connection. So a leader that this node cannot reach
+  // counts only if another member reports a leader too.
+  const isConfirmed = !isLeaderUnreachable || reportsWithLeader.some((report) => report !== reports[0]);
+  return { leader: isConfirmed ? namedLeader : undefined, isLeaderUnreachable };
+}
+
+function roleOfNonLeader(info: Vitals["members"][number] | undefined, vitals: Vitals | null): Member["role"] {
+  const role = info?.role ?? "unstarted";
+  if (role !== "voter") return role;
+  const isCandidate = vitals?.status.role === "candidate" || vitals?.status.role === "preCandidate";
+  return isCandidate ? "candidate" : "follower";
+}
+
+function stateOf({ state }: MemberVitals, isHeard: boolean | null): Member["state"] {
+  if (state !== "unreachable") return state;
+  return isHeard === true ? "cutOff" : "down";
+}
+
 /** Of two middle values, this takes the one nearer to this node's own clock, which is 0. */
 function median(values: readonly number[]): number {
   const sorted = values.toSorted((a, b) => a - b);
-  const [low = 0, high = 0] = [sorted[(sorted.length - 1) >> 1], sorted[sorted.length >> 1]];
+  const low = sorted[(sorted.length - 1) >> 1] ?? 0;
+  const high = sorted[sorted.length >> 1] ?? 0;
   return Math.abs(low) < Math.abs(high) ? low : high;
 }

@@ -40,6 +40,10 @@ const CHANGE = { ...QUEUE_NAME, action: "text", state: "text", revision: "count"
  */
 const HOLD = { ttlSeconds: 5 };
 
+/** The transaction that changes a job, "damaged" if the job cannot run again, or null if there is nothing to do. */
+type Change = TxnOp | "damaged" | null;
+type StoredKey = NonNullable<ReturnType<StoredQueue["get"]>>;
+
 let lastOrder = 0;
 
 const changeJob = defineCall({
@@ -47,7 +51,8 @@ const changeJob = defineCall({
   takes: { ...CHANGE, id: "key" },
   async run(user, given) {
     const change = await readWithHolds(user, given, async (queue, holds) => {
-      const [id, state] = [given.id.toString(), stateOf(given.state)];
+      const id = given.id.toString();
+      const state = stateOf(given.state);
       // A job in the queue hides a done one with the same id.
       const job =
         state === "done" ? { id, state } : await readJob(queue.withoutPayloads, id, queue.nowMs, {});
@@ -72,7 +77,7 @@ const changeJobs = defineCall({
     const size = pageOf({ limits: () => user.service.limits });
     const { changes, next } = await readWithHolds(user, given, async (queue, holds) => {
       const page = await someJobs(queue, { ...given, state }, size);
-      const pageChanges: ReturnType<typeof changeOf>[] = [];
+      const pageChanges: Change[] = [];
       for (const job of page.jobs) {
         // A retry parses the job's data, and a page of large jobs would hold up the node's heartbeats.
         if (job.data === undefined) await new Promise((resolve) => setImmediate(() => resolve(null)));
@@ -163,17 +168,50 @@ function changeOf(
   { id, state }: Pick<JobInfo, "id" | "state">,
   { action, revision }: { readonly action: string; readonly revision: number },
   holds: TxnOp[],
-): TxnOp | "damaged" | null {
-  // These are the prefixes of the queue's keys. A dead or done job is stored under its id. Any other is stored in `due`
-  // under an entry name, which is looked up in `job`, or else is the id itself.
-  const { dead, delay, due, job, payload, result } = queue.layout;
-  const name = state === "dead" ? "" : (queue.get(job + id)?.text() ?? id);
-  const kv = queue.get(state === "done" ? result + id : state === "dead" ? dead + id : due + name);
+): Change {
+  const { layout } = queue;
+  // A job's entry name is looked up under `job`, or else is the id itself. A dead job has no entry.
+  const name = state === "dead" ? "" : (queue.get(layout.job + id)?.text() ?? id);
+  let key = layout.due + name;
+  if (state === "done") key = layout.result + id;
+  if (state === "dead") key = layout.dead + id;
+  const kv = queue.get(key);
   if (kv === null || kv.modRevision > revision) return null;
-  const unlessChanged = (
-    operations: readonly { readonly op: TxnOp }[],
-    ...otherCompares: Compare[]
-  ): TxnOp => ({
+  if (action === "remove")
+    return unlessChanged(kv, state === "done" ? [del(kv.key)] : removal(layout, id, name));
+  if (action === "promote" && state === "delayed") return promotionOf(queue, name, kv, holds);
+  if (action === "retry" && state === "dead") return retryOf(queue, id, kv);
+  return null;
+}
+
+function promotionOf(queue: StoredQueue, name: string, kv: StoredKey, holds: TxnOp[]): Change {
+  if (decodeJob(kv.value).isDamaged === true) return "damaged";
+  const holdKey = queue.layout.delay + name;
+  const hold = queue.get(holdKey);
+  // Workers ignore a hold that is older than the entry's version.
+  if (hold === null || hold.modRevision < kv.modRevision) {
+    holds.push(unlessChanged(kv, [put(holdKey, "", HOLD)]));
+    return null;
+  }
+  const isHeld = compare(hold.key).createRevision.equals(hold.createRevision);
+  // The time 0 is due by every worker's clock.
+  return unlessChanged(kv, promotion(queue.layout, entryOf(name, kv), nameAt(0)), isHeld);
+}
+
+function retryOf(queue: StoredQueue, id: string, kv: StoredKey): Change {
+  const storedJob = decodeJob(kv.value);
+  const data = storedJob.data.length > 0 ? storedJob.data : queue.get(queue.layout.payload + id)?.value;
+  if (parsed(data) === undefined) return "damaged";
+  return unlessChanged(kv, revival(queue.layout, id, storedJob, nameAt(0)));
+}
+
+/** Returns a transaction that applies the operations only if `kv` is still at the revision that was read. */
+function unlessChanged(
+  kv: StoredKey,
+  operations: readonly { readonly op: TxnOp }[],
+  ...otherCompares: Compare[]
+): TxnOp {
+  return {
     kind: "txn",
     compares: [
       { range: singleKey(Buffer.from(kv.key)), target: "mod", relation: "=", operand: kv.modRevision },
@@ -181,27 +219,7 @@ function changeOf(
     ],
     then: operations.map(({ op }) => op),
     else: [],
-  });
-  if (action === "remove")
-    return unlessChanged(state === "done" ? [del(kv.key)] : removal(queue.layout, id, name));
-  const storedJob = decodeJob(kv.value);
-  if (action === "promote" && state === "delayed") {
-    if (storedJob.isDamaged === true) return "damaged";
-    const hold = queue.get(delay + name);
-    // Workers ignore a hold that is older than the entry's version.
-    if (hold === null || hold.modRevision < kv.modRevision)
-      holds.push(unlessChanged([put(delay + name, "", HOLD)]));
-    else {
-      const isHeld = compare(hold.key).createRevision.equals(hold.createRevision);
-      // The time 0 is due by every worker's clock.
-      return unlessChanged(promotion(queue.layout, entryOf(name, kv), nameAt(0)), isHeld);
-    }
-  }
-  if (action !== "retry" || state !== "dead") return null;
-  const data = storedJob.data.length > 0 ? storedJob.data : queue.get(payload + id)?.value;
-  return parsed(data) === undefined
-    ? "damaged"
-    : unlessChanged(revival(queue.layout, id, storedJob, nameAt(0)));
+  };
 }
 
 /**
@@ -214,7 +232,11 @@ async function readWithHolds<T>(
   read: (queue: StoredQueue, holds: TxnOp[]) => Promise<T>,
 ): Promise<T> {
   let holds: TxnOp[] = [];
-  const firstResult = await readQueue(user, given, (queue) => read(queue, (holds = [])));
+  const firstResult = await readQueue(user, given, (queue) => {
+    // The node may run a read again, and only the holds of its last run count.
+    holds = [];
+    return read(queue, holds);
+  });
   if (holds.length === 0) return firstResult;
   const size = pageOf({ limits: () => user.service.limits });
   while (holds.length > 0) await commitEach(user, holds.splice(0, size));
