@@ -9,22 +9,22 @@ interface Item {
 }
 
 const item = (id: number, dueMs: number): Item => ({ id, dueMs, removed: false });
+const byTimeThenId = (a: Item, b: Item): number => a.dueMs - b.dueMs || a.id - b.id;
 const ids = (items: readonly Item[]): number[] => items.map(({ id }) => id);
 
 describe("DueQueue", () => {
   it("due returns items by time and then id, up to the limit, and leaves them in the queue", () => {
     const queue = new DueQueue<Item>();
-    for (const [id, dueMs] of [
-      [4, 20],
-      [1, 30],
-      [3, 10],
-      [2, 10],
-    ] as const)
-      queue.add(item(id, dueMs));
+    queue.add(item(4, 20));
+    queue.add(item(1, 30));
+    queue.add(item(3, 10));
+    queue.add(item(2, 10));
+    const dueIds = ({ nowMs, limit = 10 }: { nowMs: number; limit?: number }) => ids(queue.due(nowMs, limit));
     expect(queue.first()?.id).to.equal(2);
-    for (const again of [1, 2]) expect(ids(queue.due(20, 10)), `${again}`).to.deep.equal([2, 3, 4]);
-    expect(ids(queue.due(20, 2))).to.deep.equal([2, 3]);
-    expect(ids(queue.due(9, 10))).to.deep.equal([]);
+    expect(dueIds({ nowMs: 20 })).to.deep.equal([2, 3, 4]);
+    expect(dueIds({ nowMs: 20 }), "a second time").to.deep.equal([2, 3, 4]);
+    expect(dueIds({ nowMs: 20, limit: 2 })).to.deep.equal([2, 3]);
+    expect(dueIds({ nowMs: 9 })).to.deep.equal([]);
   });
 
   it("does not accumulate removed items, however far off their deadlines are", () => {
@@ -36,11 +36,11 @@ describe("DueQueue", () => {
       const goes = item(id, 1_000_000 + id);
       queue.add(goes);
       queue.remove(goes);
-      queue.remove(goes);
+      queue.remove(goes); // a second removal must not count twice
       heapSizeMax = Math.max(heapSizeMax, queue.heapSize);
     }
     // Removed items stay in the heap until there are 64 of them, and at most two items are live.
-    expect(heapSizeMax).to.be.at.most(66);
+    expect(heapSizeMax).to.be.at.most(64 + 2);
     expect(queue.first()).to.equal(stays);
   });
 
@@ -54,13 +54,13 @@ describe("DueQueue", () => {
       expect(queue.heapSize).to.be.below(items.length);
       const left = items
         .filter(({ removed }) => !removed)
-        .toSorted((a, b) => a.dueMs - b.dueMs || a.id - b.id);
+        .toSorted(byTimeThenId);
       expect(ids(queue.due(100, 1_000)), `one of ${every} stays`).to.deep.equal(ids(left));
     }
   });
 
   it("matches a sorted list after random additions, postponements and removals", () => {
-    const change = record({ kind: constantFrom("add", "move", "remove"), which: nat(20), ms: nat(50) });
+    const change = record({ kind: constantFrom("add", "postpone", "remove"), which: nat(20), ms: nat(50) });
     assert(
       property(array(change, { maxLength: 200, size: "max" }), nat(80), (changes, nowMs) => {
         const queue = new DueQueue<Item>();
@@ -71,13 +71,15 @@ describe("DueQueue", () => {
             const added = item(id, ms);
             items.push(added);
             queue.add(added);
-          } else if (chosen !== undefined && kind === "move") chosen.dueMs += ms;
-          else if (chosen !== undefined) {
+          } else if (kind === "postpone" && chosen !== undefined) {
+            // The queue is not told: it must notice a later `dueMs` by itself.
+            chosen.dueMs += ms;
+          } else if (kind === "remove" && chosen !== undefined) {
             queue.remove(chosen);
             items.splice(which, 1);
           }
         }
-        const sorted = items.toSorted((a, b) => a.dueMs - b.dueMs || a.id - b.id);
+        const sorted = items.toSorted(byTimeThenId);
         expect(queue.first()?.id).to.equal(sorted[0]?.id);
         const due = sorted.filter(({ dueMs }) => dueMs <= nowMs);
         expect(ids(queue.due(nowMs, 5))).to.deep.equal(ids(due.slice(0, 5)));

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import type { Command, Delete, OpResult } from "@raftkv/fsm";
 import { itLong } from "@raftkv/kit";
+import type { Store } from "@raftkv/store";
 import { TestLog } from "./support/log.js";
 import {
   bytes,
@@ -19,6 +20,38 @@ const KEYS = 10_000;
 const LARGE = 1_001;
 const name = (i: number): string => `k${100_000 + i}`;
 
+/** Replaces each revision in a get's result by its distance from `revision`, so that two runs can be compared. */
+function relativeTo(revision: number, result: OpResult): OpResult {
+  if (result.kind !== "get") return result;
+  const relative = result.entries.map((entry) => ({
+    ...entry,
+    key: Buffer.from(entry.key),
+    createRevision: revision - entry.createRevision,
+    modRevision: revision - entry.modRevision,
+  }));
+  return { ...result, entries: relative };
+}
+
+/** Calls `onTouch` for each key that the store's next batch peeks at or deletes. */
+function spyOnNextBatch(store: Store, onTouch: () => void): void {
+  const beginBatch = store.beginBatch.bind(store);
+  store.beginBatch = () => {
+    store.beginBatch = beginBatch;
+    const batch = beginBatch();
+    const peek = batch.peek.bind(batch);
+    const remove = batch.delete.bind(batch);
+    batch.peek = (key) => {
+      onTouch();
+      return peek(key);
+    };
+    batch.delete = (key) => {
+      onTouch();
+      return remove(key);
+    };
+    return batch;
+  };
+}
+
 describe("An entry that deletes many keys", () => {
   let log: TestLog;
 
@@ -36,110 +69,87 @@ describe("An entry that deletes many keys", () => {
     await log.machine.apply(entries(log.store.applied.index + 1, commands));
   }
 
-  /** Applies a command. Returns the most keys touched in one event-loop turn, and the counts visible between turns. */
-  async function watched(command: Command): Promise<{ most: number; seen: Set<string> }> {
+  /** Applies a command, and looks at the number of keys and leases in each turn of the event loop meanwhile. */
+  async function applyObserved(command: Command): Promise<{ keysPerTurnMax: number; states: Set<string> }> {
     const { machine, store } = log;
-    const seen = new Set<string>();
-    let [most, inTurn, isOver] = [0, 0, false];
-    const look = (): void => {
-      inTurn = 0;
-      seen.add(`${store.keys} keys, ${machine.leasesCount} leases`);
-      if (!isOver) setImmediate(look);
+    const states = new Set<string>();
+    let keysInThisTurn = 0;
+    let keysPerTurnMax = 0;
+    let isApplied = false;
+    spyOnNextBatch(store, () => {
+      keysInThisTurn += 1;
+      keysPerTurnMax = Math.max(keysPerTurnMax, keysInThisTurn);
+    });
+    const beginTurn = (): void => {
+      keysInThisTurn = 0;
+      states.add(`${store.keys} keys, ${machine.leasesCount} leases`);
+      if (!isApplied) setImmediate(beginTurn);
     };
-    const beginBatch = store.beginBatch.bind(store);
-    store.beginBatch = () => {
-      const batch = beginBatch();
-      store.beginBatch = beginBatch;
-      const [peek, remove] = [batch.peek.bind(batch), batch.delete.bind(batch)];
-      const counted = <Result>(result: Result): Result => {
-        inTurn += 1;
-        most = Math.max(most, inTurn);
-        return result;
-      };
-      batch.peek = (key) => counted(peek(key));
-      batch.delete = (key) => counted(remove(key));
-      return batch;
-    };
-    look();
+    beginTurn();
     await log.apply(command);
-    isOver = true;
-    return { most, seen };
+    isApplied = true;
+    return { keysPerTurnMax, states };
   }
 
   itLong("C5: yields to the event loop while it works, but takes effect atomically", async () => {
-    const all = delRange("k", "l");
-    for (const kind of ["delete", "txn", "leaseRevoke"] as const) {
+    const cases: { commandFor: (lease: number) => Command; leasesAfter: number }[] = [
+      { commandFor: () => delRange("k", "l"), leasesAfter: 1 },
+      { commandFor: () => txn([], [put("a", "v"), delRange("k", "l")]), leasesAfter: 1 },
+      { commandFor: (lease) => ({ kind: "leaseRevoke", lease }), leasesAfter: 0 },
+    ];
+    for (const { commandFor, leasesAfter } of cases) {
       const lease = await log.grantLease();
       await putAll(KEYS, lease);
-      const { keys } = log.store;
-      const command =
-        kind === "delete" ? all : kind === "txn" ? txn([], [put("a", "v"), all]) : { kind, lease };
-      const { most, seen } = await watched(command);
-      expect(most, command.kind).to.be.within(1, KEYS / 2);
+      const before = `${log.store.keys} keys, 1 leases`;
+      const command = commandFor(lease);
+      const { keysPerTurnMax, states } = await applyObserved(command);
+      expect(keysPerTurnMax, command.kind).to.be.within(1, KEYS / 2);
       expect(log.store.keys).to.be.at.most(1);
-      const leases = command.kind === "leaseRevoke" ? 0 : 1;
-      const after = `${log.store.keys} keys, ${leases} leases`;
+      const after = `${log.store.keys} keys, ${leasesAfter} leases`;
       // Other turns may see the state before the command and the state after it, but none in between.
-      expect([...seen, after]).to.include.members([`${keys} keys, 1 leases`, after]);
-      expect(new Set([...seen, after]).size, [...seen].join("; ")).to.equal(2);
-      if (leases > 0) await log.apply({ kind: "leaseRevoke", lease });
+      expect([...states].filter((state) => state !== after)).to.deep.equal([before]);
+      if (leasesAfter > 0) await log.apply({ kind: "leaseRevoke", lease });
     }
   });
 
   itLong("C5: yields even if its transaction has already written in the range", async () => {
     await putAll(KEYS, 0);
-    const count = get("a", "z", { countOnly: true });
-    for (const ops of [
-      [put("a", "v"), count],
-      [del(name(1)), delRange("k", "l")],
-    ]) {
-      const { most } = await watched(txn([], ops));
-      expect(most, ops[1]?.kind).to.be.within(1, KEYS / 2);
-    }
+    const counting = await applyObserved(txn([], [put("a", "v"), get("a", "z", { countOnly: true })]));
+    expect(counting.keysPerTurnMax).to.be.within(1, KEYS / 2);
+    const deleting = await applyObserved(txn([], [del(name(1)), delRange("k", "l")]));
+    expect(deleting.keysPerTurnMax).to.be.within(1, KEYS / 2);
     expect(log.store.keys).to.equal(1);
   });
 
+  /** Deletes `count` keys in a transaction, and returns the results of its later operations. Leaves no key behind. */
+  async function resultsAfterDeleting(count: number): Promise<OpResult[]> {
+    await putAll(count, 0);
+    await log.apply(put("a", "v"));
+    const ops = [
+      delRange("k", "l"),
+      get(name(1)),
+      get("a", "z"),
+      putWith(name(1), "new", { wantPrevious: true }),
+      put("kk", "new"),
+      get(name(1)),
+      get("a", "z"),
+      get("a", "z", { keysOnly: true, order: "descending" }),
+    ];
+    const result = await log.apply(txn([], ops));
+    if (result.kind !== "txn") throw new Error(`not carried out: ${JSON.stringify(result)}`);
+    const [deleted, ...later] = result.results;
+    expect(deleted).to.deep.equal({ kind: "delete", deleted: count, previous: [] });
+    const left = await log.store.range({ range: { start: bytes(""), end: null } });
+    expect(left.entries.map(({ key }) => Buffer.from(key).toString())).to.deep.equal(["a", name(1), "kk"]);
+    const relative = later.map((one) => relativeTo(result.revision, one));
+    await log.apply(delRange("", null));
+    return relative;
+  }
+
   it("a transaction reads the same after deleting a large range as after a small one", async () => {
-    const results: (readonly OpResult[])[] = [];
-    for (const count of [3, 1_500]) {
-      await putAll(count, 0);
-      await log.apply(put("a", "v"));
-      const ops = [
-        delRange("k", "l"),
-        get(name(1)),
-        get("a", "z"),
-        putWith(name(1), "new", { wantPrevious: true }),
-        put("kk", "new"),
-        get(name(1)),
-        get("a", "z"),
-        get("a", "z", { keysOnly: true, order: "descending" }),
-      ];
-      const result = await log.apply(txn([], ops));
-      if (result.kind !== "txn") throw new Error(`not carried out: ${JSON.stringify(result)}`);
-      const [deleted, ...others] = result.results;
-      expect(deleted).to.deep.equal({ kind: "delete", deleted: count, previous: [] });
-      const { revision } = result;
-      // The two rounds run at different revisions, so each revision is replaced by its distance from the latest.
-      results.push(
-        others.map((other) =>
-          other.kind !== "get"
-            ? other
-            : {
-                ...other,
-                entries: other.entries.map((entry) => ({
-                  ...entry,
-                  key: Buffer.from(entry.key),
-                  createRevision: revision - entry.createRevision,
-                  modRevision: revision - entry.modRevision,
-                })),
-              },
-        ),
-      );
-      const left = await log.store.range({ range: { start: bytes(""), end: null } });
-      expect(left.entries.map(({ key }) => Buffer.from(key).toString())).to.deep.equal(["a", name(1), "kk"]);
-      await log.apply(delRange("", null));
-    }
-    expect(results[1]).to.deep.equal(results[0]);
+    const afterSmall = await resultsAfterDeleting(3);
+    const afterLarge = await resultsAfterDeleting(1_500);
+    expect(afterLarge).to.deep.equal(afterSmall);
   });
 
   it("a transaction may attach a key to a full lease if it also deletes keys of that lease", async () => {
@@ -190,9 +200,8 @@ describe("An entry that deletes many keys", () => {
       const deletes = await threeLargeRanges();
       await log.apply(putWith(name(at * LARGE), "v", { lease }));
       const attached = putWith("new", "v", { lease });
-      expect(await log.apply(txn([], [...deletes.toSpliced(at, 1), attached]))).to.include({
-        code: "TOO_LARGE",
-      });
+      const sparingLeasedKey = deletes.toSpliced(at, 1);
+      expect(await log.apply(txn([], [...sparingLeasedKey, attached]))).to.include({ code: "TOO_LARGE" });
       expect(await log.apply(txn([], [...deletes, attached]))).to.include({ kind: "txn" });
       await log.apply(del("new"));
     }

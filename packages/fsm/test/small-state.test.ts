@@ -55,45 +55,34 @@ const RESULTS: CommandResult[] = [
   { kind: "refused", code: "PREDECESSOR_FAILED", facts: { predecessor: 9 } },
   { kind: "refused", code: "INVALID_ARGUMENT", facts: {} },
 ];
-const reader = (from: Uint8Array): ByteReader => {
-  const made = new ByteReader((message) => new SmallStateFormatError(message));
-  made.open(from);
-  return made;
-};
 
-function copied(results: KeptResults): KeptResults {
-  const made = new KeptResults();
-  const from = reader(written((writer) => results.write(writer)));
-  made.read(from);
-  from.end();
-  return made;
-}
+const encoded = (results: KeptResults): Uint8Array => written((writer) => results.write(writer));
 
-/** Concatenates the slices of each name. */
-function collected(slices: Iterable<readonly [string, Uint8Array]>): Map<string, Uint8Array> {
-  const whole = new Map<string, Uint8Array>();
-  for (const [name, slice] of slices) {
-    whole.set(name, Buffer.concat([whole.get(name) ?? new Uint8Array(), slice]));
-  }
-  return whole;
+function roundTripped(results: KeptResults): KeptResults {
+  const reader = new ByteReader((message) => new SmallStateFormatError(message));
+  reader.open(encoded(results));
+  const decoded = new KeptResults();
+  decoded.read(reader);
+  reader.end();
+  return decoded;
 }
 
 describe("KeptResults", () => {
   it("round-trips results of each kind", () => {
     const kept = new KeptResults();
-    for (const [i, result] of RESULTS.entries()) kept.set(3 * i + 1, result, resultBytes(result));
-    const read = copied(kept);
-    for (const [i, result] of RESULTS.entries()) {
-      for (const one of [kept, read]) expect(one.get(3 * i + 1)).to.deep.equal(result);
-      expect([read.get(3 * i + 2), read.has(3 * i + 2), read.has(3 * i + 1)]).to.deep.equal([
-        null,
-        false,
-        true,
-      ]);
+    // The numbers 1, 4, 7 and so on have results, so that the encoding has gaps.
+    const numbered = RESULTS.map((result, i) => ({ number: 3 * i + 1, result }));
+    for (const { number, result } of numbered) kept.set(number, result, resultBytes(result));
+    const decoded = roundTripped(kept);
+    for (const { number, result } of numbered) {
+      expect(kept.get(number)).to.deep.equal(result);
+      expect(decoded.get(number)).to.deep.equal(result);
+      expect(decoded.has(number)).to.equal(true);
+      expect(decoded.get(number + 1)).to.equal(null);
+      expect(decoded.has(number + 1)).to.equal(false);
     }
-    expect(read.bytes).to.equal(kept.bytes);
-    const again = written((writer) => read.write(writer));
-    expect(again).to.deep.equal(written((writer) => kept.write(writer)));
+    expect(decoded.bytes).to.equal(kept.bytes);
+    expect(encoded(decoded)).to.deep.equal(encoded(kept));
   });
 
   it("shrinks its ring buffer once results are acknowledged", () => {
@@ -101,54 +90,89 @@ describe("KeptResults", () => {
     for (let number = 1; number <= 10_000; number++) {
       results.set(number, { kind: "put", revision: number, previous: null }, 0);
     }
-    expect([results.span, results.room]).to.deep.equal([10_000, 16_384]);
+    // `span` is the number of slots in use, and `room` is the capacity, a power of two.
+    expect(results).to.include({ span: 10_000, room: 16_384 });
     results.forgetBelow(9_990);
-    expect([results.span, results.room]).to.deep.equal([11, 16]);
+    expect(results).to.include({ span: 11, room: 16 });
     for (let number = 9_990; number <= 10_000; number++)
       expect(results.get(number)).to.have.property("revision", number);
   });
 
+  function expectSameAsModel(kept: KeptResults, model: ReadonlyMap<number, CommandResult>): void {
+    // This window reaches beyond the kept results on both sides.
+    for (let number = Math.max(0, kept.answeredBelow - 30); number < kept.answeredBelow + 60; number++) {
+      expect(kept.get(number)).to.deep.equal(model.get(number) ?? null);
+      expect(kept.has(number)).to.equal(model.has(number));
+    }
+    expect(kept.bytes).to.equal([...model.values()].reduce((sum, result) => sum + resultBytes(result), 0));
+  }
+
   it("matches a Map after random sets and acknowledgments, also after encoding and decoding", () => {
-    const change = record({
+    const anyChange = record({
       kind: constantFrom("set", "set", "forget"),
       ahead: nat(40),
-      which: nat(RESULTS.length - 1),
+      sampleIndex: nat(RESULTS.length - 1),
     });
     assert(
-      property(array(change, { maxLength: 100, size: "max" }), (changes) => {
+      property(array(anyChange, { maxLength: 100, size: "max" }), (changes) => {
         const kept = new KeptResults();
-        const map = new Map<number, CommandResult>();
-        for (const { kind, ahead, which } of changes) {
+        const model = new Map<number, CommandResult>();
+        for (const { kind, ahead, sampleIndex } of changes) {
           const number = kept.answeredBelow + ahead;
-          const result = RESULTS[which];
+          const result = RESULTS[sampleIndex];
           if (kind === "forget") {
-            kept.forgetBelow(number - 20);
-            for (const one of map.keys()) if (one < number - 20) map.delete(one);
-          } else if (result !== undefined && !map.has(number)) {
+            // Half of these acknowledgments are stale, since `ahead` is at most 40.
+            const below = number - 20;
+            kept.forgetBelow(below);
+            for (const one of model.keys()) if (one < below) model.delete(one);
+          } else if (result !== undefined && !model.has(number)) {
             kept.set(number, result, resultBytes(result));
-            map.set(number, result);
+            model.set(number, result);
           }
         }
-        for (const one of [kept, copied(kept)]) {
-          const from = one.answeredBelow;
-          for (let number = Math.max(0, from - 30); number < from + 60; number++) {
-            expect(one.get(number)).to.deep.equal(map.get(number) ?? null);
-            expect(one.has(number)).to.equal(map.has(number));
-          }
-          expect(one.bytes).to.equal([...map.values()].reduce((sum, result) => sum + resultBytes(result), 0));
-        }
+        expectSameAsModel(kept, model);
+        expectSameAsModel(roundTripped(kept), model);
       }),
     );
   });
 });
 
-describe("MachineState (F3)", () => {
-  const pieces = (state: MachineState): Map<string, Uint8Array> => collected(state.encode());
-  const read = (from: ReadonlyMap<string, Uint8Array>): MachineState =>
-    new MachineState(1, (name) => from.get(name) ?? null);
+type Pieces = ReadonlyMap<string, Uint8Array>;
 
+/** Reads an encoding of the state slice by slice, and joins the slices of each piece. */
+class Encoding {
+  readonly #slices: Iterator<readonly [name: string, bytes: Uint8Array]>;
+  readonly #read: (readonly [name: string, bytes: Uint8Array])[] = [];
+
+  constructor(state: MachineState, sliceBytes?: number) {
+    this.#slices = state.encode(sliceBytes)[Symbol.iterator]();
+  }
+
+  readSlices(count: number): void {
+    for (let left = count; left > 0; left--) {
+      const next = this.#slices.next();
+      if (next.done === true) return;
+      this.#read.push([...next.value]);
+    }
+  }
+
+  finish(): Pieces {
+    this.readSlices(Infinity);
+    const pieces = new Map<string, Uint8Array>();
+    for (const [name, slice] of this.#read)
+      pieces.set(name, Buffer.concat([pieces.get(name) ?? new Uint8Array(), slice]));
+    return pieces;
+  }
+}
+
+const piecesOf = (state: MachineState): Pieces => new Encoding(state).finish();
+const stateFrom = (pieces: Pieces): MachineState => new MachineState(1, (name) => pieces.get(name) ?? null);
+const emptyState = (): MachineState => stateFrom(new Map());
+
+describe("MachineState (F3)", () => {
+  // `leases.grant` and `sessions.open` take an id, a TTL and the log time, both in ms.
   it("F3: round-trips leases, sessions, their results and the log time", () => {
-    const state = read(new Map());
+    const state = emptyState();
     state.logTimeMs = 2 ** 48 - 1;
     state.settings = { ...DEFAULT_SETTINGS, sessionsMax: 9 };
     state.leases.grant(5, 100, 7);
@@ -159,62 +183,17 @@ describe("MachineState (F3)", () => {
     for (const [i, result] of RESULTS.entries()) {
       state.sessions.record(session, i + 1, result, 1, state.settings);
     }
-    const again = read(pieces(state));
-    expect(pieces(again)).to.deep.equal(pieces(state));
+    const again = stateFrom(piecesOf(state));
+    expect(piecesOf(again)).to.deep.equal(piecesOf(state));
     expect(again.logTimeMs).to.equal(state.logTimeMs);
     expect(again.settings).to.deep.equal(state.settings);
-    expect([again.leases.list(8), again.sessions.size, again.nextDueMs]).to.deep.equal([
-      state.leases.list(8),
-      1,
-      8,
-    ]);
-  });
-
-  it("C5: encode captures the state at its call, despite changes before the last slice is read", () => {
-    const change = record({
-      kind: constantFrom("grant", "keepAlive", "remove", "key", "open", "heard", "record", "close", "renew"),
-      id: nat(12),
-      taken: nat(2),
-    });
-    const begun = array(record({ lease: boolean(), id: nat(40) }), { maxLength: 12 });
-    assert(
-      property(
-        begun,
-        array(change, { maxLength: 40, size: "max" }),
-        constantFrom(1, 20, 1_000),
-        (first, changes, bytesMax) => {
-          const state = read(new Map());
-          let id = 100;
-          for (const { lease } of first) {
-            id += 1;
-            if (lease) state.leases.grant(id, 50, 0);
-            else state.sessions.open(id, 50, 0);
-          }
-          const was = pieces(state);
-          // Two encodings are read in turns, with a random change after every few slices.
-          const slices = [0, 1].map(() => state.encode(bytesMax)[Symbol.iterator]());
-          const taken = slices.map((): [string, Uint8Array][] => []);
-          const take = (which: number): boolean => {
-            const next = slices[which]?.next();
-            if (next === undefined || next.done === true) return false;
-            taken[which]?.push([...next.value]);
-            return true;
-          };
-          for (const [at, { kind, id: of, taken: steps }] of changes.entries()) {
-            for (let step = 0; step < steps; step += 1) take(at % 2);
-            apply(state, kind, 101 + of, 200 + at);
-          }
-          for (const which of [0, 1]) while (take(which)) continue;
-          for (const one of taken) expect(collected(one)).to.deep.equal(was);
-          // The finished encodings leave nothing behind, so the changed state round-trips too.
-          expect(pieces(read(pieces(state)))).to.deep.equal(pieces(state));
-        },
-      ),
-    );
+    expect(again.leases.list(8)).to.deep.equal(state.leases.list(8));
+    expect(again.sessions.size).to.equal(1);
+    expect(again.nextDueMs, "the deadline of lease 9").to.equal(7 + 1);
   });
 
   it("C5: encode yields slices of about the requested size", () => {
-    const state = read(new Map());
+    const state = emptyState();
     for (let id = 1; id <= 3_000; id++) state.leases.grant(id, 10_000, id);
     const sizes = [...state.encode(1_000)].map(([, slice]) => slice.length);
     expect(Math.max(...sizes)).to.be.below(1_100);
@@ -222,19 +201,20 @@ describe("MachineState (F3)", () => {
   });
 
   it("encodes sessions as docs/internals/command-format.md shows", () => {
-    const state = read(new Map());
+    const state = emptyState();
     state.sessions.open(5, 10_000, 0);
     const session = state.sessions.find(5);
     if (session === null) throw new Error("it was opened");
+    // At 2,000 ms the client acknowledges the numbers below 3, and its command 4 is a put at revision 9.
     state.sessions.touch(session, 3, 2_000);
     state.sessions.record(session, 4, { kind: "put", revision: 9, previous: null }, 9, state.settings);
-    expect(Buffer.from(pieces(state).get("sessions") ?? []).toString("hex")).to.equal(
+    expect(Buffer.from(piecesOf(state).get("sessions") ?? []).toString("hex")).to.equal(
       "020105904ee05d030101010900",
     );
   });
 
   it("has no piece for what was never used, so that older members encode the same bytes (F10)", () => {
-    expect([...pieces(read(new Map())).keys()]).to.deep.equal([
+    expect([...piecesOf(emptyState()).keys()]).to.deep.equal([
       "catalog",
       "clock",
       "leases",
@@ -244,65 +224,103 @@ describe("MachineState (F3)", () => {
   });
 
   it("rejects a piece that is empty, truncated, too long or of another format, and names it", () => {
-    const state = read(new Map());
+    const state = emptyState();
     state.leases.grant(5, 100, 7);
     state.sessions.open(11, 50, 7);
-    const whole = pieces(state);
+    const whole = piecesOf(state);
     for (const name of ["clock", "leases", "sessions", "settings"]) {
       const piece = whole.get(name) ?? new Uint8Array();
-      const broken = [
-        piece.subarray(0, piece.length - 1),
-        Uint8Array.of(...piece, 0),
-        Uint8Array.of(1, ...piece.subarray(1)),
-        new Uint8Array(),
-      ];
-      for (const bytesOf of broken) {
-        expect(() => read(new Map(whole).set(name, bytesOf)))
+      const decodeWith = (replacement: Uint8Array) => stateFrom(new Map(whole).set(name, replacement));
+      // A piece begins with its format, which is 2.
+      const ofFormat = (format: number): Uint8Array => Uint8Array.of(format, ...piece.subarray(1));
+      const truncated = piece.subarray(0, piece.length - 1);
+      const tooLong = Uint8Array.of(...piece, 0);
+      for (const damaged of [truncated, tooLong, ofFormat(1), new Uint8Array()]) {
+        expect(() => decodeWith(damaged))
           .to.throw(SmallStateFormatError, `the piece ${name}`)
           .with.property("code", "BAD_SMALL_STATE");
       }
-      expect(() => read(new Map(whole).set(name, Uint8Array.of(3, ...piece.subarray(1)))))
+      expect(() => decodeWith(ofFormat(3)))
         .to.throw(NewerFormatError, `the piece ${name} is of format 3`)
         .with.property("code", "NEWER_FORMAT");
     }
   });
 
   it("stores a raised log format, and rejects one that is too new", () => {
-    const state = read(new Map());
-    const before = pieces(state).get("settings");
+    const state = emptyState();
+    const before = piecesOf(state).get("settings");
     state.settings = { ...state.settings, logFormat: LOG_FORMAT };
-    const raised = pieces(state);
+    const raised = piecesOf(state);
     expect(raised.get("settings")).not.to.deep.equal(before);
-    expect(read(raised).settings.logFormat).to.equal(LOG_FORMAT);
+    expect(stateFrom(raised).settings.logFormat).to.equal(LOG_FORMAT);
     state.settings = { ...state.settings, logFormat: LOG_FORMAT + 1 };
-    expect(() => read(pieces(state))).to.throw(NewerFormatError, `up to ${LOG_FORMAT}`);
+    expect(() => stateFrom(piecesOf(state))).to.throw(NewerFormatError, `up to ${LOG_FORMAT}`);
   });
 });
 
-/** Changes the lease or session `id`, if it exists. `next` serves as the current time, and as the id of a new item. */
-function apply(state: MachineState, kind: string, id: number, next: number): void {
-  const session = state.sessions.find(id);
-  switch (kind) {
-    case "grant":
-      return state.leases.grant(next, 70, next);
-    case "keepAlive":
-      return void state.leases.keepAlive(id, next);
-    case "remove":
-      return state.leases.remove(id);
-    case "key":
-      return state.leases.keysChanged(id, 1);
-    case "open":
-      return state.sessions.open(next, 70, next);
-    case "heard":
-      return session === null ? undefined : state.sessions.touch(session, next - 200, next);
-    case "record": {
-      if (session === null) return undefined;
-      const result: CommandResult = { kind: "put", revision: next, previous: null };
-      return state.sessions.record(session, session.results.end, result, next, state.settings);
+describe("MachineState.encode while the state changes", () => {
+  const FIRST_ID = 101;
+  const CHANGES_FROM_MS = 200;
+
+  /** Returns a state with these leases and sessions, whose ids count from `FIRST_ID`. */
+  function stateWith(items: readonly { isLease: boolean }[]): MachineState {
+    const state = emptyState();
+    for (const [at, { isLease }] of items.entries()) {
+      if (isLease) state.leases.grant(FIRST_ID + at, 50, 0);
+      else state.sessions.open(FIRST_ID + at, 50, 0);
     }
-    case "close":
-      return state.sessions.close(id);
-    default:
-      return state.beginTerm(1);
+    return state;
   }
-}
+
+  type Change = (state: MachineState, target: { id: number; nowMs: number }) => void;
+  /** Each change leaves the state alone if its `id` does not exist. A new item takes the time as its id. */
+  const CHANGES = {
+    grantLease: ({ leases }, { nowMs }) => leases.grant(nowMs, 70, nowMs),
+    keepLeaseAlive: ({ leases }, { id, nowMs }) => leases.keepAlive(id, nowMs),
+    removeLease: ({ leases }, { id }) => leases.remove(id),
+    attachKey: ({ leases }, { id }) => leases.keysChanged(id, 1),
+    openSession: ({ sessions }, { nowMs }) => sessions.open(nowMs, 70, nowMs),
+    touchSession: ({ sessions }, { id, nowMs }) => {
+      const session = sessions.find(id);
+      const answeredBelow = nowMs - CHANGES_FROM_MS;
+      if (session !== null) sessions.touch(session, answeredBelow, nowMs);
+    },
+    recordResult: ({ sessions, settings }, { id, nowMs }) => {
+      const session = sessions.find(id);
+      const result: CommandResult = { kind: "put", revision: nowMs, previous: null };
+      if (session !== null) sessions.record(session, session.results.end, result, nowMs, settings);
+    },
+    closeSession: ({ sessions }, { id }) => sessions.close(id),
+    beginTerm: (state) => state.beginTerm(1),
+  } satisfies Record<string, Change>;
+
+  const anyItems = array(record({ isLease: boolean() }), { maxLength: 12 });
+  const anyStep = record({
+    kind: constantFrom(...(Object.keys(CHANGES) as (keyof typeof CHANGES)[])),
+    itemIndex: nat(12),
+    slicesBefore: nat(2),
+  });
+  const anySteps = array(anyStep, { maxLength: 40, size: "max" });
+  const anySliceBytes = constantFrom(1, 20, 1_000);
+
+  it("C5: captures the state at its call, despite changes before the last slice is read", () => {
+    assert(
+      property(anyItems, anySteps, anySliceBytes, (items, steps, sliceBytes) => {
+        const state = stateWith(items);
+        const original = piecesOf(state);
+        // Two encodings are under way at once, and are read in turns.
+        const even = new Encoding(state, sliceBytes);
+        const odd = new Encoding(state, sliceBytes);
+        for (const [at, { kind, itemIndex, slicesBefore }] of steps.entries()) {
+          (at % 2 === 0 ? even : odd).readSlices(slicesBefore);
+          const change: Change = CHANGES[kind];
+          change(state, { id: FIRST_ID + itemIndex, nowMs: CHANGES_FROM_MS + at });
+        }
+        expect(even.finish()).to.deep.equal(original);
+        expect(odd.finish()).to.deep.equal(original);
+        // The finished encodings leave nothing behind, so the changed state round-trips too.
+        expect(piecesOf(stateFrom(piecesOf(state)))).to.deep.equal(piecesOf(state));
+      }),
+    );
+  });
+});

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { StateMachine, bootstrapCatalog } from "@raftkv/fsm";
-import type { Command, CommandResult } from "@raftkv/fsm";
+import type { Command, CommandResult, CommittedEntry, HashPoint } from "@raftkv/fsm";
 import {
   EVERY_KEY,
   GroupAttachedError,
@@ -12,9 +12,49 @@ import {
   hashWhole,
 } from "@raftkv/store";
 import { byTier } from "@raftkv/kit";
+import { TestLog } from "./support/log.js";
 import { bytes, del, entries, entry, makeDirectory, put, removeDirectories } from "./support/machine.js";
 
-const durableNow = (): Promise<void> => Promise.resolve();
+const noWait = (): Promise<void> => Promise.resolve();
+
+/** Applies the entries one by one to a new replica, and returns the hash of its whole state. */
+async function stateHashAfter(log: readonly CommittedEntry[]): Promise<string> {
+  const replica = await TestLog.open();
+  try {
+    for (const one of log) await replica.machine.apply([one]);
+    return (await replica.store.hashState()).hash;
+  } finally {
+    await replica.close();
+  }
+}
+
+/**
+ * Applies the commands to a new replica, with a checkpoint after every third batch and a restart after every seventh.
+ * A restart falls back to the last checkpoint, so the entries since then are applied again.
+ */
+async function applyWithRestarts(commands: readonly (Command | "noop")[], batchSize: number) {
+  const directory = await makeDirectory();
+  let store = await Store.open(directory);
+  try {
+    await bootstrapCatalog(store);
+    let machine = new StateMachine(store);
+    const results: (CommandResult | null)[] = [];
+    for (let batch = 1; store.applied.index < commands.length; batch++) {
+      const done = store.applied.index;
+      const answered = await machine.apply(entries(done + 1, commands.slice(done, done + batchSize)));
+      results.splice(done, answered.length, ...answered);
+      if (batch % 3 === 0) await store.checkpoint(noWait);
+      if (batch % 7 === 0) {
+        await store.close();
+        store = await Store.open(directory);
+        machine = new StateMachine(store);
+      }
+    }
+    return { results, contents: await store.hash() };
+  } finally {
+    await store.close();
+  }
+}
 
 describe("StateMachine", () => {
   let directory: string;
@@ -59,6 +99,7 @@ describe("StateMachine", () => {
     const value = new Uint8Array(1_000);
     const again: Command = { kind: "put", key: bytes("a"), value, lease: 0, wantPrevious: true };
     const all = entries(1, [again, again, again, again, put("b", "1")]);
+    // The second and the third put each return a previous value of 1,000 bytes, which together reach the limit.
     const first = await machine.apply(all, 2_000);
     expect(first.map((result) => result?.kind === "put" && result.revision)).to.deep.equal([2, 3, 4]);
     expect(store.applied.index).to.equal(3);
@@ -67,45 +108,34 @@ describe("StateMachine", () => {
   });
 
   it("calls onHashCheck with the state as of the hashCheck entry, even in mid-batch (F1)", async () => {
-    const log: Command[] = [
+    const upToCheck = entries(1, [
       put("a", "1"),
       { kind: "leaseGrant", ttlMs: 5_000 },
       put("a", "2"),
       { kind: "hashCheck" },
-      { kind: "hashPart", start: bytes("a") },
-      put("a", "3"),
-      del("a"),
-      { kind: "leaseRevoke", lease: 2 },
-    ];
-    const hashes: string[] = [];
-    const starts: Uint8Array[] = [];
-    machine.onHashCheck = (point) => {
-      if (point.start !== null) {
-        starts.push(point.start);
-        return;
-      }
-      const state = collectState(point.state()).then((pieces) => hashSmallState(pieces, point.floor));
-      const hashed = async (): Promise<void> => {
-        // Wait until the batch has been applied.
-        await Promise.resolve();
-        const contents = await store.hashSlowly(point.revision, EVERY_KEY, () => Promise.resolve());
-        hashes.push(hashWhole(point, contents.hash, await state));
-      };
-      void hashed();
+    ]);
+    const hashPart = entry(5, { kind: "hashPart", start: bytes("a") });
+    const laterChanges = entries(6, [put("a", "3"), del("a"), { kind: "leaseRevoke", lease: 2 }]);
+
+    const hashAt = async (point: HashPoint): Promise<string> => {
+      const smallState = collectState(point.state()).then((pieces) => hashSmallState(pieces, point.floor));
+      // The keys are hashed only after the rest of the batch has been applied.
+      await Promise.resolve();
+      const contents = await store.hashSlowly(point.revision, EVERY_KEY, noWait);
+      return hashWhole(point, contents.hash, await smallState);
     };
-    const all = entries(1, log);
-    await machine.apply(all);
-    const other = await Store.open(`${directory}/other`);
-    await bootstrapCatalog(other);
-    const replica = new StateMachine(other);
-    for (const one of all.slice(0, 4)) await replica.apply([one]);
-    const { hash } = await other.hashState();
-    await other.close();
-    while (hashes.length === 0) await new Promise((resolve) => setImmediate(resolve));
-    expect(hashes).to.deep.equal([hash]);
+    const wholeHashes: Promise<string>[] = [];
+    const partStarts: Uint8Array[] = [];
+    machine.onHashCheck = (point) => {
+      if (point.start === null) wholeHashes.push(hashAt(point));
+      else partStarts.push(point.start);
+    };
+
+    await machine.apply([...upToCheck, hashPart, ...laterChanges]);
+    expect(await Promise.all(wholeHashes)).to.deep.equal([await stateHashAfter(upToCheck)]);
     // The start key must be a copy, because the entry's buffer may be reused before the key is read.
-    all[4]?.source.fill(0);
-    expect(starts.map((start) => Buffer.from(start).toString())).to.deep.equal(["a"]);
+    hashPart.source.fill(0);
+    expect(partStarts.map((start) => Buffer.from(start).toString())).to.deep.equal(["a"]);
   });
 
   it("a delete of a missing key uses no revision, and returns the current one", async () => {
@@ -139,14 +169,7 @@ describe("StateMachine", () => {
   });
 
   it("F4: an undecodable entry makes apply throw, and fails the store", async () => {
-    const broken = {
-      index: 2,
-      term: 1,
-      kind: "command",
-      source: Uint8Array.of(1, 99),
-      bodyFrom: 0,
-      end: 2,
-    } as const;
+    const broken = { ...entry(2, put("a", "1")), source: Uint8Array.of(1, 99), end: 2 };
     const error = await machine
       .apply([entry(1, put("a", "1")), broken, entry(3, put("b", "2"))])
       .catch((e: unknown) => e);
@@ -155,9 +178,11 @@ describe("StateMachine", () => {
     expect(() => store.get(bytes("a"))).to.throw(StoreFailedError);
     const next = await machine.apply([entry(2, put("a", "2"))]).catch((e: unknown) => e);
     expect(next).to.be.instanceOf(StoreFailedError);
+    // Nothing of the failed batch has reached the disk.
     await store.close();
     store = await Store.open(directory);
-    expect([store.revision, store.applied.index]).to.deep.equal([1, 0]);
+    expect(store.revision).to.equal(1);
+    expect(store.applied.index).to.equal(0);
   });
 
   it("F4: a gap in the entries' indexes fails the store too", async () => {
@@ -174,33 +199,18 @@ describe("StateMachine", () => {
   });
 
   it("F1: gives the same results and contents for any batching, checkpoints and restarts", async () => {
-    const commands: (Command | "noop")[] = [];
-    for (let i = 0; i < 300; i++) {
+    const commands = Array.from({ length: 300 }, (_, i): Command | "noop" => {
+      if (i % 11 === 0) return "noop";
       const key = `k${(i * i) % 13}`;
-      commands.push(i % 11 === 0 ? "noop" : i % 5 === 0 ? del(key) : put(key, `v${i}`));
-    }
-    const straight = await machine.apply(entries(1, commands));
+      return i % 5 === 0 ? del(key) : put(key, `v${i}`);
+    });
+    const resultsOfOneBatch = await machine.apply(entries(1, commands));
     const { hash } = await store.hash();
 
-    for (const step of byTier([7, 50], [1, 7, 50])) {
-      const otherDirectory = await makeDirectory();
-      let other = await Store.open(otherDirectory);
-      await bootstrapCatalog(other);
-      let otherMachine = new StateMachine(other);
-      const results: (CommandResult | null)[] = [];
-      for (let round = 1; other.applied.index < commands.length; round++) {
-        const from = other.applied.index;
-        const answered = await otherMachine.apply(entries(from + 1, commands.slice(from, from + step)));
-        results.splice(from, answered.length, ...answered);
-        if (round % 3 === 0) await other.checkpoint(durableNow);
-        if (round % 7 !== 0) continue;
-        await other.close();
-        other = await Store.open(otherDirectory);
-        otherMachine = new StateMachine(other);
-      }
-      expect(results).to.deep.equal(straight);
-      expect(await other.hash()).to.deep.equal({ revision: store.revision, appliedIndex: 300, hash });
-      await other.close();
+    for (const batchSize of byTier([7, 50], [1, 7, 50])) {
+      const { results, contents } = await applyWithRestarts(commands, batchSize);
+      expect(results).to.deep.equal(resultsOfOneBatch);
+      expect(contents).to.deep.equal({ revision: store.revision, appliedIndex: 300, hash });
     }
   });
 });

@@ -1,3 +1,5 @@
+// `chunksOf` lists a stream's chunks as "first number:bodies". By default, an `append` has the timestamp 1,000.
+
 import { expect } from "chai";
 import { StateMachine } from "@raftkv/fsm";
 import type { Command } from "@raftkv/fsm";
@@ -130,60 +132,71 @@ describe("Streams", () => {
     expect(await code(append("old", ["a"]))).to.equal("append");
   });
 
-  // The stream starts at record 100, so chunk n begins at 100 + 3n. The trim removes chunk 0, and 9 stands for the end.
   it("seek finds the chunk for any sequence number and any time", async () => {
+    // The chunks begin at the records 100, 103, ..., 124, and have the times 10, 20, ..., 90.
     await log.apply(create("s", {}, 100));
     await fill("s", 9);
     await log.apply(change("s", { kind: "trim", seq: 104 }));
+    const chunksLeft = [103, 106, 109, 112, 115, 118, 121, 124].map((first, at) => ({
+      first,
+      timestampMs: 20 + 10 * at,
+    }));
+    const end = 127;
     const sought = async (seek: StreamSeek): Promise<number> =>
       (await log.machine.streams.seek(bytes("s"), seek)).chunk;
-    const within = (chunk: number): number => 100 + 3 * Math.min(9, Math.max(1, chunk));
-    for (let at = 98; at < 130; at++)
-      expect(await sought({ by: "seq", at }), `number ${at}`).to.equal(within(Math.floor((at - 100) / 3)));
-    for (let at = 0; at < 105; at += 5)
-      expect(await sought({ by: "time", at }), `time ${at}`).to.equal(within(Math.ceil(at / 10) - 1));
-    expect(await infoOf(log, "s")).to.include({ first: 104, next: 127, bytes: 72, firstTimestampMs: 20 });
+    for (let at = 98; at < 130; at++) {
+      const expected = chunksLeft.find(({ first }) => at < first + 3)?.first ?? end;
+      expect(await sought({ by: "seq", at }), `number ${at}`).to.equal(expected);
+    }
+    for (let at = 0; at < 105; at += 5) {
+      const expected = chunksLeft.find(({ timestampMs }) => at <= timestampMs)?.first ?? end;
+      expect(await sought({ by: "time", at }), `time ${at}`).to.equal(expected);
+    }
+    expect(await infoOf(log, "s")).to.include({ first: 104, next: end, bytes: 8 * 9, firstTimestampMs: 20 });
     expect((await chunksOf(log, "s"))[0]).to.equal("103:a,b,c");
   });
 
-  // Each row has a retention setting, and the first of 27 records that remains at time 100. A chunk has 9 bytes.
-  const RETENTION: readonly (readonly [Partial<StreamSettings>, first: number])[] = [
-    [{ keepRecords: 7 }, 20],
-    [{ keepBytes: 26 }, 21],
-    [{ keepBytes: 1 }, 24],
-    [{ keepMs: 60 }, 9],
-    [{ keepMs: 5 }, 27],
-    [{ keepMs: 60, keepRecords: 20 }, 9],
+  /** Returns the command that would trim or delete the stream at that time, or null. */
+  const planUpkeep = (name: string, nowMs: number) => log.machine.streams.upkeep(bytes(name), nowMs);
+
+  // At time 100, the stream has 27 records in nine chunks. A chunk has 9 bytes, and the chunks' times are 10 to 90.
+  const RETENTION: readonly { settings: Partial<StreamSettings>; first: number }[] = [
+    { settings: { keepRecords: 7 }, first: 27 - 7 },
+    { settings: { keepBytes: 26 }, first: 27 - 2 * 3 }, // two chunks fit
+    { settings: { keepBytes: 1 }, first: 27 - 3 }, // the last chunk always stays
+    { settings: { keepMs: 60 }, first: 3 * 3 }, // three chunks are older than time 40
+    { settings: { keepMs: 5 }, first: 27 },
+    { settings: { keepMs: 60, keepRecords: 20 }, first: 3 * 3 }, // the stricter limit wins
   ];
-  for (const [settings, first] of RETENTION) {
+  for (const { settings, first } of RETENTION) {
     it(`one upkeep trims a stream with ${JSON.stringify(settings)} to record ${first}`, async () => {
       await log.apply(create("s", settings));
       await fill("s", 9);
       expect(log.machine.streams.needingUpkeep(100)).to.have.length(1);
-      await log.apply((await log.machine.streams.upkeep(bytes("s"), 100)) as Command);
+      await log.apply((await planUpkeep("s", 100)) as Command);
       expect(await infoOf(log, "s")).to.include({ first, next: 27 });
       expect(log.machine.streams.needingUpkeep(100)).to.deep.equal([]);
     });
   }
 
-  // `upkeep(name, timeMs)` only plans: it returns the command that would trim or delete the stream, or null.
   it("a planned upkeep does not trim after a settings change, or delete after an append", async () => {
     await log.apply(create("s", { keepRecords: 1 }));
     await log.apply(create("idle", { deleteEmptyMs: 50 }));
     await fill("s", 2);
-    expect(await log.machine.streams.upkeep(bytes("idle"), 49)).to.equal(null);
+    expect(await planUpkeep("idle", 49)).to.equal(null);
     const planned = [
-      await log.machine.streams.upkeep(bytes("s"), 50),
-      await log.machine.streams.upkeep(bytes("idle"), 50),
+      await planUpkeep("s", 50),
+      await planUpkeep("idle", 50),
     ];
     await log.apply(create("s", { keepRecords: 0 }));
     await log.apply(append("idle", ["a"]));
     for (const command of planned) await log.apply(command as Command);
     expect(await infoOf(log, "s")).to.include({ first: 0 });
     expect(await infoOf(log, "idle")).to.include({ next: 1 });
+    // The stream becomes empty again at time 70, so it is deleted at 70 + 50.
     await log.apply(change("idle", { kind: "trim", seq: 1 }, 70));
     expect(log.machine.streams.needingUpkeep(119)).to.deep.equal([]);
-    await log.apply((await log.machine.streams.upkeep(bytes("idle"), 120)) as Command);
+    await log.apply((await planUpkeep("idle", 120)) as Command);
     expect(await infoOf(log, "idle")).to.equal(null);
   });
 
@@ -229,34 +242,25 @@ describe("Streams", () => {
   });
 
   it("list pages by prefix, and streamsMax limits the number of streams", async () => {
-    const names = (prefix: string, after: string | null): unknown[] => {
-      const { streams, more } = log.machine.streams.list({
-        prefix: bytes(prefix),
-        after: after === null ? null : bytes(after),
-        limit: 2,
-      });
-      return [...streams.map(({ name }) => Buffer.from(name).toString()), more];
+    const page = ({ after }: { after: string | null }) => {
+      const query = { prefix: bytes("b/"), after: after === null ? null : bytes(after), limit: 2 };
+      const { streams, more } = log.machine.streams.list(query);
+      return { names: streams.map(({ name }) => Buffer.from(name).toString()), more };
     };
     await log.apply({ kind: "settingsChange", settings: { streamsMax: 5 } });
     for (const name of ["b/2", "a", "c"]) await log.apply(create(name));
-    expect(names("b/", null)).to.deep.equal(["b/2", false]);
-    expect(
-      await code(
-        txn(
-          [],
-          ["x", "y", "z"].map((name) => append(name, ["a"])),
-        ),
-      ),
-    ).to.equal("TOO_LARGE");
+    expect(page({ after: null })).to.deep.equal({ names: ["b/2"], more: false });
+
+    const threeMore = ["x", "y", "z"].map((name) => append(name, ["a"]));
+    expect(await code(txn([], threeMore))).to.equal("TOO_LARGE");
     for (const name of ["b/3", "b/1"]) await log.apply(create(name));
     expect(await code(create("d"))).to.equal("TOO_LARGE");
-    expect([names("b/", null), names("b/", "b/2"), names("b/", "a")]).to.deep.equal([
-      ["b/1", "b/2", true],
-      ["b/3", false],
-      ["b/1", "b/2", true],
-    ]);
+
+    expect(page({ after: null })).to.deep.equal({ names: ["b/1", "b/2"], more: true });
+    expect(page({ after: "b/2" })).to.deep.equal({ names: ["b/3"], more: false });
+    expect(page({ after: "a" })).to.deep.equal({ names: ["b/1", "b/2"], more: true });
     await log.apply(change("b/2", { kind: "delete" }));
-    expect(names("b/", null)).to.deep.equal(["b/1", "b/3", false]);
+    expect(page({ after: null })).to.deep.equal({ names: ["b/1", "b/3"], more: false });
   });
 
   it("C5: a checkpoint's stream metadata matches its chunks, despite concurrent appends", async () => {
@@ -267,6 +271,7 @@ describe("Streams", () => {
       await new Promise((resolve) => setImmediate(resolve));
     }
     await made;
+    // `log.restart` would write another checkpoint, so the store is reopened without it.
     await log.close();
     log.store = await Store.open(log.directory);
     log.machine = new StateMachine(log.store);

@@ -19,18 +19,19 @@ const compareValue = (key: string, relation: Compare["relation"], operand: strin
   relation,
   operand: bytes(operand),
 });
-/** Applies a compare to the range [start, end) instead of its own key. */
+/** Returns the compare for all keys in [start, end), in place of its own key. */
 const over = (compared: Compare, start: string, end: string | null): Compare => ({
   ...compared,
   range: { start: bytes(start), end: end === null ? null : bytes(end) },
 });
+const text = (data: Uint8Array | undefined): string => Buffer.from(data ?? []).toString();
 
 /** Formats a get's entries. "b=2 c3 m4 v2" has the key, value, createRevision, modRevision and version. */
 function found(result: OpResult | undefined): string {
   if (result?.kind !== "get") throw new Error(`a get is expected, not ${result?.kind}`);
   const entries = result.entries.map(
     ({ key, value, createRevision, modRevision, version }) =>
-      `${Buffer.from(key).toString()}=${Buffer.from(value).toString()} c${createRevision} m${modRevision} v${version}`,
+      `${text(key)}=${text(value)} c${createRevision} m${modRevision} v${version}`,
   );
   return entries.join(", ");
 }
@@ -43,6 +44,11 @@ function resultsOf(result: CommandResult): readonly OpResult[] {
   if (result.kind !== "txn") throw new Error(`not carried out: ${JSON.stringify(result)}`);
   return result.results;
 }
+
+// Each transaction test starts at revision 5 with these three keys, shown as `found` formats them.
+const A = "a=1 c2 m2 v1";
+const B = "b=2 c3 m4 v2";
+const C = "c=5 c5 m5 v1";
 
 describe("A transaction, as in etcd", () => {
   let log: TestLog;
@@ -180,29 +186,32 @@ describe("A transaction, as in etcd", () => {
   });
 
   it("reads its own earlier writes, but not its later ones", async () => {
-    const read = get("a", "z");
-    const result = await execute(
-      txn(
-        [],
-        [read, put("b", "3"), read, del("a"), put("bb", "1"), get("b"), read, delRange("b", "bc"), read],
-      ),
-    );
-    const before = "a=1 c2 m2 v1, b=2 c3 m4 v2, c=5 c5 m5 v1";
-    const results = resultsOf(result);
-    expect([results[0], results[2], results[5], results[6], results[8]].map(found)).to.deep.equal([
-      before,
-      "a=1 c2 m2 v1, b=3 c3 m6 v3, c=5 c5 m5 v1",
-      "b=3 c3 m6 v3",
-      "b=3 c3 m6 v3, bb=1 c6 m6 v1, c=5 c5 m5 v1",
-      "c=5 c5 m5 v1",
-    ]);
-    expect(results[7]).to.include({ kind: "delete", deleted: 2 });
+    const readAll = get("a", "z");
+    const newB = "b=3 c3 m6 v3";
+    const steps: { op: Op; finds?: string; deletes?: number }[] = [
+      { op: readAll, finds: `${A}, ${B}, ${C}` },
+      { op: put("b", "3") },
+      { op: readAll, finds: `${A}, ${newB}, ${C}` },
+      { op: del("a") },
+      { op: put("bb", "1") },
+      { op: get("b"), finds: newB },
+      { op: readAll, finds: `${newB}, bb=1 c6 m6 v1, ${C}` },
+      { op: delRange("b", "bc"), deletes: 2 },
+      { op: readAll, finds: C },
+    ];
+    const ops = steps.map(({ op }) => op);
+    const results = resultsOf(await execute(txn([], ops)));
+    for (const [at, { finds, deletes }] of steps.entries()) {
+      if (finds !== undefined) expect(found(results[at]), `operation ${at}`).to.equal(finds);
+      if (deletes !== undefined) expect(results[at]).to.include({ kind: "delete", deleted: deletes });
+    }
   });
 
   it("sees its own write in a range, at any position among its writes to other keys", async () => {
     for (const at of [0, 1, 2]) {
       const writes = [put("x", "v"), put("y", "v")].toSpliced(at, 0, put("m", `${at}`));
       const results = resultsOf(await execute(txn([], [...writes, get("m", "n")])));
+      // The first round creates "m" at revision 6, and each later round changes it once more.
       expect(found(results.at(-1))).to.equal(`m=${at} c6 m${6 + at} v${1 + at}`);
     }
   });
@@ -210,8 +219,7 @@ describe("A transaction, as in etcd", () => {
   it("gives all its writes one revision", async () => {
     const changes: string[] = [];
     log.store.onChanges = (list) => {
-      for (const { revision, sub, key } of list)
-        changes.push(`${revision}.${sub} ${Buffer.from(key).toString()}`);
+      for (const { revision, sub, key } of list) changes.push(`${revision}.${sub} ${text(key)}`);
     };
     const result = await execute(txn([], [put("x", "1"), txn([], [put("y", "1")]), delRange("a", "c")]));
     expect(result).to.include({ revision: 6 });
@@ -239,45 +247,41 @@ describe("A transaction, as in etcd", () => {
       ),
     );
     expect(resultsOf(result)[0]).to.deep.equal({ kind: "txn", succeeded: true, results: [] });
-    expect([log.store.get(bytes("t")), log.store.get(bytes("e")), log.store.revision]).to.deep.equal([
-      null,
-      null,
-      5,
-    ]);
+    expect(log.store.get(bytes("t"))).to.equal(null);
+    expect(log.store.get(bytes("e"))).to.equal(null);
+    expect(log.store.revision).to.equal(5);
   });
 
   it("honours a get's limit, order, keysOnly, countOnly and bounds, also after a write", async () => {
-    const gets: [Op, string, boolean, number | null][] = [
-      [get("a", "z", { limit: 2 }), "a=1 c2 m2 v1, b=2 c3 m4 v2", true, null],
-      [get("a", "z", { limit: 3 }), "a=1 c2 m2 v1, b=2 c3 m4 v2, c=5 c5 m5 v1", false, 3],
-      [get("a", "z", { limit: 1, order: "descending" }), "c=5 c5 m5 v1", true, null],
-      [get("a", "z", { keysOnly: true, limit: 1 }), "a= c2 m2 v1", true, null],
-      [get("a", "z", { countOnly: true, limit: 1 }), "", false, 3],
-      [get("a", "z", { minModRevision: 4 }), "b=2 c3 m4 v2, c=5 c5 m5 v1", false, 2],
-      [get("a", "z", { maxModRevision: 4 }), "a=1 c2 m2 v1, b=2 c3 m4 v2", false, 2],
-      [get("a", "z", { minCreateRevision: 3, maxCreateRevision: 3 }), "b=2 c3 m4 v2", false, 1],
-      [get("b", null, { minModRevision: 5 }), "", false, 0],
-      [get("b", null, { keysOnly: true }), "b= c3 m4 v2", false, 1],
-      [get("z", "a"), "", false, 0],
+    // A get that stops at its limit has `more`, and no `count`.
+    const gets = [
+      { op: get("a", "z", { limit: 2 }), finds: `${A}, ${B}`, more: true, count: null },
+      { op: get("a", "z", { limit: 3 }), finds: `${A}, ${B}, ${C}`, count: 3 },
+      { op: get("a", "z", { limit: 1, order: "descending" }), finds: C, more: true, count: null },
+      { op: get("a", "z", { keysOnly: true, limit: 1 }), finds: "a= c2 m2 v1", more: true, count: null },
+      { op: get("a", "z", { countOnly: true, limit: 1 }), finds: "", count: 3 },
+      { op: get("a", "z", { minModRevision: 4 }), finds: `${B}, ${C}`, count: 2 },
+      { op: get("a", "z", { maxModRevision: 4 }), finds: `${A}, ${B}`, count: 2 },
+      { op: get("a", "z", { minCreateRevision: 3, maxCreateRevision: 3 }), finds: B, count: 1 },
+      { op: get("b", null, { minModRevision: 5 }), finds: "", count: 0 },
+      { op: get("b", null, { keysOnly: true }), finds: "b= c3 m4 v2", count: 1 },
+      { op: get("z", "a"), finds: "", count: 0 },
     ];
-    for (const [op, expected, more, count] of gets) {
+    for (const { op, finds, more = false, count } of gets) {
       // On its own, the get is answered by the store. After a write into its range, it is merged with that write.
       const [alone] = resultsOf(await execute(txn([], [op])));
-      const [, beside] = resultsOf(await execute(txn([], [del("y"), op])));
-      for (const result of [alone, beside]) {
-        expect([found(result), result?.kind === "get" && [result.more, result.count]]).to.deep.equal([
-          expected,
-          [more, count],
-        ]);
+      const [, afterWrite] = resultsOf(await execute(txn([], [del("y"), op])));
+      for (const result of [alone, afterWrite]) {
+        expect(found(result)).to.equal(finds);
+        expect(result).to.include({ more, count });
       }
     }
   });
 
   it("returns the previous values of puts and deletes with wantPrevious", async () => {
-    const put1 = putWith("a", "2", { wantPrevious: true });
-    const nothing = putWith("new", "2", { wantPrevious: true });
-    const results = resultsOf(await execute(txn([], [put1, nothing, delRange("b", "d", true)])));
-    const text = (value: Uint8Array | undefined): string => Buffer.from(value ?? []).toString();
+    const overwrite = putWith("a", "2", { wantPrevious: true });
+    const create = putWith("new", "2", { wantPrevious: true });
+    const results = resultsOf(await execute(txn([], [overwrite, create, delRange("b", "d", true)])));
     const [first, second, third] = results;
     expect(first?.kind === "put" && text(first.previous?.value)).to.equal("1");
     expect(second).to.deep.equal({ kind: "put", previous: null });
@@ -287,62 +291,68 @@ describe("A transaction, as in etcd", () => {
     ]);
   });
 
-  it("needs no entry if it is read-only, and reads one revision despite concurrent writes", async () => {
-    const { machine, store } = log;
-    const { index } = store.applied;
-    let goOn = (): void => undefined;
-    const written = new Promise<void>((resolve) => (goOn = resolve));
-    const hold = store.hold.bind(store);
-    store.hold = (revision) => {
+  /** Makes the range reads of read-only transactions wait. Returns the function that lets them go on. */
+  function pauseRangeReads(): () => void {
+    let resume = (): void => undefined;
+    const resumed = new Promise<void>((resolve) => (resume = resolve));
+    const hold = log.store.hold.bind(log.store);
+    log.store.hold = (revision) => {
       const held = hold(revision);
       const range: typeof held.range = async (query) => {
-        await written;
+        await resumed;
         return held.range(query);
       };
       return { ...held, range };
     };
+    return resume;
+  }
+
+  it("needs no entry if it is read-only, and reads one revision despite concurrent writes", async () => {
+    const { index } = log.store.applied;
+    const resume = pauseRangeReads();
     const compares = [compareValue("a", "=", "1"), over(compare("", "version", ">", 0), "a", "c")];
-    const reading = [
-      [get("a"), get("b")],
-      [get("a", "z"), get("b")],
-    ].map((ops) => machine.read(txn(compares, ops)));
-    expect(store.applied.index).to.equal(index);
+    const readingKeys = log.machine.read(txn(compares, [get("a"), get("b")]));
+    const readingRange = log.machine.read(txn(compares, [get("a", "z"), get("b")]));
+    expect(log.store.applied.index).to.equal(index);
+
     await log.apply(put("a", "2"));
     await log.apply(delRange("b", "z"));
     await log.apply({ kind: "compact", revision: 7 });
-    goOn();
-    const [keys, range] = await Promise.all(reading);
+    resume();
+
+    const [keys, range] = await Promise.all([readingKeys, readingRange]);
     expect(keys).to.include({ revision: 5, succeeded: true });
     expect(range).to.include({ revision: 5, succeeded: true });
-    const b = "b=2 c3 m4 v2";
-    expect(keys?.kind === "txn" && keys.results.map(found)).to.deep.equal(["a=1 c2 m2 v1", b]);
-    expect(range?.kind === "txn" && range.results.map(found)).to.deep.equal([
-      `a=1 c2 m2 v1, ${b}, c=5 c5 m5 v1`,
-      b,
-    ]);
+    expect(keys.kind === "txn" && keys.results.map(found)).to.deep.equal([A, B]);
+    expect(range.kind === "txn" && range.results.map(found)).to.deep.equal([`${A}, ${B}, ${C}`, B]);
   });
 
   it("writes nothing if one of its operations is refused", async () => {
     const { hash } = await log.store.hash();
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 2, answerBytesMax: 100 } });
-    const refusals: [Op[], string, Record<string, number>][] = [
-      [[putWith("z", "v", { lease: 77 })], "LEASE_NOT_FOUND", { lease: 77 }],
-      [[txn([], [putWith("z", "v", { lease: 77 })])], "LEASE_NOT_FOUND", { lease: 77 }],
-      [[delRange("a", "z")], "TOO_LARGE", { rangeDeleteKeysMax: 2 }],
-      [[del("a"), get("a", "z", { keysOnly: true })], "TOO_LARGE", { rangeDeleteKeysMax: 2 }],
-      [[get("a", "z")], "TOO_LARGE", { answerBytesMax: 100 }],
-      [[get("a"), get("b"), get("c")], "TOO_LARGE", { answerBytesMax: 100 }],
-      [[delRange("a", "c", true), get("c")], "TOO_LARGE", { answerBytesMax: 100 }],
+    const noLease = { code: "LEASE_NOT_FOUND", facts: { lease: 77 } };
+    const tooManyKeys = { code: "TOO_LARGE", facts: { rangeDeleteKeysMax: 2 } };
+    // An entry counts as 34 bytes, so an answer may have two entries, but not three.
+    const tooManyBytes = { code: "TOO_LARGE", facts: { answerBytesMax: 100 } };
+    const cases = [
+      { ops: [putWith("z", "v", { lease: 77 })], refusal: noLease },
+      { ops: [txn([], [putWith("z", "v", { lease: 77 })])], refusal: noLease },
+      { ops: [delRange("a", "z")], refusal: tooManyKeys },
+      { ops: [del("a"), get("a", "z", { keysOnly: true })], refusal: tooManyKeys },
+      { ops: [get("a", "z")], refusal: tooManyBytes },
+      { ops: [get("a"), get("b"), get("c")], refusal: tooManyBytes },
+      { ops: [delRange("a", "c", true), get("c")], refusal: tooManyBytes },
       // The limits apply to all operations together, even if each is within them.
-      [[delRange("a", "c"), txn([], [delRange("a", "b")])], "TOO_LARGE", { rangeDeleteKeysMax: 2 }],
-      [[delRange("a", "c"), get("b", "d", { keysOnly: true })], "TOO_LARGE", { rangeDeleteKeysMax: 2 }],
-      [[get("a", "c"), get("a", "c")], "TOO_LARGE", { answerBytesMax: 100 }],
+      { ops: [delRange("a", "c"), txn([], [delRange("a", "b")])], refusal: tooManyKeys },
+      { ops: [delRange("a", "c"), get("b", "d", { keysOnly: true })], refusal: tooManyKeys },
+      { ops: [get("a", "c"), get("a", "c")], refusal: tooManyBytes },
     ];
-    for (const [ops, code, facts] of refusals) {
+    for (const { ops, refusal } of cases) {
       const result = await execute(txn([], [put("~1", "v"), ...ops, put("~2", "v")]));
-      expect(result).to.deep.equal({ kind: "refused", code, facts });
+      expect(result).to.deep.equal({ kind: "refused", ...refusal });
     }
-    expect(await log.store.hash()).to.deep.equal({ revision: 5, appliedIndex: 15, hash });
+    const appliedIndex = 4 + 1 + cases.length; // the first puts, the settings, and the refused transactions
+    expect(await log.store.hash()).to.deep.equal({ revision: 5, appliedIndex, hash });
   });
 
   it("C7: may count exactly rangeDeleteKeysMax keys", async () => {
@@ -358,6 +368,7 @@ describe("A transaction, as in etcd", () => {
 
   it("C7: is refused if it counts or skips too many keys, from log format 4 on", async () => {
     await log.apply({ kind: "settingsChange", settings: { rangeDeleteKeysMax: 5 } });
+    // `count` counts three keys and `newer` skips three, so together they exceed the limit. `all` skips none.
     const count = get("a", "z", { countOnly: true });
     const newer = get("a", "z", { minModRevision: 1_000 });
     const all = get("a", "z");
@@ -388,6 +399,7 @@ describe("A transaction, as in etcd", () => {
       reads += 1;
       return rangeForEntry(query);
     };
+    // Each operation loads two keys, so its second occurrence exceeds a limit.
     for (const op of [delRange("a", "c", true), get("a", "c"), get("a", "c", { keysOnly: true })]) {
       reads = 0;
       const ops = Array.from({ length: 50 }, () => op);
@@ -401,32 +413,33 @@ describe("A transaction, as in etcd", () => {
 
   it("C5: reads no values for a range delete or a keysOnly get", async () => {
     const { store } = log;
-    const values: string[] = [];
-    const loaded: unknown[] = [];
+    const keysReadWithValue: string[] = [];
+    const keysOnlyOfRanges: unknown[] = [];
     const [beginBatch, rangeForEntry] = [store.beginBatch.bind(store), store.rangeForEntry.bind(store)];
     store.beginBatch = () => {
       const batch = beginBatch();
       const read = batch.get.bind(batch);
       batch.get = (key) => {
-        values.push(Buffer.from(key).toString());
+        keysReadWithValue.push(text(key));
         return read(key);
       };
       return batch;
     };
     store.rangeForEntry = (query) => {
-      loaded.push(query.keysOnly);
+      keysOnlyOfRanges.push(query.keysOnly);
       return rangeForEntry(query);
     };
     const keysOf = get("a", "z", { keysOnly: true });
     expect(resultsOf(await execute(txn([], [del("a"), keysOf, delRange("a", "z")])))).to.have.length(3);
-    expect(values).to.deep.equal([]);
-    expect(loaded).to.deep.equal([true, true]);
+    expect(keysReadWithValue).to.deep.equal([]);
+    expect(keysOnlyOfRanges).to.deep.equal([true, true]);
   });
 
   it("C5: TxnView.keys does not visit the keys that the transaction has deleted", () => {
     const view = new TxnView({ revision: 1, get: () => null, peek: () => null });
     for (let i = 0; i < 1_000; i++) view.delete(bytes(`key-${i}`));
     view.put(put("b", "v"));
+    // The view reads `start` once for each key that it visits.
     let compared = 0;
     const range = {
       get start() {
@@ -462,7 +475,7 @@ describe("A delete of a range", () => {
     expect(await log.apply(delRange("b", "c"))).to.include({ revision: 6, deleted: 0 });
     expect(await log.apply(delRange("c", "a"))).to.include({ revision: 6, deleted: 0 });
     const all = await log.apply(delRange("", null, true));
-    expect(all.kind === "delete" && all.previous.map(({ key }) => Buffer.from(key).toString())).to.deep.equal(
+    expect(all.kind === "delete" && all.previous.map(({ key }) => text(key))).to.deep.equal(
       ["a", "c"],
     );
     expect(all).to.include({ revision: 7, deleted: 2 });

@@ -1,6 +1,9 @@
+// Random users send random commands and reads while their roles change at random. The state machine must allow exactly
+// what `PlainUser`, a naive model of permissions, allows. Keys come from `KEYS`, and the ends of ranges from `BOUNDS`.
+
 import { expect } from "chai";
 import { LOG_FORMAT, MEMBER_USER } from "@raftkv/fsm";
-import type { Command, KeyRange, Op, Permission } from "@raftkv/fsm";
+import type { Command, KeyRange, Op, Permission, UsersChange } from "@raftkv/fsm";
 import { byTier, seed } from "@raftkv/kit";
 import { TestLog } from "../support/log.js";
 import { bytes, get, putWith, removeDirectories, txn } from "../support/machine.js";
@@ -9,58 +12,62 @@ import { addUser, change, outcome, range } from "./support.js";
 
 const CASES = Number(process.env["RAFTKV_CASES"] ?? byTier(2_500, 10_000));
 const SEED = seed();
+/** Each name is both a user and a role. */
 const NAMES = ["u", "v", "w"];
 const LEASES = [101, 102];
 
-let state = SEED + 1;
+let randomState = SEED + 1;
 /** Returns a seeded random integer in [0, limit). */
 function below(limit: number): number {
-  state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-  return Math.floor((state / 2 ** 32) * limit);
+  randomState = (Math.imul(randomState, 1_664_525) + 1_013_904_223) >>> 0;
+  return Math.floor((randomState / 2 ** 32) * limit);
 }
+const oneIn = (count: number): boolean => below(count) === 0;
 const pick = <Item>(items: readonly Item[]): Item => items[below(items.length)] as Item;
-const some = <Item>(make: () => Item): Item[] => Array.from({ length: below(3) }, make);
+const upToTwo = <Item>(make: () => Item): Item[] => Array.from({ length: below(3) }, make);
 
-function someRange(): KeyRange {
+function randomRange(): KeyRange {
   const from = below(BOUNDS.length);
-  return range(BOUNDS[from] ?? "", BOUNDS[from + 1 + below(pick([1, 4, 12]))] ?? null);
+  const to = from + 1 + below(pick([1, 4, 12]));
+  return range(BOUNDS[from] ?? "", BOUNDS[to] ?? null);
 }
 
-/** Returns a random operation. By `kind`: 0 is an increment, 1 and 2 are puts, 3 a delete, others a get or a txn. */
-function someOp(depth: number, keys: string[]): Op {
-  const wantPrevious = below(3) === 0;
-  const kind = below(depth < 2 ? 7 : 5);
-  // A transaction writes no key twice, so its puts use up `keys` and it deletes only where none of them is.
-  const key = kind < 3 ? keys.splice(below(keys.length), 1)[0] : undefined;
-  if (key !== undefined && kind === 0) return { kind: "increment", key: bytes(key), by: 1, ttlMs: 0 };
-  if (key !== undefined) return putWith(key, "1", { lease: pick([0, ...LEASES]), wantPrevious });
-  if (kind === 3)
-    return {
-      kind: "delete",
-      range:
-        depth === 0
-          ? someRange()
-          : range(
-              ...pick([
-                ["", "a"],
-                ["e", null],
-              ] as [string, string | null][]),
-            ),
-      wantPrevious,
-    };
-  if (kind < 5 && depth > 0) return get("", null, { range: someRange() });
-  const compares = some(
-    () => ({ range: someRange(), target: "version", relation: ">", operand: 0 }) as const,
-  );
-  return txn(
-    compares,
-    some(() => someOp(depth + 1, keys)),
-    some(() => someOp(depth + 1, keys)),
-  );
+// A transaction may not write a key twice. So each write takes its key out of `unwritten`, and a delete inside a
+// transaction uses one of these ranges, which contain none of `KEYS`.
+const RANGES_WITHOUT_KEYS = [range("", "a"), range("e", null)];
+const LEAF_KINDS = ["increment", "put", "put", "delete", "get"] as const;
+const ALL_KINDS = [...LEAF_KINDS, "txn", "txn"] as const;
+
+/** `depth` is the number of transactions around the operation. */
+function randomOp(depth: number, unwritten: string[]): Op {
+  const wantPrevious = oneIn(3);
+  const kind = depth < 2 ? pick(ALL_KINDS) : pick(LEAF_KINDS);
+  if (kind === "delete")
+    return { kind, range: depth === 0 ? randomRange() : pick(RANGES_WITHOUT_KEYS), wantPrevious };
+  if (kind === "txn") return randomTxn(depth, unwritten);
+  if (kind === "get") return randomRead(depth, unwritten);
+  const [key] = unwritten.splice(below(unwritten.length), 1);
+  if (key === undefined) return randomRead(depth, unwritten);
+  if (kind === "increment") return { kind, key: bytes(key), by: 1, ttlMs: 0 };
+  return putWith(key, "1", { lease: pick([0, ...LEASES]), wantPrevious });
 }
 
-function someCommand(): Command {
-  if (below(4) > 0) return someOp(0, [...KEYS]) as Command;
+/** A get is no command of its own, so a transaction takes its place at the top. */
+function randomRead(depth: number, unwritten: string[]): Op {
+  return depth === 0 ? randomTxn(depth, unwritten) : get("", null, { range: randomRange() });
+}
+
+function randomTxn(depth: number, unwritten: string[]): Op {
+  const compares = upToTwo(
+    () => ({ range: randomRange(), target: "version", relation: ">", operand: 0 }) as const,
+  );
+  const thenOps = upToTwo(() => randomOp(depth + 1, unwritten));
+  const elseOps = upToTwo(() => randomOp(depth + 1, unwritten));
+  return txn(compares, thenOps, elseOps);
+}
+
+function randomCommand(): Command {
+  if (!oneIn(4)) return randomOp(0, [...KEYS]) as Command;
   const name = bytes(pick(KEYS));
   return pick<Command>([
     { kind: "append", name, records: Uint8Array.of(0, 0), matchSeq: null, fence: bytes(""), timestampMs: 1 },
@@ -76,35 +83,81 @@ function someCommand(): Command {
 
 /** Makes random changes to roles and grants, both in the state machine and in the model. */
 class Roles {
-  readonly #permissions = new Map(NAMES.map((name) => [name, [] as Permission[]]));
-  /** A grant is a user's name followed by a role's. Each user starts with the role of the same name. */
-  readonly #granted = new Set(NAMES.map((name) => name + name));
+  readonly #permissionsByRole = new Map(NAMES.map((role) => [role, [] as Permission[]]));
+  /** Each user starts with the role of the same name. */
+  readonly #grants = new Set(NAMES.map((name) => `${name} has ${name}`));
 
-  of(user: string): PlainUser {
-    return new PlainUser(
-      [...this.#permissions].flatMap(([role, all]) => (this.#granted.has(user + role) ? all : [])),
-    );
+  modelOf(user: string): PlainUser {
+    const roles = NAMES.filter((role) => this.#grants.has(`${user} has ${role}`));
+    return new PlainUser(roles.flatMap((role) => this.#permissionsByRole.get(role) ?? []));
   }
 
   async changeOne(log: TestLog): Promise<void> {
-    const [name, role] = [pick(NAMES), pick(NAMES)];
-    const before = this.#permissions.get(role) ?? [];
-    if (below(4) === 0) {
-      const had = this.#granted.delete(name + role);
-      if (!had) this.#granted.add(name + role);
-      await change(log, { kind: had ? "userRevoke" : "userGrant", name, role });
-      return;
-    }
+    const user = pick(NAMES);
+    const role = pick(NAMES);
+    await change(log, oneIn(4) ? this.#toggleGrant(user, role) : this.#allowOrDeny(role));
+  }
+
+  #toggleGrant(name: string, role: string): UsersChange {
+    const grant = `${name} has ${role}`;
+    if (this.#grants.delete(grant)) return { kind: "userRevoke", name, role };
+    this.#grants.add(grant);
+    return { kind: "userGrant", name, role };
+  }
+
+  /** The more permissions a role has, the likelier it loses one. A role has one permission for each range. */
+  #allowOrDeny(role: string): UsersChange {
+    const before = this.#permissionsByRole.get(role) ?? [];
     const denies = before.length > below(8);
-    const keys = denies ? pick(before).range : someRange();
+    const keys = denies ? pick(before).range : randomRange();
     const permission = { access: pick(["read", "write", "readwrite"] as const), range: keys };
     const others = before.filter((one) => JSON.stringify(one.range) !== JSON.stringify(keys));
-    this.#permissions.set(role, denies ? others : [...others, permission]);
-    await change(
-      log,
-      denies ? { kind: "roleDeny", name: role, range: keys } : { kind: "roleAllow", name: role, permission },
-    );
+    this.#permissionsByRole.set(role, denies ? others : [...others, permission]);
+    if (denies) return { kind: "roleDeny", name: role, range: keys };
+    return { kind: "roleAllow", name: role, permission };
   }
+}
+
+async function regrantRevokedLeases(log: TestLog): Promise<void> {
+  for (const lease of LEASES.filter((one) => log.machine.lease(one) === null))
+    await log.apply(
+      { kind: "leaseGrant", ttlMs: 1_000, chosen: { lease, id: BigInt(lease) } },
+      { user: MEMBER_USER },
+    );
+}
+
+/** Has a random user try a command and three reads, and compares what is allowed with the model. */
+async function checkRandomCase(log: TestLog, roles: Roles, caseNumber: number): Promise<void> {
+  const name = pick(NAMES);
+  const command = randomCommand();
+  const keys = randomRange();
+  const key = pick(KEYS);
+
+  const model = roles.modelOf(name);
+  const keysOfLease = (lease: number): string[] =>
+    KEYS.filter((one) => lease !== 0 && log.store.get(bytes(one))?.lease === lease);
+  const expected = {
+    command: model.may(command, keysOfLease),
+    readRange: model.mayRange("read", keys),
+    readKey: model.mayKey("read", key),
+    // The keys of a stream begin with its name and a zero byte.
+    readStream: model.mayKey("read", `${key}\0`),
+  };
+
+  const user = log.machine.users.named(name)?.number ?? 0;
+  const rights = log.machine.users.rightsOf(user);
+  const revisionBefore = log.store.revision;
+  // The methods of `rights` return a refusal, or null if the read is allowed.
+  const allowed = {
+    command: outcome(await log.apply(command, { user })) !== "PERMISSION_DENIED",
+    readRange: rights?.toRead(keys) === null,
+    readKey: rights?.toReadKey(bytes(key)) === null,
+    readStream: rights?.toReadStream(bytes(key)) === null,
+  };
+
+  const where = `case ${caseNumber}, a ${command.kind}: RAFTKV_SEED=${SEED}`;
+  expect(JSON.stringify(allowed), where).to.equal(JSON.stringify(expected));
+  if (!allowed.command) expect(log.store.revision, where).to.equal(revisionBefore);
 }
 
 describe("Authorization (A2, A4)", () => {
@@ -114,35 +167,14 @@ describe("Authorization (A2, A4)", () => {
     const log = await TestLog.open();
     await log.apply({ kind: "settingsChange", settings: { logFormat: LOG_FORMAT } });
     const roles = new Roles();
-    const leaseOf = (key: string): number => log.store.get(bytes(key))?.lease ?? 0;
-    const keysOf = (lease: number): string[] => KEYS.filter((key) => lease !== 0 && leaseOf(key) === lease);
     const root = await addUser(log, "root");
     for (const name of NAMES) await addUser(log, name);
     await change(log, { kind: "enable" });
     for (let at = 0; at < CASES; at++) {
-      if (below(25) === 0) await roles.changeOne(log);
-      if (below(25) === 0) await log.apply(putWith(pick(KEYS), "1", { lease: pick(LEASES) }), { user: root });
-      for (const lease of LEASES.filter((one) => log.machine.lease(one) === null))
-        await log.apply(
-          { kind: "leaseGrant", ttlMs: 1_000, chosen: { lease, id: BigInt(lease) } },
-          { user: MEMBER_USER },
-        );
-      const [name, command, keys, key] = [pick(NAMES), someCommand(), someRange(), pick(KEYS)];
-      const user = log.machine.users.named(name)?.number ?? 0;
-      const plain = roles.of(name);
-      const rights = log.machine.users.rightsOf(user);
-      const { revision } = log.store;
-      const expected = [
-        plain.may(command, keysOf),
-        plain.mayRange("read", keys),
-        plain.mayKey("read", key),
-        plain.mayKey("read", `${key}\0`),
-      ];
-      const passed = outcome(await log.apply(command, { user })) !== "PERMISSION_DENIED";
-      const reads = [rights?.toRead(keys), rights?.toReadKey(bytes(key)), rights?.toReadStream(bytes(key))];
-      const where = `case ${at}, a ${command.kind}: RAFTKV_SEED=${SEED}`;
-      expect([passed, ...reads.map((refusal) => refusal === null)].join(), where).to.equal(expected.join());
-      if (!passed) expect(log.store.revision, where).to.equal(revision);
+      if (oneIn(25)) await roles.changeOne(log);
+      if (oneIn(25)) await log.apply(putWith(pick(KEYS), "1", { lease: pick(LEASES) }), { user: root });
+      await regrantRevokedLeases(log);
+      await checkRandomCase(log, roles, at);
     }
     await log.close();
   });
