@@ -5,6 +5,7 @@ import { expect } from "chai";
 import { realCluster } from "./support/real-cluster.js";
 
 const HOUR = 3_600;
+/** Resolves with the code of the error, or with "none". */
 const codeOf = (work: Promise<unknown>): Promise<string> =>
   work.then(
     () => "none",
@@ -19,7 +20,10 @@ describe("The time to live of one key", () => {
     if (found === null) return "missing";
     return found.remainingMs === null ? "never" : Math.round(found.remainingMs / 1000 / HOUR);
   };
-  const stateOf = async (key: string) => [(await real.client.get(key))?.text(), await hoursOf(key)];
+  const stateOf = async (key: string) => ({
+    value: (await real.client.get(key))?.text(),
+    hours: await hoursOf(key),
+  });
 
   it("is reported for a TTL, a lease, a plain key and a missing key, also in a namespace", async () => {
     const { client } = real;
@@ -28,12 +32,10 @@ describe("The time to live of one key", () => {
       .txn()
       .then(put("a/ttl", "", { ttlSeconds: 2 * HOUR }), put("a/lease", "", { lease }), put("a/plain", ""))
       .commit();
-    expect(await Promise.all(["a/ttl", "a/lease", "a/plain", "a/none"].map(hoursOf))).to.deep.equal([
-      2,
-      3,
-      "never",
-      "missing",
-    ]);
+    expect(await hoursOf("a/ttl")).to.equal(2);
+    expect(await hoursOf("a/lease")).to.equal(3);
+    expect(await hoursOf("a/plain")).to.equal("never");
+    expect(await hoursOf("a/none")).to.equal("missing");
     expect(await client.namespace("a/").timeToLive("plain")).to.deep.equal({ remainingMs: null });
   });
 
@@ -41,7 +43,7 @@ describe("The time to live of one key", () => {
     const { client } = real;
     await client.put("b", "kept", { ttlSeconds: HOUR });
     expect(await client.touch("b", { ttlSeconds: 5 * HOUR })).to.equal(true);
-    expect(await stateOf("b")).to.deep.equal(["kept", 5]);
+    expect(await stateOf("b")).to.deep.equal({ value: "kept", hours: 5 });
     await client
       .txn()
       .then(touch("b", { ttlSeconds: 0.01 }))
@@ -59,9 +61,9 @@ describe("The time to live of one key", () => {
     await client.put("c", "2", { keepTtl: true });
     await client.stm((tx) => tx.put("c", "3", { keepTtl: true }));
     expect(await codeOf(client.put("c", "4", { keepTtl: true, ttlSeconds: 1 }))).to.equal("INVALID_ARGUMENT");
-    expect(await stateOf("c")).to.deep.equal(["3", 1]);
+    expect(await stateOf("c")).to.deep.equal({ value: "3", hours: 1 });
     await client.stm((tx) => tx.put("c", "5"));
-    expect(await stateOf("c")).to.deep.equal(["5", "never"]);
+    expect(await stateOf("c")).to.deep.equal({ value: "5", hours: "never" });
   });
 
   it("is kept by an increment with onlyIfExists, which creates nothing", async () => {
@@ -70,32 +72,36 @@ describe("The time to live of one key", () => {
     expect(await hoursOf("d")).to.equal("missing");
     await client.increment("d", { by: 5, ttlSeconds: HOUR });
     expect((await client.increment("d", { by: -1, onlyIfExists: true }))?.value).to.equal(4);
-    expect(await stateOf("d")).to.deep.equal(["4", 1]);
+    expect(await stateOf("d")).to.deep.equal({ value: "4", hours: 1 });
   });
 
-  const steps: Record<string, (tx: Stm, key: string) => void> = {
+  const writes: Record<string, (tx: Stm, key: string) => void> = {
     increment: (tx, key) => tx.increment(key, { by: 2, ttlSeconds: 2 * HOUR }),
     put: (tx, key) => tx.put(key, "100", { ttlSeconds: 3 * HOUR }),
     keep: (tx, key) => tx.put(key, "200", { keepTtl: true }),
     delete: (tx, key) => tx.delete(key),
   };
-  for (const [first, one] of Object.entries(steps))
+  for (const [first, writeFirst] of Object.entries(writes))
     it(`is the same whether ${first} and a second write share an stm transaction or not`, async () => {
       const { client } = real;
-      for (const [second, two] of Object.entries(steps)) {
+      for (const [second, writeSecond] of Object.entries(writes)) {
         const [apart, together] = [`${first}/${second}/apart`, `${first}/${second}/together`];
         for (const key of [apart, together]) await client.put(key, "10", { ttlSeconds: HOUR });
-        await client.stm((tx) => one(tx, apart));
-        const code = await codeOf(client.stm((tx) => two(tx, apart)));
-        const both = client.stm(async (tx) => {
-          one(tx, together);
-          two(tx, together);
+
+        await client.stm((tx) => writeFirst(tx, apart));
+        const codeApart = await codeOf(client.stm((tx) => writeSecond(tx, apart)));
+
+        const readInside = client.stm(async (tx) => {
+          writeFirst(tx, together);
+          writeSecond(tx, together);
           return (await tx.get(together))?.text();
         });
-        expect(await codeOf(both), second).to.equal(code);
-        if (code !== "none") continue;
-        expect(await stateOf(together), second).to.deep.equal(await stateOf(apart));
-        expect(await both, second).to.equal((await stateOf(apart))[0]);
+        expect(await codeOf(readInside), second).to.equal(codeApart);
+        if (codeApart !== "none") continue;
+
+        const expected = await stateOf(apart);
+        expect(await stateOf(together), second).to.deep.equal(expected);
+        expect(await readInside, second).to.equal(expected.value);
       }
     });
 });
@@ -124,10 +130,9 @@ describe("await using", () => {
     };
     expect(await codeOf(block())).to.equal("OWN");
     expect(await client.count({ prefix: "held/" })).to.equal(0);
-    expect([
-      (await client.get("appended"))?.text(),
-      (await client.stream("written").tail()).next,
-    ]).to.deep.equal(["1", 1]);
-    expect([watch.endReason, await codeOf(other.get("k"))]).to.deep.equal(["closed", "CLOSED"]);
+    expect((await client.get("appended"))?.text()).to.equal("1");
+    expect((await client.stream("written").tail()).next).to.equal(1);
+    expect(watch.endReason).to.equal("closed");
+    expect(await codeOf(other.get("k"))).to.equal("CLOSED");
   });
 });

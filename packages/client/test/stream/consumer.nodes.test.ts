@@ -27,6 +27,7 @@ async function drain(stream: Named, options: StreamConsumeOptions = {}): Promise
   return got.join();
 }
 
+/** Returns a promise, and the function that resolves it. */
 function gate(): { readonly opened: Promise<void>; readonly open: () => void } {
   let open = (): void => {};
   const opened = new Promise<void>((resolve) => (open = resolve));
@@ -43,17 +44,30 @@ describe("Stream.consume (C12)", () => {
     return stream;
   };
   const textAt = async (key: string): Promise<string> => (await real.client.get(key))?.text() ?? "";
+  const positionOf = (stream: Named): Promise<string> => textAt(positionKeyOf(stream));
+
+  async function copyPosition({ from, to }: { from: Named; to: Named }): Promise<void> {
+    await real.client.put(positionKeyOf(to), await positionOf(from));
+  }
+
+  /** Copies a position, with the stream id in it replaced by that of `to`. Returns what it has stored. */
+  async function copyPositionWithOwnId({ from, to }: { from: Named; to: Named }): Promise<string> {
+    const id = (await to.info())?.id;
+    const position = (await positionOf(from)).replace(/"stream":\d+/, `"stream":${id}`);
+    await real.client.put(positionKeyOf(to), position);
+    return position;
+  }
 
   /**
    * Copies a stream and its position as an export and an import do, into a cluster whose clock is `earlierMs` behind.
    * The copy has other ids and versions.
    */
-  async function imported(stream: Named, earlierMs: number): Promise<Named> {
+  async function imported(stream: Named, { earlierMs = 0 } = {}): Promise<Named> {
     const copy = real.fresh();
     await copy.create({ startSeq: (await stream.info())?.first ?? 0 });
     for (const record of await all(stream.read()))
       await copy.append([{ body: record.body, timestampMs: record.timestampMs - earlierMs }]);
-    await real.client.put(positionKeyOf(copy), await textAt(positionKeyOf(stream)));
+    await copyPosition({ from: stream, to: copy });
     return copy;
   }
 
@@ -66,25 +80,26 @@ describe("Stream.consume (C12)", () => {
       expect(await drain(stream)).to.equal("2");
     });
 
-    for (const [what, body, timestampMs] of [
-      ["the same times", "other", 1001],
-      ["the same records at earlier times", "1", 900],
-      ["the same records at later times", "1", 1002],
-    ] as const) {
+    // The last consumed record has the body "1" and the timestamp 1001.
+    for (const { what, body, timestampMs, warningCount } of [
+      { what: "the same times", body: "other", timestampMs: 1001, warningCount: 1 },
+      { what: "the same records at earlier times", body: "1", timestampMs: 900, warningCount: 1 },
+      { what: "the same records at later times", body: "1", timestampMs: 1002, warningCount: 0 },
+    ]) {
       it(`restarts in a new stream with ${what}`, async () => {
         const stream = await filled(2);
         await drain(stream);
         await recreate(stream);
         await stream.append(["0", body, "2"].map((text) => ({ body: text, timestampMs })));
         const warnings = await warningsOf(async () => expect(await drain(stream)).to.equal(`0,${body},2`));
-        expect(warnings).to.have.length(timestampMs > 1001 ? 0 : 1);
+        expect(warnings).to.have.length(warningCount);
       });
     }
 
     it("waits during an unfinished import, whether the position was kept or imported too", async () => {
       const [stream, copy] = [await filled(3), real.fresh()];
       await drain(stream);
-      await real.client.put(positionKeyOf(copy), await textAt(positionKeyOf(stream)));
+      await copyPosition({ from: stream, to: copy });
       await Promise.all([recreate(stream), copy.create()]);
       for (const importing of [stream, copy]) {
         expect(await drain(importing)).to.equal("");
@@ -102,10 +117,9 @@ describe("Stream.consume (C12)", () => {
       const [stream, copy] = [await filled(3), real.fresh()];
       await drain(stream);
       await copy.create();
-      const id = (await copy.info())?.id;
-      const position = (await textAt(positionKeyOf(stream))).replace(/"stream":\d+/, `"stream":${id}`);
-      await real.client.put(positionKeyOf(copy), position);
-      expect([await drain(copy), await textAt(positionKeyOf(copy))]).to.deep.equal(["", position]);
+      const position = await copyPositionWithOwnId({ from: stream, to: copy });
+      expect(await drain(copy)).to.equal("");
+      expect(await positionOf(copy)).to.equal(position);
       await fill(copy, 0, 4, 1);
       expect(await drain(copy)).to.equal("3");
     });
@@ -124,9 +138,11 @@ describe("Stream.consume (C12)", () => {
         const stream = await filled(5);
         await drain(stream, { end: { seq: 3 } });
         await stream.trim(trimmed);
-        const copy = await imported(await imported(stream, 100), 100);
+        const firstCopy = await imported(stream, { earlierMs: 100 });
+        const copy = await imported(firstCopy, { earlierMs: 100 });
         expect(await drain(copy, { end: { seq: 3 } })).to.equal("");
-        expect(await drain(await imported(copy, 0))).to.equal("3,4");
+        expect(await drain(await imported(copy))).to.equal("3,4");
+        // A different stream of that name is still recognized as different.
         await recreate(copy);
         await fill(copy, 0, 4, 1, "n");
         await warningsOf(async () => expect(await drain(copy)).to.equal("n0,n1,n2,n3"));
@@ -137,7 +153,7 @@ describe("Stream.consume (C12)", () => {
       const [stream, other] = [await filled(2), real.fresh()];
       await drain(stream);
       await fill(other, 0, 3, 1, "new");
-      await real.client.put(positionKeyOf(other), await textAt(positionKeyOf(stream)));
+      await copyPosition({ from: stream, to: other });
       await warningsOf(async () => expect(await drain(other)).to.equal("new0,new1,new2"));
     });
 
@@ -145,9 +161,7 @@ describe("Stream.consume (C12)", () => {
       const [stream, other] = [await filled(2), real.fresh()];
       await drain(stream);
       await fill(other, 0, 3, 1, "new");
-      const id = (await other.info())?.id;
-      const position = (await textAt(positionKeyOf(stream))).replace(/"stream":\d+/, `"stream":${id}`);
-      await real.client.put(positionKeyOf(other), position);
+      await copyPositionWithOwnId({ from: stream, to: other });
       await warningsOf(async () => expect(await drain(other)).to.equal("new0,new1,new2"));
     });
 
@@ -157,12 +171,12 @@ describe("Stream.consume (C12)", () => {
         real.client.put(positionKeyOf(stream), JSON.stringify({ next, timestampMs }));
       await putOldPosition(1, 1000);
       await putOldPosition(2, 1001);
-      expect(await drain(await imported(stream, 500))).to.equal("2,3");
-      const twice = await imported(stream, 500);
-      await real.client.put(positionKeyOf(twice), await textAt(positionKeyOf(stream)));
+      expect(await drain(await imported(stream, { earlierMs: 500 }))).to.equal("2,3");
+      const twice = await imported(stream, { earlierMs: 500 });
+      await copyPosition({ from: stream, to: twice });
       expect(await drain(twice)).to.equal("2,3");
       expect(await drain(stream)).to.equal("2,3");
-      expect(JSON.parse(await textAt(positionKeyOf(stream)))).to.include({ next: 4, timestampMs: 1003 });
+      expect(JSON.parse(await positionOf(stream))).to.include({ next: 4, timestampMs: 1003 });
       for (const ofEarlierStream of [900, 2000]) {
         await putOldPosition(2, ofEarlierStream);
         await warningsOf(async () => expect(await drain(stream)).to.equal("0,1,2,3"));
@@ -177,7 +191,7 @@ describe("Stream.consume (C12)", () => {
         const stream = await filled(3);
         expect(await drain(stream, { from })).to.equal("");
         await fill(stream, 3, 5, 1);
-        expect(await drain(await imported(stream, 0), { from: "first" })).to.equal("3,4");
+        expect(await drain(await imported(stream), { from: "first" })).to.equal("3,4");
         expect(await drain(stream, { from: { last: 0 } })).to.equal("3,4");
       });
     }
@@ -203,6 +217,7 @@ describe("Stream.consume (C12)", () => {
       const stream = real.fresh();
       await stream.append(numbered(0, 40));
       const handler: RecordHandler = ({ seq }, tx) => {
+        // A transaction may have 32 operations, so the last record is too large even alone.
         for (const key of numbers(0, seq === 39 ? 40 : 3)) tx.put(`${stream.name}/index/${seq}/${key}`, "");
       };
       const error = await thrownBy(consume(stream, handler, { batchSize: 500 }));
@@ -221,7 +236,7 @@ describe("Stream.consume (C12)", () => {
         const handler: RecordHandler = (record, tx) => record.seq === 37 && refused(record, tx);
         const error = await thrownBy(consume(stream, handler, { batchSize: 50 }));
         expect(error).to.include({ code, recordSeq: 37 });
-        expect(JSON.parse(await textAt(positionKeyOf(stream)))).to.include({ next: 37 });
+        expect(JSON.parse(await positionOf(stream))).to.include({ next: 37 });
       });
     }
 
@@ -245,7 +260,8 @@ describe("Stream.consume (C12)", () => {
           if (seq === 1) throw error;
         };
         expect(await thrownBy(consume(stream, handler, { follow: true, batchSize: 3 }))).to.equal(error);
-        expect([runs, Reflect.get(error, "recordSeq")]).to.deep.equal([2, 1]);
+        expect(runs).to.equal(2);
+        expect(error).to.include({ recordSeq: 1 });
       });
     }
 
@@ -288,11 +304,12 @@ describe("Stream.consume (C12)", () => {
     });
 
     it("fails with TIMEOUT under constant conflicts, but warns and retries with follow: true", async () => {
-      const [stream, hot] = [await filled(1), "hot"];
+      const stream = await filled(1);
       await warningsOf(async (soFar) => {
         const handler: RecordHandler = async (_record, tx) => {
-          await tx.get(hot);
-          if (soFar.length === 0) await real.client.put(hot, "");
+          // The handler spoils its own read until the consumer has warned.
+          await tx.get("hot");
+          if (soFar.length === 0) await real.client.put("hot", "");
           await new Promise((resolve) => setTimeout(resolve, 300));
         };
         const error = await thrownBy(consume(stream, handler, { timeoutMs: 1_000 }));
@@ -312,7 +329,10 @@ describe("Stream.consume (C12)", () => {
       const stream = real.fresh();
       const clients = [real.client, await real.connect(), await real.connect()];
       const runs: number[] = [];
-      const handler: RecordHandler = async ({ seq }, tx) => void (await tx.get(`${runs.push(seq)}`));
+      const handler: RecordHandler = async ({ seq }, tx) => {
+        runs.push(seq);
+        await tx.get(`${runs.length}`);
+      };
       const copies = clients.map((client) =>
         consume(on(client, stream), handler, { follow: true, end: { seq: 6 } }),
       );
@@ -327,15 +347,20 @@ describe("Stream.consume (C12)", () => {
     });
 
     it("takes over from a copy that has died", async () => {
-      const [stream, dying, working] = [await filled(2), await real.connect(), gate()];
-      const died = consume(on(dying, stream), () => dying.close().then(working.open), { follow: true });
-      await working.opened;
+      const stream = await filled(2);
+      const dying = await real.connect();
+      const hasDied = gate();
+      const died = consume(on(dying, stream), () => dying.close().then(hasDied.open), { follow: true });
+      await hasDied.opened;
       expect(await drain(stream)).to.equal("0,1");
       await died;
     });
 
     it("takes over from a copy that hangs, whose late commit does nothing", async () => {
-      const [stream, before, begun, hanging] = [await filled(2), await counted(), gate(), gate()];
+      const stream = await filled(2);
+      const before = await counted();
+      const begun = gate();
+      const hanging = gate();
       const hang: RecordHandler = async (record, tx) => {
         begun.open();
         await hanging.opened;
@@ -353,24 +378,33 @@ describe("Stream.consume (C12)", () => {
     });
 
     it("lets a slow copy commit although another has taken over, so that slow copies do not undo each other", async () => {
-      const [stream, first, second, done] = [await filled(1), gate(), gate(), gate()];
-      const writing =
-        (who: string, begun: () => void, waited: Promise<void>): RecordHandler =>
-        async (_record, tx) => {
-          begun();
-          await waited;
-          tx.put(`${stream.name}/by`, who);
-        };
+      const stream = await filled(1);
+      const winnerKey = `${stream.name}/by`;
+      const slowHasBegun = gate();
+      const otherHasBegun = gate();
+      const oneHasCommitted = gate();
+      const slowHandler: RecordHandler = async (_record, tx) => {
+        slowHasBegun.open();
+        await otherHasBegun.opened;
+        tx.put(winnerKey, "slow");
+      };
+      const otherHandler: RecordHandler = async (_record, tx) => {
+        otherHasBegun.open();
+        await oneHasCommitted.opened;
+        tx.put(winnerKey, "other");
+      };
       await warningsOf(async () => {
-        const slow = consume(stream, writing("slow", first.open, second.opened), { takeOverMs: 50 });
-        await first.opened;
-        const other = consume(stream, writing("other", second.open, done.opened));
-        await until("one has committed", async () => (await textAt(`${stream.name}/by`)) !== "").finally(
-          done.open,
-        );
+        const slow = consume(stream, slowHandler, { takeOverMs: 50 });
+        await slowHasBegun.opened;
+        const other = consume(stream, otherHandler);
+        try {
+          await until("one has committed", async () => (await textAt(winnerKey)) !== "");
+        } finally {
+          oneHasCommitted.open();
+        }
         await Promise.all([slow, other]);
       });
-      expect(await textAt(`${stream.name}/by`)).to.equal("slow");
+      expect(await textAt(winnerKey)).to.equal("slow");
     });
   });
 

@@ -1,6 +1,7 @@
 // A chunk is a key that holds consecutive records. `fill(stream, from, to, size)` appends the records [from, to) in
 // chunks of `size`. The chunk that begins with record N has the time 1000 + N. A record's body is its sequence number,
 // which `checkedSeq` verifies, so reading a record that `fill` has marked with "new " fails the test.
+// `seqs` reads a stream and returns the sequence numbers. `swept` waits until all its chunks are deleted.
 import type { Stream, StreamReadOptions, StreamRecord } from "@raftkv/client";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
@@ -33,6 +34,49 @@ function stepped(stream: Stream, options: StreamReadOptions) {
   return { seen, upTo, close: () => records.return?.() };
 }
 
+/** Read options, and whether they let a record through. `sign` is 1 in ascending order, and -1 in descending order. */
+interface Bound {
+  readonly options: StreamReadOptions;
+  readonly admits: (seq: number, sign: number) => boolean;
+}
+
+// The bounds below are for the records [0, 20) in chunks of three, of which the first four are trimmed.
+const FIRST = 4;
+const NEXT = 20;
+const timeOf = (seq: number): number => 1000 + seq - (seq % 3);
+
+const fromSeq = (at: number): Bound => ({
+  options: { from: { seq: at } },
+  admits: (seq, sign) => sign * (seq - at) >= 0,
+});
+const fromTime = (timestampMs: number): Bound => ({
+  options: { from: { timestampMs } },
+  admits: (seq, sign) => sign * (timeOf(seq) - timestampMs) >= 0,
+});
+const fromLast = (last: number): Bound => ({ options: { from: { last } }, admits: (seq) => seq >= NEXT - last });
+
+const STARTS: readonly Bound[] = [
+  { options: {}, admits: () => true },
+  { options: { from: "first" }, admits: fromSeq(FIRST).admits },
+  ...[4, 8, 9, 19, 25].map(fromSeq),
+  ...[0, 2, 100].map(fromLast),
+  ...[0, 1009, 1010, 2000].map(fromTime),
+];
+const ENDS: readonly Bound[] = [
+  { options: {}, admits: () => true },
+  { options: { limit: 4 }, admits: () => true },
+  { options: { end: { seq: 13 } }, admits: (seq, sign) => sign * (seq - 13) < 0 },
+  { options: { end: { timestampMs: 1012 } }, admits: (seq, sign) => sign * (timeOf(seq) - 1012) < 0 },
+];
+
+async function expectBetween(stream: Stream<string>, start: Bound, end: Bound, order: "ascending" | "descending") {
+  const sign = order === "ascending" ? 1 : -1;
+  const ordered = order === "ascending" ? numbers(FIRST, NEXT) : numbers(FIRST, NEXT).toReversed();
+  const admitted = ordered.filter((seq) => start.admits(seq, sign) && end.admits(seq, sign));
+  const options = { ...start.options, ...end.options, order };
+  expect(await seqs(stream, options), JSON.stringify(options)).to.deep.equal(admitted.slice(0, options.limit));
+}
+
 describe("against a real node with pages of two chunks", () => {
   const real = realCluster({ nodes: 1, settings: { maxRangeEntries: 2 } });
 
@@ -56,44 +100,14 @@ describe("against a real node with pages of two chunks", () => {
   describe("Stream.read (C11)", () => {
     it("returns the same as filtering all records, for every start, end and order", async () => {
       const stream = real.fresh();
-      await fill(stream, 0, 20, 3);
-      await stream.trim(4);
-      const timeOf = (seq: number): number => 1000 + seq - (seq % 3);
-      // Each option comes with a predicate for the records that it selects. `sign` is 1 if ascending, -1 if descending.
-      type Wanted = (seq: number, sign: number) => boolean;
-      const starts: [StreamReadOptions, Wanted][] = [
-        [{}, () => true],
-        [{ from: "first" }, (seq, sign) => sign * (seq - 4) >= 0],
-        ...[4, 8, 9, 19, 25].map((at): [StreamReadOptions, Wanted] => [
-          { from: { seq: at } },
-          (seq, sign) => sign * (seq - at) >= 0,
-        ]),
-        ...[0, 2, 100].map((last): [StreamReadOptions, Wanted] => [
-          { from: { last } },
-          (seq) => seq >= 20 - last,
-        ]),
-        ...[0, 1009, 1010, 2000].map((at): [StreamReadOptions, Wanted] => [
-          { from: { timestampMs: at } },
-          (seq, sign) => sign * (timeOf(seq) - at) >= 0,
-        ]),
-      ];
-      const ends: [StreamReadOptions, Wanted][] = [
-        [{}, () => true],
-        [{ limit: 4 }, () => true],
-        [{ end: { seq: 13 } }, (seq, sign) => sign * (seq - 13) < 0],
-        [{ end: { timestampMs: 1012 } }, (seq, sign) => sign * (timeOf(seq) - 1012) < 0],
-      ];
-      const cases = starts.flatMap(([start, isFrom]) =>
-        ends.flatMap(([end, isBefore]) =>
-          [1, -1].map(async (sign) => {
-            const options = { ...start, ...end, order: sign === 1 ? "ascending" : "descending" } as const;
-            const kept = numbers(4, 20).filter((seq) => isFrom(seq, sign) && isBefore(seq, sign));
-            const wanted = (sign === 1 ? kept : kept.toReversed()).slice(0, end.limit);
-            expect(await seqs(stream, options), JSON.stringify(options)).to.deep.equal(wanted);
-          }),
-        ),
-      );
-      await Promise.all(cases);
+      await fill(stream, 0, NEXT, 3);
+      await stream.trim(FIRST);
+      const checks = [];
+      for (const start of STARTS)
+        for (const end of ENDS)
+          for (const order of ["ascending", "descending"] as const)
+            checks.push(expectBetween(stream, start, end, order));
+      await Promise.all(checks);
       expect(await seqs(stream, { from: { seq: 8 }, maxBytes: 5 })).to.deep.equal([8, 9, 10]);
       expect(
         await seqs(stream, { from: { seq: 10 }, maxBytes: 1, consistency: "serializable" }),
@@ -177,21 +191,21 @@ describe("against a real node with pages of two chunks", () => {
     });
 
     it("yields no record of a recreated stream, even one with the expected sequence number", async () => {
+      // Both followers expect record 2 next. One has read two records, and the other finds them trimmed.
       const [full, emptied] = [real.fresh(), real.fresh()];
-      const roomy = { maxQueuedBytes: 1e6 };
-      const followers = [await watching(full, roomy)];
+      const followerOfFull = await watching(full, { maxQueuedBytes: 1e6 });
       await fill(emptied, 0, 2, 1);
       await emptied.trim(2);
       await swept(real.client, emptied);
-      followers.push(stepped(emptied, { follow: true }));
-      const waiting = failure(followers[1]?.upTo(2) ?? Promise.resolve(), "STREAM_NOT_FOUND");
+      const followerOfEmptied = stepped(emptied, { follow: true });
+      const waiting = failure(followerOfEmptied.upTo(2), "STREAM_NOT_FOUND");
       // The second follower has looked at its stream by the time that the first stream is replaced.
       for (const stream of [full, emptied]) {
         await recreate(stream, 2);
         await fill(stream, 2, 3, 1, "new ");
       }
       await waiting;
-      await failure(followers[0]?.upTo(2) ?? Promise.resolve(), "STREAM_NOT_FOUND");
+      await failure(followerOfFull.upTo(2), "STREAM_NOT_FOUND");
     });
 
     it("ends quietly with its client or by close(), and with the reason of its signal (C4)", async () => {
@@ -199,20 +213,26 @@ describe("against a real node with pages of two chunks", () => {
       const stream = client.stream(real.fresh().name);
       await fill(stream, 0, 12, 1);
       const aborter = new AbortController();
-      const [closed, aborted, left] = [{}, { signal: aborter.signal }, {}].map((one) =>
-        stream.read({ follow: true, ...one }),
-      );
-      let given = 0;
-      const ends = [closed, aborted, left].map(async (reading) => {
-        for await (const records of reading?.batches() ?? []) given += records.length;
-      });
+      let received = 0;
+      const follow = (options: StreamReadOptions = {}) => {
+        const reading = stream.read({ follow: true, ...options });
+        const run = async (): Promise<void> => {
+          for await (const records of reading.batches()) received += records.length;
+        };
+        return { reading, ended: run() };
+      };
+      const toClose = follow();
+      const toAbort = follow({ signal: aborter.signal });
+      const toLoseClient = follow();
       const bounded = stepped(stream, {});
-      await Promise.all([bounded.upTo(0), until("all have caught up", () => given === 36)]);
-      closed?.close();
-      await ends[0];
+      await Promise.all([bounded.upTo(0), until("all have caught up", () => received === 3 * 12)]);
+
+      toClose.reading.close();
+      await toClose.ended;
       aborter.abort("enough");
-      expect(await ends[1]?.catch((reason: unknown) => reason)).to.equal("enough");
-      await Promise.all([client.close(), ends[2]]);
+      expect(await toAbort.ended.catch((reason: unknown) => reason)).to.equal("enough");
+      await Promise.all([client.close(), toLoseClient.ended]);
+      // A read that does not follow must not end quietly before its tail.
       await failure(bounded.upTo(Infinity), "CLOSED");
       await failure(all(stream.read({ follow: true })), "CLOSED");
     });

@@ -97,22 +97,21 @@ describe("a runtime whose WebSocket hides its socket, as Bun's own does", () => 
     await cleanUp();
   });
 
-  for (const [what, instead] of [
-    ["emits no upgrade event", []],
-    ["emits an upgrade event without a socket", [{}]],
-  ] as const) {
-    it(`makes connect() fail with UNSUPPORTED_VERSION if it ${what}`, async () => {
-      const { leader } = await fakeCluster();
-      mock.method(
-        WebSocket.prototype,
-        "emit",
-        function (this: WebSocket, event: string, ...values: unknown[]) {
-          if (event === "upgrade" && instead.length === 0) return false;
-          return EventEmitter.prototype.emit.call(this, event, ...(event === "upgrade" ? instead : values));
-        },
-      );
-      const error = await failure(connect({ endpoints: [leader.address] }), "UNSUPPORTED_VERSION");
-      expect(error.message).to.include("the client cannot run here");
+  /** Connects while every WebSocket emits its upgrade event with these arguments, or with null, not at all. */
+  async function expectUnsupported(upgradeArguments: unknown[] | null): Promise<void> {
+    const { leader } = await fakeCluster();
+    mock.method(WebSocket.prototype, "emit", function (this: WebSocket, event: string, ...values: unknown[]) {
+      const emitted = event === "upgrade" ? upgradeArguments : values;
+      if (emitted === null) return false;
+      return EventEmitter.prototype.emit.call(this, event, ...emitted);
     });
+    const error = await failure(connect({ endpoints: [leader.address] }), "UNSUPPORTED_VERSION");
+    expect(error.message).to.include("the client cannot run here");
   }
+
+  it("makes connect() fail with UNSUPPORTED_VERSION if it emits no upgrade event", () =>
+    expectUnsupported(null));
+
+  it("makes connect() fail with UNSUPPORTED_VERSION if it emits an upgrade event without a socket", () =>
+    expectUnsupported([{}]));
 });

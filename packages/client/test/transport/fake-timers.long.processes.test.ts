@@ -10,18 +10,21 @@ import { cleanUp } from "../support/help.js";
 const PROGRAM = fileURLToPath(new URL("../support/program-with-fake-timers.js", import.meta.url));
 const LIMIT_MS = 90_000;
 
-/** Starts the node that the program expects, and returns its address. */
+/**
+ * Starts a node that makes the program's client need its timers, and returns its address. The node never answers a
+ * keep-alive or a get of "silent", and it breaks the connection at the first put of each value to "cut".
+ */
 async function awkwardNode(): Promise<string> {
   const { leader, state } = await fakeCluster();
   const serve = state.script();
-  const cutFor = new Set<string>();
+  const valuesCutAt = new Set<string>();
   leader.script = (request, node, origin) => {
     if (request.op === Op.leaseKeepAlive) return null;
     if (request.op === Op.get && keyOf(request).toString() === "silent") return null;
     if (request.op === Op.put && keyOf(request).toString() === "cut") {
       const value = Buffer.from(request.value).toString();
-      if (!cutFor.has(value)) {
-        cutFor.add(value);
+      if (!valuesCutAt.has(value)) {
+        valuesCutAt.add(value);
         node.cut();
         return null;
       }
@@ -40,6 +43,7 @@ describe("a client in a program that fakes its timers", () => {
       it(`connects, serves, dials again, times out and closes: ${faker}, ${moment} the import`, async () => {
         const words = [PROGRAM, faker, moment, await awkwardNode()];
         const { stdout } = await promisify(execFile)(process.execPath, words, { timeout: LIMIT_MS });
+        // The program prints the stages that it has passed.
         expect(stdout.trim()).to.equal("faked before connect, restored, faked after connect, closed");
       });
     }

@@ -1,93 +1,102 @@
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
+import type { Connection } from "../../dist/transport/connection.js";
 import { RelayPlanner } from "../../dist/transport/relay-planner.js";
 
 // A client that cannot reach the leader asks another node to relay its connection. `RelayPlanner.next` takes the known
 // leader, the connection to it (or null) and all connections. It returns which address to dial `at` what time, or null.
 
-const HINT = { name: "leader", address: "leader" } as never;
-// Fakes a connection to `address`, at which the node `nodeName` has answered.
-const to = (address: string, { isRelayed = false, isOpen = true, nodeName = address } = {}) =>
+const LEADER = { name: "leader", address: "leader" } as never;
+/** The leader's own address gets this much time before a relay is dialled. */
+const HEAD_START_MS = 400;
+
+/** Fakes a connection to `address`, at which the node `nodeName` has answered. */
+const connectionTo = (address: string, { isRelayed = false, isOpen = true, nodeName = address } = {}) =>
   ({
     address,
     isOpen,
     isRelayed,
     welcome: { nodeName },
     isDirectTo: (other: string) => !isRelayed && other === address,
-  }) as never;
-// `leader` is what the client knows about the leader's address. Only "balancer" may lead to several nodes.
-const newPlanner = (leader = {}) =>
+  }) as unknown as Connection;
+const FOLLOWER = connectionTo("a");
+
+/** `leaderEndpoint` is what the client knows about the leader's address. Only "balancer" may lead to several nodes. */
+const newPlanner = (leaderEndpoint = {}) =>
   new RelayPlanner({
-    get: (address: string) => ({ address, retryAt: 0, ...leader }),
+    get: (address: string) => ({ address, retryAt: 0, ...leaderEndpoint }),
     mayBeShared: (address: string) => address === "balancer",
   } as never);
+
+/** Returns the plan of a client that knows the leader, but has no connection to it. */
+const planWith = (planner: RelayPlanner, ...connections: Connection[]) => planner.next(LEADER, null, connections);
 
 describe("RelayPlanner (C13)", () => {
   const clock = stoppedClock();
 
   it("gives each leader's own address a head start, unless that address is hopeless", () => {
-    // The head start is 400 ms, from time 0 and then from the election at 100. An address is hopeless if it leads to
-    // another node or has never answered.
     const planner = newPlanner();
-    planner.next(HINT, null, []);
+    planWith(planner); // starts the wait at time 0
     clock.nowMs = 100;
-    expect(planner.next(HINT, null, [to("a")])).to.deep.equal({ address: "a", isRelayed: true, at: 400 });
+    expect(planWith(planner, FOLLOWER)).to.deep.equal({ address: "a", isRelayed: true, at: HEAD_START_MS });
     planner.elected();
-    expect(planner.next(HINT, null, [to("a")])?.at).to.equal(500);
-    expect(planner.next(HINT, null, [to("leader", { nodeName: "a" })])?.at).to.equal(0);
-    expect(newPlanner({ hasAnswered: false }).next(HINT, null, [to("a")])?.at).to.equal(0);
+    expect(planWith(planner, FOLLOWER)?.at).to.equal(100 + HEAD_START_MS);
+
+    const leadsToAnotherNode = connectionTo("leader", { nodeName: "a" });
+    expect(planWith(planner, leadsToAnotherNode)?.at).to.equal(0);
+    expect(planWith(newPlanner({ hasAnswered: false }), FOLLOWER)?.at).to.equal(0);
   });
 
-  it("plans no relay that would not help", () => {
-    // In the first two cases, no node is connected directly. In the others, the leader's own address or a relay has
-    // been dialled already.
-    for (const all of [
-      [to("a", { isOpen: false })],
-      [to("a", { isRelayed: true })],
-      [to("a"), to("leader")],
-      [to("a"), to("b", { isRelayed: true, isOpen: false })],
-    ])
-      expect(newPlanner().next(HINT, null, all)).to.equal(null);
-    expect(newPlanner({ isFull: true }).next(HINT, null, [to("a")])).to.equal(null);
+  it("plans no relay while no node is connected directly", () => {
+    expect(planWith(newPlanner(), connectionTo("a", { isOpen: false }))).to.equal(null);
+    expect(planWith(newPlanner(), connectionTo("a", { isRelayed: true }))).to.equal(null);
+  });
+
+  it("plans no relay if the leader's own address or a relay has been dialled already", () => {
+    expect(planWith(newPlanner(), FOLLOWER, connectionTo("leader"))).to.equal(null);
+    const openingRelay = connectionTo("b", { isRelayed: true, isOpen: false });
+    expect(planWith(newPlanner(), FOLLOWER, openingRelay)).to.equal(null);
+  });
+
+  it("plans no relay to a leader that is full", () => {
+    expect(planWith(newPlanner({ isFull: true }), FOLLOWER)).to.equal(null);
   });
 
   it("asks another node each time, and only a balancer while no leader is known", () => {
-    const [planner, all] = [
-      newPlanner(),
-      [to("a"), to("balancer"), to("b", { isOpen: false }), to("c", { isRelayed: true })],
-    ];
+    const planner = newPlanner();
+    const unusable = [connectionTo("b", { isOpen: false }), connectionTo("c", { isRelayed: true })];
+    const all = [FOLLOWER, connectionTo("balancer"), ...unusable];
     expect(planner.next(null, null, all)?.address).to.equal("balancer");
-    // One direct dial is followed by two relayed ones. Only a relayed dial moves on to the next node.
-    const asked = [false, true, true].map((isRelayed) => {
-      planner.dialed({ isRelayed } as never, 0);
-      return planner.next(HINT, null, all)?.address;
-    });
-    expect(asked).to.deep.equal(["a", "balancer", "a"]);
+    const askedAfterDial = (dial: { isRelayed: boolean }) => {
+      planner.dialed(dial as never, 0);
+      return planWith(planner, ...all)?.address;
+    };
+    // Only a relayed dial moves on to the next node.
+    expect(askedAfterDial({ isRelayed: false })).to.equal("a");
+    expect(askedAfterDial({ isRelayed: true })).to.equal("balancer");
+    expect(askedAfterDial({ isRelayed: true })).to.equal("a");
   });
 
   it("waits longer after each failure, unless the relay had answered", () => {
     const planner = newPlanner({ hasAnswered: false });
-    // Each row is one more failure: how many answers that relay had delivered, and the longest random backoff.
-    for (const [answers, longestMs] of [
-      [0, 50],
-      [0, 100],
-      [0, 200],
-      [1, 50],
-    ] as const) {
+    const waitMsAfterFailure = ({ answers }: { answers: number }) => {
       planner.failed({ address: "a", answers } as never, new Error("lost") as never);
-      expect(planner.next(HINT, null, [to("a")])?.at).to.be.within(longestMs / 2, longestMs);
-    }
+      return planWith(planner, FOLLOWER)?.at;
+    };
+    expect(waitMsAfterFailure({ answers: 0 })).to.be.within(25, 50);
+    expect(waitMsAfterFailure({ answers: 0 })).to.be.within(50, 100);
+    expect(waitMsAfterFailure({ answers: 0 })).to.be.within(100, 200);
+    expect(waitMsAfterFailure({ answers: 1 })).to.be.within(25, 50);
   });
 
   it("tries the leader's own address every two seconds while it is relayed", () => {
-    const [planner, relay] = [newPlanner(), to("a", { isRelayed: true })];
-    planner.dialed(relay, 10);
-    expect(planner.next(HINT, relay, [relay])).to.deep.equal({
-      address: "leader",
-      isRelayed: false,
-      at: 2_010,
-    });
-    expect(planner.next(HINT, relay, [relay, to("leader")])).to.equal(null);
-    expect(planner.next(HINT, to("balancer"), [])).to.equal(null);
+    const planner = newPlanner();
+    const relay = connectionTo("a", { isRelayed: true });
+    const dialedAtMs = 10;
+    planner.dialed(relay, dialedAtMs);
+    const directDial = { address: "leader", isRelayed: false, at: dialedAtMs + 2_000 };
+    expect(planner.next(LEADER, relay, [relay])).to.deep.equal(directDial);
+    expect(planner.next(LEADER, relay, [relay, connectionTo("leader")]), "dialled already").to.equal(null);
+    expect(planner.next(LEADER, connectionTo("balancer"), []), "not relayed").to.equal(null);
   });
 });

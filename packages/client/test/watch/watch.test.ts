@@ -1,5 +1,8 @@
+// These tests run the real client against fake nodes. The nodes share `state`, which holds the keys and the watches
+// that are being served (`watchers`). `state.lead(node, ...others)` elects a node, and the others announce it.
+// `node.notice(leader)` announces a leader, or null for none. `node.cut()` breaks the node's connections.
 import { hidePauses } from "../support/steady-clock.js";
-import type { Watch, WatchEvent } from "@raftkv/client";
+import type { Client, Watch, WatchEvent } from "@raftkv/client";
 import { del, put } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { Op, encodeWatchProgress, watchReply } from "@raftkv/protocol";
@@ -19,6 +22,29 @@ function collect(watch: Watch): { readonly events: WatchEvent[]; readonly ended:
 }
 
 const revisionsOf = (events: readonly WatchEvent[]): number[] => events.map(({ revision }) => revision);
+const oneTo = (last: number): number[] => Array.from({ length: last }, (_, i) => i + 1);
+const watchRequestsAt = (node: FakeNode) => node.requests.filter(({ op }) => op === Op.watch);
+const nextTurn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
+
+/** Waits until the watch has started, and returns the list to which its events are added. */
+async function eventsOf(watch: Watch): Promise<WatchEvent[]> {
+  await watch.started;
+  return collect(watch).events;
+}
+
+/** Resolves once the client has received all that its node sent earlier, since a reply cannot overtake that. */
+async function drain(client: Client): Promise<void> {
+  await client.get("k");
+}
+
+/** Puts the keys "a" to "e" in one transaction, whose events take more than 200 bytes. */
+async function putFiveKeys(client: Client): Promise<void> {
+  const puts = ["a", "b", "c", "d", "e"].map((key) => put(key, "v".repeat(50)));
+  await client
+    .txn()
+    .then(...puts)
+    .commit();
+}
 
 describe("watch (F6)", () => {
   afterEach(cleanUp);
@@ -57,21 +83,20 @@ describe("watch (F6)", () => {
   it("survives broken connections and changes of the leader: no gap, no repeat", async () => {
     const { state, nodes, connect } = await fakeCluster(3);
     const client = await connect();
-    const watch = client.watch("k");
-    await watch.started;
-    const { events } = collect(watch);
+    const events = await eventsOf(client.watch("k"));
     for (let i = 1; i <= 100; i += 1) {
       state.put("k", String(i));
-      if (i % 10 === 5) await until("it is placed", () => state.watchers.length > 0);
+      // The watch recovers between two faults, so that each fault hits a running watch.
+      if (i % 10 === 5) await until("a node serves the watch", () => state.watchers.length > 0);
       if (i % 20 === 0) state.leader!.cut();
       if (i % 30 === 0) {
         const next = nodes[(i / 30) % 3]!;
         state.lead(next, ...nodes.filter((node) => node !== next));
       }
-      await new Promise((resolve) => setImmediate(resolve));
+      await nextTurn();
     }
     await until("all came", () => events.length >= 100);
-    expect(revisionsOf(events)).to.deep.equal(Array.from({ length: 100 }, (_, i) => i + 1));
+    expect(revisionsOf(events)).to.deep.equal(oneTo(100));
   });
 
   it("resumes on its key even if the caller has overwritten the key's buffer", async () => {
@@ -84,23 +109,21 @@ describe("watch (F6)", () => {
     key.write("b");
     leader.cut();
     for (const name of ["b", "a"]) state.put(name, "1");
-    await Promise.race([ended, until("it came", () => events.length > 0)]);
+    await Promise.race([ended, until("the event has arrived", () => events.length > 0)]);
     expect(revisionsOf(events)).to.deep.equal([2]);
   });
 
   it("leaves a leader that is frozen as soon as the next one is known", async () => {
     const { state, nodes, leader, connect } = await fakeCluster(3);
     const client = await connect();
-    const watch = client.watch("k");
-    await watch.started;
-    const { events } = collect(watch);
+    const events = await eventsOf(client.watch("k"));
     const [, next, other] = nodes;
     await until("a second node is connected", () => next!.connected + other!.connected > 0);
     leader.freeze();
     state.lead(next!, other!);
-    await until("it has moved", () => state.watchers.some(({ node }) => node !== leader));
+    await until("the watch has moved", () => state.watchers.some(({ node }) => node !== leader));
     state.put("k", "1");
-    await until("it came", () => events.length === 1);
+    await until("the event has arrived", () => events.length === 1);
   });
 
   it("moves to the leader when its node reports that it knows no leader", async () => {
@@ -108,37 +131,33 @@ describe("watch (F6)", () => {
     const client = await connect();
     // This get finds the leader, so that the watch starts there.
     await client.get("k");
-    const watch = client.watch("k");
-    await watch.started;
-    const { events } = collect(watch);
+    const events = await eventsOf(client.watch("k"));
     const next = nodes[1]!;
     await until("a second node is connected", () => next.connected > 0);
     // The old leader announces its successor itself, which shows that it is alive, so the watch stays there.
     leader.notice(next.asLeader(2));
-    const put = client.put("other", "1");
-    await until("it is known", () => next.requests.length > 0);
+    const writing = client.put("other", "1");
+    await until("the client writes to the successor", () => next.requests.length > 0);
     state.lead(next, leader);
-    await put;
+    await writing;
     expect(state.watchers.map(({ node }) => node)).to.deep.equal([leader]);
     leader.notice(null);
-    await until("it has moved", () => state.watchers.some(({ node }) => node === next));
+    await until("the watch has moved", () => state.watchers.some(({ node }) => node === next));
     state.put("k", "1");
-    await until("it came", () => events.length === 1);
+    await until("the event has arrived", () => events.length === 1);
   });
 
   it("moves to the leader even from the only configured endpoint when that knows no leader", async () => {
     const { state, nodes, connect } = await fakeCluster(2);
     const [leader, home] = nodes as [FakeNode, FakeNode];
     const client = await connect({ endpoints: [home.address] });
-    const watch = client.watch("k");
-    await watch.started;
-    const { events } = collect(watch);
+    const events = await eventsOf(client.watch("k"));
     expect(state.watchers.map(({ node }) => node)).to.deep.equal([home]);
     await client.put("other", "1");
     home.notice(null);
-    await until("it has moved", () => state.watchers.some(({ node }) => node === leader));
+    await until("the watch has moved", () => state.watchers.some(({ node }) => node === leader));
     state.put("k", "1");
-    await until("it came", () => events.length === 1);
+    await until("the event has arrived", () => events.length === 1);
   });
 
   it("yields a transaction as a whole although it spans several frames", async () => {
@@ -152,10 +171,7 @@ describe("watch (F6)", () => {
       for await (const events of watch.transactions()) pieces.push(revisionsOf(events));
     };
     run().catch(() => {}); // it ends when the client closes
-    await client
-      .txn()
-      .then(...["a", "b", "c", "d", "e"].map((key) => put(key, "v".repeat(50))))
-      .commit();
+    await putFiveKeys(client);
     await client.txn().then(put("x", "1"), del("a")).commit();
     await until("both came", () => pieces.length === 2);
     expect(pieces).to.deep.equal([
@@ -168,29 +184,24 @@ describe("watch (F6)", () => {
     const { state, leader, connect } = await fakeCluster();
     state.eventBytes = 200;
     const client = await connect();
-    const watch = client.watch({ prefix: "" });
-    await watch.started;
-    const { events } = collect(watch);
+    const events = await eventsOf(client.watch({ prefix: "" }));
     const [watcher] = state.watchers;
-    // The node sends only the first of the transaction's frames.
-    let sent = 0;
+    let framesOffered = 0;
     state.watchers = [
       {
         ...watcher!,
+        // The node sends only the first of the transaction's frames.
         send: (frame) => {
-          sent += 1;
-          if (sent === 1) watcher!.send(frame);
+          framesOffered += 1;
+          if (framesOffered === 1) watcher!.send(frame);
         },
       },
     ];
-    await client
-      .txn()
-      .then(...["a", "b", "c", "d", "e"].map((key) => put(key, "v".repeat(50))))
-      .commit();
-    await client.get("k"); // behind the first frame
+    await putFiveKeys(client);
+    await drain(client);
     expect(events.length).to.equal(0);
     leader.cut();
-    await until("it came", () => events.length > 0);
+    await until("the event has arrived", () => events.length > 0);
     expect(events.map(({ key }) => key)).to.deep.equal(["a", "b", "c", "d", "e"]);
   });
 
@@ -204,14 +215,14 @@ describe("watch (F6)", () => {
     const [watcher] = state.watchers;
     expect(watcher?.request.progress).to.equal(true);
     watcher?.send(encodeWatchProgress(watcher.request.watchId, 10));
-    await until("it is known", () => watch.nextRevision === 11);
+    await until("the progress has arrived", () => watch.nextRevision === 11);
     state.compact(10);
     state.watchers = [];
     leader.cut();
-    await until("it is placed again", () => state.watchers.length === 1);
+    await until("a node serves the watch again", () => state.watchers.length === 1);
     state.put("quiet", "1");
-    await until("it came", () => events.length === 1);
-    expect(leader.requests.filter(({ op }) => op === Op.watch).at(-1)).to.include({ fromRevision: 11 });
+    await until("the event has arrived", () => events.length === 1);
+    expect(watchRequestsAt(leader).at(-1)).to.include({ fromRevision: 11 });
   });
 
   it("ends with COMPACTED and the floor if fromRevision has been compacted", async () => {
@@ -231,23 +242,20 @@ describe("watch (F6)", () => {
     await watch.started;
     for (let i = 1; i <= 100; i += 1) {
       state.put("k", "v".repeat(100));
-      await new Promise((resolve) => setImmediate(resolve));
+      await nextTurn();
     }
     await until("the node was asked to hold on", () =>
       leader.requests.some(({ op }) => op === Op.watchCancel),
     );
     expect(watch.nextRevision, "nothing was consumed").to.equal(1);
     await watch[Symbol.asyncIterator]().next();
-    await client.get("k");
-    expect(
-      leader.requests.filter(({ op }) => op === Op.watch),
-      "one event makes no room",
-    ).to.have.length(1);
+    await drain(client);
+    expect(watchRequestsAt(leader), "one event makes no room").to.have.length(1);
     const { events } = collect(watch);
     await until("all came", () => events.length === 99);
-    expect(revisionsOf(events)).to.deep.equal(Array.from({ length: 99 }, (_, i) => i + 2));
-    const [, again] = leader.requests.filter(({ op }) => op === Op.watch);
-    expect(again).to.have.property("fromRevision").that.is.below(50);
+    expect(revisionsOf(events)).to.deep.equal(oneTo(100).slice(1));
+    const [, resumed] = watchRequestsAt(leader);
+    expect(resumed).to.have.property("fromRevision").that.is.below(50);
   });
 
   it("is cancelled at the node by a break from the loop, by close() and by its signal", async () => {
@@ -258,7 +266,8 @@ describe("watch (F6)", () => {
     const closed = client.watch("k");
     const aborted = client.watch("k", { signal: abort.signal });
     await Promise.all([left.started, closed.started, aborted.started]);
-    const ends = [collect(closed).ended, collect(aborted).ended];
+    const endOfClosed = collect(closed).ended;
+    const endOfAborted = collect(aborted).ended;
     state.put("k", "1");
     for await (const event of left) {
       expect(event.revision).to.equal(1);
@@ -266,45 +275,44 @@ describe("watch (F6)", () => {
     }
     closed.close();
     abort.abort(new Error("enough"));
-    expect(await ends[0]).to.equal(null);
-    expect(await ends[1]).to.include({ message: "enough" });
+    expect(await endOfClosed).to.equal(null);
+    expect(await endOfAborted).to.include({ message: "enough" });
     await until("the node serves none", () => state.watchers.length === 0);
   });
 
   it("reports as nextRevision the first revision that it has not yielded completely", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
+    // Revision 1 has one event, revision 2 has three, and revision 3 has one.
     state.put("a", "1");
-    await client
-      .txn()
-      .then(...["a", "b", "c"].map((key) => put(key, "2")))
-      .commit();
+    await client.txn().then(put("a", "2"), put("b", "2"), put("c", "2")).commit();
     state.put("a", "3");
-    /** Breaks from a loop after `count` of the five events, which have all arrived, and returns `nextRevision`. */
-    const nextRevisionAfter = async (count: number): Promise<number> => {
-      const watch = client.watch({ prefix: "" }, { fromRevision: 1 });
+    const watchAll = (): Watch => client.watch({ prefix: "" }, { fromRevision: 1 });
+    const withAllEventsQueued = async (): Promise<Watch> => {
+      const watch = watchAll();
       await watch.started;
-      await client.get("a"); // answered behind the events
-      let left = count;
+      await drain(client);
+      return watch;
+    };
+    const nextRevisionAfter = async ({ events }: { events: number }): Promise<number> => {
+      const watch = await withAllEventsQueued();
+      let yielded = 0;
       for await (const _event of watch) {
-        left -= 1;
-        if (left === 0) break;
+        yielded += 1;
+        if (yielded === events) break;
       }
       return watch.nextRevision;
     };
-    const found = [
-      await nextRevisionAfter(1),
-      await nextRevisionAfter(2),
-      await nextRevisionAfter(4),
-      await nextRevisionAfter(5),
-    ];
-    expect(found).to.deep.equal([2, 2, 3, 4]);
-    const whole = client.watch({ prefix: "" }, { fromRevision: 1 });
-    for await (const events of whole.transactions()) if (events.length === 3) break;
-    expect(whole.nextRevision).to.equal(3);
-    const unread = client.watch({ prefix: "" }, { fromRevision: 1 });
-    await unread.started;
-    await client.get("a");
+    expect(await nextRevisionAfter({ events: 1 })).to.equal(2);
+    expect(await nextRevisionAfter({ events: 1 + 1 })).to.equal(2);
+    expect(await nextRevisionAfter({ events: 1 + 3 })).to.equal(3);
+    expect(await nextRevisionAfter({ events: 1 + 3 + 1 })).to.equal(4);
+
+    const byTransaction = watchAll();
+    for await (const events of byTransaction.transactions()) if (events.length === 3) break;
+    expect(byTransaction.nextRevision).to.equal(3);
+
+    const unread = await withAllEventsQueued();
     unread.close();
     expect(unread.nextRevision).to.equal(1);
   });
@@ -326,8 +334,9 @@ describe("watch (F6)", () => {
       }
       fromRevision = watch.nextRevision;
     }
-    expect(seen).to.deep.equal(Array.from({ length: 20 }, (_, i) => i + 1));
-    expect(leader.requests.filter(({ op }) => op === Op.watch).length).to.be.greaterThan(3);
+    expect(seen).to.deep.equal(oneTo(20));
+    // There were three watches, of 7, 7 and 6 transactions. Any further request is a resumption after a pause.
+    expect(watchRequestsAt(leader).length).to.be.greaterThan(3);
   });
 
   it("calls onDisconnected and onConnected for a lasting outage, but not for a change of leader", async () => {
@@ -345,7 +354,7 @@ describe("watch (F6)", () => {
     await until("a second node is connected", () => other.connected > 0);
     // The old leader stays silent. If it announced the new one itself, the watch could stay there.
     state.lead(other);
-    await until("it has moved", () => state.watchers.some(({ node }) => node === other));
+    await until("the watch has moved", () => state.watchers.some(({ node }) => node === other));
     expect(reported).to.deep.equal([]);
     for (const node of nodes) {
       node.isDown = true;
@@ -357,7 +366,7 @@ describe("watch (F6)", () => {
     await until("that is reported as well", () => reported.length === 2);
     expect(reported).to.deep.equal(["UNAVAILABLE", "connected"]);
     state.put("k", "1");
-    await until("it came", () => events.length === 1);
+    await until("the event has arrived", () => events.length === 1);
   });
 
   it("calls onDisconnected when its node knows no leader", async () => {
@@ -379,6 +388,7 @@ describe("watch (F6)", () => {
 
   it("starts at the revision of the second reply if its request is sent to one node twice", async () => {
     const nodes = [await FakeNode.start({ name: "n1" }), await FakeNode.start({ name: "n2" })];
+    // Both nodes note each request and leave it unanswered.
     const asked: { readonly node: FakeNode; readonly requestId: number }[] = [];
     for (const node of nodes)
       node.script = ({ requestId }) => {
@@ -388,14 +398,18 @@ describe("watch (F6)", () => {
     const client = await connected({ endpoints: nodes.map((node) => node.address) });
     await until("both are connected", () => nodes.every((node) => node.connected === 1));
     const watch = client.watch("k");
-    await until("one was asked", () => asked.length === 1);
-    const [{ node }] = asked as [(typeof asked)[0]];
-    const other = nodes.find((one) => one !== node)!;
+    await until("one node was asked", () => asked.length === 1);
+    const first = asked[0]!;
+
+    // The other node refuses and announces a leader that cannot be reached, so the client asks the first one again.
+    const other = nodes.find((node) => node !== first.node)!;
     other.script = (request) => refusal(request, "UNAVAILABLE", { retryAfterMs: 10_000 });
-    // The announced leader cannot be reached, so the client asks the first node again.
     other.notice({ name: "n3", address: await deadAddress(), term: 5 });
-    await until("it was asked again", () => asked.length === 2);
-    for (const [i, { requestId }] of asked.entries()) node.sendReplies([watchReply(requestId, 5 + i)]);
+    await until("that node was asked again", () => asked.length === 2);
+    const second = asked[1]!;
+
+    first.node.sendReplies([watchReply(first.requestId, 5)]);
+    first.node.sendReplies([watchReply(second.requestId, 6)]);
     expect(await watch.started).to.equal(6);
   });
 
