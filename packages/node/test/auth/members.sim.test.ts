@@ -40,6 +40,43 @@ async function enableWithTicket(cluster: SimulatedCluster): Promise<string> {
   return (reply.op === Op.login && reply.ticket) || expect.fail(JSON.stringify(reply));
 }
 
+/** The revisions that a watch has received, and the refusal that has ended it. */
+interface Watched {
+  readonly revisions: number[];
+  end: { code: string } | null;
+}
+
+/** Watches `DATA` at a member over the native protocol. */
+async function watchNatively(cluster: SimulatedCluster, name: string, ticket: string): Promise<Watched> {
+  const client = await WatchingClient.open(cluster.endpoint(name));
+  await client.ask([loginRequest(1_000, 0, { kind: "ticket", ticket })]);
+  const watched = new WatchLog(DATA, 2);
+  await client.watch([watched]);
+  return watched;
+}
+
+/** Watches `DATA` through a member's `Service`, and notes in `watched` what arrives. */
+function watchThroughService(connection: ServiceConnection, watched: Watched): void {
+  const watches = connection.watches({
+    unsentBytes: 0,
+    tell: (_, events) => watched.revisions.push(...events.map(({ change: { revision } }) => revision)),
+    compacted: () => undefined,
+    denied: (_, denial) => (watched.end = denial),
+  });
+  expect(watches.open(1, WATCH)).to.be.a("number");
+}
+
+/** Puts "d/w" until a put fails, which must be for lack of permission. */
+async function writeUntilDenied(connection: ServiceConnection): Promise<void> {
+  let last = "put";
+  while (last === "put")
+    last = await write(connection, put("d/w")).then(
+      (result) => ("code" in result ? result.code : result.kind),
+      ({ message }: Error) => message,
+    );
+  expect(last).to.match(/^PERMISSION_DENIED/);
+}
+
 const untilOpen = (cluster: SimulatedCluster, name: string) =>
   until(`${name} has its store`, () => cluster.inNode(name, (_node, service) => service.data() !== null));
 
@@ -47,45 +84,27 @@ describe("authentication on three members, some of which lag", () => {
   it("after a revocation, no write succeeds and no watch gets an event, at any member (A2)", () =>
     simulate({}, async (cluster) => {
       const ticket = await enableWithTicket(cluster);
-      // Each member gets a native watch, a watch through its `Service`, and a writer that runs until it is denied.
-      const watched: { revisions: number[]; end: { code: string } | null }[] = [];
+      const watched: Watched[] = [];
       const writing: Promise<void>[] = [];
       for (const name of cluster.names) {
-        const client = await WatchingClient.open(cluster.endpoint(name));
-        await client.ask([loginRequest(1_000, 0, { kind: "ticket", ticket })]);
-        const [native, lent] = [
-          new WatchLog(DATA, 2),
-          { revisions: [], end: null } as (typeof watched)[number],
-        ];
-        await client.watch([native]);
-        watched.push(native, lent);
+        const throughService: Watched = { revisions: [], end: null };
+        watched.push(await watchNatively(cluster, name, ticket), throughService);
         const writes = asProtocol(cluster, name, async (connection, { auth }) => {
-          const app = connection.as(
-            (await auth.ofToken(auth.own, ticket)) ?? expect.fail("the ticket is refused"),
-          );
-          const watches = app.watches({
-            unsentBytes: 0,
-            tell: (_, events) => lent.revisions.push(...events.map(({ change: { revision } }) => revision)),
-            compacted: () => undefined,
-            denied: (_, denial) => (lent.end = denial),
-          });
-          expect(watches.open(1, WATCH)).to.be.a("number");
-          const writeOne = () =>
-            write(app, put("d/w")).then(
-              (result) => ("code" in result ? result.code : result.kind),
-              ({ message }: Error) => message,
-            );
-          let last = "put";
-          while (last === "put") last = await writeOne();
-          expect(last).to.match(/^PERMISSION_DENIED/);
+          const login = (await auth.ofToken(auth.own, ticket)) ?? expect.fail("the ticket is refused");
+          const app = connection.as(login);
+          watchThroughService(app, throughService);
+          await writeUntilDenied(app);
         });
         writing.push(writes);
       }
-      const version = () => asMember(cluster, (member) => versionOf(member, "d/w", true));
       await until("all watches have events", () => watched.every(({ revisions }) => revisions.length > 3));
+
       await change(cluster, { kind: "roleDeny", name: "app", range: DATA });
+      const version = () => asMember(cluster, (member) => versionOf(member, "d/w", true));
       const versionAtAnswer = await version();
+      // This write comes after the revocation, so no watch may get as far as its revision.
       const marker = revisionOf(await asMember(cluster, (member) => write(member, put("d/marker"))));
+
       await Promise.all(writing);
       await until("all watches have ended", () => watched.every(({ end }) => end !== null));
       expect(await version()).to.equal(versionAtAnswer);
@@ -98,6 +117,7 @@ describe("authentication on three members, some of which lag", () => {
   // n1 and n2 are killed so that n3 can neither learn of the change nor confirm that authentication is still off.
   it("a member that has missed `auth enable` gives its snapshot only to root (A6)", () =>
     simulate({}, async (cluster) => {
+      // Every member learns root's password, and that authentication is off again.
       await enableWithTicket(cluster);
       await change(
         cluster,

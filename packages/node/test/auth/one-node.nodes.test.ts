@@ -23,10 +23,14 @@ describe("a single node with authentication on", () => {
     await nodes.settled();
     root = await loggedIn(nodes.endpoint("n1"), "root");
   };
-  // Returns the outcomes of a read without a login, and of a read as root.
-  const outcomes = async (): Promise<string[]> => {
+  const expectOnlyRootMayRead = async (): Promise<void> => {
     const stranger = await RawClient.greeted(nodes.endpoint("n1"));
-    return [outcome(await stranger.one(REQUESTS.range)), outcome(await root.one(REQUESTS.range))];
+    expect(outcome(await stranger.one(REQUESTS.range))).to.equal("UNAUTHENTICATED");
+    expect(outcome(await root.one(REQUESTS.range))).to.equal("ok");
+  };
+  const ticketOfRoot = async (): Promise<string> => {
+    const reply = await logIn(root, { kind: "connection" });
+    return (reply.op === Op.login && reply.ticket) || "";
   };
 
   before(async () => {
@@ -58,6 +62,7 @@ describe("a single node with authentication on", () => {
   const withCertificates = async (test: () => Promise<void>): Promise<void> => {
     const plain = nodes.option("n1");
     await nodes.stop("n1");
+    // This second cluster is never started. It only supplies the parsed certificate options.
     const secure = await planCluster({ nodes: 1, settings: CLIENT_MUTUAL_TLS });
     await nodes.launch("n1", { ...plain, clientCertificates: secure.option("n1").clientCertificates });
     await nodes.settled();
@@ -73,43 +78,36 @@ describe("a single node with authentication on", () => {
     await withCertificates(async () => {
       const statusAs = async (name: string): Promise<number> =>
         (await getSecurely(nodes.endpoint("n1"), "/v1/status?hash=true", clientTls(name))).status;
-      expect([await statusAs("client"), await statusAs("server")]).to.deep.equal([200, 401]);
+      expect(await statusAs("client")).to.equal(200);
+      expect(await statusAs("server"), "a certificate whose name is no user").to.equal(401);
     });
   });
 
   it("does not fall back on the certificate's user after a failed login as another user (A5)", async () => {
-    const reply = await logIn(root, { kind: "connection" });
-    const ticket = (reply.op === Op.login && reply.ticket) || "";
+    const ticket = await ticketOfRoot();
     const altered = `${ticket.slice(0, -8)}AAAAAAAA`;
     await withCertificates(async () => {
-      // Returns the outcomes of the last login and of a read after it, on a connection with the certificate.
-      const readAfter = async (...proofs: LoginProof[]): Promise<string[]> => {
+      /** Tries the proofs on a connection with the certificate. Returns how the last login and then a read end. */
+      const tried = async (...proofs: LoginProof[]) => {
         const client = await RawClient.greeted(nodes.endpoint("n1"), clientTls("client"));
-        let last = "";
-        for (const proof of proofs) last = outcome(await logIn(client, proof));
-        return [last, outcome(await client.one(REQUESTS.range))];
+        let login = "";
+        for (const proof of proofs) login = outcome(await logIn(client, proof));
+        return { login, read: outcome(await client.one(REQUESTS.range)) };
       };
       const password = Buffer.from("wrong");
-      expect({
-        none: await readAfter({ kind: "connection" }),
-        own: await readAfter({ kind: "password", name: CERTIFIED, password }),
-        password: await readAfter({ kind: "password", name: "root", password }),
-        ticket: await readAfter({ kind: "ticket", ticket: altered }),
-        renewal: await readAfter({ kind: "ticket", ticket: altered }, { kind: "connection" }),
-        ownLater: await readAfter(
-          { kind: "ticket", ticket: altered },
-          { kind: "password", name: CERTIFIED, password },
-        ),
-        right: await readAfter({ kind: "ticket", ticket }),
-      }).to.deep.equal({
-        none: ["ok", "ok"],
-        own: ["LOGIN_FAILED", "ok"],
-        password: ["LOGIN_FAILED", "UNAUTHENTICATED"],
-        ticket: ["LOGIN_FAILED", "UNAUTHENTICATED"],
-        renewal: ["ok", "UNAUTHENTICATED"],
-        ownLater: ["LOGIN_FAILED", "ok"],
-        right: ["ok", "ok"],
-      });
+      const renewal = { kind: "connection" } as const;
+      const wrongForItself = { kind: "password", name: CERTIFIED, password } as const;
+      const wrongForRoot = { kind: "password", name: "root", password } as const;
+      const wrongTicket = { kind: "ticket", ticket: altered } as const;
+
+      expect(await tried(renewal)).to.deep.equal({ login: "ok", read: "ok" });
+      expect(await tried(wrongForItself)).to.deep.equal({ login: "LOGIN_FAILED", read: "ok" });
+      expect(await tried(wrongForRoot)).to.deep.equal({ login: "LOGIN_FAILED", read: "UNAUTHENTICATED" });
+      expect(await tried(wrongTicket)).to.deep.equal({ login: "LOGIN_FAILED", read: "UNAUTHENTICATED" });
+      expect(await tried(wrongTicket, renewal)).to.deep.equal({ login: "ok", read: "UNAUTHENTICATED" });
+      expect(await tried(wrongTicket, wrongForItself)).to.deep.equal({ login: "LOGIN_FAILED", read: "ok" });
+      expect(await tried({ kind: "ticket", ticket })).to.deep.equal({ login: "ok", read: "ok" });
+
       const greeting = await RawClient.open(nodes.endpoint("n1"), clientTls("client"));
       await greeting.hello(null, { ticket: altered });
       expect(outcome(await greeting.one(REQUESTS.range)), "a ticket in the hello").to.equal(
@@ -119,8 +117,7 @@ describe("a single node with authentication on", () => {
   });
 
   it("keeps its users through a snapshot restore, but rejects the original cluster's tickets", async () => {
-    const reply = await logIn(root, { kind: "connection" });
-    const ticket = (reply.op === Op.login && reply.ticket) || "";
+    const ticket = await ticketOfRoot();
     const url = `http://${nodes.endpoint("n1")}/v1/snapshot?consistency=serializable`;
     const response = await fetch(url, { headers: { authorization: `Bearer ${ticket}` } });
     const [file, dataDir] = [join(nodes.dir, "saved"), join(nodes.dir, "restored")];
@@ -138,7 +135,7 @@ describe("a single node with authentication on", () => {
       onProgress: () => undefined,
     });
     await start({ ...original, dataDir });
-    expect(await outcomes()).to.deep.equal(["UNAUTHENTICATED", "ok"]);
+    await expectOnlyRootMayRead();
     expect(outcome(await logIn(root, { kind: "ticket", ticket }))).to.equal("LOGIN_FAILED");
     await nodes.stop("n1");
     await start(original);
@@ -148,7 +145,7 @@ describe("a single node with authentication on", () => {
     await nodes.stop("n1");
     await forceNewCluster(nodes.option("n1").dataDir, () => true);
     await start();
-    expect(await outcomes()).to.deep.equal(["UNAUTHENTICATED", "ok"]);
+    await expectOnlyRootMayRead();
     expect(await logIn(root, { kind: "password", name: "root", password: passwordOf("root") })).to.include({
       user: "root",
     });

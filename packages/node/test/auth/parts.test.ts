@@ -37,65 +37,74 @@ const USERS = {
   all: () => [ANN],
 } as unknown as UsersView;
 
-describe("password checks (A7)", () => {
-  // `hashed` records each hash that is computed, as its scrypt parameters followed by the password.
-  const checking = (waitingMax: number) => {
-    const hashed: string[] = [];
+describe("hashWith (A7)", () => {
+  it("agrees with the second test vector of RFC 7914", () => {
+    const salt = Buffer.from("NaCl").toString("base64");
+    const setting = `$scrypt$ln=10,r=8,p=16$${salt}$`;
+    const digest = hashWith(setting, Buffer.from("password")).split("$")[4] ?? "";
+    expect(Buffer.from(digest, "base64").toString("hex")).to.match(/^fdbabe1c9d3472007856e7190d01e9fe/);
+  });
+});
+
+describe("Passwords.check (A7)", () => {
+  /** `check` resolves with the user, with null for a wrong login, or with a refusal. */
+  function setUp({ waitingMax }: { waitingMax: number }) {
+    const hashed: { parameters: string | undefined; password: string }[] = [];
     const hash = (setting: string, password: Uint8Array): Promise<string> => {
-      hashed.push(`${setting.split("$")[2]} ${Buffer.from(password).toString()}`);
+      hashed.push({ parameters: setting.split("$")[2], password: Buffer.from(password).toString() });
       return Promise.resolve(hashWith(setting, password));
     };
     const passwords = new Passwords({ cost: 5, waitingMax, hasher: { hash, close: () => undefined } });
-    const check = (address: string, name: string, password: string) =>
+    const check = (name: string, password: string, { address = "a" } = {}) =>
       passwords.check(
         { address, name, isWanted: () => true },
         { password: Buffer.from(password), legacyForm: null },
         () => Promise.resolve(USERS),
       );
     return { hashed, check };
-  };
+  }
 
-  it("hash as in the second test vector of RFC 7914", () => {
-    const hash = hashWith(
-      `$scrypt$ln=10,r=8,p=16$${Buffer.from("NaCl").toString("base64")}$`,
-      Buffer.from("password"),
-    );
-    expect(Buffer.from(hash.split("$")[4] ?? "", "base64").toString("hex")).to.match(
-      /^fdbabe1c9d3472007856e7190d01e9fe/,
-    );
+  it("costs the same for an unknown user as for a real one", async () => {
+    const { check, hashed } = setUp({ waitingMax: 10 });
+    expect(await check("ann", "wrong")).to.equal(null);
+    expect(await check("eve", "right")).to.equal(null);
+    // Both hashes have the cost of Ann's secret, 3, although the configured cost is 5.
+    expect(hashed).to.deep.equal([
+      { parameters: "ln=3,r=8,p=3", password: "wrong" },
+      { parameters: "ln=3,r=8,p=3", password: "right" },
+    ]);
   });
 
-  it("cost the same for an unknown user as for a real one", async () => {
-    const { check, hashed } = checking(10);
-    expect([await check("a", "ann", "wrong"), await check("a", "eve", "right")]).to.deep.equal([null, null]);
-    expect(hashed).to.deep.equal(["ln=3,r=8,p=3 wrong", "ln=3,r=8,p=3 right"]);
-  });
-
-  it("share one hash among 50 logins of a user, which wait for few of a guesser's attempts", async () => {
-    const { check, hashed } = checking(100);
-    const guesses = Array.from({ length: 20 }, (_, at) => check("guesser", `name ${at}`, "guess"));
-    const crowd = await Promise.all(Array.from({ length: 50 }, () => check("good", "ann", "right")));
-    expect(new Set(crowd)).to.deep.equal(new Set([ANN]));
+  it("shares one hash among 50 logins of a user, which wait for few of a guesser's attempts", async () => {
+    const { check, hashed } = setUp({ waitingMax: 100 });
+    const guesses = Array.from({ length: 20 }, (_, at) =>
+      check(`name ${at}`, "guess", { address: "guesser" }),
+    );
+    const logins = Array.from({ length: 50 }, () => check("ann", "right", { address: "good" }));
+    expect(new Set(await Promise.all(logins))).to.deep.equal(new Set([ANN]));
     expect(hashed.length).to.be.at.most(5);
-    expect(await check("good", "ann", "wrong")).to.equal(null);
+    expect(await check("ann", "wrong", { address: "good" })).to.equal(null);
     await Promise.all(guesses);
   });
 
-  it("do not let a password that is known to be right skip a full queue", async () => {
-    const { check } = checking(1);
-    await check("a", "ann", "right");
+  it("does not let a password that is known to be right skip a full queue", async () => {
+    const { check } = setUp({ waitingMax: 1 });
+    await check("ann", "right");
     const answers = await Promise.all(
-      ["wrong", "wrong", "wrong", "right"].map((guess) => check("a", "ann", guess)),
+      ["wrong", "wrong", "wrong", "right"].map((guess) => check("ann", guess)),
     );
     expect(answers.at(-1)).to.include({ code: "OVERLOADED" });
   });
+});
 
-  // `add` returns the item that it has evicted.
-  it("evict from the longest queue when full, and treat an IPv6 /64 as one address", () => {
+describe("FairQueue (A7)", () => {
+  it("evicts from the longest queue when full, and treats an IPv6 /64 as one address", () => {
     const queue = new FairQueue<{ address: string; name: string }>(3);
     for (const host of ["1", "2", "3"]) queue.add({ address: `2001:db8::${host}`, name: "x" });
-    expect(queue.add({ address: "2001:db8:0:1::1", name: "x" })?.address).to.equal("2001:db8::3");
-    expect(queue.add({ address: "2001:db8::4", name: "y" })?.address).to.equal("2001:db8::2");
+    const evictedByOtherNetwork = queue.add({ address: "2001:db8:0:1::1", name: "x" });
+    expect(evictedByOtherNetwork?.address).to.equal("2001:db8::3");
+    const evictedByOtherName = queue.add({ address: "2001:db8::4", name: "y" });
+    expect(evictedByOtherName?.address).to.equal("2001:db8::2");
     const order = [];
     for (let item = queue.take(); item !== null; item = queue.take()) {
       order.push(item.address);
@@ -105,25 +114,35 @@ describe("password checks (A7)", () => {
   });
 });
 
-describe("a ticket (A5)", () => {
-  // A ticket has 44 bytes. "c" and "d" are cluster ids, and the last argument is the expiry or the current time.
-  it("is valid only before its expiry, in its own cluster, and with every bit intact", () => {
-    const ticket = issueTicket(ANN, "c", 1_000);
-    expect(userOfTicket(ticket, USERS, "c", 999)).to.equal(ANN);
-    expect([
-      userOfTicket(ticket, USERS, "c", 1_000),
-      userOfTicket(ticket, USERS, "d", 0),
-      userOfTicket("", USERS, "c", 0),
-    ]).to.deep.equal([null, null, null]);
-    for (let bit = 0; bit < 44 * 8; bit++) {
-      const bytes = Buffer.from(ticket, "base64url");
-      bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));
-      expect(userOfTicket(bytes.toString("base64url"), USERS, "c", 0), `bit ${bit}`).to.equal(null);
-    }
+describe("userOfTicket (A5)", () => {
+  const CLUSTER_ID = "c";
+  const EXPIRY_MS = 1_000;
+  const TICKET_BYTES = 44;
+  const ticket = issueTicket(ANN, CLUSTER_ID, EXPIRY_MS);
+  const userOf = (shown: string, { clusterId = CLUSTER_ID, nowMs = 0 } = {}) =>
+    userOfTicket(shown, USERS, clusterId, nowMs);
+
+  it("accepts a ticket only before its expiry and in its own cluster", () => {
+    expect(userOf(ticket, { nowMs: EXPIRY_MS - 1 })).to.equal(ANN);
+    expect(userOf(ticket, { nowMs: EXPIRY_MS })).to.equal(null);
+    expect(userOf(ticket, { clusterId: "d" })).to.equal(null);
   });
 
-  it("for an unknown user is rejected over HTTP only once a leader has confirmed the user table", async () => {
-    const answerAt = (isConfirmed: boolean) => {
+  it("rejects an empty ticket, and one with any bit flipped", () => {
+    expect(userOf("")).to.equal(null);
+    for (let at = 0; at < TICKET_BYTES; at++)
+      for (let bit = 0; bit < 8; bit++) {
+        const damaged = Buffer.from(ticket, "base64url");
+        damaged[at] = (damaged[at] ?? 0) ^ (1 << bit);
+        expect(userOf(damaged.toString("base64url")), `byte ${at}, bit ${bit}`).to.equal(null);
+      }
+  });
+});
+
+describe("httpLogin (A5)", () => {
+  it("rejects the ticket of an unknown user only once a leader has confirmed the user table", async () => {
+    const logIn = ({ isConfirmed }: { isConfirmed: boolean }) => {
+      // This authority knows no user for the ticket, but the ticket may be newer than its table.
       const authority = {
         enabled: true,
         isConfirmed,
@@ -135,25 +154,30 @@ describe("a ticket (A5)", () => {
       const request = { headers: { authorization: "Bearer ticket" } };
       return httpLogin(request as never, authority as never, { requestTimeoutMs: 1 } as never);
     };
-    expect([await answerAt(true), await answerAt(false)]).to.deep.equal([WRONG_TICKET, NOT_CURRENT]);
+    expect(await logIn({ isConfirmed: true })).to.deep.equal(WRONG_TICKET);
+    expect(await logIn({ isConfirmed: false })).to.deep.equal(NOT_CURRENT);
   });
 });
 
 describe("Audit (A6)", () => {
-  it("logs ten refusals and a count of the rest, and a user change without its password", () => {
+  function setUp() {
     const lines: string[] = [];
     const audit = new Audit(pino({}, { write: (line) => void lines.push(line) }), 60_000, () => USERS);
+    return { audit, lines };
+  }
+
+  it("logs ten refusals and a count of the rest, and a user change without its password", () => {
+    const { audit, lines } = setUp();
     for (let at = 0; at < 1_000; at++) audit.refused(ANONYMOUS, { code: "UNAUTHENTICATED", message: "no" });
     audit.changed(audit.actor(ANONYMOUS), { kind: "userAdd", name: "ann", password: RIGHT }, true);
     audit.close();
-    expect(lines).to.have.lengthOf(12);
+    expect(lines).to.have.lengthOf(10 + 2);
     expect(lines[10]).to.include('changed the users: userAdd \\"ann\\""');
     expect(lines[11]).to.include("990 more");
   });
 
   it("logs the key range that a role is granted", () => {
-    const lines: string[] = [];
-    const audit = new Audit(pino({}, { write: (line) => void lines.push(line) }), 60_000, () => USERS);
+    const { audit, lines } = setUp();
     const permission = {
       access: "append",
       range: { start: Buffer.from("a"), end: Buffer.from("b") },
@@ -166,53 +190,54 @@ describe("Audit (A6)", () => {
   });
 });
 
-describe("turning authentication on", () => {
-  const codeWith = (host: string, peer: string, more: object, force = false): string | undefined => {
-    const options = { listenPeer: { host, port: 1 }, peerCertificates: null, maxAuthItems: 9, ...more };
-    return checkSettings({ kind: "enable", force }, {
-      options,
+describe("checkSettings, when authentication is turned on", () => {
+  /** Returns the code of the refusal, if any. By default, the node listens everywhere and has a remote peer. */
+  function refusalOf({ host = "0.0.0.0", peer = "far:2", options = {}, force = false }): string | undefined {
+    const context = {
+      options: { listenPeer: { host, port: 1 }, peerCertificates: null, maxAuthItems: 9, ...options },
       users: { enabled: false },
       peers: ["127.0.0.1:1", peer],
-    } as unknown as ChangeContext)?.code;
-  };
+    };
+    return checkSettings({ kind: "enable", force }, context as unknown as ChangeContext)?.code;
+  }
 
-  it("requires peer TLS, peers on loopback only, authWithoutPeerTls, or force", () => {
-    expect([codeWith("0.0.0.0", "[::1]:2", {}), codeWith("127.0.0.1", "far:2", {})]).to.deep.equal([
-      "PEERS_NOT_SECURED",
-      "PEERS_NOT_SECURED",
-    ]);
-    const allowed = [
-      codeWith("127.0.0.1", "[::1]:2", {}),
-      codeWith("0.0.0.0", "far:2", { peerCertificates: {} }),
-      codeWith("0.0.0.0", "far:2", { authWithoutPeerTls: true }),
-      codeWith("0.0.0.0", "far:2", {}, true),
-    ];
-    expect(allowed.filter(Boolean)).to.deep.equal([]);
+  it("refuses if either the listener or a peer is beyond loopback", () => {
+    expect(refusalOf({ host: "0.0.0.0", peer: "[::1]:2" })).to.equal("PEERS_NOT_SECURED");
+    expect(refusalOf({ host: "127.0.0.1", peer: "far:2" })).to.equal("PEERS_NOT_SECURED");
+  });
+
+  it("accepts peers on loopback only, peer TLS, authWithoutPeerTls, or force", () => {
+    expect(refusalOf({ host: "127.0.0.1", peer: "[::1]:2" })).to.equal(undefined);
+    expect(refusalOf({ options: { peerCertificates: {} } })).to.equal(undefined);
+    expect(refusalOf({ options: { authWithoutPeerTls: true } })).to.equal(undefined);
+    expect(refusalOf({ force: true })).to.equal(undefined);
   });
 });
 
-describe("a listing of expiring keys (A2)", () => {
+describe("listingReply for expiring keys (A2)", () => {
   it("omits keys that it reads after the user has lost the permission", async () => {
-    // The first read finds only unreadable keys. The second finds "d", for which the permission is gone by then.
-    const hidden = Array.from({ length: 1_002 }, () => ({ key: Buffer.from("e"), dueMs: 1 }));
-    let rounds = 0;
-    const between = () =>
-      Promise.resolve({ keys: ++rounds === 1 ? hidden : [{ key: Buffer.from("d"), dueMs: 2 }] });
-    const rightsOf = () => {
-      const own = rounds === 0 ? "d" : "";
-      return { readable: { has: (key: Buffer) => key.toString() === own } };
-    };
-    const data = {
-      group: {
-        hasData: true,
-        leads: true,
-        logTimeMs: 0,
+    // The first read finds more than a page of unreadable keys, so a second one follows, which finds "d".
+    const firstPage = Array.from({ length: 1_002 }, () => ({ key: Buffer.from("e"), dueMs: 1 }));
+    const secondPage = [{ key: Buffer.from("d"), dueMs: 2 }];
+    let reads = 0;
+    const expiring = {
+      between: () => {
+        reads += 1;
+        return Promise.resolve({ keys: reads === 1 ? firstPage : secondPage });
       },
-      machine: { users: { enabled: true, rightsOf }, expiring: { between }, calendar: { skippedMs: 0 } },
+    };
+    // The user may read "d" until the first read has begun.
+    const mayReadD = { readable: { has: (key: Buffer) => key.toString() === "d" } };
+    const mayReadNothing = { readable: { has: () => false } };
+    const users = { enabled: true, rightsOf: () => (reads === 0 ? mayReadD : mayReadNothing) };
+    const data = {
+      group: { hasData: true, leads: true, logTimeMs: 0 },
+      machine: { users, expiring, calendar: { skippedMs: 0 } },
     };
     const request = { op: Op.expiryList, requestId: 1, deadlineMs: 0, after: null } as const;
     const reply = await listingReply(request, data as never, undefined, { isWanted: () => true } as never);
-    expect([rounds, reply]).to.deep.equal([2, expiryListReply(1, [], null)]);
+    expect(reads).to.equal(2);
+    expect(reply).to.deep.equal(expiryListReply(1, [], null));
   });
 });
 
@@ -238,66 +263,80 @@ describe("a wrong password at a member without a leader (A5)", () => {
     const logIn = () => authority.ofPassword(ANONYMOUS, ANN.name, Buffer.from("newer"), () => true);
     try {
       expect(await logIn()).to.include({ code: "UNAVAILABLE" });
-      expect(await logIn()).to.include({ code: "LOGIN_FAILED" });
+      expect(await logIn(), "with a leader from the start").to.include({ code: "LOGIN_FAILED" });
     } finally {
       authority.close();
     }
   });
 });
 
-describe("a watch that loses its permission (A2)", () => {
+describe("Watches, when a user loses the permission (A2)", () => {
+  const REVOKED_AT = 6;
   const changeAt = (revision: number): Change =>
     ({ kind: "put", key: Buffer.from("d/k"), revision, sub: 0 }) as unknown as Change;
-  const usersWho = (may: boolean): UsersView =>
-    ({
-      enabled: true,
-      changes: 0,
-      rightsOf: () => (may ? { toRead: () => null } : null),
-    }) as unknown as UsersView;
 
-  for (const how of ["the same batch", "a snapshot"]) {
-    it(`gets no event from ${how} that revoked it, whether it is live or catching up`, async () => {
-      let users = usersWho(true);
-      const store = {
-        revision: 5,
-        onChanges: null as WatchedStore["onChanges"],
-        changes: (from: number) => Promise.resolve({ changes: [changeAt(from)], nextRevision: from + 1 }),
-      };
-      const watches = new Watches({
-        unsentBytesMax: 1_000,
-        progressMs: 1_000,
-        store: () => store as unknown as WatchedStore,
-        users: () => users,
-        whyNot: () => null,
-        onDenied: () => undefined,
-        onFailed: (error) => expect.fail(String(error)),
-      });
-      const told: unknown[] = [];
-      const form = {
-        eventOf: ({ revision }: Change) => revision,
-        bytesOf: () => 1,
-        tell: (events: number[]) => told.push(...events.filter((revision) => revision > 5)),
-        denied: () => told.push("denied"),
-      } as unknown as EventForm;
-      watches.applied();
-      for (const fromRevision of [0, 2]) watches.begin({ ...WATCH, fromRevision }, { unsentBytes: 0 }, form);
-      users = usersWho(false);
-      store.revision = 6;
-      if (how === "the same batch") store.onChanges?.([changeAt(6)]);
-      watches.applied();
-      await until("no watch is behind", () => watches.behind === 0);
-      expect(told).to.deep.equal(["denied", "denied"]);
+  /**
+   * Begins a live watch and one that must catch up, and then takes their permission away in revision `REVOKED_AT`.
+   * `told` collects the denials, and any event from that revision on.
+   */
+  function revokeUnderTwoWatches() {
+    const mayRead = { enabled: true, changes: 0, rightsOf: () => ({ toRead: () => null }) };
+    const mayNotRead = { enabled: true, changes: 0, rightsOf: () => null };
+    let users: object = mayRead;
+    const store = {
+      revision: REVOKED_AT - 1,
+      onChanges: null as WatchedStore["onChanges"],
+      changes: (from: number) => Promise.resolve({ changes: [changeAt(from)], nextRevision: from + 1 }),
+    };
+    const watches = new Watches({
+      unsentBytesMax: 1_000,
+      progressMs: 1_000,
+      store: () => store as unknown as WatchedStore,
+      users: () => users as UsersView,
+      whyNot: () => null,
+      onDenied: () => undefined,
+      onFailed: (error) => expect.fail(String(error)),
     });
+    const told: unknown[] = [];
+    const form = {
+      eventOf: ({ revision }: Change) => revision,
+      bytesOf: () => 1,
+      tell: (revisions: number[]) => told.push(...revisions.filter((revision) => revision >= REVOKED_AT)),
+      denied: () => told.push("denied"),
+    } as unknown as EventForm;
+    watches.applied();
+    watches.begin({ ...WATCH, fromRevision: 0 }, { unsentBytes: 0 }, form);
+    watches.begin({ ...WATCH, fromRevision: 2 }, { unsentBytes: 0 }, form);
+    users = mayNotRead;
+    store.revision = REVOKED_AT;
+    return { store, watches, told };
   }
+
+  it("sends no event from the same batch that revoked it, whether a watch is live or catching up", async () => {
+    const { store, watches, told } = revokeUnderTwoWatches();
+    store.onChanges?.([changeAt(REVOKED_AT)]);
+    watches.applied();
+    await until("no watch is behind", () => watches.behind === 0);
+    expect(told).to.deep.equal(["denied", "denied"]);
+  });
+
+  it("sends no event from a snapshot that revoked it, whether a watch is live or catching up", async () => {
+    const { watches, told } = revokeUnderTwoWatches();
+    // A snapshot raises the store's revision without a call of `onChanges`.
+    watches.applied();
+    await until("no watch is behind", () => watches.behind === 0);
+    expect(told).to.deep.equal(["denied", "denied"]);
+  });
 });
 
 describe("validateChange", () => {
   it("accepts a user without a password, but not an empty, all-zero or huge password", () => {
-    const passwords = [null, RIGHT, Buffer.alloc(0), Buffer.alloc(3), Buffer.alloc(100_000, "x")];
-    const isRefused = passwords.map(
-      (password) => validateChange({ kind: "userAdd", name: "ann", password }) !== null,
-    );
-    expect(isRefused).to.deep.equal([false, false, true, true, true]);
+    const refusalOf = (password: Buffer | null) => validateChange({ kind: "userAdd", name: "ann", password });
+    expect(refusalOf(null)).to.equal(null);
+    expect(refusalOf(RIGHT)).to.equal(null);
+    expect(refusalOf(Buffer.alloc(0))).not.to.equal(null);
+    expect(refusalOf(Buffer.alloc(3))).not.to.equal(null);
+    expect(refusalOf(Buffer.alloc(100_000, "x"))).not.to.equal(null);
   });
 
   it("refuses a user or role with an empty name", () => {

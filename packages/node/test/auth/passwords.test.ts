@@ -70,7 +70,9 @@ describe("a password", () => {
   it("is verified by this version and by 0.2.0, whichever has hashed it", () => {
     for (const password of ALIKE) {
       const [old, current] = [oldHash(password), newHash(password)];
-      expect([hashWith(old, password), oldHash(password, current)]).to.deep.equal([old, current]);
+      // A stored hash serves as the setting, so the right password reproduces it.
+      expect(hashWith(old, password)).to.equal(old);
+      expect(oldHash(password, current)).to.equal(current);
     }
   });
 
@@ -114,37 +116,50 @@ describe("guessing (A7)", () => {
     const users = { enabled: true, changes: 0, named: () => null, all: () => [] } as unknown as UsersView;
     const passwords = new Passwords({ cost: 2, waitingMax: 9 });
     const asking = { address: "", name: "ann", isWanted: () => true };
-    await withSetClock(async (pass) => {
-      for (const pauseMs of [0, 0, 999, 0, 0, 0, 1_000, 0]) {
-        pass(pauseMs);
-        await passwords.check(asking, { password: bytes("guess"), legacyForm: null }, () =>
-          Promise.resolve(users),
-        );
+    const wrong = { password: bytes("guess"), legacyForm: null };
+    const guessAndTellHasher = async (): Promise<string> => {
+      await passwords.check(asking, wrong, () => Promise.resolve(users));
+      return used.at(-1) === used[0] ? "normal" : "low priority";
+    };
+    await withSetClock(async (advanceMs) => {
+      // A pause of just under a second does not end the row of five.
+      for (const pauseMs of [0, 0, 999, 0, 0]) {
+        advanceMs(pauseMs);
+        expect(await guessAndTellHasher()).to.equal("normal");
       }
-    });
-    passwords.close();
-    expect(used.map((hasher) => Number(hasher !== used[0]))).to.deep.equal([0, 0, 0, 0, 0, 1, 0, 0]);
+      expect(await guessAndTellHasher()).to.equal("low priority");
+      advanceMs(1_000);
+      expect(await guessAndTellHasher()).to.equal("normal");
+      expect(await guessAndTellHasher()).to.equal("normal");
+    }).finally(() => passwords.close());
+    expect(used, "one hash for each guess").to.have.length(8);
   });
 });
 
 describe("TokensInUse (A5)", () => {
+  const LIFETIME_MS = 100;
+  /** `use(token, nowMs)` returns the user number that was added with the token, or this. */
+  const GONE = 0;
   const token = (number: number): string => String(number).padEnd(59, "x");
 
   it("keeps a token until it has been unused for its whole lifetime", () => {
-    const tokens = new TokensInUse(100);
-    // `use` returns the number that was stored with the token, here 7, or 0 once the token is gone.
-    tokens.add(token(1), 7, 0);
-    expect([99, 198, 297, 397, 398].map((nowMs) => tokens.use(token(1), nowMs))).to.deep.equal([
-      7, 7, 7, 0, 0,
-    ]);
+    const tokens = new TokensInUse(LIFETIME_MS);
+    const user = 7;
+    tokens.add(token(1), user, 0);
+    const useAt = (nowMs: number): number => tokens.use(token(1), nowMs);
+    for (const nowMs of [99, 2 * 99, 3 * 99]) expect(useAt(nowMs)).to.equal(user);
+    expect(useAt(3 * 99 + LIFETIME_MS)).to.equal(GONE);
+    expect(useAt(3 * 99 + LIFETIME_MS + 1)).to.equal(GONE);
   });
 
   it("evicts unused tokens when it is full, and keeps one that is in use", () => {
-    const tokens = new TokensInUse(100, 4);
-    for (let number = 1; number <= 20; number++) {
-      tokens.add(token(number), number, 0);
+    const capacity = 4;
+    const tokens = new TokensInUse(LIFETIME_MS, capacity);
+    for (let user = 1; user <= 20; user++) {
+      tokens.add(token(user), user, 0);
       expect(tokens.use(token(1), 0)).to.equal(1);
     }
-    expect([2, 20].map((number) => tokens.use(token(number), 0))).to.deep.equal([0, 20]);
+    expect(tokens.use(token(2), 0)).to.equal(GONE);
+    expect(tokens.use(token(20), 0)).to.equal(20);
   });
 });

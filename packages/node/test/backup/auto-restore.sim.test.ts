@@ -1,3 +1,5 @@
+// `bucket.impair` makes the backup location fail or hang, for the requests that `hits` selects, and returns a function
+// that ends the fault. `linesLike` counts the nodes' log lines that match. `probe` returns a page's status and text.
 import { byTier, itLong, until } from "@raftkv/kit";
 import { CLUSTER_FILE, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster, SimulatedClusterOptions } from "@raftkv/kit/sim";
@@ -21,11 +23,11 @@ async function writeAndLoseAll(cluster: SimulatedCluster, value: string): Promis
   await writeFor(cluster, client, 1_000, 100);
   await client.put("kept", value);
   await backedUp(cluster);
-  const end = cluster.backup.bucket.impair({ kind: "fails" });
+  const endFault = cluster.backup.bucket.impair({ kind: "fails" });
   const { revision } = await client.put("lost", value);
   await client.close();
   for (const name of cluster.names) cluster.wipe(name);
-  end();
+  endFault();
   return revision;
 }
 
@@ -33,16 +35,15 @@ function launchAll(cluster: SimulatedCluster): void {
   for (const name of cluster.names) cluster.launch(name);
 }
 
-async function expectRestored(cluster: SimulatedCluster, value: string, seen: number): Promise<void> {
+/** Expects a healthy cluster with just the backed-up writes, whose revisions lie far beyond the old ones. */
+async function expectRestored(cluster: SimulatedCluster, value: string, seenRevision: number): Promise<void> {
   await allVote(cluster);
   const client = await cluster.connect();
   expect((await client.get("kept"))?.text()).to.equal(value);
   expect(await client.get("lost")).to.equal(null);
-  expect((await client.put("next", value)).revision).to.be.above(seen + BUMP_MIN / 2);
-  const { code } = (await client.get("kept", { revision: seen - 1 }).catch((error: unknown) => error)) as {
-    code?: string;
-  };
-  expect(code).to.equal("COMPACTED");
+  expect((await client.put("next", value)).revision).to.be.above(seenRevision + BUMP_MIN / 2);
+  const oldRead = await client.get("kept", { revision: seenRevision - 1 }).catch((error: unknown) => error);
+  expect(oldRead).to.have.property("code", "COMPACTED");
   await client.close();
   const statuses = await cluster.converged();
   expect(new Set(statuses.map(({ clusterId, stateHash }) => `${clusterId} ${stateHash}`)).size).to.equal(1);
@@ -57,26 +58,52 @@ async function expectNoCluster(cluster: SimulatedCluster, ...names: string[]): P
   expect(linesLike(cluster, RESTORE_BEGINS), "restores").to.equal(0);
 }
 
-/** Cuts a founder's power a few disk operations after a random step of its restore, and starts it again. */
-function sabotage(cluster: SimulatedCluster, times: number): void {
+/** Cuts a founder's power soon after a random step of its restore, and starts it again. Does so up to `times` times. */
+function cutPowerDuringRestores(cluster: SimulatedCluster, times: number): void {
   const { driver, world } = cluster;
   const random = world.random.fork();
-  let left = times;
-  const strikeSoon = (name: string, withinMs: number): void => {
+  let cutsLeft = times;
+  const cutPowerSoon = (name: string, { withinMs }: { withinMs: number }): void => {
     const machine = cluster.machine(name);
-    const { process } = machine;
+    const restoring = machine.process;
     world.at(world.nowMs + random.fraction() * withinMs, () => {
-      if (left === 0 || process === null || machine.process !== process) return;
-      left -= 1;
+      const stillRuns = restoring !== null && machine.process === restoring;
+      if (cutsLeft === 0 || !stillRuns) return;
+      cutsLeft -= 1;
       world.tell("fault", `${name} loses power`);
       machine.losePower();
       driver.post(() => void pause(random.magnitude(1, 2_000)).then(() => cluster.launch(name)));
     });
   };
   world.onLine = ({ source, text }) => {
-    if (/it is restoring cluster .*: 100% replayed/.test(text)) strikeSoon(source, 40);
-    else if (/it is restoring|restored cluster/.test(text) && random.chance(0.15)) strikeSoon(source, 10);
+    const endsReplay = /it is restoring cluster .*: 100% replayed/.test(text);
+    const isRestoreStep = /it is restoring|restored cluster/.test(text);
+    if (endsReplay) cutPowerSoon(source, { withinMs: 40 });
+    else if (isRestoreStep && random.chance(0.15)) cutPowerSoon(source, { withinMs: 10 });
   };
+}
+
+/**
+ * Launches the wiped nodes, and stops them after n1 has moved its restored store into place but before it writes
+ * node.json. The simulator cannot cut the power within one callback, so n1 gets a copy of its disk from that moment.
+ */
+async function crashBeforeRestoreEnds(cluster: SimulatedCluster): Promise<void> {
+  const { disk } = cluster.machine("n1");
+  const rename = disk.rename.bind(disk);
+  let diskAtCrash = null as typeof disk | null;
+  disk.rename = (from, to) => {
+    rename(from, to);
+    if (from.endsWith("auto-restore/store")) diskAtCrash = disk.copy();
+  };
+  // Until then, only n1 can read the backup.
+  cluster.backup.bucket.impair({
+    kind: "fails",
+    hits: ({ kind, machine }) => diskAtCrash === null && kind === "get" && machine.name !== "n1",
+  });
+  launchAll(cluster);
+  const copy = await until("n1 has moved its store in", () => diskAtCrash, SLOWLY);
+  for (const name of cluster.names) cluster.wipe(name);
+  cluster.machine("n1").disk = copy;
 }
 
 describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", () => {
@@ -90,24 +117,24 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     itLong(`is restored twice in a row with ${kind}, and repeats no revision`, () =>
       simulate(options, async (cluster) => {
         for (const value of ["first", "second"]) {
-          const seen = await writeAndLoseAll(cluster, value);
+          const seenRevision = await writeAndLoseAll(cluster, value);
           launchAll(cluster);
-          await expectRestored(cluster, value, seen);
+          await expectRestored(cluster, value, seenRevision);
         }
-        expect(await cluster.backup.catalog()).to.have.length(3);
+        expect(await cluster.backup.catalog(), "the first cluster and two restored ones").to.have.length(3);
       }),
     );
 
     itLong(`is restored with ${kind} although the power fails during the restores`, () =>
       simulate(options, async (cluster) => {
-        const seen = await writeAndLoseAll(cluster, "value");
-        sabotage(cluster, byTier(4, 10));
+        const seenRevision = await writeAndLoseAll(cluster, "value");
+        cutPowerDuringRestores(cluster, byTier(4, 10));
         launchAll(cluster);
         await until("a member leads", () => cluster.leader(), SLOWLY);
         cluster.world.onLine = () => undefined;
         await pause(100);
         expect(linesLike(cluster, /loses power/), "power losses").to.be.above(0);
-        await expectRestored(cluster, "value", seen);
+        await expectRestored(cluster, "value", seenRevision);
       }),
     );
   }
@@ -115,65 +142,54 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
   it("is restored with cluster files and join: true", () =>
     simulate({ settings: WITH_FILE }, async (cluster) => {
       for (const name of cluster.names) cluster.configure(name, { join: true });
-      const seen = await writeAndLoseAll(cluster, "value");
+      const seenRevision = await writeAndLoseAll(cluster, "value");
       launchAll(cluster);
-      await expectRestored(cluster, "value", seen);
+      await expectRestored(cluster, "value", seenRevision);
     }));
 
   it("passes its liveness probes while one founder's restore takes long", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
-      const seen = await writeAndLoseAll(cluster, "value");
-      const end = cluster.backup.bucket.impair({
+      const seenRevision = await writeAndLoseAll(cluster, "value");
+      const endFault = cluster.backup.bucket.impair({
         kind: "hangs",
         hits: ({ kind, machine }) => kind === "get" && machine.name === "n1",
       });
       launchAll(cluster);
       await pause(2 * AMPLE_MS);
       for (const name of cluster.names) expect(await probe(cluster, name, "/health")).to.match(/^200/);
-      end();
-      await expectRestored(cluster, "value", seen);
+      endFault();
+      await expectRestored(cluster, "value", seenRevision);
     }));
 
-  for (const isKept of [true, false])
-    itLong(
-      `discards an unfinished restore, and ${isKept ? "restores again" : "begins empty without the backup"}`,
-      () =>
-        simulate({ settings: RESTORING }, async (cluster) => {
-          const seen = await writeAndLoseAll(cluster, "value");
-          // The crash must fall after the store is moved into place and before node.json is written. The simulator cannot
-          // cut the power within one callback, so the test copies the disk at that moment instead.
-          const { disk } = cluster.machine("n1");
-          const rename = disk.rename.bind(disk);
-          let crashed = null as typeof disk | null;
-          disk.rename = (from, to) => {
-            rename(from, to);
-            if (from.endsWith("auto-restore/store")) crashed = disk.copy();
-          };
-          cluster.backup.bucket.impair({
-            kind: "fails",
-            hits: ({ kind, machine }) => crashed === null && kind === "get" && machine.name !== "n1",
-          });
-          launchAll(cluster);
-          const found = await until("n1 has moved its store in", () => crashed, SLOWLY);
-          for (const name of cluster.names) cluster.wipe(name);
-          cluster.machine("n1").disk = found;
-          if (!isKept) cluster.backup.bucket.objects.clear();
-          launchAll(cluster);
-          if (isKept) return expectRestored(cluster, "value", seen);
-          await allVote(cluster);
-          expect((await cluster.converged()).map(({ keys }) => keys)).to.deep.equal([0, 0, 0]);
-        }),
-    );
+  itLong("discards an unfinished restore, and restores again", () =>
+    simulate({ settings: RESTORING }, async (cluster) => {
+      const seenRevision = await writeAndLoseAll(cluster, "value");
+      await crashBeforeRestoreEnds(cluster);
+      launchAll(cluster);
+      await expectRestored(cluster, "value", seenRevision);
+    }),
+  );
+
+  itLong("discards an unfinished restore, and begins empty without the backup", () =>
+    simulate({ settings: RESTORING }, async (cluster) => {
+      await writeAndLoseAll(cluster, "value");
+      await crashBeforeRestoreEnds(cluster);
+      cluster.backup.bucket.objects.clear();
+      launchAll(cluster);
+      await allVote(cluster);
+      expect((await cluster.converged()).map(({ keys }) => keys)).to.deep.equal([0, 0, 0]);
+    }),
+  );
 
   it("is restored although the location fails some requests for a while", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
-      const seen = await writeAndLoseAll(cluster, "value");
+      const seenRevision = await writeAndLoseAll(cluster, "value");
       const random = cluster.world.random.fork();
-      const end = cluster.backup.bucket.impair({ kind: "fails", hits: () => random.chance(0.15) });
+      const endFault = cluster.backup.bucket.impair({ kind: "fails", hits: () => random.chance(0.15) });
       launchAll(cluster);
       await pause(AMPLE_MS);
-      end();
-      await expectRestored(cluster, "value", seen);
+      endFault();
+      await expectRestored(cluster, "value", seenRevision);
     }));
 
   it("restores nothing if a gap lies before the backup's end", () =>
@@ -191,9 +207,9 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
     itLong(`does not fall back on an older cluster's backup, ${kind} cluster files`, () =>
       simulate({ settings }, async (cluster) => {
         const { bucket } = cluster.backup;
-        const seen = await writeAndLoseAll(cluster, "first");
+        const seenRevision = await writeAndLoseAll(cluster, "first");
         launchAll(cluster);
-        await expectRestored(cluster, "first", seen);
+        await expectRestored(cluster, "first", seenRevision);
         const { clusterId } = await cluster.leader();
         await writeAndLoseAll(cluster, "second");
         for (const name of bucket.names(`${clusterId}/snapshots/`)) bucket.objects.delete(name);
@@ -208,14 +224,15 @@ describe("a cluster with --auto-restore that has lost all its disks (B9, B11)", 
   it("starts over if an object arrives during the replay", () =>
     simulate({ nodes: 1, settings: RESTORING }, async (cluster) => {
       const { bucket } = cluster.backup;
-      const seen = await writeAndLoseAll(cluster, "value");
+      const seenRevision = await writeAndLoseAll(cluster, "value");
       const late = bucket.names("/log/").at(-1) ?? "";
       const bytes = bucket.objects.get(late) ?? Buffer.alloc(0);
       bucket.objects.delete(late);
-      cluster.world.onLine = ({ text }) =>
-        void (RESTORE_BEGINS.test(text) && bucket.objects.set(late, bytes));
+      cluster.world.onLine = ({ text }) => {
+        if (RESTORE_BEGINS.test(text)) bucket.objects.set(late, bytes);
+      };
       launchAll(cluster);
-      await expectRestored(cluster, "value", seen);
+      await expectRestored(cluster, "value", seenRevision);
       expect(linesLike(cluster, RESTORE_BEGINS)).to.equal(2);
     }));
 });
@@ -252,26 +269,26 @@ describe("empty founders with --backup-to (B10)", () => {
       simulate({ settings: RESTORING }, async (cluster) => {
         const { bucket } = cluster.backup;
         await writeAndLoseAll(cluster, "value");
-        const end = bucket.impair({ kind });
+        const endFault = bucket.impair({ kind });
         launchAll(cluster);
         await expectNoCluster(cluster, ...cluster.names);
         expect(await probe(cluster, "n1", "/health")).to.match(/^200/);
         bucket.objects.clear();
-        end();
+        endFault();
         await allVote(cluster);
         expect(await cluster.settled()).to.include({ keys: 0 });
       }));
 });
 
 describe("an empty node with --auto-restore (B11)", () => {
-  async function idle(cluster: SimulatedCluster): Promise<void> {
+  async function backUpOneKey(cluster: SimulatedCluster): Promise<void> {
     await (await cluster.connect()).put("k", "v");
     await backedUp(cluster);
   }
 
   it("is replaced instead of restored if only its own disk is lost", () =>
     simulate({ settings: RESTORING }, async (cluster, { clusterId }) => {
-      await idle(cluster);
+      await backUpOneKey(cluster);
       restartEmpty(cluster, "n1");
       await allVote(cluster);
       expect(await cluster.settled()).to.include({ clusterId, keys: 1 });
@@ -280,7 +297,7 @@ describe("an empty node with --auto-restore (B11)", () => {
 
   it("restores nothing if two of three disks are lost, whether or not the third member runs", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
-      await idle(cluster);
+      await backUpOneKey(cluster);
       cluster.kill("n3");
       restartEmpty(cluster, "n1", "n2");
       await expectNoCluster(cluster, "n1", "n2");
@@ -291,7 +308,7 @@ describe("an empty node with --auto-restore (B11)", () => {
   // With `hasGrown`, n1 has founded the cluster alone, so its list names no other member. n3 stays up and dials it.
   it("restores nothing while a member that is not in its list keeps dialling it", () =>
     simulate({ hasGrown: true, settings: RESTORING }, async (cluster) => {
-      await idle(cluster);
+      await backUpOneKey(cluster);
       cluster.kill("n2");
       // That member redials within 1.5 s. The wait before a restore must be longer, as it is by default.
       cluster.configure("n1", { backupEveryMs: 1_000 });
@@ -301,7 +318,8 @@ describe("an empty node with --auto-restore (B11)", () => {
 
   it("restores only after the old cluster has stopped writing to the location", () =>
     simulate({ settings: RESTORING }, async (cluster) => {
-      const [old, client] = [cluster.names, await cluster.connect()];
+      const old = cluster.names;
+      const client = await cluster.connect();
       await backedUp(cluster);
       cluster.plan("new", {});
       cluster.configure("new", { initialCluster: `new=${cluster.peer("new")}` });
