@@ -215,6 +215,8 @@ export class StateMachine {
           results.push(null);
           continue;
         }
+
+        // Read the envelope and the command.
         const reader = this.#reader;
         reader.open(entry.source, entry.bodyFrom, entry.end);
         if (this.#state.hasStamps && !this.#store.isStamped) {
@@ -226,17 +228,20 @@ export class StateMachine {
         const { revision } = batch;
         // A put is not decoded here. A null command makes the later steps read its fields directly from `reader`.
         let command = reader.kind === "put" ? null : reader.command();
-        let denial = this.#state.users.enabled ? authorizeEntry(reader, command, this.#state) : null;
-        if (denial?.kind === "leases") {
-          // This is no denial yet. The permission depends on the keys of these leases, which must be read first.
+
+        // Authorize it. If that depends on the keys of leases, those keys must be read first.
+        const access = this.#state.users.enabled ? authorizeEntry(reader, command, this.#state) : null;
+        let denial = access?.kind === "refused" ? access : null;
+        if (access?.kind === "leases") {
           await this.#store.applyMutationsRaft(batch);
-          const forbidden = await this.#state.leaseGuard.forbidden(denial.leases, denial.rights, this.#store);
+          const forbidden = await this.#state.leaseGuard.forbidden(access.leases, access.rights, this.#store);
           const permittedPart = withoutForbidden(command, forbidden);
-          denial = null;
           if (permittedPart?.kind === "refused") denial = permittedPart;
           else command = permittedPart;
           batch = this.#store.beginBatch();
         }
+
+        // If it reads more than single keys, load its data and write its changes ahead.
         let decision: Decision | null = null;
         if (denial === null && command !== null && this.#mustLoad(command)) {
           await this.#store.applyMutationsRaft(batch);
@@ -247,6 +252,8 @@ export class StateMachine {
           decision = decide(command, { batch, state: this.#state, logTimeMs, renewedMs }, loaded);
           await this.#store.writeAhead(batch, decision.changes);
         }
+
+        // Make it take effect.
         const result =
           denial === null ? this.#execute(batch, entry, command, decision) : this.#deny(batch, entry, denial);
         if (reader.client !== 0 && batch.revision > revision)
@@ -330,10 +337,10 @@ export class StateMachine {
     if (session === null) return sessionAnswer ?? denial;
     if (session.owner === 0) session.owner = ownerOf(reader, state);
     sessions.touch(session, reader.answeredBelow, state.logTimeMs);
-    if (sessionAnswer !== null)
-      return session.results.has(reader.number)
-        ? withheld(sessionAnswer, denial, batch.revision)
-        : sessionAnswer;
+    if (sessionAnswer !== null) {
+      const isRetry = session.results.has(reader.number);
+      return isRetry ? withheld(sessionAnswer, denial, batch.revision) : sessionAnswer;
+    }
     sessions.record(session, reader.number, denial, batch.revision, settings);
     return denial;
   }
@@ -348,27 +355,25 @@ export class StateMachine {
     command: Command | null,
     decision: Decision | null,
   ): CommandResult {
+    if (command === null) return this.#evaluatePut(batch);
     const state = this.#state;
-    if (command !== null) state.calendar.noteCommand(command);
+    state.calendar.noteCommand(command);
     if (decision !== null) return decision.conclude();
-    if (command?.kind === "hashCheck") this.#reportHashPoint(index, batch.revision, null);
+    if (command.kind === "hashCheck") this.#reportHashPoint(index, batch.revision, null);
     // The start key is copied, because hashing outlives the entry's buffer.
-    if (command?.kind === "hashPart")
+    if (command.kind === "hashPart")
       this.#reportHashPoint(index, batch.revision, Uint8Array.from(command.start));
-    if (command !== null) {
-      const { compactionFloor } = this.#store;
-      const result = evaluate(command, {
-        index,
-        session: this.#reader.session,
-        owner: command.kind === "sessionOpen" ? ownerOf(this.#reader, state) : 0,
-        batch,
-        state,
-        compactionFloor,
-      });
-      if (result.kind === "upkeep") this.expiring.expired += result.deleted;
-      return result;
-    }
-    // Only a put is left. If it has no flags and needs no checks, it goes from the entry's bytes straight to the batch.
+    const { compactionFloor } = this.#store;
+    const { session } = this.#reader;
+    const owner = command.kind === "sessionOpen" ? ownerOf(this.#reader, state) : 0;
+    const result = evaluate(command, { index, session, owner, batch, state, compactionFloor });
+    if (result.kind === "upkeep") this.expiring.expired += result.deleted;
+    return result;
+  }
+
+  /** A put that has no flags and needs no checks goes from the entry's bytes straight to the batch. */
+  #evaluatePut(batch: MutationBatch): CommandResult {
+    const state = this.#state;
     const reader = this.#reader;
     const flags = reader.byte();
     if (flags === 0 && state.ownsAllKeys) {

@@ -103,14 +103,29 @@ export async function load(
     isForEntry: true,
     range: (query) => store.range({ ...query, isForEntry: true }),
   });
-  if (command.kind === "delete") await loader.delete(command);
-  else if (command.kind === "txn") await loader.txn(command);
-  else if (command.kind === "leaseRevoke") await loader.lease(command.lease);
-  else if (command.kind === "clock") await loader.dueLeases(logTimeMs);
-  else if (command.kind === "append") await loader.loneAppend(command);
-  else if (command.kind === "undo")
-    loader.undo = await store.readPast((past) => loadUndo(command, past, state, logTimeMs));
-  else loader.streamPlan = await planStreamCommand(command, store, state);
+  switch (command.kind) {
+    case "delete":
+      await loader.delete(command);
+      break;
+    case "txn":
+      await loader.txn(command);
+      break;
+    case "leaseRevoke":
+      await loader.lease(command.lease);
+      break;
+    case "clock":
+      await loader.dueLeases(logTimeMs);
+      break;
+    case "append":
+      await loader.loneAppend(command);
+      break;
+    case "undo":
+      loader.undo = await store.readPast((past) => loadUndo(command, past, state, logTimeMs));
+      break;
+    case "streamChange":
+    case "streamUpkeep":
+      loader.streamPlan = await planStreamCommand(command, store, state);
+  }
   return loader;
 }
 
@@ -151,10 +166,7 @@ function keysMaxOf({ isLarge }: DeleteCommand, { settings }: MachineState): numb
 /** The keys at the revision against which the command runs. */
 type CurrentKeys = Pick<HeldRevision, "revision" | "range"> & { readonly isForEntry: boolean };
 
-/**
- * Collects the data of one command. A transaction takes two passes: the first evaluates the compares, and the second
- * reads what the operations of the chosen branches need.
- */
+/** Collects the data of one command. */
 class Loader implements Loaded {
   readonly branches = new Map<Txn, boolean>();
   readonly ranges = new Map<TxnGet, Found>();
@@ -187,11 +199,6 @@ class Loader implements Loaded {
     this.#skips = { left: logFormat < SKIPS_FORMAT ? Infinity : rangeDeleteKeysMax };
   }
 
-  async txn(txn: Txn): Promise<void> {
-    await this.#chooseBranches(txn);
-    if (this.refusal === null) await this.#loadOperations(txn);
-  }
-
   async delete(command: DeleteCommand): Promise<void> {
     const { answerBytesMax } = this.#state.settings;
     const { range, wantPrevious } = command;
@@ -206,16 +213,6 @@ class Loader implements Loaded {
   async loneAppend(append: TxnAppend): Promise<void> {
     const stream = this.#state.streams.find(append.name);
     await (stream === null ? this.#loadAppend(append) : lookAhead(stream, this.#store));
-  }
-
-  async #loadAppend(append: TxnAppend): Promise<void> {
-    const { name } = append;
-    // Only the transaction's first append to a stream can create the stream, so later appends need no check.
-    if (this.#appendedStreams.has(nameOf(name))) return;
-    this.#appendedStreams.add(nameOf(name));
-    if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store, this.#state)))
-      this.occupied.add(append);
-    this.#writtenRanges.push(streamRange(name));
   }
 
   async lease(lease: number): Promise<void> {
@@ -242,6 +239,12 @@ class Loader implements Loaded {
         this.leases.set(lease, keys);
       }
     }
+  }
+
+  /** Takes two passes: the first evaluates the compares, and the second reads what the chosen branches need. */
+  async txn(txn: Txn): Promise<void> {
+    await this.#chooseBranches(txn);
+    if (this.refusal === null) await this.#loadOperations(txn);
   }
 
   /** Evaluates all compares, including those of nested transactions, before anything is written. */
@@ -281,13 +284,25 @@ class Loader implements Loaded {
   async #loadOperations(txn: Txn): Promise<void> {
     for (const op of this.branches.get(txn) === true ? txn.then : txn.else) {
       if (this.#isOverLimit || this.refusal !== null) return;
-      if (op.kind === "put" || op.kind === "increment") this.#writtenRanges.push(rangeOfKey(op.key));
-      else if (op.kind === "txn") await this.#loadOperations(op);
-      else if (op.kind === "append") await this.#loadAppend(op);
-      else if (op.kind === "get" && requestedRevision(op) !== 0)
-        await this.#loadPastGet(op, requestedRevision(op));
-      else if (!isOneKey(op.range)) await this.#loadRange(op);
-      if (op.kind === "delete") this.#writtenRanges.push(op.range);
+      switch (op.kind) {
+        case "put":
+        case "increment":
+          this.#writtenRanges.push(rangeOfKey(op.key));
+          break;
+        case "delete":
+          if (!isOneKey(op.range)) await this.#loadRange(op);
+          this.#writtenRanges.push(op.range);
+          break;
+        case "get":
+          if (requestedRevision(op) !== 0) await this.#loadPastGet(op, requestedRevision(op));
+          else if (!isOneKey(op.range)) await this.#loadRange(op);
+          break;
+        case "append":
+          await this.#loadAppend(op);
+          break;
+        case "txn":
+          await this.#loadOperations(op);
+      }
     }
   }
 
@@ -297,32 +312,45 @@ class Loader implements Loaded {
     return this.#loadedKeyCount > rangeDeleteKeysMax || this.#answerBytes > answerBytesMax;
   }
 
+  /** Loads a get's whole result, unless earlier writes may change it. Such a get, and a delete, load the keys. */
   async #loadRange(op: TxnDelete | TxnGet): Promise<void> {
     const { rangeDeleteKeysMax } = this.#state.settings;
     const isStale = this.#writtenRanges.some((range) => rangesIntersect(range, op.range));
     if (isStale) this.stale.add(op);
-    if (op.kind === "delete" || isStale) {
-      // One key beyond the limit is enough to show that it is exceeded.
-      const limit = rangeDeleteKeysMax - this.#loadedKeyCount + 1;
-      const needsValues = op.kind === "delete" ? op.wantPrevious : !op.keysOnly;
-      const found = await this.#store.rangeForEntry({ range: op.range, keysOnly: true, limit }, needsValues);
-      this.#loadedKeyCount += found.entries.length;
-      this.keys.set(op, found);
-    } else await this.#loadGet(op, this.#current);
+    if (op.kind === "get" && !isStale) {
+      await this.#loadGet(op, this.#current);
+      return;
+    }
+    // One key beyond the limit is enough to show that it is exceeded.
+    const limit = rangeDeleteKeysMax - this.#loadedKeyCount + 1;
+    const needsValues = op.kind === "delete" ? op.wantPrevious : !op.keysOnly;
+    const found = await this.#store.rangeForEntry({ range: op.range, keysOnly: true, limit }, needsValues);
+    this.#loadedKeyCount += found.entries.length;
+    this.keys.set(op, found);
+  }
+
+  async #loadAppend(append: TxnAppend): Promise<void> {
+    const { name } = append;
+    // Only the transaction's first append to a stream can create the stream, so later appends need no check.
+    if (this.#appendedStreams.has(nameOf(name))) return;
+    this.#appendedStreams.add(nameOf(name));
+    if (this.#state.streams.find(name) === null && (await isOccupied(name, this.#store, this.#state)))
+      this.occupied.add(append);
+    this.#writtenRanges.push(streamRange(name));
   }
 
   /** Reads at a past revision. The checks use only replicated state, so every replica refuses the same reads (F1). */
   async #loadPastGet(op: TxnGet, revision: number): Promise<void> {
     const floor = this.#store.compactionFloor;
-    if (revision > this.#current.revision)
-      this.refusal = refused("FUTURE_REVISION", { revision: this.#current.revision });
-    else if (revision < floor) this.refusal = refused("COMPACTED", { floor });
-    else {
-      const pinnedRevision = this.#store.hold(revision);
-      const { isForEntry } = this.#current;
-      await this.#loadGet(op, { range: (query) => pinnedRevision.range({ ...query, isForEntry }) }).finally(
-        () => pinnedRevision.release(),
-      );
+    const { isForEntry, revision: currentRevision } = this.#current;
+    if (revision > currentRevision) {
+      this.refusal = refused("FUTURE_REVISION", { revision: currentRevision });
+    } else if (revision < floor) {
+      this.refusal = refused("COMPACTED", { floor });
+    } else {
+      const held = this.#store.hold(revision);
+      const loading = this.#loadGet(op, { range: (query) => held.range({ ...query, isForEntry }) });
+      await loading.finally(() => held.release());
     }
   }
 

@@ -1,5 +1,5 @@
 // Filters, sorts and limits the results of a get in a transaction.
-import type { GetExtra, SortTarget, TxnGet } from "@raftkv/protocol/model";
+import type { GetExtra, KeyRange, SortTarget, TxnGet } from "@raftkv/protocol/model";
 import type { HeldRevision, KeyValue, RangeQuery } from "@raftkv/store";
 import { compareBytes } from "../bytes/bytes.js";
 import { rangeOfKey } from "../bytes/key-range.js";
@@ -53,10 +53,10 @@ export async function readSelection(
   const countAll = (): Promise<Found> => keys.range({ range, countOnly: true, skips });
   if (extra?.countAll === true && get.countOnly) return countAll();
   const limit = get.limit === 0 ? entriesMax : Math.min(get.limit, entriesMax);
-  const found =
-    extra === undefined || extra.sortBy === "key" || get.countOnly
-      ? await keys.range({ ...queryOf(get), limit, maxBytes: bytesMax, skips })
-      : await readSorted(get, extra, keys, allowance);
+  const needsSort = extra !== undefined && extra.sortBy !== "key" && !get.countOnly;
+  const found = needsSort
+    ? await readSorted(get, extra, keys, allowance)
+    : await keys.range({ ...queryOf(get), limit, maxBytes: bytesMax, skips });
   if (extra?.countAll !== true || skips.left < 0) return found;
   // `countAll` ignores the revision filters, so a count that applied them cannot be reused.
   if (found.count !== null && !hasRevisionFilter(get)) return found;
@@ -73,22 +73,21 @@ async function readSorted(
   const keysOnly = get.keysOnly && sortBy !== "value";
   const limit = get.limit === 0 ? Infinity : get.limit;
   const candidates: KeyValue[] = [];
-  let [count, bytes] = [0, 0];
-  for (let range: TxnGet["range"] | null = get.range; range !== null;) {
+  let count = 0;
+  let bytes = 0;
+  let range: KeyRange | null = get.range;
+  while (range !== null) {
     const page: Found = await keys.range({ range, keysOnly, ...PAGE });
     const matchingEntries = page.entries.filter((entry) => matches(get, entry));
     candidates.push(...matchingEntries);
     count += matchingEntries.length;
     bytes += bytesOf(matchingEntries);
     skips.left -= page.entries.length;
-    const last = page.entries.at(-1);
-    range =
-      page.more && last !== undefined
-        ? { start: rangeOfKey(last.key).end ?? last.key, end: range.end }
-        : null;
+    range = restOf(range, page);
     // Sort and truncate after the last page, and before that only at twice a limit, which keeps sorts rare.
     if (range === null || candidates.length > 2 * limit || bytes > 2 * bytesMax) {
-      sortEntries(candidates, get, sortBy).length = Math.min(candidates.length, limit);
+      sortEntries(candidates, get, sortBy);
+      candidates.length = Math.min(candidates.length, limit);
       bytes = bytesOf(candidates);
       if (bytes > bytesMax) return { entries: [], more: true, count: null };
     }
@@ -96,6 +95,13 @@ async function readSorted(
   }
   const entries = get.keysOnly ? candidates.map((entry) => ({ ...entry, value: NO_VALUE })) : candidates;
   return { entries, more: count > entries.length, count };
+}
+
+/** Returns the part of the range after the page, or null if the page was the last. */
+function restOf({ end }: KeyRange, page: Found): KeyRange | null {
+  const last = page.entries.at(-1);
+  if (!page.more || last === undefined) return null;
+  return { start: rangeOfKey(last.key).end ?? last.key, end };
 }
 
 function bytesOf(entries: readonly KeyValue[]): number {

@@ -1,3 +1,5 @@
+// Executes transactions. The three entry points differ in whether data was loaded first (loading.ts) and in whether
+// they write. All run a `TxnPlan`, whose outcome is a `TxnOutcome` or a `Refused`. Only the latter has a `kind`.
 import type {
   Compare,
   GetExtra,
@@ -19,7 +21,7 @@ import { rangeContains, rangeOfKey } from "../bytes/key-range.js";
 import { invariant } from "@raftkv/store";
 import type { HeldRevision, KeyValue, Store } from "@raftkv/store";
 import { loadReads } from "./loading.js";
-import type { FoundKeys, Loaded } from "./loading.js";
+import type { Found, FoundKeys, Loaded } from "./loading.js";
 import type { MachineState } from "../state/machine-state.js";
 import { refused, refusedFor } from "../command/result.js";
 import type { CommandResult, OpResult, Refused, TxnOutcome } from "../command/result.js";
@@ -94,10 +96,7 @@ function tooManyKeysOfLease(
   return null;
 }
 
-/**
- * Evaluates one transaction. Its writes collect in `view`, and the caller commits them only if `run` succeeds. A
- * `TxnOutcome` has no `kind`, so `"kind" in outcome` tests for a refusal.
- */
+/** Evaluates one transaction. Its writes collect in `view`, and the caller commits them only if `run` succeeds. */
 class TxnPlan {
   readonly view: TxnView;
   /** Once set, the whole transaction is refused. */
@@ -125,8 +124,8 @@ class TxnPlan {
 
   *run(txn: Txn): Steps<TxnOutcome | Refused> {
     const state = this.#state;
-    const earlyRefusal =
-      (state.ownsAllKeys ? null : wrongRouteOf(txn, state)) ?? this.#loaded?.refusal ?? null;
+    const routeRefusal = state.ownsAllKeys ? null : wrongRouteOf(txn, state);
+    const earlyRefusal = routeRefusal ?? this.#loaded?.refusal ?? null;
     if (earlyRefusal !== null) return earlyRefusal;
     const outcome = yield* this.#execute(txn);
     return this.refusal ?? this.#keyOfNewStream() ?? tooManyKeysOfLease(this.view, state) ?? outcome;
@@ -159,11 +158,27 @@ class TxnPlan {
     const succeeded = branches.get(txn) === true;
     const results: OpResult[] = [];
     for (const op of succeeded ? txn.then : txn.else) {
-      if (op.kind === "txn") results.push({ kind: "txn", ...(yield* this.#runBranch(op, branches)) });
-      else if (op.kind === "put") results.push(this.#put(op));
-      else if (op.kind === "increment") results.push(this.#increment(op));
-      else if (op.kind === "append") results.push(this.#append(op));
-      else results.push(yield* op.kind === "delete" ? this.#delete(op) : this.#get(op));
+      switch (op.kind) {
+        case "put":
+          results.push(this.#put(op));
+          break;
+        case "increment":
+          results.push(this.#increment(op));
+          break;
+        case "append":
+          results.push(this.#append(op));
+          break;
+        case "delete":
+          results.push(yield* this.#delete(op));
+          break;
+        case "get": {
+          const found = this.#loaded?.ranges.get(op);
+          results.push(found === undefined ? yield* this.#getFromView(op) : this.#getLoaded(op, found));
+          break;
+        }
+        case "txn":
+          results.push({ kind: "txn", ...(yield* this.#runBranch(op, branches)) });
+      }
       if (this.refusal !== null) break;
     }
     return { succeeded, results };
@@ -247,24 +262,21 @@ class TxnPlan {
     return { kind: "delete", deleted, previous };
   }
 
-  /**
-   * A get takes one of three forms:
-   * - its result was loaded, because the transaction's own writes cannot affect it;
-   * - its range overlaps those writes, so only the keys were loaded, and their entries come from `view`;
-   * - nothing was loaded, because it reads the single key `range.start`.
-   */
-  *#get(op: TxnGet): Steps<OpResult> {
-    const { range, limit, keysOnly } = op;
+  /** Answers a get whose whole result was loaded, because the transaction's own writes cannot affect it. */
+  #getLoaded({ limit }: TxnGet, { entries, more, count }: Found): OpResult {
     const { answerBytesMax } = this.#state.settings;
-    const loadedResult = this.#loaded?.ranges.get(op);
-    if (loadedResult !== undefined) {
-      const { entries, more, count } = loadedResult;
-      // A result that has more, although it is short of its limit, was cut off for its size.
-      if (more && (limit === 0 || entries.length < limit))
-        this.refusal = refused("TOO_LARGE", { answerBytesMax });
-      this.#countAnswerBytes(entries);
-      return { kind: "get", entries, more, count };
-    }
+    const wasCutForSize = more && (limit === 0 || entries.length < limit);
+    if (wasCutForSize) this.refusal = refused("TOO_LARGE", { answerBytesMax });
+    this.#countAnswerBytes(entries);
+    return { kind: "get", entries, more, count };
+  }
+
+  /**
+   * Answers a get whose range overlaps the transaction's own writes, so that only its keys were loaded. If none were
+   * loaded, the range is the single key `range.start`.
+   */
+  *#getFromView(op: TxnGet): Steps<OpResult> {
+    const { range, limit, keysOnly } = op;
     const loadedKeys = this.#loaded?.keys.get(op);
     if (loadedKeys !== undefined) this.#countScanned(loadedKeys);
     const keys =
@@ -291,7 +303,8 @@ class TxnPlan {
   *#getSorted(op: TxnGet, { sortBy, countAll }: GetExtra, keys: readonly Uint8Array[]): Steps<OpResult> {
     const { answerBytesMax } = this.#state.settings;
     const matching: KeyValue[] = [];
-    let [keyCount, valueBytes] = [0, 0];
+    let keyCount = 0;
+    let valueBytes = 0;
     for (const key of keys) {
       const entry = sortBy === "value" ? this.view.get(key) : this.view.peek(key);
       if (entry === null) continue;
@@ -311,7 +324,8 @@ class TxnPlan {
     }
     const more = entries.length < matching.length;
     // A get in key order normally stops at its limit and reports no count. This path does the same, unless `countAll`.
-    return { kind: "get", entries, more, count: more && !countAll && sortBy === "key" ? null : count };
+    const omitsCount = more && sortBy === "key" && !countAll;
+    return { kind: "get", entries, more, count: omitsCount ? null : count };
   }
 
   /** Returns the entry as it appears in the response, and adds its size to #answerBytes. */

@@ -38,6 +38,8 @@ export interface User {
 /** The read-only view for code outside the state machine. */
 export type UsersView = Omit<Users, "change" | "joinAllKeys" | "read" | "piece">;
 
+type Outcome = "changed" | "unchanged" | Refused;
+
 /** The users and roles, with etcd's rules for changing them. Names are encoded as in `UsersChange`. */
 export class Users {
   enabled = false;
@@ -103,7 +105,8 @@ export class Users {
   /** Applies a change. Returns null if it succeeded, even as a no-op. */
   change(change: UsersChange): Refused | null {
     const outcome = this.#execute(change);
-    if (outcome !== true) return outcome === false ? null : outcome;
+    if (outcome === "unchanged") return null;
+    if (outcome !== "changed") return outcome;
     if (change.kind !== "enable") this.revision += 1;
     this.#changed();
     return null;
@@ -162,8 +165,7 @@ export class Users {
     }
   }
 
-  /** Returns true if the state changed, and false if the change was a no-op. */
-  #execute(change: UsersChange): Refused | boolean {
+  #execute(change: UsersChange): Outcome {
     if (this.enabled && takesRootAway(change)) return refused("ROOT_NEEDED");
     switch (change.kind) {
       case "enable":
@@ -181,80 +183,80 @@ export class Users {
       case "userDelete":
         return this.#withUser(change.name, ({ name, number }) => {
           this.#byNumber.delete(number);
-          return this.#byName.delete(name);
+          this.#byName.delete(name);
+          return "changed";
         });
       case "userGrant":
         return this.#withUser(change.name, (user) => this.#grant(user, change.role));
       case "userRevoke":
-        return this.#withUser(
-          change.name,
-          (user) => this.#revoke(user, change.role) || refused("NOT_GRANTED"),
-        );
+        return this.#withUser(change.name, (user) => this.#revoke(user, change.role));
       case "roleAdd":
         if (this.#roles.has(change.name)) return refused("ROLE_EXISTS");
         this.#roles.set(change.name, []);
-        return true;
+        return "changed";
       case "roleDelete":
         if (!this.#roles.delete(change.name)) return refused("ROLE_NOT_FOUND");
-        for (const user of this.#byName.values()) this.#revoke(user, change.name);
-        return true;
+        for (const user of this.#byName.values())
+          if (user.roles.includes(change.name)) this.#revoke(user, change.name);
+        return "changed";
       case "roleAllow":
-        return this.#permit(change.name, change.permission.range, change.permission);
+        return this.#allow(change.name, change.permission);
       case "roleDeny":
-        return this.#permit(change.name, change.range, null);
+        return this.#deny(change.name, change.range);
     }
   }
 
-  #setEnabled(isOn: boolean): Refused | boolean {
-    if (this.enabled === isOn) return false;
+  #setEnabled(isOn: boolean): Outcome {
+    if (this.enabled === isOn) return "unchanged";
     const root = this.named(ROOT);
     if (root === null) return refused("USER_NOT_FOUND", { root: 1 });
     if (!root.roles.includes(ROOT)) return refused("NOT_GRANTED", { root: 1 });
     this.enabled = isOn;
-    return true;
+    return "changed";
   }
 
-  #withUser(name: string, change: (user: User) => Refused | boolean): Refused | boolean {
+  #withUser(name: string, change: (user: User) => Outcome): Outcome {
     const user = this.named(name);
     return user === null ? refused("USER_NOT_FOUND") : change(user);
   }
 
   /** The root role can be granted without having been added. */
-  #grant(user: User, role: string): Refused | boolean {
+  #grant(user: User, role: string): Outcome {
     if (role !== ROOT && !this.#roles.has(role)) return refused("ROLE_NOT_FOUND");
-    return !user.roles.includes(role) && this.#set({ ...user, roles: [...user.roles, role].sort() });
+    if (user.roles.includes(role)) return "unchanged";
+    return this.#set({ ...user, roles: [...user.roles, role].sort() });
   }
 
-  #revoke(user: User, role: string): boolean {
-    return (
-      user.roles.includes(role) && this.#set({ ...user, roles: user.roles.filter((one) => one !== role) })
-    );
+  #revoke(user: User, role: string): Outcome {
+    if (!user.roles.includes(role)) return refused("NOT_GRANTED");
+    return this.#set({ ...user, roles: user.roles.filter((one) => one !== role) });
   }
 
-  /** Sets a role's permission for a range, or removes it if `permission` is null. */
-  #permit(role: string, range: KeyRange, permission: Permission | null): Refused | true {
+  /** Adds a permission to a role, or replaces the one for the same range. */
+  #allow(role: string, permission: Permission): Outcome {
     const oldPermissions = this.#roles.get(role);
     if (oldPermissions === undefined) return refused("ROLE_NOT_FOUND");
-    const at = oldPermissions.findIndex((one) => isSameRange(one.range, range));
-    if (permission === null) {
-      if (at === -1) return refused("NOT_GRANTED", { permission: 1 });
-      this.#roles.set(role, oldPermissions.toSpliced(at, 1));
-    } else {
-      const newPermissions =
-        at === -1 ? [...oldPermissions, permission] : oldPermissions.with(at, permission);
-      this.#roles.set(
-        role,
-        newPermissions.sort((a, b) => compareBytes(a.range.start, b.range.start)),
-      );
-    }
-    return true;
+    const at = oldPermissions.findIndex((one) => isSameRange(one.range, permission.range));
+    const newPermissions = at === -1 ? [...oldPermissions, permission] : oldPermissions.with(at, permission);
+    newPermissions.sort((a, b) => compareBytes(a.range.start, b.range.start));
+    this.#roles.set(role, newPermissions);
+    return "changed";
   }
 
-  #set(user: User): true {
+  #deny(role: string, range: KeyRange): Outcome {
+    const permissions = this.#roles.get(role);
+    if (permissions === undefined) return refused("ROLE_NOT_FOUND");
+    const at = permissions.findIndex((one) => isSameRange(one.range, range));
+    if (at === -1) return refused("NOT_GRANTED", { permission: 1 });
+    this.#roles.set(role, permissions.toSpliced(at, 1));
+    return "changed";
+  }
+
+  #set(user: User): "changed" {
     this.#byNumber.delete(this.#byName.get(user.name)?.number ?? 0);
     this.#byName.set(user.name, user);
     this.#byNumber.set(user.number, user);
-    return true;
+    return "changed";
   }
 }
 

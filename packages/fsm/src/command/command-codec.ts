@@ -66,9 +66,10 @@ export const KINDS = [
 ] as const satisfies readonly Command["kind"][];
 
 const KIND_BYTES: ReadonlyMap<Command["kind"], number> = new Map(KINDS.map((kind, i) => [kind, i + 1]));
-/** Added to the kind byte if the envelope has a user, or a client. The kind itself is in the lower six bits. */
+/** Added to the kind byte if the envelope has a user, or a client. */
 const WITH_USER = 0x80;
 const WITH_CLIENT = 0x40;
+const KIND_MASK = 0x3f;
 const STAMP_MS_MAX = 2 ** 48 - 1;
 
 export interface DecodedCommand {
@@ -151,14 +152,14 @@ export class CommandReader extends ByteReader implements Envelope {
     demandKnownFormat(format, this.#logFormat);
     if (format < LOG_FORMAT_BASE) this.fail(`format ${format}`);
     const kindByte = this.byte();
-    const kind = KINDS[(kindByte % WITH_CLIENT) - 1];
+    const kind = KINDS[(kindByte & KIND_MASK) - 1];
     if (kind === undefined) this.fail(`kind ${kindByte} is not in the range 1 to ${KINDS.length}`);
     this.kind = kind;
     this.stampMs = this.uint48();
-    this.user = kindByte < WITH_USER ? 0 : this.varint();
-    this.isForwarded = kindByte >= WITH_USER && this.byte() !== 0;
-    // A client is encoded as its number, or as 0 followed by its label.
-    this.client = (kindByte & WITH_CLIENT) === 0 ? 0 : this.varint() || this.text();
+    const hasUser = (kindByte & WITH_USER) !== 0;
+    this.user = hasUser ? this.varint() : 0;
+    this.isForwarded = hasUser && this.byte() !== 0;
+    this.client = (kindByte & WITH_CLIENT) !== 0 ? readClient(this) : 0;
     this.session = this.varint();
     if (this.session === 0) {
       this.number = 0;
@@ -211,8 +212,7 @@ function write(writer: ByteWriter, command: Command, envelope: Envelope, stampMs
     writer.varint(user);
     writer.byte(envelope.isForwarded === true ? 1 : 0);
   }
-  if (client !== 0) writer.varint(typeof client === "number" ? client : 0);
-  if (typeof client === "string") writer.text(client);
+  if (client !== 0) writeClient(writer, client);
   writer.varint(envelope.session);
   if (envelope.session !== 0) {
     writer.varint(envelope.number);
@@ -220,6 +220,17 @@ function write(writer: ByteWriter, command: Command, envelope: Envelope, stampMs
     writer.varint(envelope.predecessor);
   }
   writeCommand(writer, command);
+}
+
+/** A client is encoded as its number, or as 0 followed by its label. */
+function writeClient(writer: ByteWriter, client: ClientRef): void {
+  writer.varint(typeof client === "number" ? client : 0);
+  if (typeof client === "string") writer.text(client);
+}
+
+function readClient(reader: ByteReader): ClientRef {
+  const number = reader.varint();
+  return number === 0 ? reader.text() : number;
 }
 
 function writeCommand(writer: ByteWriter, command: Command): void {

@@ -73,8 +73,18 @@ export function formatOf(command: Command): number {
 
 /** Returns whether the operation uses a feature that was added in `STREAMS_FORMAT`. */
 function isNewOp(op: TxnOp): boolean {
-  if (op.kind === "put" || op.kind === "get") return op.extra !== undefined;
-  return op.kind === "txn" ? op.then.some(isNewOp) || op.else.some(isNewOp) : op.kind !== "delete";
+  switch (op.kind) {
+    case "put":
+    case "get":
+      return op.extra !== undefined;
+    case "txn":
+      return op.then.some(isNewOp) || op.else.some(isNewOp);
+    case "delete":
+      return false;
+    case "increment":
+    case "append":
+      return true;
+  }
 }
 
 /** Checks the format byte of an entry's body. Throws `NewerFormatError` if the format is newer than `known`. */

@@ -30,30 +30,32 @@ export async function tallyRevisions(
 ): Promise<{ readonly tallies: readonly Tally[]; readonly next: Uint8Array | null }> {
   const page = await latestIn(past, range, fromRevision);
   let byRevision = new Map<number, Tally>();
-  let [from, visited] = [fromRevision, 0];
+  /** Older changes are ignored. It rises once `limit` newer revisions are known. */
+  let from = fromRevision;
+  let visited = 0;
   for (const latest of page.versions) {
     const key = past.keyOf(latest);
     if (visited >= PAGE_VERSIONS) return { tallies: newest(byRevision, limit), next: key };
     // `back` finds the key's last change up to a revision, which must not be below the compaction floor. Below the
     // floor a key has only its live version, which is listed if it is old enough.
     let change = past.back(latest, isDeleted ? past.revision : Math.max(toRevision, past.floor));
-    for (let changesLeft = limit; ;) {
+    let listedCount = 0;
+    for (;;) {
       visited += 1;
       await past.pause();
       if (change === null || change.modRevision < from || change.modRevision > toRevision) break;
       // A change whose `version` is 0 is a deletion.
       const choice = isDeleted && change.version !== 0 ? "skip" : choose(change);
-      if (choice === "list") addToTally(byRevision, past.withoutValue(change), key);
-      if (
-        isDeleted ||
-        choice === "skipKey" ||
-        (choice === "list" && --changesLeft === 0) ||
-        change.previous < from
-      )
-        break;
+      if (choice === "list") {
+        addToTally(byRevision, past.withoutValue(change), key);
+        listedCount += 1;
+        if (listedCount === limit) break;
+      }
+      const wantsOlderChanges = !isDeleted && choice !== "skipKey" && change.previous >= from;
+      if (!wantsOlderChanges) break;
       change = past.back(change, change.modRevision - 1);
     }
-    // To bound memory, keep only the newest `limit` revisions, and ignore older ones from now on.
+    // To bound memory, keep only the newest `limit` revisions.
     if (byRevision.size < 2 * limit) continue;
     byRevision = new Map(newest(byRevision, limit).map((tally) => [tally.change.modRevision, tally]));
     from = Math.min(...byRevision.keys());

@@ -1,3 +1,4 @@
+// Answers queries about the past: the history of a range, the revision at a time, and the dry run of an undo.
 // A "stamp" is stored with a change, and gives its time and author. The "viewer" is the user who asks. `past.demand`
 // throws unless a revision is readable, and `past.pause` lets other work run. selection.ts explains "runs".
 import type {
@@ -25,6 +26,9 @@ const CHECKED_CHANGES_MAX = 2_000;
 const VISITED_CHANGES_MAX = 20_000;
 const CHECKED_KEY_BYTES_MAX = 512 * 1024;
 const CHECKED_VALUE_BYTES_MAX = 16 * 1024 * 1024;
+
+type TimeAndAuthor = ReturnType<typeof meaningOf>;
+type Author = TimeAndAuthor["author"];
 
 /**
  * Reads the history while entries are being applied. The caller first ensures that the state is recent enough (R18),
@@ -75,11 +79,7 @@ export class PastReads {
   }
 
   /** Returns the time and author of one change, for somebody who has the data's files and so may see all names. */
-  meaningForOwner(
-    key: Uint8Array,
-    revision: number,
-    originMs: number,
-  ): Promise<ReturnType<typeof meaningOf>> {
+  meaningForOwner(key: Uint8Array, revision: number, originMs: number): Promise<TimeAndAuthor> {
     return this.#store.readPast(async (past) => {
       const change = past.lastChange(key, revision);
       const stamp = change === null ? null : past.stampOf(change);
@@ -93,7 +93,8 @@ export class PastReads {
    */
   momentOf(timeMs: number, viewer: Viewer): Promise<Moment> {
     return this.#store.readPast(async (past) => {
-      let [low, high] = [Math.max(1, past.floor), past.revision + 1];
+      let low = Math.max(1, past.floor);
+      let high = past.revision + 1;
       let isTooEarly = true;
       let firstLaterChange = { revision: high, timeMs: null as number | null };
       while (low < high) {
@@ -124,44 +125,32 @@ export class PastReads {
     const state = this.#state;
     const rights = state.users.rightsOf(viewer.user);
     return this.#store.readPast(async (past) => {
-      // A `query.revision` of 0 selects a span of revisions, whose keys are found through their latest versions
-      // (`page`). Any other value selects the changes of that one revision.
-      const revision = query.toRevision === 0 ? past.revision : query.toRevision;
+      const authorOf = (change: Version): Author => this.#timeAndAuthor(past, change, viewer).author;
+      const search = new UndoSearch(past, query, authorOf, isWanted);
+      const { oldestRevision, toRevision: revision } = search;
+      // A query selects either the changes of one revision, or a span, whose keys are found by their latest versions.
+      const isSpan = query.revision === 0;
+      past.demand(isSpan ? revision : query.revision);
       // The floor must be below the oldest change to revert, because the version before that change is needed.
-      const oldestRevision = query.revision === 0 ? query.fromRevision : query.revision;
-      past.demand(query.revision === 0 ? revision : query.revision);
       if (oldestRevision !== 0) past.demand(oldestRevision - 1);
-      const page = query.revision === 0 ? await latestIn(past, query.range, oldestRevision) : null;
+      const page = isSpan ? await latestIn(past, query.range, oldestRevision) : null;
+
       const changes: CheckedChange[] = [];
-      let [keyBytes, valueBytes, visited] = [0, 0, 0];
-      let isAbandoned = false;
-      // `by: "undo:NAME"` selects only the undos that NAME made.
-      const undoer = query.runs && /^undo:(.+)/.exec(query.by ?? "")?.[1];
-      const search: Search = {
-        past,
-        toRevision: revision,
-        isSelected: (change) =>
-          change.modRevision <= revision &&
-          isBy(this.#timeAndAuthor(past, change, viewer).author, undoer ?? query.by) &&
-          (isOfUndo(past.stampOf(change)) ? query.runs?.keepsUndos !== true : undoer === undefined),
-        async back(from, to) {
-          visited += 1;
-          await past.pause();
-          isAbandoned ||= to < from.modRevision && !isWanted();
-          const change = to < oldestRevision || isAbandoned ? null : past.back(from, to);
-          return change !== null && change.modRevision >= oldestRevision ? change : null;
-        },
-      };
+      let keyBytes = 0;
+      let valueBytes = 0;
       for await (const change of page?.versions ?? past.changesOf(query.revision, query.range)) {
         await past.pause();
         const key = past.keyOf(change);
         // `toReadKey` and `toUndo` return a denial, or null if the access is allowed.
         if (rights?.toReadKey(key) !== null) continue;
-        const isFull = keyBytes >= CHECKED_KEY_BYTES_MAX || valueBytes >= CHECKED_VALUE_BYTES_MAX;
-        if (isFull || changes.length >= CHECKED_CHANGES_MAX || visited >= VISITED_CHANGES_MAX)
-          return { revision, changes, next: key };
+        const isPageFull =
+          changes.length >= CHECKED_CHANGES_MAX ||
+          search.visited >= VISITED_CHANGES_MAX ||
+          keyBytes >= CHECKED_KEY_BYTES_MAX ||
+          valueBytes >= CHECKED_VALUE_BYTES_MAX;
+        if (isPageFull) return { revision, changes, next: key };
         const run = await this.#select(change, query, search);
-        if (isAbandoned) return { revision, changes, next: key };
+        if (search.isAbandoned) return { revision, changes, next: key };
         if (run === null) continue;
         const { bytes, verdict } = judge({ key, ...run }, past, state, state.logTimeMs);
         const wouldWrite = verdict === "restore" || (verdict === "expired" && run.last !== undefined);
@@ -180,12 +169,53 @@ export class PastReads {
    */
   #select(change: Version, { revision, runs }: UndoQuery, search: Search): Promise<Run | null> | Run {
     if (revision === 0) return runs === undefined ? lastDeletion(change, search) : lastRun(change, search);
-    return runs === undefined || this.#state.settings.logFormat < REVERT_FORMAT
-      ? { revision }
-      : runFrom(change, search);
+    const mayUndoRun = runs !== undefined && this.#state.settings.logFormat >= REVERT_FORMAT;
+    return mayUndoRun ? runFrom(change, search) : { revision };
   }
 
-  #timeAndAuthor(past: Past, change: Version, viewer: Viewer): ReturnType<typeof meaningOf> {
+  #timeAndAuthor(past: Past, change: Version, viewer: Viewer): TimeAndAuthor {
     return meaningOf(change.modRevision, past.stampOf(change), viewer, this.#state);
   }
+}
+
+/** Says which changes an undo's query selects, and steps back through a key's changes within the query's revisions. */
+class UndoSearch implements Search {
+  readonly past: Past;
+  readonly oldestRevision: number;
+  readonly toRevision: number;
+  /** The number of steps back so far. */
+  visited = 0;
+  isAbandoned = false;
+  readonly #query: UndoQuery;
+  /** The NAME in `by: "undo:NAME"`, which selects only the undos that NAME made. */
+  readonly #undoer: string | undefined;
+  readonly #authorOf: (change: Version) => Author;
+  readonly #isWanted: () => boolean;
+
+  constructor(past: Past, query: UndoQuery, authorOf: (change: Version) => Author, isWanted: () => boolean) {
+    this.past = past;
+    this.oldestRevision = query.revision === 0 ? query.fromRevision : query.revision;
+    this.toRevision = query.toRevision === 0 ? past.revision : query.toRevision;
+    this.#query = query;
+    this.#undoer = query.runs && /^undo:(.+)/.exec(query.by ?? "")?.[1];
+    this.#authorOf = authorOf;
+    this.#isWanted = isWanted;
+  }
+
+  readonly isSelected = (change: Version): boolean => {
+    const query = this.#query;
+    if (change.modRevision > this.toRevision) return false;
+    if (!isBy(this.#authorOf(change), this.#undoer ?? query.by)) return false;
+    if (isOfUndo(this.past.stampOf(change))) return query.runs?.keepsUndos !== true;
+    return this.#undoer === undefined;
+  };
+
+  readonly back = async (from: Version, revision: number): Promise<Version | null> => {
+    this.visited += 1;
+    await this.past.pause();
+    this.isAbandoned ||= revision < from.modRevision && !this.#isWanted();
+    if (this.isAbandoned || revision < this.oldestRevision) return null;
+    const change = this.past.back(from, revision);
+    return change !== null && change.modRevision >= this.oldestRevision ? change : null;
+  };
 }

@@ -27,10 +27,14 @@ export async function lastDeletion(
   { back, isSelected, toRevision }: Search,
 ): Promise<Run | null> {
   let change = await back(latest, toRevision);
-  // No deletion lies between a key's creation and its later versions.
-  while (change !== null && !(change.version === 0 && isSelected(change)))
-    change = await back(change, (change.version === 0 ? change.modRevision : change.createRevision) - 1);
-  return change === null ? null : { revision: change.modRevision };
+  while (change !== null) {
+    const isDeletion: boolean = change.version === 0;
+    if (isDeletion && isSelected(change)) return { revision: change.modRevision };
+    // No deletion lies between a key's creation and its later versions.
+    const passedRevision: number = isDeletion ? change.modRevision : change.createRevision;
+    change = await back(change, passedRevision - 1);
+  }
+  return null;
 }
 
 /**
@@ -41,9 +45,14 @@ export async function lastDeletion(
 export async function lastRun(latest: Version, { back, isSelected, past }: Search): Promise<Run | null> {
   const last = await back(latest, past.revision);
   if (last === null || isOfLock(past, last)) return null;
-  // The walk goes from new to old. `firstSelected` is the oldest selected change so far, and `firstUndone` the oldest
-  // one that was already taken back. `undo` is set while the walk passes the changes which that undo took back.
-  let [firstSelected, firstUndone, isOverwritten] = [0, 0, false];
+  // The walk goes from new to old.
+  /** The revision of the oldest selected change so far that still stands, or 0. */
+  let firstSelected = 0;
+  /** The revision of the oldest selected change so far that an undo has taken back, or 0. */
+  let firstUndone = 0;
+  /** Whether a change that is not selected came after the run. */
+  let isOverwritten = false;
+  /** The undo whose reverted changes the walk is passing. They end at the state that the undo restored. */
   let undo: Version | null = null;
   for (
     let change: Version | null = last;
@@ -53,7 +62,9 @@ export async function lastRun(latest: Version, { back, isSelected, past }: Searc
     if (undo !== null && isSameState(past, undo, change)) undo = null;
     if (undo !== null) {
       if (isSelected(change)) firstUndone = change.modRevision;
-    } else if (isSelected(change)) firstSelected = change.modRevision;
+      continue;
+    }
+    if (isSelected(change)) firstSelected = change.modRevision;
     else if (isOfUndo(past.stampOf(change))) undo = change;
     else if (isOfExpiry(past.stampOf(change))) continue;
     else if (firstSelected + firstUndone > 0) break;
@@ -67,36 +78,54 @@ export async function lastRun(latest: Version, { back, isSelected, past }: Searc
  * Returns the run for undoing the change `target`. It is that change alone, unless undos have since returned the key to
  * it. The run then extends to the key's last change, so that `target` can still be undone.
  */
-export async function runFrom(target: Version, { back, past }: Search): Promise<Run> {
+export async function runFrom(target: Version, search: Search): Promise<Run> {
+  const { back, past } = search;
   const revision = target.modRevision;
   const last = past.lastChange(past.keyOf(target), past.revision);
   if (last === null || !isOfUndo(past.stampOf(last)) || !isSameState(past, target, last)) return { revision };
-  const laterRevisions: number[] = [];
-  for (
-    let next: Version | null = last;
-    next?.modRevision !== revision;
-    next = await back(next, next.previous)
-  )
-    if (next === null || laterRevisions.push(next.modRevision) > LATER_MAX) return { revision };
-  // Replay the later changes on a stack. A write is pushed. An undo pops back to the nearest equal state, which need
-  // not be `target`: it may be a later, intended write of the same value.
-  let stack = [revision];
-  for (const at of laterRevisions.reverse()) {
+  const laterRevisions = await revisionsAfter(revision, last, search);
+  if (laterRevisions === null || laterRevisions.length === 0) return { revision };
+  // Replay the later changes on a stack of the revisions that still stand. A write pushes, and an undo pops.
+  let stack: number[] | null = [revision];
+  for (const at of laterRevisions) {
     const change = await back(last, at);
     if (change === null) return { revision };
-    const poppedStack = isOfUndo(past.stampOf(change)) ? stack.slice(0, -1) : [];
-    for (let other: Version | null = change; poppedStack.length > 0; poppedStack.pop()) {
-      other = await back(other, poppedStack.at(-1) ?? 0);
-      if (other === null) return { revision };
-      if (isSameState(past, other, change)) break;
-    }
-    if (poppedStack.length > 0) stack = poppedStack;
+    if (isOfUndo(past.stampOf(change))) stack = await stackAfterUndo(stack, change, search);
     else stack.push(at);
+    if (stack === null) return { revision };
   }
-  // If only `target` is left on the stack, all later changes have been taken back.
-  return stack.length === 1 && laterRevisions.length > 0
-    ? { revision, last: last.modRevision }
-    : { revision };
+  const areAllTakenBack = stack.length === 1;
+  return areAllTakenBack ? { revision, last: last.modRevision } : { revision };
+}
+
+/** Lists the key's changes after `revision` up to `last`, oldest first. Returns null if the search gives up. */
+async function revisionsAfter(revision: number, last: Version, { back }: Search): Promise<number[] | null> {
+  const revisions: number[] = [];
+  let change: Version | null = last;
+  while (change !== null && change.modRevision !== revision) {
+    revisions.push(change.modRevision);
+    if (revisions.length > LATER_MAX) return null;
+    change = await back(change, change.previous);
+  }
+  return change === null ? null : revisions.reverse();
+}
+
+/**
+ * Pops back to the nearest state that equals the undo's. That need not be the bottom one, since a later, intended write
+ * may have had the same value. Without such a state, the undo counts as a write. Returns null if the search gives up.
+ */
+async function stackAfterUndo(
+  stack: readonly number[],
+  undo: Version,
+  { back, past }: Search,
+): Promise<number[] | null> {
+  let earlier: Version | null = undo;
+  for (const rest = stack.slice(0, -1); rest.length > 0; rest.pop()) {
+    earlier = await back(earlier, rest.at(-1) ?? 0);
+    if (earlier === null) return null;
+    if (isSameState(past, earlier, undo)) return rest;
+  }
+  return [...stack, undo.modRevision];
 }
 
 function isSameState(past: Past, one: Version, other: Version): boolean {

@@ -40,22 +40,28 @@ export function judge(change: KeyChange, past: Past, state: MachineState, logTim
   if (revision <= past.floor) return withoutWrite("compacted");
   const last = past.lastChange(key, past.revision);
   if (last === null || last.modRevision < revision) return withoutWrite("changed");
-  const [currentVersion, priorVersion] = [unlessDeleted(last), unlessDeleted(past.back(last, revision - 1))];
+
+  const currentVersion = unlessDeleted(last);
+  const priorVersion = unlessDeleted(past.back(last, revision - 1));
   const wanted = priorVersion === null ? null : { value: valueOf(priorVersion), lease: priorVersion.lease };
   const isDone =
     currentVersion === null
       ? wanted === null
       : currentVersion.lease === wanted?.lease && compareBytes(valueOf(currentVersion), wanted.value) === 0;
   if (isDone) return withoutWrite("done");
+
   // A later change normally blocks the undo. An expiry right after the run does not, even after the dry run (F17).
   const hasExpired = last.previous === change.last && isOfExpiry(past.stampOf(last));
   if (last.modRevision !== expectedRevision && !hasExpired) return withoutWrite("changed");
   if (hasChunkShape(key) || state.streams.ownerOf(key) !== null) return withoutWrite("stream");
   if (isLeased(currentVersion) || isLeased(priorVersion)) return withoutWrite("lease");
   const dueMs = dueTimeOf(priorVersion?.lease ?? 0);
-  // The version to restore has expired. For a run, a key that is already absent is therefore in the wanted state.
-  if (dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs)
-    return withoutWrite(currentVersion === null && change.last !== undefined ? "done" : "expired");
+  const isPriorExpired = dueMs !== null && dueMs <= logTimeMs + state.calendar.skippedMs;
+  if (isPriorExpired) {
+    // Without the run of changes the key would have expired, so an absent key is already in the wanted state.
+    const isRun = change.last !== undefined;
+    return withoutWrite(isRun && currentVersion === null ? "done" : "expired");
+  }
   return { key, verdict: "restore", bytes, wanted };
 }
 
@@ -76,22 +82,19 @@ export async function loadUndo(
   logTimeMs: number,
 ): Promise<readonly Judged[] | Refused> {
   const judgements: Judged[] = [];
-  let [bytes, readBytes] = [0, 0];
+  let restoredBytes = 0;
+  let readBytes = 0;
   for (const change of changes) {
     const routeRefusal = wrongRoute(state.catalog, state.groupId, rangeOfKey(change.key));
     if (routeRefusal !== null) return routeRefusal;
     const judgement = judge(change, past, state, logTimeMs);
-    bytes += judgement.wanted?.value.length ?? 0;
+    restoredBytes += judgement.wanted?.value.length ?? 0;
     readBytes += judgement.bytes;
-    if ((bytes > UNDO_BYTES_MAX || readBytes > READ_BYTES_MAX) && changes.length > 1)
-      return refused("TOO_LARGE", { undoBytesMax: UNDO_BYTES_MAX });
-    // Without the run of changes the key would have expired, so it is "restored" with a null `wanted`, which deletes
-    // it.
-    judgements.push(
-      judgement.verdict === "expired" && change.last !== undefined
-        ? { ...judgement, verdict: "restore" }
-        : judgement,
-    );
+    const isTooLarge = restoredBytes > UNDO_BYTES_MAX || readBytes > READ_BYTES_MAX;
+    if (isTooLarge && changes.length > 1) return refused("TOO_LARGE", { undoBytesMax: UNDO_BYTES_MAX });
+    // Without the run of changes the key would have expired. Restoring its null `wanted` deletes it.
+    const mustDelete = judgement.verdict === "expired" && change.last !== undefined;
+    judgements.push(mustDelete ? { ...judgement, verdict: "restore" } : judgement);
     await past.pause(true);
   }
   return judgements;
