@@ -46,6 +46,7 @@ export class Streams {
   readonly #roster = new Roster<Stream>();
   /** The highest stream ID that we have reset. Frames that were in flight may still arrive for IDs up to this one. */
   #lastResetId = 0;
+  /** Whether the client has left out an ID. A lower ID may then name a stream that was never open. */
   #hasSkippedIds = false;
   /**
    * The bytes by which the client may exceed a stream's window. Until the client acknowledges our SETTINGS, it may
@@ -149,20 +150,10 @@ export class Streams {
     if (id > this.lastId + 2) this.#hasSkippedIds = true;
     this.lastId = id;
     const head = isValid ? requestHeadOf(fields, bytes) : null;
+    const isBusy = this.isDraining || this.#openById.size >= this.#options.streamsMax;
     if (head === null) this.#refuse(id, ERROR.protocol);
-    else if (this.isDraining || this.#openById.size >= this.#options.streamsMax)
-      this.#refuse(id, ERROR.refusedStream);
-    else {
-      const stream = new Stream(id, head, this.#windowBytes);
-      stream.hasRequestEnded = isEnd;
-      this.#openById.set(id, stream);
-      this.#roster.add(stream);
-      this.#options.count.open += 1;
-      const listener = this.#options.onRequest(stream, head);
-      // The handler may have ended the response already, and then needs no listener.
-      if (stream.trailers === null) stream.listener = listener;
-      if (isEnd) this.#deliver(stream, NOTHING, 0, 0, true);
-    }
+    else if (isBusy) this.#refuse(id, ERROR.refusedStream);
+    else this.#open(id, head, isEnd);
   }
 
   onData(frame: Frame): void {
@@ -177,9 +168,9 @@ export class Streams {
     }
     if (frame.from === frame.to && !isEnd) this.#options.budget.spend();
     stream.receiveWindow -= windowBytes;
+    const exceedsWindow = windowBytes > 0 && stream.receiveWindow < -this.#windowSlackBytes;
     if (stream.hasRequestEnded) this.#fault(stream, ERROR.streamClosed);
-    else if (windowBytes > 0 && stream.receiveWindow < -this.#windowSlackBytes)
-      this.#fault(stream, ERROR.flowControl);
+    else if (exceedsWindow) this.#fault(stream, ERROR.flowControl);
     else this.#deliver(stream, frame.bytes, frame.from, frame.to, isEnd);
   }
 
@@ -210,23 +201,39 @@ export class Streams {
     this.#windowBytes = bytes;
   }
 
+  #open(id: number, head: RequestHead, isEnd: boolean): void {
+    const stream = new Stream(id, head, this.#windowBytes);
+    stream.hasRequestEnded = isEnd;
+    this.#openById.set(id, stream);
+    this.#roster.add(stream);
+    this.#options.count.open += 1;
+    const listener = this.#options.onRequest(stream, head);
+    // The handler may have ended the response already, and then needs no listener.
+    if (stream.trailers === null) stream.listener = listener;
+    if (isEnd) this.#deliver(stream, NOTHING, 0, 0, true);
+  }
+
   #onTrailers(id: number, areValid: boolean): void {
     const stream = this.#openById.get(id);
-    if (stream === undefined) {
-      if (id <= this.#lastResetId) this.#options.budget.spend();
-      else if (this.#hasSkippedIds) throw new ConnectionError(ERROR.protocol, `stream ${id} is out of order`);
-      else throw new ConnectionError(ERROR.streamClosed, `headers came for the closed stream ${id}`);
-    } else if (stream.hasRequestEnded) this.#fault(stream, ERROR.streamClosed);
+    if (stream === undefined) this.#onHeadersOfClosedStream(id);
+    else if (stream.hasRequestEnded) this.#fault(stream, ERROR.streamClosed);
     else if (areValid) this.#deliver(stream, NOTHING, 0, 0, true);
     else this.#fault(stream, ERROR.protocol);
+  }
+
+  /** Such headers are tolerated only if they may have been in flight when we reset the stream. */
+  #onHeadersOfClosedStream(id: number): void {
+    if (id <= this.#lastResetId) this.#options.budget.spend();
+    else if (this.#hasSkippedIds) throw new ConnectionError(ERROR.protocol, `stream ${id} is out of order`);
+    else throw new ConnectionError(ERROR.streamClosed, `headers came for the closed stream ${id}`);
   }
 
   #deliver(stream: Stream, bytes: Buffer, from: number, to: number, isEnd: boolean): void {
     stream.hasRequestEnded = isEnd;
     if (stream.bodyBytesLeft !== null && !stream.isClosed) {
       stream.bodyBytesLeft -= to - from;
-      if (stream.bodyBytesLeft < 0 || (isEnd && stream.bodyBytesLeft > 0))
-        this.#fault(stream, ERROR.protocol);
+      const breaksContentLength = stream.bodyBytesLeft < 0 || (isEnd && stream.bodyBytesLeft > 0);
+      if (breaksContentLength) this.#fault(stream, ERROR.protocol);
     }
     stream.listener?.onData(bytes, from, to, isEnd);
   }

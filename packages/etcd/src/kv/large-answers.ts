@@ -14,6 +14,7 @@ import { clamped } from "./selection.js";
 import { isInMemory } from "./send-pieces.js";
 import type { Piece } from "./send-pieces.js";
 
+/** The protobuf tags of `TxnResponse.responses`, of the members of `ResponseOp`, and of a delete's `prev_kvs`. */
 const TAG = { responses: 0x1a, range: 0x0a, put: 0x12, delete: 0x1a, txn: 0x22, prevKvs: 0x1a } as const;
 
 /** Returns an encoded `RangeResponse` without its header. The last piece holds the totals, the others hold entries. */
@@ -22,6 +23,11 @@ export type ReadRange = (request: RangeRequest) => Promise<Piece[]>;
 export interface Revisions {
   readonly before: number;
   readonly after: number;
+}
+
+interface History {
+  readonly revisions: Revisions;
+  readonly read: ReadRange;
 }
 
 /** A transaction, split into the part that the state machine executes and the reads that are served from history. */
@@ -42,37 +48,42 @@ export class SplitTxn {
 
   /** Encodes the full `TxnResponse`, given the response to `withoutReads`. */
   pieces(response: Init<TxnResponse>, revisions: Revisions, read: ReadRange): Promise<Piece[]> {
-    const encodeTxn = async (txn: TxnRequest, { responses = [], ...head }: Init<TxnResponse>) => {
-      const pieces: Piece[][] = [[encode(TxnResponse, head)]];
-      for (const [at, op] of (head.succeeded === true ? txn.success : txn.failure).entries())
-        pieces.push(field(TAG.responses, await encodeOperation(op, responses[at] as Init<ResponseOp>)));
-      return pieces.flat();
-    };
-    const encodeOperation = async (op: RequestOp, strippedResponse: Init<ResponseOp>): Promise<Piece[]> => {
-      if (op.request_txn !== null)
-        return field(
-          TAG.txn,
-          await encodeTxn(op.request_txn, strippedResponse.response_txn as Init<TxnResponse>),
-        );
-      const when = this.#deferredReads.get(op);
-      if (when === undefined) return [encode(ResponseOp, strippedResponse)];
-      const revision = revisions[when];
-      if (op.request_range !== null) {
-        const { header } = strippedResponse.response_range as Init<RangeResponse>;
-        const request = { ...op.request_range, revision: clamped(op.request_range.revision) || revision };
-        return field(TAG.range, [encode(RangeResponse, { header }), ...(await read(request))]);
-      }
-      const keys = keysOf(op);
-      if (op.request_put === null)
-        return field(
-          TAG.delete,
-          await deletePieces(keys, strippedResponse.response_delete_range ?? {}, revision, read),
-        );
+    return this.#encodeTxn(this.#request, response, { revisions, read });
+  }
+
+  async #encodeTxn(txn: TxnRequest, response: Init<TxnResponse>, history: History): Promise<Piece[]> {
+    const { responses = [], ...head } = response;
+    const branch = head.succeeded === true ? txn.success : txn.failure;
+    const pieces: Piece[][] = [[encode(TxnResponse, head)]];
+    for (const [at, op] of branch.entries()) {
+      const opPieces = await this.#encodeOperation(op, responses[at] as Init<ResponseOp>, history);
+      pieces.push(field(TAG.responses, opPieces));
+    }
+    return pieces.flat();
+  }
+
+  /** Completes the response to a stripped operation with what its deferred read finds. */
+  async #encodeOperation(op: RequestOp, response: Init<ResponseOp>, history: History): Promise<Piece[]> {
+    if (op.request_txn !== null) {
+      const nestedResponse = response.response_txn as Init<TxnResponse>;
+      return field(TAG.txn, await this.#encodeTxn(op.request_txn, nestedResponse, history));
+    }
+    const when = this.#deferredReads.get(op);
+    if (when === undefined) return [encode(ResponseOp, response)];
+    const { read } = history;
+    const revision = history.revisions[when];
+    if (op.request_range !== null) {
+      const { header } = response.response_range as Init<RangeResponse>;
+      const request = { ...op.request_range, revision: clamped(op.request_range.revision) || revision };
+      return field(TAG.range, [encode(RangeResponse, { header }), ...(await read(request))]);
+    }
+    if (op.request_put !== null) {
       // `PutResponse.prev_kv` has the same tag as `RangeResponse.kvs`, so the bytes can be reused.
-      const previous = await entriesAt(keys, revision, read);
-      return field(TAG.put, [encode(PutResponse, strippedResponse.response_put ?? {}), ...previous]);
-    };
-    return encodeTxn(this.#request, response);
+      const previous = await entriesAt(keysOf(op), revision, read);
+      return field(TAG.put, [encode(PutResponse, response.response_put ?? {}), ...previous]);
+    }
+    const deletion = response.response_delete_range ?? {};
+    return field(TAG.delete, await deletePieces(keysOf(op), deletion, revision, read));
   }
 
   /**
@@ -82,10 +93,10 @@ export class SplitTxn {
    */
   #plan(operations: readonly RequestOp[]): void {
     const ranges = operations.map((op) => rangeOf(keysOf(op)));
-    const writtenRanges = ranges.map((range, at) => (operations[at]?.request_range === null ? range : null));
+    const writtenRanges = operations.map((op, at) => (isWrite(op) ? (ranges[at] ?? null) : null));
     for (const [at, op] of operations.entries()) {
       const range = ranges[at] ?? null;
-      if (range === null || (op.request_put ?? op.request_delete_range)?.prev_kv === false) continue;
+      if (range === null || readsNothing(op)) continue;
       const isTouched = (other: KeyRange | null): boolean => other !== null && overlap(range, other);
       const isHistorical = (op.request_range?.revision ?? 0) > 0;
       if (isHistorical || !writtenRanges.slice(0, at).some(isTouched)) this.#deferredReads.set(op, "before");
@@ -139,6 +150,14 @@ function operationsOf(branch: readonly RequestOp[]): RequestOp[] {
   return branch.flatMap((op) =>
     op.request_txn === null ? [op] : operationsOf([...op.request_txn.success, ...op.request_txn.failure]),
   );
+}
+
+function isWrite(op: RequestOp): boolean {
+  return op.request_range === null;
+}
+
+function readsNothing(op: RequestOp): boolean {
+  return (op.request_put ?? op.request_delete_range)?.prev_kv === false;
 }
 
 function keysOf({ request_delete_range, request_put, request_range }: RequestOp): Keys {

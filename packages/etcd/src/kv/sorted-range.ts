@@ -34,7 +34,8 @@ export async function addSorted(
   let lastAdded: Entry | undefined;
   const isAfterLast = (entry: Entry): boolean =>
     lastAdded === undefined || (compare(entry, lastAdded) || Buffer.compare(entry.key, lastAdded.key)) > 0;
-  for (let addedCount = 0; ;) {
+  let addedCount = 0;
+  for (;;) {
     // Later passes leave out the values unless they sort by them, so that many more entries fit.
     const keysOnly = (request.keys_only || addedCount > 0) && request.sort_target !== SORT_TARGET.VALUE;
     const query = {
@@ -55,7 +56,8 @@ export async function addSorted(
       await answer.grow(isLast, runs.bytes);
     });
     const sorted = await runs.finish();
-    await addPieces(job, sorted, keysOnly && !request.keys_only);
+    const lacksValues = keysOnly && !request.keys_only;
+    await addPieces(job, sorted, lacksValues);
     addedCount += sorted.length;
     lastAdded = sorted.at(-1);
     if (addedCount >= Math.min(limit, seen)) return { seen, sawAll: rest === null };
@@ -74,29 +76,27 @@ async function addPieces(job: RangeJob, sorted: readonly Entry[], lacksValues: b
   let leftBytes = sorted.reduce((sum, entry) => sum + entryBytes(entry), 0);
   for (let at = 0; at < sorted.length;) {
     if (at > 0) await nextTurn();
-    let end = at;
-    for (let bytes = 0; bytes < PAGE_BYTES && end < sorted.length; end++)
-      bytes += entryBytes(sorted[end] as Entry);
-    const page = sorted.slice(at, end);
-    const entries = lacksValues
-      ? await job.scan.get(
-          job.range,
-          page.map(({ key }) => key),
-          false,
-        )
-      : page;
+    const page = pageFrom(sorted, at);
+    // The scan may return fewer entries than the page has. The rest then begin the next page.
+    const entries = lacksValues ? await job.scan.get(job.range, page.map(keyOf), false) : page;
     at += entries.length;
-    job.answer.add(
-      encoded(job, entries),
-      readerOf(
-        job,
-        Buffer.concat(entries.map(({ key }) => key)),
-        Uint32Array.from(entries, ({ key }) => key.length),
-      ),
-    );
+    const joinedKeys = Buffer.concat(entries.map(keyOf));
+    const keyLengths = Uint32Array.from(entries, ({ key }) => key.length);
+    job.answer.add(encoded(job, entries), readerOf(job, joinedKeys, keyLengths));
     for (const entry of page.slice(0, entries.length)) leftBytes -= entryBytes(entry);
     await job.answer.grow(true, leftBytes);
   }
+}
+
+function pageFrom(sorted: readonly Entry[], from: number): Entry[] {
+  let to = from;
+  for (let bytes = 0; bytes < PAGE_BYTES && to < sorted.length; to++)
+    bytes += entryBytes(sorted[to] as Entry);
+  return sorted.slice(from, to);
+}
+
+function keyOf({ key }: Entry): Uint8Array {
+  return key;
 }
 
 /**

@@ -59,14 +59,18 @@ export class SortedRuns<Element> {
   async #merge(earlier: readonly Element[], later: readonly Element[]): Promise<Run<Element>> {
     const elements: Element[] = [];
     let bytes = 0;
-    for (let i = 0, j = 0; i < earlier.length || j < later.length;) {
-      const [a, b] = [earlier[i] as Element, later[j] as Element];
-      const takesEarlier = j === later.length || (i < earlier.length && this.#compare(a, b) <= 0);
-      const element = takesEarlier ? a : b;
-      if (takesEarlier) i += 1;
-      else j += 1;
+    let i = 0;
+    let j = 0;
+    while (i < earlier.length || j < later.length) {
+      // A tie goes to the earlier run, which keeps the sort stable.
+      const takesEarlier =
+        j === later.length ||
+        (i < earlier.length && this.#compare(earlier[i] as Element, later[j] as Element) <= 0);
+      const element = (takesEarlier ? earlier[i++] : later[j++]) as Element;
+      elements.push(element);
       bytes += this.#limit.bytesOf(element);
-      if (elements.push(element) >= this.#limit.count || bytes >= this.#limit.bytes) {
+      const isAtLimit = elements.length >= this.#limit.count || bytes >= this.#limit.bytes;
+      if (isAtLimit) {
         if (this.mayKeep(element)) this.#cutoff = element;
         break;
       }

@@ -17,6 +17,11 @@ interface Renewal {
   readonly onAnswered: (() => void)[];
 }
 
+interface UserBatch {
+  readonly login: Login;
+  readonly renewals: Renewal[];
+}
+
 /**
  * Batches the lease renewals of all streams on this member. Renewals are replicated (F5), so only one batch is in
  * flight at a time, and requests that arrive meanwhile join the next batch. This also keeps each stream's responses in
@@ -63,45 +68,42 @@ export class KeepAlives {
   /** Writes one log entry per user, so that each entry is authorized against its own login (A2). */
   #send(): void {
     const batch = this.#waiting.splice(0, this.#member.node.limits.operationsInTxn);
-    const byUser = new Map<Login["proof"], { readonly login: Login; readonly renewals: Renewal[] }>();
-    for (const renewal of batch) {
-      const { login } = renewal;
-      const userBatch = byUser.get(login.proof) ?? { login, renewals: [] };
-      byUser.set(login.proof, userBatch);
-      // Skip the renewals of a disconnected client, because the client may expect its lease to expire now.
-      if (!renewal.stream.call.isOver) userBatch.renewals.push(renewal);
-    }
-    let usersLeft = byUser.size;
-    const ended = (): void => {
+    const userBatches = groupByUser(batch);
+    let usersLeft = userBatches.size;
+    const onUserAnswered = (): void => {
       usersLeft -= 1;
-      if (usersLeft > 0) return;
-      for (const renewal of batch) {
-        if (this.#unanswered.get(renewal.id) === renewal) this.#unanswered.delete(renewal.id);
-        for (const resolve of renewal.onAnswered) resolve();
-      }
-      this.#isBatchUnderWay = false;
-      this.#sendSoon();
+      if (usersLeft === 0) this.#endBatch(batch);
     };
-    for (const { login, renewals } of byUser.values()) this.#renew(login, renewals, ended);
+    for (const { login, renewals } of userBatches.values()) this.#renew(login, renewals, onUserAnswered);
   }
 
-  #renew(login: Login, renewals: readonly Renewal[], ended: () => void): void {
+  #endBatch(batch: readonly Renewal[]): void {
+    for (const renewal of batch) {
+      if (this.#unanswered.get(renewal.id) === renewal) this.#unanswered.delete(renewal.id);
+      for (const resolve of renewal.onAnswered) resolve();
+    }
+    this.#isBatchUnderWay = false;
+    this.#sendSoon();
+  }
+
+  /** Renews one user's leases, and answers or fails each request. An id whose lease number is 0 names no lease. */
+  #renew(login: Login, renewals: readonly Renewal[], onAnswered: () => void): void {
     const member = this.#member;
     const leases = [...new Set(renewals.map(({ id }) => leaseNumberOf(id)))].filter((lease) => lease !== 0);
-    const finish = (each: (renewal: Renewal) => void): void => {
-      for (const renewal of renewals) each(renewal);
-      ended();
+    const fail = (status: Status): void => {
+      for (const { stream } of renewals) stream.call.fail(status);
+      onAnswered();
     };
-    const fail = (status: Status): void => finish(({ stream }) => stream.call.fail(status));
     const answer = (ttlsMs: ReadonlyMap<number, number>): void => {
       const header = member.header();
-      finish(({ id, stream }) => {
+      for (const { id, stream } of renewals) {
         const lease = leaseNumberOf(id);
         // The result omits the leases that the user may not renew (A4).
         const ttlMs = lease === 0 ? 0 : ttlsMs.get(lease);
         if (ttlMs === undefined) stream.deny();
         else stream.answer({ header, ID: id, TTL: Math.ceil(ttlMs / 1_000) });
-      });
+      }
+      onAnswered();
     };
     if (leases.length === 0) {
       answer(new Map());
@@ -116,6 +118,18 @@ export class KeepAlives {
       refused: (refusal) => fail(member.statusOf(refusal)),
     });
   }
+}
+
+function groupByUser(batch: readonly Renewal[]): Map<Login["proof"], UserBatch> {
+  const byUser = new Map<Login["proof"], UserBatch>();
+  for (const renewal of batch) {
+    const { login } = renewal;
+    const userBatch = byUser.get(login.proof) ?? { login, renewals: [] };
+    byUser.set(login.proof, userBatch);
+    // Skip the renewals of a disconnected client, because the client may expect its lease to expire now.
+    if (!renewal.stream.call.isOver) userBatch.renewals.push(renewal);
+  }
+  return byUser;
 }
 
 /** One client's stream. It is paused while answers pile up, and ends only when no request is left unanswered. */

@@ -52,7 +52,10 @@ interface OpenWatch {
   isMidRevision: boolean;
 }
 
-/** One `Watch` call. It manages the stream's watches and the order of their responses (F6). */
+/**
+ * One `Watch` call. It manages the stream's watches and the order of their responses (F6). The client's requests arrive
+ * at `onRequest`, the node calls `tell`, `compacted` and `denied`, and the host calls the two progress methods.
+ */
 export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   readonly #host: StreamHost;
   readonly #call: Call<WatchResponse>;
@@ -119,16 +122,12 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     const watch = this.#byNumber.get(number);
     if (watch === undefined) return;
     watch.hadEvent = true;
-    const splits = events.length <= SPLIT_EVENTS_MAX;
+    const splitsByRevision = events.length <= SPLIT_EVENTS_MAX;
     for (const event of events) {
       const { revision } = event.change;
-      if (splits && revision !== watch.heldRevision && revision > watch.createdRevision)
-        this.#sendBuffered(watch, watch.heldRevision);
-      const encoded = encodedEvent(event, this.#ids);
-      watch.held.push(encoded);
-      watch.heldBytes += encoded.length;
-      this.#host.held.bytes += encoded.length;
-      watch.heldRevision = revision;
+      const beginsNewRevision = revision !== watch.heldRevision && revision > watch.createdRevision;
+      if (splitsByRevision && beginsNewRevision) this.#sendBuffered(watch, watch.heldRevision);
+      this.#buffer(watch, event);
     }
     watch.isMidRevision = moreOfRevision;
     // Send nothing until the revision is complete, even if fragments are allowed. A revision's fragments must be sent
@@ -185,50 +184,59 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
   notifyProgress(): number {
     this.#sendCaughtUp();
     for (const watch of this.#byId.values()) {
-      const isDue =
-        watch.wantsProgress && !watch.hadEvent && watch.held.length === 0 && !this.#isBackpressured;
+      const isIdle = !watch.hadEvent && watch.held.length === 0;
       watch.hadEvent = false;
-      const revision = isDue ? (this.#watches.seenThrough(watch.number) ?? 0) : 0;
-      const { member } = this.#host;
-      const start = watch.startRevision || watch.createdRevision;
-      const hasBegun = revision >= start && start <= member.node.revision;
-      if (revision > 0 && hasBegun) this.#answer({ header: member.header(revision), watch_id: watch.id });
+      if (watch.wantsProgress && isIdle && !this.#isBackpressured) this.#sendProgress(watch);
     }
     return this.#byId.size;
   }
 
+  #sendProgress(watch: OpenWatch): void {
+    const { member } = this.#host;
+    const revision = this.#watches.seenThrough(watch.number) ?? 0;
+    const start = watch.startRevision || watch.createdRevision;
+    const hasBegun = revision >= start && start <= member.node.revision;
+    if (revision > 0 && hasBegun) this.#answer({ header: member.header(revision), watch_id: watch.id });
+  }
+
+  /** Creates the watch after log replay. Otherwise a restarted member would report old writes as new events (C10). */
+  #createAfterReplay(request: WatchCreateRequest): void {
+    const replay = this.#watches.replay();
+    if (replay === null) this.#create(request);
+    else this.#waitFor(replay, (late) => (late === null ? this.#create(request) : this.#failStream(late)));
+  }
+
   /** `hasWaited` marks the retry by `#createLater`, and `lagError` is set if the catch-up before it failed. */
   #create(request: WatchCreateRequest, hasWaited = false, lagError: RequestRefusal | null = null): void {
-    const { member } = this.#host;
     const key = request.key.length === 0 ? FIRST_KEY : request.key;
     const range = rangeOf({ key, range_end: request.range_end });
+    if (range === null) return this.#refuse("mvcc: watcher range is empty");
     const reason = this.#validate(request);
-    if (range === null || reason !== null) {
-      this.#refuse(range === null || reason === null ? "mvcc: watcher range is empty" : reason);
-      return;
-    }
+    if (reason !== null) return this.#refuse(reason);
+
     const number = this.#nextNumber++;
-    const startRevision = clamped(request.start_revision);
     const opened = this.#watches.open(number, {
       range,
-      fromRevision: startRevision,
+      fromRevision: clamped(request.start_revision),
       wantPrevious: request.prev_kv,
       noPut: request.filters.includes(FILTER_TYPE.NOPUT),
       noDelete: request.filters.includes(FILTER_TYPE.NODELETE),
     });
-    // `opened` is the revision at which the watch was created, or else a refusal.
-    if (typeof opened !== "number") {
-      if (opened.code === "TOO_LARGE") this.#refuse(`raftkv: ${opened.message}`);
-      else if (
-        lagError === null &&
-        (opened.code === "UNAUTHENTICATED" || opened.code === "PERMISSION_DENIED")
-      ) {
-        if (!hasWaited) this.#createLater(request);
-        else if (!this.#failForLogin(opened.code))
-          this.#refuse(reasonOfDenial(opened.code, member.identityOf(this.#call)));
-      } else this.#failStream(lagError ?? opened);
-      return;
-    }
+    if (typeof opened === "number") return this.#register(request, number, opened);
+
+    const { code, message } = opened;
+    if (code === "TOO_LARGE") return this.#refuse(`raftkv: ${message}`);
+    if (lagError !== null) return this.#failStream(lagError);
+    if (code !== "UNAUTHENTICATED" && code !== "PERMISSION_DENIED") return this.#failStream(opened);
+    if (!hasWaited) return this.#createLater(request);
+    if (this.#failForLogin(code)) return;
+    this.#refuse(reasonOfDenial(code, this.#host.member.identityOf(this.#call)));
+  }
+
+  /** Records a watch that the node has opened at the revision `opened`, and confirms it to the client. */
+  #register(request: WatchCreateRequest, number: number, opened: number): void {
+    const { member } = this.#host;
+    const startRevision = clamped(request.start_revision);
     const watch: OpenWatch = {
       id: request.watch_id === 0 ? this.#freeId() : request.watch_id,
       number,
@@ -259,13 +267,6 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
 
   get #keyTooLong(): string {
     return `raftkv: a key must be at most ${this.#host.member.node.limits.keyBytes} bytes`;
-  }
-
-  /** Creates the watch after log replay. Otherwise a restarted member would report old writes as new events (C10). */
-  #createAfterReplay(request: WatchCreateRequest): void {
-    const replay = this.#watches.replay();
-    if (replay === null) this.#create(request);
-    else this.#waitFor(replay, (late) => (late === null ? this.#create(request) : this.#failStream(late)));
   }
 
   /** Retries after catching up, since the leader may have granted a permission that is not yet applied here. */
@@ -382,6 +383,14 @@ export class WatchStream implements RequestListener<WatchRequest>, WatchSink {
     if (this.#call.send(response) || this.#isBackpressured) return;
     this.#isBackpressured = true;
     this.#call.pause();
+  }
+
+  #buffer(watch: OpenWatch, event: WatchEvent): void {
+    const encoded = encodedEvent(event, this.#ids);
+    watch.held.push(encoded);
+    watch.heldBytes += encoded.length;
+    this.#host.held.bytes += encoded.length;
+    watch.heldRevision = event.change.revision;
   }
 
   #clearBuffer(watch: OpenWatch): void {

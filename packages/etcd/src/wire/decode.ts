@@ -1,3 +1,4 @@
+// Decodes protobuf messages. A field's `type` is null unless the field is a nested message (schema.ts).
 import { isUtf8 } from "node:buffer";
 import { NO_ELEMENTS, TRUSTED_LIMITS, WireError, toId } from "./schema.js";
 import type { DecodeLimits, Field, Id, MessageType } from "./schema.js";
@@ -24,6 +25,7 @@ class Reader {
   #at = 0;
   /** The number of nested messages and list elements so far. */
   #parts = 0;
+  /** The upper 32 bits of the varint that was read last. */
   #high = 0;
 
   constructor(bytes: Buffer, limits: DecodeLimits) {
@@ -35,22 +37,22 @@ class Reader {
   message(type: MessageType<unknown>, end: number, earlier: Fields | null, depth: number): Fields {
     this.#checkDepth(depth);
     const message = earlier ?? { ...(type.empty as Fields) };
-    let chosen =
-      earlier === null ? undefined : type.fields.find((f) => f.isOneOf && earlier[f.name] !== null);
+    let chosenOneOf = earlier === null ? undefined : oneOfSetIn(earlier, type);
     while (this.#at < end) {
       const tag = this.#tag(end);
-      const field = type.byNumber[tag >>> 3];
+      const field = type.byNumber[fieldNumberOf(tag)];
       if (field === undefined) {
         this.#skip(tag, end, depth);
       } else if (field.isList) {
-        this.#elements(message, field, tag & 7, end, depth);
+        this.#elements(message, field, wireTypeOf(tag), end, depth);
       } else {
         if (field.isOneOf) {
-          if (chosen !== undefined && chosen !== field) message[chosen.name] = null;
-          chosen = field;
+          // The last member of a `oneof` replaces any other.
+          if (chosenOneOf !== undefined && chosenOneOf !== field) message[chosenOneOf.name] = null;
+          chosenOneOf = field;
         }
         const before = field.type === null ? null : (message[field.name] as Fields | null);
-        message[field.name] = this.#value(field, tag & 7, end, before, depth);
+        message[field.name] = this.#value(field, wireTypeOf(tag), end, before, depth);
       }
     }
     return message;
@@ -59,25 +61,27 @@ class Reader {
   #elements(message: Fields, field: Field, wire: number, end: number, depth: number): void {
     if (message[field.name] === NO_ELEMENTS) message[field.name] = [];
     const elements = message[field.name] as unknown[];
-    if (wire === WIRE.delimited && !isDelimited(field)) {
+    const isPacked = wire === WIRE.delimited && !isDelimited(field);
+    if (isPacked) {
       const packedEnd = this.#endOfDelimited(end);
       while (this.#at < packedEnd) {
-        this.#count();
+        this.#countPart();
         elements.push(this.#value(field, WIRE.varint, packedEnd, null, depth));
       }
       return;
     }
-    if (field.type === null) this.#count();
+    // `#value` counts an element that is a message.
+    if (field.type === null) this.#countPart();
     elements.push(this.#value(field, wire, end, null, depth));
   }
 
   #value(field: Field, wire: number, end: number, earlier: Fields | null, depth: number): unknown {
-    if (wire !== (isDelimited(field) ? WIRE.delimited : WIRE.varint))
-      throw new WireError(`wrong wire type ${wire} for the field ${field.name}`);
+    const expectedWire = isDelimited(field) ? WIRE.delimited : WIRE.varint;
+    if (wire !== expectedWire) throw new WireError(`wrong wire type ${wire} for the field ${field.name}`);
     if (wire === WIRE.varint) return this.#integer(field, this.#varint(end));
     const to = this.#endOfDelimited(end);
     if (field.type !== null) {
-      this.#count();
+      this.#countPart();
       return this.message(field.type(), to, earlier, depth + 1);
     }
     const from = this.#at;
@@ -107,6 +111,7 @@ class Reader {
       const byte = this.#bytes[this.#at++] as number;
       const bits = byte & 0x7f;
       if (shift < 32) low |= bits << shift;
+      // The fifth byte straddles the two halves.
       if (shift === 28) high = bits >>> 4;
       else if (shift > 28) high |= bits << (shift - 32);
       if (byte < 0x80) {
@@ -119,7 +124,7 @@ class Reader {
 
   #tag(end: number): number {
     const tag = this.#varint(end);
-    if (tag >>> 3 === 0 || this.#high !== 0) throw new WireError("a field has no valid number");
+    if (fieldNumberOf(tag) === 0 || this.#high !== 0) throw new WireError("a field has no valid number");
     return tag;
   }
 
@@ -130,7 +135,7 @@ class Reader {
   }
 
   #skip(tag: number, end: number, depth: number): void {
-    const wire = tag & 7;
+    const wire = wireTypeOf(tag);
     if (wire === WIRE.varint) this.#varint(end);
     else if (wire === WIRE.delimited) this.#at = this.#endOfDelimited(end);
     else if (wire === WIRE.fixed64) this.#at += 8;
@@ -142,7 +147,7 @@ class Reader {
 
   #skipGroup(end: number, depth: number): void {
     this.#checkDepth(depth);
-    for (let tag = this.#tag(end); (tag & 7) !== WIRE.groupEnd; tag = this.#tag(end))
+    for (let tag = this.#tag(end); wireTypeOf(tag) !== WIRE.groupEnd; tag = this.#tag(end))
       this.#skip(tag, end, depth);
   }
 
@@ -151,10 +156,22 @@ class Reader {
       throw new WireError(`the message is nested more than ${this.#limits.depth} deep`);
   }
 
-  #count(): void {
+  #countPart(): void {
     if (++this.#parts > this.#limits.parts)
       throw new WireError(`the message has more than ${this.#limits.parts} parts`);
   }
+}
+
+function fieldNumberOf(tag: number): number {
+  return tag >>> 3;
+}
+
+function wireTypeOf(tag: number): number {
+  return tag & 7;
+}
+
+function oneOfSetIn(message: Fields, type: MessageType<unknown>): Field | undefined {
+  return type.fields.find(({ isOneOf, name }) => isOneOf && message[name] !== null);
 }
 
 function isDelimited({ kind }: Field): boolean {

@@ -11,6 +11,7 @@ const WORDS = new DataView(new ArrayBuffer(8));
 /** Writes back to front, so that a nested message's length is known without a separate pass to measure it. */
 class Writer {
   readonly #slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
+  /** The slab, or a larger buffer for a message that outgrows it. The output so far runs from `#at` to its end. */
   #bytes = this.#slab;
   #at = SLAB_BYTES;
 
@@ -42,7 +43,9 @@ class Writer {
   }
 
   #field(field: Field, value: unknown): void {
-    if (field.type === null && field.kind !== "bytes" && field.kind !== "string" && field.kind !== "secret") {
+    const isDelimited =
+      field.type !== null || field.kind === "bytes" || field.kind === "string" || field.kind === "secret";
+    if (!isDelimited) {
       this.#reserve(FIELD_BYTES_MAX);
       this.#integer(typeof value === "boolean" ? Number(value) : (value as Id));
       this.#varint((field.number << 3) | WIRE.varint, 0);
@@ -60,9 +63,14 @@ class Writer {
     if (typeof value === "bigint") {
       WORDS.setBigUint64(0, value);
       this.#varint(WORDS.getUint32(4), WORDS.getUint32(0));
-    } else this.#varint(value >>> 0, value >>> 0 === value ? 0 : Math.floor(value / 2 ** 32) >>> 0);
+      return;
+    }
+    const low = value >>> 0;
+    const high = low === value ? 0 : Math.floor(value / 2 ** 32) >>> 0;
+    this.#varint(low, high);
   }
 
+  /** Writes the 64-bit number that has these two 32-bit halves. */
   #varint(low: number, high: number): void {
     if (high === 0 && low < 0x80) {
       this.#bytes[--this.#at] = low;
