@@ -243,9 +243,10 @@ export class Authority implements Authenticator {
         ?.group.members.list()
         .map(({ peer }) => peer) ?? [];
     const objection = validateChange(change) ?? checkSettings(change, { options, users, peers });
-    // A change without an objection or a password is proposed even if it is denied here: the state machine decides.
-    if (objection !== null || (denial !== null && "password" in change))
-      return denial === null ? (objection as RequestRefusal) : (catchUpRefusal ?? denial);
+    const isForRootOnly = objection !== null || "password" in change;
+    if (denial !== null && isForRootOnly) return catchUpRefusal ?? denial;
+    if (objection !== null) return objection;
+    // Any other change is proposed even if it is denied here, because the state machine decides.
     return commandOf(change, this.#passwords, { address: login.address, isWanted });
   }
 
@@ -256,12 +257,9 @@ export class Authority implements Authenticator {
 
   tick(nowMs: number): void {
     this.#passwords.tick(nowMs);
-    if (
-      this.#hasEverCaughtUp ||
-      nowMs < this.#nextCatchUpMs ||
-      (this.users()?.lastNumber ?? 0) <= MEMBER_USER
-    )
-      return;
+    if (this.#hasEverCaughtUp || nowMs < this.#nextCatchUpMs) return;
+    const hasHadUsers = (this.users()?.lastNumber ?? 0) > MEMBER_USER;
+    if (!hasHadUsers) return;
     // A node can check tickets only after it has caught up with a leader once. Do that now instead of when the first
     // ticket arrives, because there may be no leader then.
     this.#nextCatchUpMs = nowMs + CATCH_UP_MS;

@@ -130,22 +130,21 @@ export class Passwords {
     this.#lowPriorityHasher.close();
   }
 
-  async #check(name: string, { password, legacyForm }: Attempt, users: UsersView): Promise<User | null> {
+  async #check(name: string, attempt: Attempt, users: UsersView): Promise<User | null> {
     const user = users.named(name);
     // The hash is null for an unknown user, and for one without a password.
     const storedHash = user === null || user.secret.hash.length === 0 ? null : textOf(user.secret);
     // While authentication is off, any client can list the users, so timing need not hide which ones exist.
     if (storedHash === null && !users.enabled) return null;
-    // An empty password must never match. It is filtered out here, because version 0.2.0 may have stored its hash.
-    const forms = [password, legacyForm]
-      .filter((form) => form !== null)
-      .filter((form) => !isEmptyPassword(form));
+    const forms = formsOf(attempt);
     // The legacy form of a password may match only a hash that 0.2.0 created.
     const mayMatch = (form: Uint8Array): boolean =>
-      storedHash !== null && (form === password || isLegacyHash(storedHash));
+      storedHash !== null && (form === attempt.password || isLegacyHash(storedHash));
+
     const verifiedDigest = user === null ? undefined : this.#verifiedDigests.get(user.secret);
-    if (forms.some((form) => verifiedDigest?.equals(this.#digestOf(form)) === true && mayMatch(form)))
-      return user;
+    const wasVerified = (form: Uint8Array): boolean => verifiedDigest?.equals(this.#digestOf(form)) === true;
+    if (forms.some((form) => wasVerified(form) && mayMatch(form))) return user;
+
     const beganMs = performance.now();
     const costliestHash = this.#costliestHash(users);
     for (const form of forms) {
@@ -200,14 +199,15 @@ export class Passwords {
     return (isGuessing ? this.#lowPriorityHasher : this.#hasher).hash(setting, password);
   }
 
-  /** If the queue is full, its `add` evicts and returns a job, possibly this one, and that job is refused. */
+  /** A full queue evicts a job, possibly this one. */
   #enqueue<Result>(request: PasswordRequest, work: () => Promise<Result>): Promise<Result | RequestRefusal> {
     if (this.#closed) return Promise.resolve(STOPPING);
     return new Promise((resolve) => {
       const failed = (error: Error): void =>
         resolve(unavailable(`the password was not checked: ${error.message}`));
       const run = (): Promise<void> => work().then(resolve, failed);
-      this.#queue.add({ ...request, run, refuse: resolve })?.refuse(TOO_MANY);
+      const evictedJob = this.#queue.add({ ...request, run, refuse: resolve });
+      evictedJob?.refuse(TOO_MANY);
       if (!this.#isRunning) void this.#run();
     });
   }
@@ -224,6 +224,12 @@ export class Passwords {
     }
     this.#isRunning = false;
   }
+}
+
+/** An empty password must never match. It is filtered out here, because version 0.2.0 may have stored its hash. */
+function formsOf({ password, legacyForm }: Attempt): Uint8Array[] {
+  const forms = legacyForm === null ? [password] : [password, legacyForm];
+  return forms.filter((form) => !isEmptyPassword(form));
 }
 
 function textOf({ hash }: Secret): string {

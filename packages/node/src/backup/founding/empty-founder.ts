@@ -13,6 +13,7 @@ import { markText } from "../format/periods.js";
 import { isCopyFor, parseRecord } from "../promise/record.js";
 import { catalogOf, choose, revisionAfter } from "../replay/catalog.js";
 import type { ClusterBackup } from "../replay/catalog.js";
+import type { Replay } from "../replay/replay.js";
 import { replayTo } from "../replay/to-point.js";
 import { discardUnfinished, moveIn, stage, stagingOf } from "./restore-in-place.js";
 
@@ -99,6 +100,10 @@ export class EmptyFounder {
     return this.#isClosed || hold.reason === null || record.clusterId !== null;
   }
 
+  get #isRestoreUnwanted(): boolean {
+    return this.#isOver || this.#host.formation.hold.seesCluster;
+  }
+
   async #run(firstLook: Promise<ClusterBackup[] | null>): Promise<void> {
     const { formation, options } = this.#host;
     for (let backups = await firstLook; !this.#isOver; backups = await this.#lookForBackups()) {
@@ -135,40 +140,28 @@ export class EmptyFounder {
   async #restoreIfAbandoned(clusters: readonly ClusterBackup[]): Promise<void> {
     const { destination, formation, options } = this.#host;
     const { location } = destination;
-    const clusterFile = readClusterFile(options);
-    const unlistedMembers = clusterFile?.members.filter(
-      ({ name }) => !options.initialCluster.some((member) => member.name === name),
-    );
-    if (unlistedMembers !== undefined && unlistedMembers.length > 0) {
-      const names = unlistedMembers.map(({ name }) => name).join(", ");
-      return this.#reportWaiting(
-        `its cluster also had ${names}: list all members in --initial-cluster to restore it`,
-      );
-    }
-    // An earlier cluster may have been given up for a reason, so only the operator may go back to it.
-    const lastClusterId = clusterFile?.clusterId ?? clusters.at(-1)?.clusterId;
-    if (!clusters.some(({ clusterId, periods }) => clusterId === lastClusterId && periods.length > 0))
-      throw new BackupError(
-        "BACKUP_GAP",
-        `${location.url} has no complete snapshot of cluster ${lastClusterId}: see \`raftkv backup list\`, and restore by hand`,
-      );
-    const backup = choose(location.url, clusters, { cluster: clusterFile?.clusterId ?? null, point: null });
+    const backup = this.#chooseBackup(clusters);
+    if (backup === null) return;
+
     const quietMs = Math.min(QUIET_PERIODS * options.backupEveryMs, QUIET_MS_MAX);
     this.#reportWaiting(
       `it restores ${location.url} once nothing has been written there for ${quietMs / 1000} s`,
       "info",
     );
     await this.#wait(quietMs);
-    for (let unheard = formation.hold.unheard(formation.record); unheard.length > 0;) {
-      if (this.#isOver || formation.hold.seesCluster) return;
+
+    let unheard = formation.hold.unheard(formation.record);
+    while (unheard.length > 0) {
+      if (this.#isRestoreUnwanted) return;
       this.#reportWaiting(
         `it restores ${location.url} once ${unheard.join(", ")} can tell that they have no data either`,
       );
       await this.#wait(POLL_MS);
       unheard = formation.hold.unheard(formation.record);
     }
-    if (this.#isOver || formation.hold.seesCluster) return;
+    if (this.#isRestoreUnwanted) return;
     await this.#requireUnchanged(clusters);
+
     const restoring = this.#restore(backup, clusters);
     this.#restoring = restoring.catch((error: NodeJS.ErrnoException) => {
       if (!(error instanceof RestoreCancelled) && error.code !== "BACKUP_UNAVAILABLE")
@@ -181,6 +174,31 @@ export class EmptyFounder {
     await restoring;
   }
 
+  /** Returns the backup of this node's last cluster, or null if `--initial-cluster` lacks some of its members. */
+  #chooseBackup(clusters: readonly ClusterBackup[]): ClusterBackup | null {
+    const { destination, options } = this.#host;
+    const { url } = destination.location;
+    const clusterFile = readClusterFile(options);
+    const unlistedNames = (clusterFile?.members ?? [])
+      .map(({ name }) => name)
+      .filter((name) => !options.initialCluster.some((member) => member.name === name));
+    if (unlistedNames.length > 0) {
+      const names = unlistedNames.join(", ");
+      this.#reportWaiting(
+        `its cluster also had ${names}: list all members in --initial-cluster to restore it`,
+      );
+      return null;
+    }
+    // An earlier cluster may have been given up for a reason, so only the operator may go back to it.
+    const lastClusterId = clusterFile?.clusterId ?? clusters.at(-1)?.clusterId;
+    if (!clusters.some(({ clusterId, periods }) => clusterId === lastClusterId && periods.length > 0))
+      throw new BackupError(
+        "BACKUP_GAP",
+        `${url} has no complete snapshot of cluster ${lastClusterId}: see \`raftkv backup list\`, and restore by hand`,
+      );
+    return choose(url, clusters, { cluster: clusterFile?.clusterId ?? null, point: null });
+  }
+
   async #requireUnchanged(clusters: readonly ClusterBackup[]): Promise<void> {
     const { location } = this.#host.destination;
     if (fingerprintOf(await catalogOf(location, "recent")) === fingerprintOf(clusters)) return;
@@ -191,9 +209,10 @@ export class EmptyFounder {
   async #restore(backup: ClusterBackup, clusters: readonly ClusterBackup[]): Promise<void> {
     const { destination, formation, logger, options } = this.#host;
     const { dataDir } = options;
-    const [{ clusterId }, revision] = [backup, revisionAfter(clusters)];
+    const { clusterId } = backup;
+    const revision = revisionAfter(clusters);
     const throwIfCancelled = (): void => {
-      if (this.#isOver || formation.hold.seesCluster) throw new RestoreCancelled();
+      if (this.#isRestoreUnwanted) throw new RestoreCancelled();
     };
     const onProgress = (bytes: number, total: number): void => {
       throwIfCancelled();
@@ -214,15 +233,7 @@ export class EmptyFounder {
       const reached = markText({ revision: replay.store.revision, timeMs });
       let restored: RestoredFrom;
       try {
-        const isCopy = isCopyFor(
-          parseRecord(replay.machine.backupNote),
-          formatHostPort(options.advertisePeer),
-        );
-        if (isCopy)
-          throw new BackupError(
-            "BACKUP_AMBIGUOUS",
-            `cluster ${clusterId} is a copy of this node's cluster that ran on other machines: restore by hand, with --cluster`,
-          );
+        this.#refuseCopy(clusterId, replay);
         restored = await stage(dataDir, replay.store, { clusterId, revision }, throwIfCancelled);
       } finally {
         await replay.close();
@@ -240,6 +251,16 @@ export class EmptyFounder {
       // Another process may own the directory of a closed node. The next start cleans up instead.
       if (!this.#isClosed) discardUnfinished(dataDir, formation.record);
     }
+  }
+
+  #refuseCopy(clusterId: string, { machine }: Replay): void {
+    const record = parseRecord(machine.backupNote);
+    const isCopy = isCopyFor(record, formatHostPort(this.#host.options.advertisePeer));
+    if (isCopy)
+      throw new BackupError(
+        "BACKUP_AMBIGUOUS",
+        `cluster ${clusterId} is a copy of this node's cluster that ran on other machines: restore by hand, with --cluster`,
+      );
   }
 
   #failed(error: unknown): void {

@@ -55,7 +55,8 @@ export async function audit(folder: Folder, record: BackupRecord, reachedIndex: 
   const incompleteSnapshots = await lackingParts(folder, snapshots);
   const unreadable = new Set(record.unreadable);
   const coverage = new Coverage();
-  let [truncatedLogs, objects] = [[] as string[], 0];
+  let truncatedLogs: string[] = [];
+  let objects = 0;
   await visitStored(folder, "log", { after: sortable(record.fromIndex), withSizes: true }, (log, isCut) => {
     objects += 1;
     if (isCut) truncatedLogs.push(log.name);
@@ -97,28 +98,35 @@ export async function readBack(
   // If more objects were unreadable than the record could name, everything is read again.
   const doneIndex = record.unnamedIndex >= record.fromIndex ? 0 : record.verifiedIndex;
   const suspects = [newestSnapshot.name, ...record.unreadable];
-  let [unreadable, unnamedIndex] = [[] as string[], 0];
+  let damage: Damage = { unreadable: [], unnamedIndex: 0 };
   const read = async (name: string): Promise<void> => {
     const readsAllParts = suspects.includes(name) || indexOf(name) > doneIndex;
     const snapshot = readsAllParts ? snapshots.find((stored) => stored.name === name) : undefined;
     try {
-      for await (const { length } of snapshot ? folder.snapshotFile(snapshot) : [await folder.read(name)])
-        await pace(length);
+      const parts = snapshot === undefined ? [await folder.read(name)] : folder.snapshotFile(snapshot);
+      for await (const { length } of parts) await pace(length);
     } catch (error) {
       if (!isDamage(error)) throw error;
-      const allUnreadable = [...unreadable, name];
-      unreadable = newest(allUnreadable);
-      unnamedIndex = Math.max(
-        unnamedIndex,
-        ...allUnreadable.filter((damagedName) => !unreadable.includes(damagedName)).map(indexOf),
-      );
+      damage = withUnreadable(damage, name);
     }
   };
-  for (const name of new Set([...snapshots.map((stored) => stored.name), ...suspects])) await read(name);
+
+  const snapshotNames = snapshots.map(({ name }) => name);
+  for (const name of new Set([...snapshotNames, ...suspects])) await read(name);
   const after = sortable(Math.max(record.fromIndex, Math.min(doneIndex, newestSnapshot.index)));
   for await (const page of location.pages(`${clusterId}/log`, { after }))
     for (const { name } of page) if (parseName("log", name) !== null) await read(`log/${name}`);
-  return { unreadable, unnamedIndex, verifiedIndex: newestSnapshot.index };
+  return { ...damage, verifiedIndex: newestSnapshot.index };
+}
+
+type Damage = Pick<BackupRecord, "unreadable" | "unnamedIndex">;
+
+/** Adds an unreadable object. Of the names for which the list has no room, only the highest index is kept. */
+function withUnreadable({ unreadable, unnamedIndex }: Damage, name: string): Damage {
+  const all = [...unreadable, name];
+  const named = newest(all);
+  const unnamed = all.filter((other) => !named.includes(other));
+  return { unreadable: named, unnamedIndex: Math.max(unnamedIndex, ...unnamed.map(indexOf)) };
 }
 
 /**
@@ -136,16 +144,14 @@ export async function findRivals(
   // Each known cluster has one turn per round. After the first `QUIET_TURNS` calls, rounds are at least that long.
   const turnsPerRound = Math.max(otherClusters.length, turn < QUIET_TURNS ? 0 : QUIET_TURNS);
   for (const [at, clusterId] of otherClusters.entries()) {
-    const recordedIndex = (neighbours[clusterId] = record.neighbours?.[clusterId] ?? 0);
-    if (rivals.includes(clusterId) || (recordedIndex > 0 && at !== turn % turnsPerRound)) continue;
+    const recordedIndex = record.neighbours?.[clusterId] ?? 0;
+    neighbours[clusterId] = recordedIndex;
+    const waitsForItsTurn = recordedIndex > 0 && at !== turn % turnsPerRound;
+    if (rivals.includes(clusterId) || waitsForItsTurn) continue;
     const place = { location, clusterId };
     let highestIndex = recordedIndex || ((await listStored(place, "snapshots")).at(-1)?.index ?? 0);
-    await visitStored(
-      place,
-      "log",
-      { after: sortable(highestIndex + 1) },
-      ({ index }) => (highestIndex = Math.max(highestIndex, index)),
-    );
+    const after = sortable(highestIndex + 1);
+    await visitStored(place, "log", { after }, ({ index }) => (highestIndex = Math.max(highestIndex, index)));
     // The first listing only notes how far each cluster has written. One that goes further afterwards is a rival.
     if (record.neighbours === null) neighbours[clusterId] = highestIndex;
     else if (highestIndex > recordedIndex) rivals.push(clusterId);

@@ -8,6 +8,7 @@ import type { BackupFailure } from "../ship/serial-task.js";
 import type { BackupHost } from "../ship/host.js";
 import type { View } from "../ship/view.js";
 import { audit, findRivals, readBack } from "./inspect.js";
+import type { Audit } from "./inspect.js";
 import { beginningAt, damageIn } from "./record.js";
 import type { BackupRecord } from "./record.js";
 
@@ -25,6 +26,16 @@ export const stateOf = (record: BackupRecord | null): string =>
   `${record?.loss ?? ""}${damageIn(record).join()}${record?.unnamedIndex || ""}`;
 
 /**
+ * Returns a fingerprint whose change makes an audit due early. It covers the recorded damage. While the record has no
+ * start yet or reports a loss, it also covers the start and the newest snapshot.
+ */
+function auditTriggers(record: BackupRecord, view: View): string {
+  const awaitsSnapshot = record.fromMs === 0 || record.loss !== null;
+  if (!awaitsSnapshot) return stateOf(record);
+  return stateOf(record) + [record.sinceMs, record.fromIndex, view.snapshot?.name].join();
+}
+
+/**
  * Schedules the checks of the backup, one at a time, and stores their results in the cluster's replicated record of the
  * backup (record.ts; B13, B15).
  * - An *audit* lists the objects and checks their sizes. The leader runs it.
@@ -40,8 +51,8 @@ export class Inspector {
   readonly #host: BackupHost;
   /** The monotonic times before which each task is not repeated. `reaudit` applies to an audit that is due early. */
   readonly #next = { audit: 0, reaudit: 0, rivals: 0, verify: 0 };
-  /** The record had this state when the last audit began. */
-  #auditedState = "";
+  /** The `auditTriggers` when the last audit began. */
+  #auditedTriggers = "";
   /** The number of searches for rivals so far. */
   #rivalSearches = 0;
   /** The record's `sinceMs` at the last tick. It changes when the record is made anew. */
@@ -56,9 +67,11 @@ export class Inspector {
 
   /** A failed verification counts until any member has made a successful one. */
   failure({ sinceMs, verifiedMs }: BackupRecord): BackupFailure | null {
-    const { failure = null, seen } = this.#lastVerification ?? {};
-    const isStillRelevant = seen?.sinceMs === sinceMs && seen.verifiedMs === verifiedMs;
-    return (isStillRelevant ? failure : null) ?? (this.#host.serving.group.leads ? this.task.failure : null);
+    const last = this.#lastVerification;
+    const isStillRelevant =
+      last !== null && last.seen.sinceMs === sinceMs && last.seen.verifiedMs === verifiedMs;
+    if (isStillRelevant && last.failure !== null) return last.failure;
+    return this.#host.serving.group.leads ? this.task.failure : null;
   }
 
   /** Makes an audit due at once. */
@@ -69,33 +82,44 @@ export class Inspector {
   /** Starts a task if one is due. `view` is null unless this member is the leader that uploads the log. */
   tick(nowMs: number, record: BackupRecord, view: View | null): void {
     if (!this.task.isFree(nowMs)) return;
-    const { options, rareMs, slowMs } = this.#host;
-    const next = this.#next;
-    // A renewed record does not wait for the pause after the last verification.
-    if (record.sinceMs !== this.#recordSinceMs) [this.#recordSinceMs, next.verify] = [record.sinceMs, 0];
-    // An audit is due early if the recorded damage has changed. While the record has no start yet or reports a loss, a
-    // new snapshot or start makes it due as well.
-    const awaitsSnapshot = record.fromMs === 0 || record.loss !== null;
-    const state = `${stateOf(record)}${awaitsSnapshot ? [record.sinceMs, record.fromIndex, view?.snapshot?.name].join() : ""}`;
-    const isStale = state !== this.#auditedState && (record.fromMs === 0 || nowMs >= next.reaudit);
-    if (view !== null && (isStale || nowMs >= next.audit)) {
-      [this.#auditedState, next.audit, next.reaudit] = [state, 0, nowMs + slowMs];
-      void this.task.run(async () => void (await this.#audit(view.end?.index ?? 0, null)));
-    } else if (view !== null && nowMs >= next.rivals) {
-      void this.task.run(() => this.#findRivals(record));
-    } else if (nowMs >= next.verify) {
-      const isDue = this.#mustVerify(record);
-      next.verify = nowMs + (isDue ? Math.min(options.backupVerifyMs, rareMs) : options.backupEveryMs);
-      if (isDue)
-        void this.task
-          .run(() => this.#verify(record))
-          .then(() => (this.#lastVerification = { failure: this.task.failure, seen: record }));
+    if (record.sinceMs !== this.#recordSinceMs) {
+      this.#recordSinceMs = record.sinceMs;
+      // A renewed record does not wait for the pause after the last verification.
+      this.#next.verify = 0;
     }
+    if (view !== null && this.#isAuditDue(nowMs, record, view)) this.#startAudit(nowMs, record, view);
+    else if (view !== null && nowMs >= this.#next.rivals) void this.task.run(() => this.#findRivals(record));
+    else if (nowMs >= this.#next.verify) this.#verifyIfDue(nowMs, record);
   }
 
   isOverdue(record: BackupRecord): boolean {
     const { options, rareMs } = this.#host;
     return options.backupVerifyMs > 0 && this.#ageMs(record) > 2 * Math.max(options.backupVerifyMs, rareMs);
+  }
+
+  #isAuditDue(nowMs: number, record: BackupRecord, view: View): boolean {
+    const hasChanged = auditTriggers(record, view) !== this.#auditedTriggers;
+    const mayBeEarly = record.fromMs === 0 || nowMs >= this.#next.reaudit;
+    return (hasChanged && mayBeEarly) || nowMs >= this.#next.audit;
+  }
+
+  #startAudit(nowMs: number, record: BackupRecord, view: View): void {
+    this.#auditedTriggers = auditTriggers(record, view);
+    this.#next.audit = 0;
+    this.#next.reaudit = nowMs + this.#host.slowMs;
+    void this.task.run(async () => void (await this.#audit(view.end?.index ?? 0, null)));
+  }
+
+  #verifyIfDue(nowMs: number, record: BackupRecord): void {
+    const { options, rareMs } = this.#host;
+    if (!this.#mustVerify(record)) {
+      this.#next.verify = nowMs + options.backupEveryMs;
+      return;
+    }
+    this.#next.verify = nowMs + Math.min(options.backupVerifyMs, rareMs);
+    void this.task
+      .run(() => this.#verify(record))
+      .then(() => (this.#lastVerification = { failure: this.task.failure, seen: record }));
   }
 
   #ageMs({ sinceMs, verifiedMs }: BackupRecord): number {
@@ -142,36 +166,17 @@ export class Inspector {
     this.#next.audit = Infinity;
     let periods = 1;
     try {
-      const { from, incomplete, keys, objects } = await audit(retrying, recordAtStart, reachedIndex);
-      const lostMoments = from === null ? "the last moment" : `some or all moments before ${markText(from)}`;
-      const isPromiseKept = recordAtStart.fromMs === 0 || from?.index === recordAtStart.fromIndex;
-      const loss = isPromiseKept
-        ? null
-        : `${lostMoments} cannot be restored, because objects in ${recordAtStart.location} are missing or damaged`;
+      const found = await audit(retrying, recordAtStart, reachedIndex);
+      const loss = lossOf(recordAtStart, found);
       let isCurrent = false as boolean;
       const isStored = await replicated.update(recordAtStart, (record) => {
         isCurrent =
           record.fromIndex === recordAtStart.fromIndex && stateOf(record) === stateOf(recordAtStart);
-        if (!isCurrent) return record;
-        // Objects that come back after a loss may have been altered, so all are read again.
-        const verifiedIndex = loss === record.loss ? record.verifiedIndex : 0;
-        if (from === null) return { ...record, incomplete, loss, verifiedIndex };
-        const olderKeys = keys.filter(({ id }) => !record.keys.some((key) => key.id === id));
-        const recordWithStart =
-          record.fromMs === 0
-            ? beginningAt({ ...record, keys: [...olderKeys, ...record.keys] }, from)
-            : record;
-        return {
-          ...recordWithStart,
-          incomplete,
-          loss,
-          verifiedIndex,
-          verifiedMs: verifiedMs ?? record.verifiedMs,
-        };
+        return isCurrent ? withAudit(record, found, loss, verifiedMs) : record;
       });
       if (!isStored || !isCurrent) return "dropped";
-      periods = Math.max(AUDIT_PERIODS, objects / AUDIT_OBJECTS);
-      return from === null ? "lost" : "sound";
+      periods = Math.max(AUDIT_PERIODS, found.objects / AUDIT_OBJECTS);
+      return found.from === null ? "lost" : "sound";
     } finally {
       this.#next.audit = Math.min(this.#next.audit, performance.now() + periods * slowMs);
     }
@@ -180,7 +185,8 @@ export class Inspector {
   async #verify(recordAtStart: BackupRecord): Promise<void> {
     const { logger, options, record: replicated, retrying, serving, slowMs } = this.#host;
     const { group } = serving;
-    const [beganMs, ledAtStart] = [Math.round(group.time.nowMs()), group.leads];
+    const beganMs = Math.round(group.time.nowMs());
+    const ledAtStart = group.leads;
     const bandwidth = new Bandwidth(options.snapshotBytesPerSecond);
     const pace = async (bytes: number): Promise<void> => {
       const wishes = { isQuiet: group.activity.isQuiet() };
@@ -191,13 +197,15 @@ export class Inspector {
       if (!(error instanceof Interrupted)) throw error;
     });
     if (readResult === undefined) return;
+
     // The leader may have pruned meanwhile.
     const unreadable = readResult.unreadable.filter(
       (name) => indexOf(name) >= (replicated.value?.fromIndex ?? 0),
     );
     const isSound = unreadable.every((name) => indexOf(name) < readResult.verifiedIndex);
-    if (!(await replicated.update(recordAtStart, (record) => ({ ...record, ...readResult, unreadable }))))
-      return;
+    const withResult = (record: BackupRecord): BackupRecord => ({ ...record, ...readResult, unreadable });
+    if (!(await replicated.update(recordAtStart, withResult))) return;
+
     // The leader's next search for rivals may be a minute away. The backup must not be reported as verified while a new
     // copy of the cluster writes to the same location (B15).
     await this.#findRivals(replicated.value ?? recordAtStart, retrying);
@@ -212,4 +220,28 @@ export class Inspector {
         `${unreadable.at(-1) ?? "an object"} is missing or damaged, so the leader mends the backup`,
       );
   }
+}
+
+/** Says which promised moments cannot be restored, or returns null if all can. */
+function lossOf(recordAtStart: BackupRecord, { from }: Audit): string | null {
+  const isPromiseKept = recordAtStart.fromMs === 0 || from?.index === recordAtStart.fromIndex;
+  if (isPromiseKept) return null;
+  const lostMoments = from === null ? "the last moment" : `some or all moments before ${markText(from)}`;
+  return `${lostMoments} cannot be restored, because objects in ${recordAtStart.location} are missing or damaged`;
+}
+
+/** Returns the record with an audit's results. A record without a start begins at the snapshot that the audit chose. */
+function withAudit(
+  record: BackupRecord,
+  { from, incomplete, keys }: Audit,
+  loss: string | null,
+  verifiedMs: number | null,
+): BackupRecord {
+  // Objects that come back after a loss may have been altered, so all are read again.
+  const verifiedIndex = loss === record.loss ? record.verifiedIndex : 0;
+  if (from === null) return { ...record, incomplete, loss, verifiedIndex };
+  const olderKeys = keys.filter(({ id }) => !record.keys.some((key) => key.id === id));
+  const started =
+    record.fromMs === 0 ? beginningAt({ ...record, keys: [...olderKeys, ...record.keys] }, from) : record;
+  return { ...started, incomplete, loss, verifiedIndex, verifiedMs: verifiedMs ?? record.verifiedMs };
 }

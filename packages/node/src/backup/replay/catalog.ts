@@ -1,7 +1,7 @@
 // Lists the clusters in a backup location, and chooses the one to restore.
 import { BackupError } from "../errors.js";
 import { clustersIn, lackingParts, listStored, visitStored } from "../format/listing.js";
-import type { Stored } from "../format/names.js";
+import type { Mark, Stored } from "../format/names.js";
 import { markText, periodsOf } from "../format/periods.js";
 import type { Period } from "../format/periods.js";
 import type { Location } from "../location/location.js";
@@ -42,17 +42,16 @@ export async function catalogOf(
     const snapshots = await listStored(place, "snapshots");
     const logs = await listStored(place, "log", depth === "recent" ? snapshots.at(-2)?.index : 0);
     const incomplete = new Set(depth === "sizes" ? await lackingParts(place, snapshots) : []);
-    if (depth === "sizes")
-      await visitStored(
-        place,
-        "log",
-        { withSizes: true },
-        ({ name }, isCut) => isCut && incomplete.add(name),
-      );
+    const noteIfCut = ({ name }: Stored, isCut: boolean): void => {
+      if (isCut) incomplete.add(name);
+    };
+    if (depth === "sizes") await visitStored(place, "log", { withSizes: true }, noteIfCut);
     const isWhole = ({ name }: Stored): boolean => !incomplete.has(name);
     // Use the times of the lowest and highest index, not the extreme times, which a clock that was once wrong may set.
     const ends = [snapshots[0], logs[0], snapshots.at(-1), logs.at(-1)].filter((end) => end !== undefined);
-    const [first, last] = [ends.sort((a, b) => a.index - b.index)[0], ends.at(-1)];
+    ends.sort((a, b) => a.index - b.index);
+    const first = ends[0];
+    const last = ends.at(-1);
     if (first === undefined || last === undefined) continue;
     const periods = periodsOf(snapshots.filter(isWhole), logs.filter(isWhole));
     const span = { fromMs: first.timeMs, toMs: last.timeMs, highestIndex: last.index };
@@ -89,16 +88,12 @@ export function choose(
     const which = clusters.length === 0 ? "" : ` of cluster ${cluster}, only of ${idsOf(clusters)}`;
     throw new BackupError("BACKUP_MISSING", `${url} holds no backup${which}`);
   }
-  const isAtOrBeforePoint = ({ revision, timeMs }: Stored): boolean =>
-    point === null || (typeof point === "number" ? revision <= point : timeMs <= point.getTime());
-  // A started cluster has a snapshot at or before the point. A covering one can also restore the point, which is
-  // determined only for a revision.
-  const startedClusters = matchingClusters.filter(({ snapshots }) => snapshots.some(isAtOrBeforePoint));
-  const coveringClusters = startedClusters.filter(({ periods }) =>
-    periods.some(
-      ({ from, to }) => isAtOrBeforePoint(from) && typeof point === "number" && point <= to.revision,
-    ),
+  const startedClusters = matchingClusters.filter(({ snapshots }) =>
+    snapshots.some((snapshot) => isUpTo(point, snapshot)),
   );
+  // Only a revision can show that a cluster covers the point.
+  const coveringClusters =
+    typeof point === "number" ? startedClusters.filter((backup) => canRestore(backup, point)) : [];
   const choice = coveringClusters.at(-1) ?? startedClusters.at(-1);
   if (choice === undefined)
     throw new BackupError(
@@ -121,6 +116,15 @@ export function choose(
     "BACKUP_AMBIGUOUS",
     `several clusters in ${url} could be meant: ${idsOf(rivals)}. Choose one with --cluster`,
   );
+}
+
+export function isUpTo(point: Point, { revision, timeMs }: Mark): boolean {
+  if (point === null) return true;
+  return typeof point === "number" ? revision <= point : timeMs <= point.getTime();
+}
+
+function canRestore({ periods }: ClusterBackup, revision: number): boolean {
+  return periods.some(({ from, to }) => from.revision <= revision && revision <= to.revision);
 }
 
 function idsOf(clusters: readonly ClusterBackup[]): string {

@@ -27,20 +27,13 @@ export async function* entriesAfter(
   onDamage: (error: BackupError) => void,
 ): AsyncGenerator<Batch, void, void> {
   const objects = inReplayOrder(logs, start.index);
-  const reads = new Map<number, Promise<Buffer | Error>>();
+  const reads = new ReadAhead(folder, objects);
   /** The checksums of the last entries that were yielded, as far back as a later object can reach. */
   let checksums: number[] = [];
   let lastIndex = start.index;
   for (const [at, object] of objects.entries()) {
     if (object.first > lastIndex + 1) return;
-    for (const [ahead, { name }] of objects.slice(at, at + READ_AHEAD).entries())
-      if (!reads.has(at + ahead))
-        reads.set(
-          at + ahead,
-          folder.read(name).catch((error: Error) => error),
-        );
-    const contents = await (reads.get(at) as Promise<Buffer | Error>);
-    reads.delete(at);
+    const contents = await reads.take(at);
     if (contents instanceof Error) {
       if (!isDamage(contents)) throw contents;
       onDamage(contents);
@@ -50,8 +43,9 @@ export async function* entriesAfter(
     // Objects overlap. The first `overlap` entries were seen before, and must match what was seen.
     const overlap = lastIndex + 1 - object.first;
     checksums = checksums.slice(Math.max(0, checksums.length - overlap));
+    const firstChecksumIndex = lastIndex + 1 - checksums.length;
     for (const frame of objectFrames.slice(0, overlap)) {
-      const earlierChecksum = checksums[checksums.length - 1 - (lastIndex - frame.index)];
+      const earlierChecksum = checksums[frame.index - firstChecksumIndex];
       const isOtherTerm = frame.index === start.index && frame.term !== start.term;
       if (isOtherTerm || (earlierChecksum !== undefined && earlierChecksum !== frameChecksum(frame)))
         throw new BackupError(
@@ -63,5 +57,25 @@ export async function* entriesAfter(
     for (const frame of frames) checksums.push(frameChecksum(frame));
     lastIndex += frames.length;
     yield { object, frames };
+  }
+}
+
+/** Fetches objects before they are needed. A failure becomes the result, since a read may never be taken. */
+class ReadAhead {
+  readonly #folder: Folder;
+  readonly #objects: readonly Stored[];
+  /** The reads of the objects from the next one on, in order. */
+  readonly #started: Promise<Buffer | Error>[] = [];
+
+  constructor(folder: Folder, objects: readonly Stored[]) {
+    this.#folder = folder;
+    this.#objects = objects;
+  }
+
+  /** Returns the contents of `objects[at]`. The objects must be taken in order. */
+  take(at: number): Promise<Buffer | Error> {
+    for (const { name } of this.#objects.slice(at + this.#started.length, at + READ_AHEAD))
+      this.#started.push(this.#folder.read(name).catch((error: Error) => error));
+    return this.#started.shift() as Promise<Buffer | Error>;
   }
 }

@@ -4,9 +4,9 @@
 import { decode } from "@raftkv/fsm";
 import { BackupError, isDamage } from "../errors.js";
 import type { Folder } from "../format/folder.js";
-import type { Mark, Stored } from "../format/names.js";
+import type { Stored } from "../format/names.js";
 import { markText, reach } from "../format/periods.js";
-import { periodsText } from "./catalog.js";
+import { isUpTo, periodsText } from "./catalog.js";
 import type { ClusterBackup, Point } from "./catalog.js";
 import { entriesAfter } from "./entries.js";
 import type { Batch } from "./entries.js";
@@ -37,16 +37,15 @@ export async function replayTo(
   point: Point,
   work: Work,
 ): Promise<Reached> {
-  const isBefore = ({ revision, timeMs }: Mark): boolean =>
-    point === null || (typeof point === "number" ? revision <= point : timeMs <= point.getTime());
   const damage: BackupError[] = [];
-  for (const snapshot of backup.snapshots.filter(isBefore).toReversed()) {
-    const logs = backup.logs.filter(({ index }) => index >= snapshot.index);
-    // This estimate of the objects to read serves only the progress report.
-    const neededLogs = logs.slice(0, logs.findLastIndex((log) => log.revision !== 0 && isBefore(log)) + 2);
-    const total = neededLogs.reduce((sum, { bytes }) => sum + bytes, snapshot.bytes);
+  const newestFirst = backup.snapshots.filter((snapshot) => isUpTo(point, snapshot)).toReversed();
+  for (const snapshot of newestFirst) {
+    const total = estimatedBytes(backup, snapshot, point);
     let doneBytes = 0;
-    const onBytes = (bytes: number): void => work.onProgress(Math.min((doneBytes += bytes), total), total);
+    const onBytes = (bytes: number): void => {
+      doneBytes += bytes;
+      work.onProgress(Math.min(doneBytes, total), total);
+    };
     const replay = await Replay.from(folder, snapshot, { ...work, onBytes }).catch((error: unknown) => {
       if (!isDamage(error)) throw error;
       damage.push(error);
@@ -62,7 +61,18 @@ export async function replayTo(
       throw error;
     }
   }
-  throw damage[0] ?? new BackupError("BACKUP_GAP", `the backup lacks that point: ${periodsText([backup])}`);
+  throw damage[0] ?? gapError(backup);
+}
+
+/** Estimates, for the progress report, the size of the snapshot and of the log up to one object beyond the point. */
+function estimatedBytes(backup: ClusterBackup, snapshot: Stored, point: Point): number {
+  const logs = backup.logs.filter(({ index }) => index >= snapshot.index);
+  const lastUpToPoint = logs.findLastIndex((log) => log.revision !== 0 && isUpTo(point, log));
+  return logs.slice(0, lastUpToPoint + 2).reduce((sum, { bytes }) => sum + bytes, snapshot.bytes);
+}
+
+function gapError(backup: ClusterBackup): BackupError {
+  return new BackupError("BACKUP_GAP", `the backup lacks that point: ${periodsText([backup])}`);
 }
 
 interface ReplayContext {
@@ -75,51 +85,51 @@ interface ReplayContext {
 }
 
 /** Applies the log up to the point, and returns the time that it has reached. */
-async function advance(
-  { backup, damage, folder, onBytes, replay, snapshot }: ReplayContext,
-  point: Point,
-): Promise<number> {
+async function advance(context: ReplayContext, point: Point): Promise<number> {
+  const { backup, damage, folder, onBytes, replay, snapshot } = context;
   const targetRevision = typeof point === "number" ? point : Infinity;
   const untilMs = point instanceof Date ? point.getTime() : Infinity;
+  const unappliedEntries = (): AsyncIterable<Batch> =>
+    entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) => damage.push(error));
+  const isAtTargetRevision = (): boolean => replay.store.revision === targetRevision;
   let { timeMs } = snapshot;
-  const batches = entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) =>
-    damage.push(error),
-  );
-  // In a restore to a time, the cut is found once, at the first object that is later than that time.
   let cut = null as Cut | null;
-  for await (const { frames, object } of batches) {
-    // The wanted time may fall inside this object, so read ahead to find the last entry to apply.
-    if (object.timeMs > untilMs) {
-      const readAhead = (): AsyncIterable<Batch> =>
-        entriesAfter(folder, backup.logs, { ...replay.store.applied }, (error) => damage.push(error));
-      cut ??= await lastIndexAt(untilMs, readAhead(), replay);
-    }
+  for await (const { frames, object } of unappliedEntries()) {
+    // The wanted time may fall inside the first object that is later, so read ahead to find the last entry to apply.
+    if (object.timeMs > untilMs) cut ??= await lastIndexAt(untilMs, unappliedEntries(), replay);
     const framesToApply = Math.min(frames.length, (cut?.index ?? Infinity) - replay.index);
     // Entries that change no key belong to the revision before them. An object that ends at the wanted revision is
     // therefore applied in full.
     const endsAtRevision = object.revision === targetRevision;
-    if (replay.store.revision === targetRevision && !endsAtRevision) return timeMs;
+    if (isAtTargetRevision() && !endsAtRevision) return timeMs;
+
     await replay.apply(object, frames.slice(0, framesToApply), endsAtRevision ? Infinity : targetRevision);
     onBytes(object.bytes);
-    if (framesToApply < frames.length && cut?.isCertain === false) break;
-    if (framesToApply < frames.length) return untilMs;
+
+    const hasReachedCut = framesToApply < frames.length;
+    if (hasReachedCut) {
+      if (cut?.isCertain === false) break;
+      return untilMs;
+    }
     if (framesToApply > 0) timeMs = Math.min(replay.timeAfter(object), untilMs);
-    if (replay.store.revision === targetRevision && !endsAtRevision) return timeMs;
+    if (isAtTargetRevision() && !endsAtRevision) return timeMs;
     if (replay.store.revision > targetRevision) break;
   }
   const isAtBackupEnd = replay.index >= backup.highestIndex && targetRevision === Infinity;
-  if (isAtBackupEnd || timeMs >= untilMs || replay.store.revision === targetRevision) return timeMs;
-  // The point was not reached. Report the damage that stopped the replay, or else a gap.
+  if (isAtBackupEnd || timeMs >= untilMs || isAtTargetRevision()) return timeMs;
+  throw obstacleOf(context, timeMs);
+}
+
+/** Returns the error for a replay that has stopped at `timeMs`, short of its point. */
+function obstacleOf({ backup, damage, replay, snapshot }: ReplayContext, timeMs: number): BackupError {
   const lastPoint = markText({ revision: replay.store.revision, timeMs });
   // If the listed log goes further, a damaged log object stopped the replay. Otherwise there is a gap, which a damaged
   // later snapshot, the first error, may have been meant to bridge.
-  const cause = reach(snapshot, backup.logs).index > replay.index ? damage.at(-1) : damage[0];
-  if (cause === undefined)
-    throw new BackupError("BACKUP_GAP", `the backup lacks that point: ${periodsText([backup])}`);
-  throw new BackupError(
-    "BACKUP_DAMAGED",
-    `${cause.message}; the last point before the damage is ${lastPoint}`,
-  );
+  const logGoesFurther = reach(snapshot, backup.logs).index > replay.index;
+  const cause = logGoesFurther ? damage.at(-1) : damage[0];
+  if (cause === undefined) return gapError(backup);
+  const message = `${cause.message}; the last point before the damage is ${lastPoint}`;
+  return new BackupError("BACKUP_DAMAGED", message);
 }
 
 /** The last entry to apply in a restore to a time. */
@@ -149,7 +159,7 @@ async function lastIndexAt(
       if (frame.term !== term) [term, originMs] = [frame.term, 0];
       const decoded = frame.kind === "command" ? decode(frame.body) : null;
       logTimeMs = Math.max(logTimeMs, decoded?.stampMs ?? 0);
-      if (decoded?.command.kind === "calendar") ({ originMs } = decoded.command);
+      if (decoded?.command.kind === "calendar") originMs = decoded.command.originMs;
       undatedLogTimes.push(logTimeMs);
       if (originMs === 0) continue;
       for (const ms of undatedLogTimes.splice(0)) {

@@ -58,10 +58,9 @@ export class S3Location implements Location {
   put(name: string, bytes: Buffer): Promise<void> {
     return this.#call("write to", async (client) => {
       // Without TLS the signature covers the contents. With it, a bucket that locks objects still demands the MD5.
-      const [md5, sha256] = [createHash("md5"), client.enableSHA256 ? createHash("sha256") : null];
-      const slices: Buffer[] = [];
-      for (let at = 0; at < bytes.length; at += SLICE_BYTES)
-        slices.push(bytes.subarray(at, at + SLICE_BYTES));
+      const md5 = createHash("md5");
+      const sha256 = client.enableSHA256 ? createHash("sha256") : null;
+      const slices = slicesOf(bytes);
       for (const slice of slices) {
         md5.update(slice);
         sha256?.update(slice);
@@ -114,32 +113,35 @@ export class S3Location implements Location {
   }
 
   async remove(names: readonly string[]): Promise<void> {
-    const { bucket: bucketName } = this.#address;
     // The library would send all batches at once (B5).
     for (let at = 0; at < names.length; at += BATCH) {
       const keys = names.slice(at, at + BATCH).map((name) => this.#key(name));
-      this.#supportsBatchDelete &&= await this.#removeBatch(keys);
-      for (const objectName of this.#supportsBatchDelete ? [] : keys)
-        await this.#call("delete from", (client) =>
-          client
-            .makeRequestAsync({ method: "DELETE", bucketName, objectName }, "", [200, 204])
-            .then(successOf, ifAbsent),
-        );
+      if (this.#supportsBatchDelete) this.#supportsBatchDelete = await this.#removeBatch(keys);
+      if (!this.#supportsBatchDelete) for (const key of keys) await this.#removeOne(key);
     }
+  }
+
+  #removeOne(objectName: string): Promise<Buffer | null> {
+    const target = { method: "DELETE", bucketName: this.#address.bucket, objectName };
+    return this.#call("delete from", (client) =>
+      client.makeRequestAsync(target, "", [200, 204]).then(successOf, ifAbsent),
+    );
   }
 
   /** Returns false if the server deletes only single objects. */
   #removeBatch(keys: string[]): Promise<boolean> {
     return this.#call("delete from", async (client, requests) => {
-      const failures = await client.removeObjects(this.#address.bucket, keys).catch((error: S3Failure) => {
-        if (![405, 501].includes(requests.status) && !NO_BATCHES.test(String(error.code))) throw error;
+      const answer = await client.removeObjects(this.#address.bucket, keys).catch((error: S3Failure) => {
+        const isUnsupported = [405, 501].includes(requests.status) || NO_BATCHES.test(String(error.code));
+        if (!isUnsupported) throw error;
       });
-      // `failures` is undefined if the server has refused the batch as unsupported.
       // The library's type nests each failure in `Error`, but its parser does not.
-      const failure = (failures as S3Failure[] | undefined)?.find(({ Code }) => Code !== "NoSuchKey");
+      const failures = answer as S3Failure[] | undefined;
+      if (failures === undefined) return false;
+      const failure = failures.find(({ Code }) => Code !== "NoSuchKey");
       if (failure !== undefined)
         throw Object.assign(new Error(), { code: failure.Code, message: failure.Message });
-      return failures !== undefined;
+      return true;
     });
   }
 
@@ -192,7 +194,8 @@ export class S3Location implements Location {
     const hasJustFailed = performance.now() - this.#renewalFailedMs < RENEW_AGAIN_MS;
     if (cachedCredentials !== null && isValid(hasJustFailed ? 0 : RENEW_BEFORE_MS)) return cachedCredentials;
     try {
-      return (this.#credentials = await roleCredentials(this.#environment, this.#region, requests));
+      this.#credentials = await roleCredentials(this.#environment, this.#region, requests);
+      return this.#credentials;
     } catch (error) {
       this.#renewalFailedMs = performance.now();
       if (cachedCredentials !== null && isValid(0)) return cachedCredentials;
@@ -203,6 +206,12 @@ export class S3Location implements Location {
       );
     }
   }
+}
+
+function slicesOf(bytes: Buffer): Buffer[] {
+  const slices: Buffer[] = [];
+  for (let at = 0; at < bytes.length; at += SLICE_BYTES) slices.push(bytes.subarray(at, at + SLICE_BYTES));
+  return slices;
 }
 
 function ifAbsent(error: unknown): null {
