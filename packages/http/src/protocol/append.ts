@@ -37,6 +37,19 @@ class EarlyRequest extends HttpError {
   }
 }
 
+/** The pauses that one request has left. */
+class Pauses {
+  readonly #forEpoch = EPOCH_PAUSES_MS.values();
+  readonly #forGap = GAP_PAUSES_MS.values();
+
+  /** Returns the next pause in milliseconds, or null if the error is not one to wait out or its pauses are used up. */
+  after(error: unknown): number | null {
+    if (error instanceof EarlyRequest) return this.#forEpoch.next().value ?? null;
+    const isGap = error instanceof HttpError && error.code === "PRODUCER_GAP";
+    return isGap ? (this.#forGap.next().value ?? null) : null;
+  }
+}
+
 interface Append {
   readonly path: string;
   readonly body: Buffer;
@@ -59,7 +72,8 @@ export class Appends {
   }
 
   async append(path: string, request: Incoming): Promise<Reply> {
-    const [producer, closes] = [producerOf(request), asksToClose(request)];
+    const producer = producerOf(request);
+    const closes = asksToClose(request);
     const streamSeq = storedHeader(request, "stream-seq");
     const body = await readBody(request, this.#paths.limits.bytes);
     if (body.length === 0 && !closes) throw badRequest("an append needs a body, unless it closes the stream");
@@ -82,9 +96,8 @@ export class Appends {
    * because its predecessor may have to pass through that queue.
    */
   async #produce(append: Append, producer: Producer, signal: AbortSignal): Promise<Reply> {
-    const [epochPausesMs, gapPausesMs] = [EPOCH_PAUSES_MS.values(), GAP_PAUSES_MS.values()];
+    const pauses = new Pauses();
     for (;;) {
-      let pauseMs: number | undefined;
       try {
         return await this.#inTurn(`${append.path}\n${producer.id}`, async () => {
           // During an outage, a producer's abandoned requests must not pile up in front of its retries.
@@ -92,17 +105,14 @@ export class Appends {
           return retryConflicts(() => this.#attempt(append));
         });
       } catch (error) {
-        if (error instanceof EarlyRequest) pauseMs = epochPausesMs.next().value;
-        else if (error instanceof HttpError && error.code === "PRODUCER_GAP")
-          pauseMs = gapPausesMs.next().value;
-        // Either the error is not one to wait out, or its pauses are used up.
-        if (pauseMs === undefined) throw error;
+        const pauseMs = pauses.after(error);
+        if (pauseMs === null) throw error;
         if (this.#pausedCount === WAITING_MAX)
           throw error instanceof EarlyRequest ? gapError(0, producer.seq) : error;
+        this.#pausedCount += 1;
+        await sleep(pauseMs);
+        this.#pausedCount -= 1;
       }
-      this.#pausedCount += 1;
-      await sleep(pauseMs);
-      this.#pausedCount -= 1;
     }
   }
 
@@ -127,17 +137,15 @@ export class Appends {
     const lastAccepted =
       producerState === undefined ? null : (JSON.parse(producerState.text()) as ProducerValue);
     if (producer !== null && lastAccepted !== null) {
-      if (producer.epoch < lastAccepted.epoch) {
-        const headers = { "producer-epoch": String(lastAccepted.epoch) };
-        throw new HttpError(403, "STALE_EPOCH", "the producer has moved on to a later epoch", headers);
-      }
-      if (producer.epoch === lastAccepted.epoch && producer.seq <= lastAccepted.seq)
-        return this.#replyUnchanged(entry, lastAccepted);
+      checkNotFenced(producer, lastAccepted);
+      const isDuplicate = producer.epoch === lastAccepted.epoch && producer.seq <= lastAccepted.seq;
+      if (isDuplicate) return this.#replyUnchanged(entry, lastAccepted);
     }
     if (entry.closed) {
       const reply = await this.#replyUnchanged(entry, null);
-      // A request without a body only closes the stream, and may be repeated.
-      if (reply === null || append.contentType === null) return reply;
+      // A request that only closes the stream may be repeated.
+      const onlyCloses = append.contentType === null;
+      if (reply === null || onlyCloses) return reply;
       throw new HttpError(409, "STREAM_CLOSED", "the stream is closed", reply.headers);
     }
     const messages = this.#messagesOf(append, entry);
@@ -180,6 +188,12 @@ function stateWrites(id: string, { producer, streamSeq }: Append): Map<string, s
   }
   if (streamSeq !== null) writes.set(streamSeqKey(id), streamSeq);
   return writes;
+}
+
+function checkNotFenced({ epoch }: Producer, lastAccepted: ProducerValue): void {
+  if (epoch >= lastAccepted.epoch) return;
+  const headers = { "producer-epoch": String(lastAccepted.epoch) };
+  throw new HttpError(403, "STALE_EPOCH", "the producer has moved on to a later epoch", headers);
 }
 
 /**

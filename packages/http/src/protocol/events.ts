@@ -64,35 +64,16 @@ export function reconnectInstead(request: Incoming, failure: Reply): Reply {
 }
 
 async function* events(sources: Sources, read: LiveRead): AsyncGenerator<Uint8Array, void, undefined> {
-  /** A page that ends within a UTF-8 character. It is delayed, and sent together with the next page. */
-  let delayedPage: Page | null = null;
-  let releaseAtMs = 0;
-  // A page that is still delayed when the connection ends is dropped, and the reader gets it after reconnecting. The
-  // delay must therefore be shorter than a connection.
-  const delayMs = Math.min(sources.idleMs, CONNECTION_MS / 2);
+  const joiner = new CharacterJoiner(read.entry, sources.idleMs);
   let isFirst = true;
   try {
     for await (const newPage of livePages(sources, read)) {
-      const page: Page =
-        delayedPage === null
-          ? newPage
-          : { ...newPage, messages: [...delayedPage.messages, ...newPage.messages] };
-      if (newPage.messages.length > 0) releaseAtMs = performance.now() + delayMs;
-      // Text that is not UTF-8 may never complete its character, so a timeout or the size of the page ends the wait.
-      const mayWait: boolean =
-        performance.now() < releaseAtMs && !page.isFinal && sizeOf(page) < DELAYED_BYTES_MAX;
-      delayedPage = mayWait && !isBinary(read.entry) && endsWithinCharacter(page.messages) ? page : null;
-      if (delayedPage !== null) {
+      const page = joiner.add(newPage);
+      if (page === null) {
         if (newPage.messages.length === 0) yield KEEP_ALIVE;
         continue;
       }
-      const hasEvents = isFirst || page.messages.length > 0 || page.isFinal;
-      let bytes = hasEvents ? encodePage(page, read) : KEEP_ALIVE;
-      if (isFirst) {
-        // An EventSource that is left open keeps reconnecting at the end of a closed stream, so slow it down.
-        const isOver = page.isFinal && page.messages.length === 0;
-        bytes = Buffer.concat([isOver ? RECONNECT_LATER : RECONNECT_SOON, bytes]);
-      }
+      const bytes = isFirst ? encodeFirstPage(page, read) : encodeLaterPage(page, read);
       isFirst = false;
       for (let at = 0; at < bytes.length; at += SLICE_BYTES) yield bytes.subarray(at, at + SLICE_BYTES);
     }
@@ -107,7 +88,8 @@ async function* livePages(
   { idleMs, pages, paths }: Sources,
   { entry: initialEntry, first, path, signal }: LiveRead,
 ): AsyncGenerator<Page, void, undefined> {
-  let [entry, page] = [initialEntry, first];
+  let entry = initialEntry;
+  let page = first;
   const endAtMs = performance.now() + CONNECTION_MS;
   let checkAtMs = performance.now() + waitMsOf(entry, idleMs);
   yield page;
@@ -122,6 +104,35 @@ async function* livePages(
       ? pages.wait(entry, page.next, Math.max(1, waitMs), signal)
       : pages.read(entry, page.next));
     yield page;
+  }
+}
+
+/** Delays a page of text that ends within a UTF-8 character, to send it together with the next page. */
+class CharacterJoiner {
+  readonly #isText: boolean;
+  readonly #delayMs: number;
+  #delayedPage: Page | null = null;
+  #releaseAtMs = 0;
+
+  constructor(entry: Entry, idleMs: number) {
+    this.#isText = !isBinary(entry);
+    // A page that is still delayed when the connection ends is dropped, and the reader gets it after reconnecting. The
+    // delay must therefore be shorter than a connection.
+    this.#delayMs = Math.min(idleMs, CONNECTION_MS / 2);
+  }
+
+  /** Returns the page to send, or null if it is delayed. */
+  add(newPage: Page): Page | null {
+    const delayed = this.#delayedPage;
+    const page =
+      delayed === null ? newPage : { ...newPage, messages: [...delayed.messages, ...newPage.messages] };
+    if (newPage.messages.length > 0) this.#releaseAtMs = performance.now() + this.#delayMs;
+    // Text that is not UTF-8 may never complete its character, so a timeout or the size of the page ends the wait.
+    const mayWait =
+      performance.now() < this.#releaseAtMs && !page.isFinal && sizeOf(page) < DELAYED_BYTES_MAX;
+    const delays = mayWait && this.#isText && endsWithinCharacter(page.messages);
+    this.#delayedPage = delays ? page : null;
+    return delays ? null : page;
   }
 }
 
@@ -140,6 +151,17 @@ function isBinary({ contentType }: Entry): boolean {
 function endsWithinCharacter(messages: readonly Uint8Array[]): boolean {
   const tail = Buffer.concat(messages.slice(-3).map((message) => message.subarray(-3))).toString("latin1");
   return /(?:[\xc2-\xf4]|[\xe0-\xf4][\x80-\xbf]|[\xf0-\xf4][\x80-\xbf]{2})$/.test(tail);
+}
+
+function encodeFirstPage(page: Page, read: LiveRead): Buffer {
+  // An EventSource that is left open keeps reconnecting at the end of a closed stream, so slow it down.
+  const isOver = page.isFinal && page.messages.length === 0;
+  return Buffer.concat([isOver ? RECONNECT_LATER : RECONNECT_SOON, encodePage(page, read)]);
+}
+
+function encodeLaterPage(page: Page, read: LiveRead): Buffer {
+  const hasNews = page.messages.length > 0 || page.isFinal;
+  return hasNews ? encodePage(page, read) : KEEP_ALIVE;
 }
 
 function encodePage({ isFinal, isUpToDate, messages, next }: Page, { cursor, entry }: LiveRead): Buffer {

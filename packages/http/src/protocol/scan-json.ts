@@ -1,9 +1,19 @@
 // `JSON.parse` would block the user's server for half a second on a megabyte of brackets, only to build a value that
 // nobody needs. This scanner accepts the same texts (RFC 8259) in one pass, and builds nothing.
 
-const [QUOTE, BACKSLASH, COMMA, COLON, OPEN_ARRAY, CLOSE_ARRAY, OPEN_OBJECT, CLOSE_OBJECT] =
-  Buffer.from('"\\,:[]{}');
-const [SPACE = 0, TAB, LINE_FEED, RETURN] = Buffer.from(" \t\n\r");
+const byteOf = (character: string): number => character.charCodeAt(0);
+const QUOTE = byteOf('"');
+const BACKSLASH = byteOf("\\");
+const COMMA = byteOf(",");
+const COLON = byteOf(":");
+const OPEN_ARRAY = byteOf("[");
+const CLOSE_ARRAY = byteOf("]");
+const OPEN_OBJECT = byteOf("{");
+const CLOSE_OBJECT = byteOf("}");
+const SPACE = byteOf(" ");
+const TAB = byteOf("\t");
+const LINE_FEED = byteOf("\n");
+const RETURN = byteOf("\r");
 const ESCAPE = /\\(?:["\\/bfnrt]|u[0-9a-fA-F]{4})/y;
 const SCALAR = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false|null/y;
 const INVALID = -1;
@@ -13,29 +23,36 @@ export function scanJson(json: Buffer, onMessage: (start: number, end: number) =
   /** The regular expressions need a string, and Latin-1 keeps its offsets equal to those in `json`. */
   const text = json.toString("latin1");
   /** The closing bracket of each container that is open. */
-  const closers: (number | undefined)[] = [];
+  const closers: number[] = [];
   let at = afterSpace(json, 0);
   /** A "message" is a value that is reported: an element of the outermost array, or else the whole text. */
   const messageDepth = json[at] === OPEN_ARRAY ? 1 : 0;
-  let start = at;
+  let messageStart = at;
+  // Each round begins at a value, or within an object at the name before it.
   for (;;) {
-    if (closers.at(-1) === CLOSE_OBJECT) at = afterName(json, text, at);
+    const isInObject = closers.at(-1) === CLOSE_OBJECT;
+    if (isInObject) at = afterName(json, text, at);
     if (at === INVALID) return false;
-    if (closers.length === messageDepth) start = at;
+    if (closers.length === messageDepth) messageStart = at;
+
+    // Skip the value. A container that is not empty is only entered, and the next round reads its first value.
     const byte = json[at];
     if (byte === OPEN_ARRAY || byte === OPEN_OBJECT) {
-      const close = byte === OPEN_ARRAY ? CLOSE_ARRAY : CLOSE_OBJECT;
+      const closer = byte === OPEN_ARRAY ? CLOSE_ARRAY : CLOSE_OBJECT;
       at = afterSpace(json, at + 1);
-      if (json[at] !== close) {
-        closers.push(close);
+      if (json[at] !== closer) {
+        closers.push(closer);
         continue;
       }
       at += 1;
-    } else at = byte === QUOTE ? afterString(json, text, at) : after(SCALAR, text, at);
-    if (at === INVALID) return false;
-    // A value has ended here, and so may the containers around it.
+    } else {
+      at = byte === QUOTE ? afterString(json, text, at) : after(SCALAR, text, at);
+      if (at === INVALID) return false;
+    }
+
+    // Leave each container that ends with this value, until a comma or the end of the text follows.
     for (;;) {
-      if (closers.length === messageDepth) onMessage(start, at);
+      if (closers.length === messageDepth) onMessage(messageStart, at);
       at = afterSpace(json, at);
       if (closers.length === 0) return at === json.length;
       if (json[at] === COMMA) break;
@@ -55,16 +72,18 @@ function afterSpace(json: Buffer, from: number): number {
 }
 
 function afterName(json: Buffer, text: string, from: number): number {
-  const end = json[from] === QUOTE ? afterString(json, text, from) : INVALID;
-  const colon = end === INVALID ? INVALID : afterSpace(json, end);
+  if (json[from] !== QUOTE) return INVALID;
+  const end = afterString(json, text, from);
+  if (end === INVALID) return INVALID;
+  const colon = afterSpace(json, end);
   return json[colon] === COLON ? afterSpace(json, colon + 1) : INVALID;
 }
 
 function afterString(json: Buffer, text: string, from: number): number {
   for (let at = from + 1; at !== INVALID;) {
-    const byte = json[at] ?? 0;
+    const byte = json[at];
+    if (byte === undefined || byte < SPACE) break;
     if (byte === QUOTE) return at + 1;
-    if (byte < SPACE) break;
     at = byte === BACKSLASH ? after(ESCAPE, text, at) : at + 1;
   }
   return INVALID;
