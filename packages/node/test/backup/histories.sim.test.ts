@@ -1,6 +1,7 @@
 // A backup must never mix two histories of a cluster, as rolled-back or cloned machines would produce. A backup
 // consists of snapshots and of "log objects", each of which holds a range of log entries. Most tests kill all nodes
 // before they tamper with the bucket, so that no leader writes there meanwhile. The point null is the backup's end.
+// `backedUp` waits until the backup has all that the leader has applied.
 import { failure, itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -17,22 +18,32 @@ import {
 
 const DAY_MS = 86_400_000;
 
+function killAll(cluster: SimulatedCluster): void {
+  for (const name of cluster.names) cluster.kill(name);
+}
+
+/** A request that a node sent before it was killed can still change the bucket. */
+async function lastRequestsArrive({ backup }: SimulatedCluster): Promise<void> {
+  await until("the last requests have arrived", () => backup.bucket.changesUnderWay === 0);
+}
+
 /** Stops the nodes and copies their disks. Returns a function that kills them, and starts them from those copies. */
 async function saveMachines(cluster: SimulatedCluster): Promise<() => Promise<void>> {
   for (const name of cluster.names) await cluster.stop(name);
   const disks = cluster.names.map((name) => [name, cluster.machine(name).disk.copy()] as const);
   await cluster.start();
   return async () => {
-    for (const name of cluster.names) cluster.kill(name);
+    killAll(cluster);
     for (const [name, disk] of disks) cluster.machine(name).disk = disk;
-    await until("the last requests have arrived", () => cluster.backup.bucket.changesUnderWay === 0);
+    await lastRequestsArrive(cluster);
     await cluster.start();
   };
 }
 
-async function write(cluster: SimulatedCluster, value: string, count: number): Promise<void> {
+/** Sets the key "history", whose restored value shows which history the backup holds. */
+async function putHistory(cluster: SimulatedCluster, value: string, { times = 1 } = {}): Promise<void> {
   const client = await cluster.connect();
-  for (let left = count; left > 0; left -= 1) await client.put("history", value);
+  for (let left = times; left > 0; left -= 1) await client.put("history", value);
   await client.close();
 }
 
@@ -45,27 +56,29 @@ describe("machines that were rolled back (B3)", () => {
         const rollBack = await saveMachines(cluster);
         // With two rounds, the last object begins beyond the end of the saved logs. At first, only its index can
         // therefore reveal the rollback.
-        for (const count of [25, 5]) {
-          await write(cluster, "first", count);
+        for (const times of [25, 5]) {
+          await putHistory(cluster, "first", { times });
           await backedUp(cluster);
         }
         if (last === "snapshot")
           await until("there is a second snapshot", () => bucket.names("/snapshots/").length === 2);
+
         await rollBack();
-        const names = bucket.names();
+        const namesAtRollback = bucket.names();
         await leaderReports(cluster, "BACKUP_DIVERGED");
-        await write(cluster, "second", 1);
+        await putHistory(cluster, "second");
         await pause(1_000);
         expect((await cluster.leader()).backup)
           .to.include({ revision: null })
           .and.not.include({ lagMs: 0 });
+
         // Once the new history has passed the backup's end, the entries themselves differ.
-        await write(cluster, "second", 60);
+        await putHistory(cluster, "second", { times: 60 });
         await pause(3_000);
         const { backup } = await cluster.leader();
         expect(backup?.failure?.message).to.match(/its entry \d+ differs/);
         expect(backup?.lagMs).to.be.above(2_000);
-        expect(bucket.names()).to.deep.equal(names);
+        expect(bucket.names()).to.deep.equal(namesAtRollback);
         expect(await restoredValue(cluster, null, "history")).to.equal("first");
       }),
     );
@@ -76,7 +89,7 @@ describe("a deposed leader whose listing of the backup is slow (B3)", () => {
     simulate({ settings: { ...SHORT_PERIODS, electionTimeoutMs: 2_000 } }, async (cluster, { name }) => {
       await backedUp(cluster);
       const { bucket } = cluster.backup;
-      const end = bucket.impair({
+      const releaseListing = bucket.impair({
         kind: "hangs",
         hits: ({ kind, machine }) => kind === "list" && machine.name === name,
       });
@@ -86,11 +99,11 @@ describe("a deposed leader whose listing of the backup is slow (B3)", () => {
         cluster.cut(other, name);
       }
       await until("another member leads", async () => (await cluster.leader()).name !== name);
-      await (
-        await cluster.connect({ endpoints: cluster.others(name).map((one) => cluster.endpoint(one)) })
-      ).put("k", "v");
+      const endpoints = cluster.others(name).map((other) => cluster.endpoint(other));
+      const client = await cluster.connect({ endpoints });
+      await client.put("k", "v");
       await backedUp(cluster);
-      end();
+      releaseListing();
       await pause(2_000);
       expect(cluster.world.lines.filter(({ text }) => text.includes("another history"))).to.deep.equal([]);
     }));
@@ -101,14 +114,15 @@ describe("a cluster that was not restored from another one (B3)", () => {
     simulate({ settings: SHORT_PERIODS }, async (cluster, { clusterId }) => {
       const { bucket } = cluster.backup;
       await backedUp(cluster);
-      for (const name of cluster.names) cluster.kill(name);
-      await until("the last requests have arrived", () => bucket.changesUnderWay === 0);
+      killAll(cluster);
+      await lastRequestsArrive(cluster);
+      // Under another cluster id, the objects look like a stranger's backup.
       const moved = [...bucket.objects];
       bucket.objects.clear();
       for (const [name, bytes] of moved)
         bucket.objects.set(name.replace(clusterId ?? "", "0".repeat(32)), bytes);
       await cluster.start();
-      await write(cluster, "value", 3);
+      await putHistory(cluster, "value", { times: 3 });
       await leaderReports(cluster, "BACKUP_EXISTS");
       expect(bucket.names(clusterId ?? "")).to.deep.equal([]);
     }));
@@ -120,7 +134,7 @@ describe("a location that was emptied (B6)", () => {
       await backedUp(cluster);
       await until("the leader knows it", async () => (await cluster.leader()).backup?.revision ?? null);
       cluster.backup.bucket.objects.clear();
-      await write(cluster, "value", 3);
+      await putHistory(cluster, "value", { times: 3 });
       await backedUp(cluster);
       await leaderReports(cluster, "BACKUP_MISSING");
       await expectSound(cluster);
@@ -132,17 +146,17 @@ describe("log objects (B2)", () => {
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { bucket } = cluster.backup;
       await backedUp(cluster);
-      await write(cluster, "first", 10);
+      await putHistory(cluster, "first", { times: 10 });
       await backedUp(cluster);
-      for (const name of cluster.names) cluster.kill(name);
-      await until("the last requests have arrived", () => bucket.changesUnderWay === 0);
+      killAll(cluster);
+      await lastRequestsArrive(cluster);
       bucket.objects.set(bucket.names("/log/").at(-1) ?? "", Buffer.alloc(0));
       bucket.impair({
         kind: "fails",
         hits: ({ kind, names }) => kind === "put" && names.join().includes("/parts/"),
       });
       await cluster.start();
-      await write(cluster, "second", 1);
+      await putHistory(cluster, "second");
       await backedUp(cluster);
       expect(await restoredValue(cluster, null, "history")).to.equal("second");
     }));
@@ -160,19 +174,19 @@ describe("log objects (B2)", () => {
   it("from two clones of a cluster make a restore fail with BACKUP_DIVERGED", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { objects } = cluster.backup.bucket;
-      await write(cluster, "common", 1);
+      await putHistory(cluster, "common");
       await backedUp(cluster);
       const shared = new Set(objects.keys());
       const startClone = await saveMachines(cluster);
-      await write(cluster, "first", 10);
+      await putHistory(cluster, "first", { times: 10 });
       await backedUp(cluster);
       // The clone runs later here, so the first cluster's objects are hidden from it, as if they were still to come.
-      for (const name of cluster.names) cluster.kill(name);
+      killAll(cluster);
       await pause(1_000);
       const hidden = [...objects].filter(([name]) => !shared.has(name));
       for (const [name] of hidden) objects.delete(name);
       await startClone();
-      await write(cluster, "second", 30);
+      await putHistory(cluster, "second", { times: 30 });
       await backedUp(cluster);
       for (const [name, bytes] of hidden) objects.set(name, bytes);
       const error = await failure(restoredValue(cluster, null, "history"));
@@ -186,7 +200,7 @@ describe("log objects (B2)", () => {
       const { bucket } = cluster.backup;
       await writeFor(cluster, await cluster.connect(), 2_000, 300);
       await backedUp(cluster);
-      for (const name of cluster.names) cluster.kill(name);
+      killAll(cluster);
       // Two objects are deleted. If a single one had only one new entry, the next object would repeat that entry.
       for (const name of bucket.names("/log/").slice(-4, -2)) bucket.objects.delete(name);
       expect(await failure(restoredValue(cluster, null, "history"))).to.include({ code: "BACKUP_GAP" });
@@ -196,14 +210,13 @@ describe("log objects (B2)", () => {
 describe("replaying a backup (B8)", () => {
   it("fails if it does not reach the revision that the cluster recorded", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
-      await write(cluster, "value", 5);
+      await putHistory(cluster, "value", { times: 5 });
       await backedUp(cluster);
-      for (const name of cluster.names) cluster.kill(name);
+      killAll(cluster);
       const { clusterId, logs } = await cluster.backup.latest();
-      const [folder, { first = 0, name = "", revision = 0 } = {}] = [
-        cluster.backup.folder(clusterId),
-        logs.at(-1),
-      ];
+      const folder = cluster.backup.folder(clusterId);
+      // An object's name records the revision after its last entry. The last object is renamed to claim one more.
+      const { first, name, revision } = logs.at(-1) ?? expect.fail("the backup has no log object");
       const forged = name.replace(`-${first}-${revision}-`, `-${first}-${revision + 1}-`);
       await folder.write(forged, [await folder.read(name)]);
       cluster.backup.bucket.objects.delete(`${clusterId}/${name}`);
@@ -212,12 +225,13 @@ describe("replaying a backup (B8)", () => {
 
   it("dates a deletion after downtime by the next agreed time, although the clocks disagreed at first", () =>
     simulate({ settings: DEFAULT_PERIODS }, async (cluster) => {
-      await write(cluster, "value", 1);
+      await putHistory(cluster, "value");
       await backedUp(cluster);
-      for (const name of cluster.names) cluster.kill(name);
+      killAll(cluster);
       await pause(5 * 60_000);
       const whileDown = new Date(cluster.driver.machine.wallMs(cluster.world.nowMs));
       await pause(5 * 60_000);
+      // The clocks are a day apart from each other while the key is deleted.
       for (const [at, machine] of [...cluster.machines.values()].entries()) machine.wallErrorMs = at * DAY_MS;
       await cluster.start();
       await (await cluster.connect()).delete("history");

@@ -1,3 +1,5 @@
+// `bucket.impair` makes all requests, or those that `hits` selects, hang or fail until its result is called. In the
+// bucket, snapshots/ has the manifests and parts/ their data. `backedUp` waits until the backup has caught up.
 import { byTier, itLong, until } from "@raftkv/kit";
 import { File, pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -27,6 +29,40 @@ async function lagSeconds(cluster: SimulatedCluster): Promise<number> {
   return Math.max(...(await Promise.all(lags)));
 }
 
+/** Returns the name of the killed member, which restarts once another leads. */
+async function killAndRestartLeader(cluster: SimulatedCluster): Promise<string> {
+  const { name, term } = await cluster.leader();
+  cluster.kill(name);
+  await until("another member leads", async () => (await cluster.leader()).term > term, SLOWLY);
+  await cluster.start();
+  return name;
+}
+
+/** Leaves each disk with more than the 1 MiB reserve for writes, but with less than twice that. */
+function nearlyFillDisks(cluster: SimulatedCluster): void {
+  for (const { disk } of cluster.machines.values()) {
+    const ballast = new File();
+    ballast.truncate(8 * MIB);
+    disk.link(ballast, "/ballast");
+    disk.capacityBytes = disk.root.size + 1.5 * MIB;
+  }
+}
+
+/** Writes during an outage, and checks that the backup then has a gap, but restores the last write. */
+async function expectGapAfterOutage(cluster: SimulatedCluster, onOutage = (): void => {}): Promise<void> {
+  const client = await cluster.connect();
+  await backedUp(cluster);
+  const endOutage = cluster.backup.bucket.impair({ kind: "fails" });
+  onOutage();
+  await writeFor(cluster, client, 6_000, 30);
+  await client.put("last", "value");
+  endOutage();
+  await backedUp(cluster);
+  const { problems } = await cluster.backup.verify();
+  expect(problems.map(({ code }) => code)).to.deep.equal(["BACKUP_GAP"]);
+  expect(await restoredValue(cluster, null, "last")).to.equal("value");
+}
+
 describe("a cluster whose backup location is unavailable", () => {
   for (const kind of byTier<("hangs" | "fails")[]>(["hangs"], ["hangs", "fails"]))
     itLong(
@@ -38,30 +74,28 @@ describe("a cluster whose backup location is unavailable", () => {
           expect(await lagSeconds(cluster)).to.be.below(ALERT_SECONDS);
           expect(linesLike(cluster, COMPACTED)).to.be.above(0);
 
-          const end = cluster.backup.bucket.impair({ kind });
+          const endOutage = cluster.backup.bucket.impair({ kind });
           const beganMs = cluster.world.nowMs;
-          const marks: number[] = [];
+          const revisionOfMinute = new Map<number, number>();
           const neverKilled = new Set(cluster.names);
           for (let minute = 1; minute <= 10; minute += 1) {
             await writeFor(cluster, client, MINUTE_MS, 3_000);
-            marks.push((await client.put("minute", String(minute))).revision);
-            if (minute === 3 || minute === 7) {
-              const { name, term } = await cluster.leader();
-              cluster.kill(name);
-              neverKilled.delete(name);
-              await until("another member leads", async () => (await cluster.leader()).term > term, SLOWLY);
-              await cluster.start();
-            }
-            const [lag, outSeconds] = [await lagSeconds(cluster), (cluster.world.nowMs - beganMs) / 1000];
-            for (const name of minute >= 3 ? neverKilled : [])
-              expect(await cluster.metric(name, LAG), `${name} after ${minute} minutes`).to.be.above(
-                ALERT_SECONDS,
-              );
+            const { revision } = await client.put("minute", String(minute));
+            revisionOfMinute.set(minute, revision);
+            if (minute === 3 || minute === 7) neverKilled.delete(await killAndRestartLeader(cluster));
+
+            const lag = await lagSeconds(cluster);
+            const outSeconds = (cluster.world.nowMs - beganMs) / 1000;
             // A follower may count from its last listing, a minute before the outage.
             expect(lag).to.be.within(outSeconds - 10, outSeconds + 70);
+            if (minute < 3) continue;
+            for (const name of neverKilled) {
+              const ownLag = await cluster.metric(name, LAG);
+              expect(ownLag, `${name} after ${minute} minutes`).to.be.above(ALERT_SECONDS);
+            }
           }
 
-          end();
+          endOutage();
           await backedUp(cluster);
           await until("no member has a lag", async () => (await lagSeconds(cluster)) === 0, {
             ...SLOWLY,
@@ -69,8 +103,10 @@ describe("a cluster whose backup location is unavailable", () => {
           });
           await expectSound(cluster);
           expect((await cluster.backup.latest()).snapshots).to.have.length(1);
-          for (const at of [0, 2, 3, 7, 9])
-            expect(await restoredValue(cluster, marks[at] ?? 0, "minute")).to.equal(String(at + 1));
+          for (const minute of [1, 3, 4, 8, 10]) {
+            const revision = revisionOfMinute.get(minute) ?? 0;
+            expect(await restoredValue(cluster, revision, "minute")).to.equal(String(minute));
+          }
         }),
     );
 
@@ -78,57 +114,40 @@ describe("a cluster whose backup location is unavailable", () => {
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { bucket } = cluster.backup;
       await backedUp(cluster);
-      const end = bucket.impair({ kind: "hangs", hits: ({ names }) => names.join().includes("/parts/") });
+      const endOutage = bucket.impair({ kind: "hangs", hits: ({ names }) => names.join().includes("/parts/") });
       bucket.objects.clear();
       await writeFor(cluster, await cluster.connect(), 10_000);
       expect(bucket.names("/log/")).not.to.deep.equal([]);
       expect((await cluster.leader()).backup?.lagMs).to.be.above(7_000);
-      end();
+      endOutage();
       await backedUp(cluster);
     }));
 
-  for (const limit of ["--log-keep-snapshot-bytes", "the disk's spare room"])
-    itLong(`compacts unshipped entries beyond ${limit}, and resumes the backup after a gap (B4)`, () => {
-      const isDisk = !limit.startsWith("--");
-      const settings = isDisk
-        ? { spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 }
-        : { logKeepSnapshotBytes: 0 };
-      return simulate({ settings: { ...SHORT_PERIODS, ...SHORT_LOG, ...settings } }, async (cluster) => {
-        const client = await cluster.connect();
-        await backedUp(cluster);
-        const end = cluster.backup.bucket.impair({ kind: "fails" });
-        for (const { disk } of isDisk ? cluster.machines.values() : []) {
-          // The disk is left with more than the reserve for writes, but with less than twice that.
-          const ballast = new File();
-          ballast.truncate(8 * MIB);
-          disk.link(ballast, "/ballast");
-          disk.capacityBytes = disk.root.size + 1.5 * MIB;
-        }
-        await writeFor(cluster, client, 6_000, 30);
-        await client.put("last", "value");
-        end();
-        await backedUp(cluster);
-        expect((await cluster.backup.verify()).problems.map(({ code }) => code)).to.deep.equal([
-          "BACKUP_GAP",
-        ]);
-        expect(await restoredValue(cluster, null, "last")).to.equal("value");
-      });
-    });
+  itLong("compacts unshipped entries beyond --log-keep-snapshot-bytes, and resumes the backup after a gap (B4)", () => {
+    const settings = { ...SHORT_PERIODS, ...SHORT_LOG, logKeepSnapshotBytes: 0 };
+    return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster));
+  });
 
-  // The name "" is the location's root, which an empty node lists to look for a backup.
+  itLong("compacts unshipped entries beyond the disk's spare room, and resumes the backup after a gap (B4)", () => {
+    const settings = { ...SHORT_PERIODS, ...SHORT_LOG, spaceReserveBytes: "1MiB", spaceCheckMs: 1_000 };
+    return simulate({ settings }, (cluster) => expectGapAfterOutage(cluster, () => nearlyFillDisks(cluster)));
+  });
+
   it("replaces a wiped member while its listing hangs, and resumes the backup under it (B5, B10)", () =>
     simulate({ settings: { ...SHORT_PERIODS, auto: true, replaceAfterMs: 1_000 } }, async (cluster) => {
       const { bucket } = cluster.backup;
       const client = await cluster.connect();
       await backedUp(cluster);
-      const ends = [bucket.impair({ kind: "hangs", hits: ({ names }) => names[0] === "" })];
+      // The name "" is the location's root, which an empty node lists to look for a backup.
+      const endRootOutage = bucket.impair({ kind: "hangs", hits: ({ names }) => names[0] === "" });
       restartEmpty(cluster, "n1");
       await until("n1 votes", async () => (await cluster.page("n1", "/voting")).status === 200, SLOWLY);
       await client.members.transferLeadership({ to: "n1" });
-      ends.push(bucket.impair({ kind: "hangs", hits: ({ names }) => names.join().includes("/parts/") }));
+      const endPartsOutage = bucket.impair({ kind: "hangs", hits: ({ names }) => names.join().includes("/parts/") });
       bucket.objects.clear();
       await writeFor(cluster, client, 5_000);
-      for (const end of ends) end();
+      endRootOutage();
+      endPartsOutage();
       await backedUp(cluster);
       await leaderReports(cluster, "BACKUP_MISSING");
     }));
@@ -136,9 +155,9 @@ describe("a cluster whose backup location is unavailable", () => {
   it("changes no object when it takes a snapshot of the same index again (B1)", () =>
     simulate({ settings: SHORT_PERIODS }, async (cluster) => {
       const { bucket } = cluster.backup;
-      const end = bucket.impair({ kind: "fails", hits: ({ names }) => names.join().includes("/snapshots/") });
+      const endOutage = bucket.impair({ kind: "fails", hits: ({ names }) => names.join().includes("/snapshots/") });
       await until("there is a third attempt", () => linesLike(cluster, /the backup gets a snapshot/) >= 3);
-      end();
+      endOutage();
       await backedUp(cluster);
       await expectSound(cluster);
     }));

@@ -1,12 +1,7 @@
 // The cluster keeps a replicated record of its backup: the location, the encryption key, the retention, and the period
 // that it promises to restore. Members report each deviation as a "finding", until it is repaired or an operator
-// accepts it. `finds` waits until a member has exactly the given findings.
-//
-// The key file /other.key has a new key, and /both.key has that key followed by the usual one.
-//
-// The finding "key" is about a member's key file, and "strayKey" means that a leader has encrypted with another key
-// than the recorded one. In the bucket, snapshots/ has the manifests and parts/ their data. A member that `partsOf`
-// limits to log format 8 stands for a release without the record, and `partsOf.clear()` upgrades it at its restart.
+// accepts it. The finding "key" is about a member's key file, and "strayKey" means that a leader has encrypted with
+// another key than the recorded one. In the bucket, snapshots/ has the manifests and parts/ their data.
 import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -26,9 +21,29 @@ import {
 const ALONE = { nodes: 1, settings: SHORT_PERIODS };
 const SHORT_RETENTION = { nodes: 1, settings: { ...SHORT_PERIODS, backupKeepMs: 10_000 } };
 
+/** The key files that every simulated machine has beside the usual one. The first key in a file encrypts. */
+const NEW_KEY_ONLY = "/other.key";
+const NEW_AND_OLD_KEY = "/both.key";
+/** A member that is limited to log format 8 stands for a release without the record. */
+const OLD_RELEASE = { logFormat: 8 };
+/** The objects that tests damage: a snapshot's first part, and the fifth log object. */
+const DAMAGED_OBJECTS = [
+  { kind: "parts", at: 0 },
+  { kind: "log", at: 4 },
+];
+
+function upgradeAtNextStart(cluster: SimulatedCluster): void {
+  cluster.partsOf.clear();
+}
+
+/** Waits until a member has exactly these findings. */
+function untilFindings(cluster: SimulatedCluster, name: string, findings: string[]) {
+  return finds(cluster, name, ...findings);
+}
+
 /** Writes the key "first" and then other keys for `ms`, and waits for the backup. Returns the revision of "first". */
 async function fillBackup(cluster: SimulatedCluster, ms = 1_000): Promise<number> {
-  await finds(cluster, "n1");
+  await untilFindings(cluster, "n1", []);
   const client = await cluster.connect();
   const { revision } = await client.put("first", "value");
   await writeFor(cluster, client, ms, 50);
@@ -71,7 +86,7 @@ describe("the cluster's record of its backup (B12)", () => {
     simulate(ALONE, async (cluster) => {
       await fillBackup(cluster);
       await restart(cluster, ["n1"], NO_BACKUP);
-      await finds(cluster, "n1", "stopped");
+      await untilFindings(cluster, "n1", ["stopped"]);
       expect(await cluster.metric("n1", "raftkv_backup_findings")).to.equal(1);
       await accept(cluster);
       await restart(cluster, ["n1"], {});
@@ -81,12 +96,12 @@ describe("the cluster's record of its backup (B12)", () => {
   it("reports a changed location and key until accepted, and an old key that is dropped too early", () =>
     simulate(ALONE, async (cluster) => {
       await fillBackup(cluster);
-      await restart(cluster, ["n1"], { backupTo: "/moved", backupKeyFile: "/both.key" });
-      await finds(cluster, "n1", "location", "key", "strayKey");
+      await restart(cluster, ["n1"], { backupTo: "/moved", backupKeyFile: NEW_AND_OLD_KEY });
+      await untilFindings(cluster, "n1", ["location", "key", "strayKey"]);
       await accept(cluster);
-      await finds(cluster, "n1");
-      await restart(cluster, ["n1"], { backupKeyFile: "/other.key" });
-      await finds(cluster, "n1", "key");
+      await untilFindings(cluster, "n1", []);
+      await restart(cluster, ["n1"], { backupKeyFile: NEW_KEY_ONLY });
+      await untilFindings(cluster, "n1", ["key"]);
     }));
 
   it("keeps its verification after a needless acceptance, and is soon verified after a real one", () =>
@@ -96,7 +111,7 @@ describe("the cluster's record of its backup (B12)", () => {
       await accept(cluster);
       expect(await verified()).to.equal(first);
       cluster.backup.bucket.objects.clear();
-      await finds(cluster, "n1", "loss");
+      await untilFindings(cluster, "n1", ["loss"]);
       await accept(cluster);
       await pause(5_000);
       expect(await verified()).to.be.above(first);
@@ -105,11 +120,11 @@ describe("the cluster's record of its backup (B12)", () => {
   it("reports a key that a leader used only briefly, and becomes restorable without that key", () =>
     simulate(ALONE, async (cluster) => {
       await fillBackup(cluster);
-      await restart(cluster, ["n1"], { backupKeyFile: "/both.key" });
+      await restart(cluster, ["n1"], { backupKeyFile: NEW_AND_OLD_KEY });
       await (await cluster.connect()).put("later", "value");
       await backedUp(cluster);
       await restart(cluster, ["n1"], SHORT_PERIODS);
-      await finds(cluster, "n1", "strayKey");
+      await untilFindings(cluster, "n1", ["strayKey"]);
       await until("the kept key restores", () => restoredValue(cluster, null, "later"), SLOWLY);
     }));
 
@@ -121,37 +136,39 @@ describe("the cluster's record of its backup (B12)", () => {
       const unmounted = new Map(objects);
       objects.clear();
       await cluster.start();
-      await finds(cluster, "n1", "loss");
+      await untilFindings(cluster, "n1", ["loss"]);
       await backedUp(cluster);
       await cluster.stop("n1");
       objects.clear();
       for (const [name, bytes] of unmounted) objects.set(name, bytes);
       await cluster.start();
-      await finds(cluster, "n1");
+      await untilFindings(cluster, "n1", []);
       expect(await restoredValue(cluster, first, "first")).to.equal("value");
     }));
 
-  for (const isHeld of [true, false])
-    it(`includes an older backup's period only with its key, which is ${isHeld ? "held" : "gone"}`, () =>
-      simulate({ ...SHORT_RETENTION, partsOf: { n1: { logFormat: 8 } } }, async (cluster) => {
+  for (const { oldKey, backupKeyFile, firstPromised, findingsWithoutOldKey } of [
+    { oldKey: "held", backupKeyFile: NEW_AND_OLD_KEY, firstPromised: 0, findingsWithoutOldKey: ["key"] },
+    { oldKey: "gone", backupKeyFile: NEW_KEY_ONLY, firstPromised: 1, findingsWithoutOldKey: [] },
+  ])
+    it(`includes an older backup's period only with its key, which is ${oldKey}`, () =>
+      simulate({ ...SHORT_RETENTION, partsOf: { n1: OLD_RELEASE } }, async (cluster) => {
+        // The old release writes snapshot 0 with the old key, and snapshot 1 with the new one.
         await writeSnapshots(cluster, 1);
         expect((await cluster.post("n1", "/v1/admin/accept-backup")).status).not.to.equal(200);
-        await restart(cluster, ["n1"], { backupKeyFile: "/both.key" });
+        await restart(cluster, ["n1"], { backupKeyFile: NEW_AND_OLD_KEY });
         await writeSnapshots(cluster, 2);
-        cluster.partsOf.clear();
-        await restart(cluster, ["n1"], {
-          backupKeepMs: "1d",
-          backupKeyFile: isHeld ? "/both.key" : "/other.key",
-        });
-        await finds(cluster, "n1");
+
+        upgradeAtNextStart(cluster);
+        await restart(cluster, ["n1"], { backupKeepMs: "1d", backupKeyFile });
+        await untilFindings(cluster, "n1", []);
         const { snapshots } = await cluster.backup.latest();
-        expect((await cluster.leader()).backupPromise?.fromMs).to.equal(snapshots[isHeld ? 0 : 1]?.timeMs);
-        await restart(cluster, ["n1"], { backupKeyFile: "/other.key" });
-        await finds(cluster, "n1", ...(isHeld ? ["key"] : []));
+        expect((await cluster.leader()).backupPromise?.fromMs).to.equal(snapshots[firstPromised]?.timeMs);
+        await restart(cluster, ["n1"], { backupKeyFile: NEW_KEY_ONLY });
+        await untilFindings(cluster, "n1", findingsWithoutOldKey);
       }));
 
   it("is not proposed while a member is older (F10)", () =>
-    simulate({ settings: VERIFYING, partsOf: { n3: { logFormat: 8 } } }, async (cluster) => {
+    simulate({ settings: VERIFYING, partsOf: { n3: OLD_RELEASE } }, async (cluster) => {
       await writeFor(cluster, await cluster.connect(), 3_000);
       await backedUp(cluster);
       expect((await cluster.statuses()).map(({ backupPromise }) => backupPromise)).to.deep.equal([
@@ -159,30 +176,24 @@ describe("the cluster's record of its backup (B12)", () => {
         null,
         null,
       ]);
-      cluster.partsOf.clear();
+      upgradeAtNextStart(cluster);
       await restart(cluster, ["n3"], {});
-      await finds(cluster, "n3");
+      await untilFindings(cluster, "n3", []);
     }));
 });
 
 describe("audits and verifications of a backup (B13)", () => {
-  for (const [kind, at] of [
-    ["parts", 0],
-    ["log", 4],
-  ] as const)
+  for (const { kind, at } of DAMAGED_OBJECTS)
     it(`notice a truncated object in ${kind}/ by its size, and cause a new snapshot`, () =>
       simulate({ nodes: 1, settings: { ...SHORT_PERIODS, ...SHORT_LOG } }, async (cluster) => {
         const { bucket } = cluster.backup;
         await fillBackup(cluster, 5_000);
         bucket.objects.set(bucket.names(`/${kind}/`)[at] ?? "", Buffer.alloc(3));
-        await finds(cluster, "n1", "loss");
+        await untilFindings(cluster, "n1", ["loss"]);
         await until("the last moment restores", () => restoredValue(cluster, null, "first"), SLOWLY);
       }));
 
-  for (const [kind, at] of [
-    ["parts", 0],
-    ["log", 4],
-  ] as const)
+  for (const { kind, at } of DAMAGED_OBJECTS)
     it(`have a follower find a flipped bit in ${kind}/, and verify the new snapshot`, () =>
       simulate({ settings: VERIFYING }, async (cluster, { name }) => {
         const { bucket } = cluster.backup;
@@ -198,8 +209,9 @@ describe("audits and verifications of a backup (B13)", () => {
           async () => ((await cluster.leader()).backupPromise?.verifiedMs ?? 0) > timeMs,
           SLOWLY,
         );
-        await finds(cluster, name, ...(kind === "parts" ? ["loss"] : []));
+        await untilFindings(cluster, name, kind === "parts" ? ["loss"] : []);
         expect(await restoredValue(cluster, null, "first")).to.equal("value");
+        // The leader, `name`, has left the reading to a follower.
         const reads = bucket.requests.filter(
           (one) => one.kind === "get" && one.names.join().includes("/parts/"),
         );
@@ -212,7 +224,9 @@ describe("audits and verifications of a backup (B13)", () => {
       await writeSnapshots(cluster, 2);
       for (const name of bucket.names("/log/").slice(4, 7)) flipBit(cluster, name);
       await restart(cluster, ["n1"], { ...VERIFYING, backupKeepMs: "1d" });
-      await finds(cluster, "n1", "loss");
+      await untilFindings(cluster, "n1", ["loss"]);
+
+      // The location looks like an unmounted volume for a while: it is empty, and cannot be written.
       const end = bucket.impair({ kind: "fails", hits: ({ kind }) => kind === "put" });
       const unmounted = new Map(bucket.objects);
       bucket.objects.clear();
@@ -220,7 +234,7 @@ describe("audits and verifications of a backup (B13)", () => {
       for (const [name, bytes] of unmounted) bucket.objects.set(name, bytes);
       end();
       await pause(15_000);
-      await finds(cluster, "n1", "loss");
+      await untilFindings(cluster, "n1", ["loss"]);
     }));
 
   it("keep reporting more damaged objects than the record can list, until they are repaired", () =>
@@ -231,9 +245,10 @@ describe("audits and verifications of a backup (B13)", () => {
       for (const name of names) flipBit(cluster, name);
       await restart(cluster, ["n1"], VERIFYING);
       await pause(20_000);
-      await finds(cluster, "n1", "loss");
+      await untilFindings(cluster, "n1", ["loss"]);
+      // Flipping the same bits again repairs the objects.
       for (const name of names) flipBit(cluster, name);
-      await finds(cluster, "n1");
+      await untilFindings(cluster, "n1", []);
     }));
 
   it("back off from new snapshots if the location truncates every one", () =>
@@ -253,7 +268,7 @@ describe("audits and verifications of a backup (B13)", () => {
       await writeSnapshots(cluster, 2);
       const parts = bucket.names("/parts/");
       for (const name of parts) bucket.objects.set(name, Buffer.alloc(3));
-      await finds(cluster, "n1", "loss");
+      await untilFindings(cluster, "n1", ["loss"]);
       await accept(cluster);
       await writeFor(cluster, await cluster.connect(), 30_000);
       expect(linesLike(cluster, /pruning the backup's snapshots/)).to.equal(0);
@@ -273,9 +288,9 @@ describe("audits and verifications of a backup (B13)", () => {
         await pause(1_100);
         expect((await cluster.leader()).backup?.failure?.code).to.equal("BACKUP_DENIED");
       }
-      await finds(cluster, "n1", "unverified");
+      await untilFindings(cluster, "n1", ["unverified"]);
       end();
-      await finds(cluster, "n1");
+      await untilFindings(cluster, "n1", []);
       await leaderReports(cluster, null);
     }));
 });
@@ -289,12 +304,12 @@ describe("the retention (B14)", () => {
       // The retention of a member that is down counts too.
       await cluster.stop("n3");
       await writeFor(cluster, await cluster.connect(), 5_000);
-      await finds(cluster, "n1", "retention");
+      await untilFindings(cluster, "n1", ["retention"]);
       expect(await restoredValue(cluster, first, "first")).to.equal("value");
       cluster.configure("n3", { backupKeepMs: 1_000 });
       await cluster.start();
       await writeFor(cluster, await cluster.connect(), 6_000);
-      await finds(cluster, "n1");
+      await untilFindings(cluster, "n1", []);
       expect((await cluster.backup.latest()).snapshots[0]?.revision).to.be.above(first);
     }),
   );
@@ -304,11 +319,11 @@ describe("the retention (B14)", () => {
       await fillBackup(cluster);
       await restart(cluster, ["n1"], { backupKeepMs: undefined });
       await pause(2_000);
-      await finds(cluster, "n1", "retention");
+      await untilFindings(cluster, "n1", ["retention"]);
       await loseDisks(cluster);
-      await finds(cluster, "n1", "retention");
+      await untilFindings(cluster, "n1", ["retention"]);
       await restart(cluster, ["n1"], { backupKeepMs: "7d" });
-      await finds(cluster, "n1");
+      await untilFindings(cluster, "n1", []);
     }));
 
   it("costs no listing of old objects while there is nothing to prune (B16)", () =>
@@ -334,9 +349,9 @@ describe("a restored cluster (B15)", () => {
     simulate(ALONE, async (cluster) => {
       await fillBackup(cluster);
       await startCopy(cluster, "copy");
-      await finds(cluster, "n1", "shared");
+      await untilFindings(cluster, "n1", ["shared"]);
       await (await cluster.connect({ endpoints: [cluster.endpoint("n1")] })).put("still", "here");
-      await finds(cluster, "copy", "shared");
+      await untilFindings(cluster, "copy", ["shared"]);
     }));
 
   it("rarely lists its predecessor's folder once that has stopped changing (B16)", () =>
@@ -379,11 +394,11 @@ describe("a restored cluster (B15)", () => {
         hits: ({ kind }) => kind === "get" && (reads += 1) % 5 === 0,
       });
       await loseDisks(cluster);
-      await finds(cluster, "n2");
+      await untilFindings(cluster, "n2", []);
       const members = await (await cluster.connect()).members.list();
-      expect(members.map(({ role, willVote }) => [role, willVote])).to.deep.equal([
-        ["voter", false],
-        ["learner", false],
+      expect(members.map(({ role, willVote }) => ({ role, willVote }))).to.deep.equal([
+        { role: "voter", willVote: false },
+        { role: "learner", willVote: false },
       ]);
     }));
 });

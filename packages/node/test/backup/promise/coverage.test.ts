@@ -3,26 +3,39 @@
 import { expect } from "chai";
 import { Coverage } from "../../../dist/backup/promise/coverage.js";
 
+/** The indexes in one log object, including both ends. */
+interface Range {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** Among these, ranges overlap, touch, contain each other and leave gaps. None covers index 7. */
+const RANGES: Range[] = [
+  { first: 1, last: 2 },
+  { first: 2, last: 4 },
+  { first: 2, last: 3 },
+  { first: 3, last: 4 },
+  { first: 4, last: 4 },
+  { first: 4, last: 6 },
+  { first: 5, last: 6 },
+];
+
+/** Steps back from `index` to the nearest index that no range covers, which is 0 at the latest. */
+function lastUncovered(ranges: Range[], index: number): number {
+  const isCovered = ranges.some(({ first, last }) => first <= index && index <= last);
+  return isCovered ? lastUncovered(ranges, index - 1) : index;
+}
+
+function expectSameAsSearch(ranges: Range[]): void {
+  const coverage = new Coverage();
+  for (const { first, last } of ranges) coverage.add(first, last);
+  for (let index = 1; index <= 7; index += 1)
+    expect(coverage.startFor(index), JSON.stringify(ranges)).to.equal(lastUncovered(ranges, index));
+}
+
 describe("Coverage", () => {
-  it("agrees with a set of indexes, for any three objects in any order", () => {
-    const objects = [
-      [1, 2],
-      [2, 4],
-      [2, 3],
-      [3, 4],
-      [4, 4],
-      [4, 6],
-      [5, 6],
-    ] as const;
-    for (const one of objects)
-      for (const two of objects)
-        for (const three of objects) {
-          const [coverage, added] = [new Coverage(), [one, two, three]];
-          for (const [first, last] of added) coverage.add(first, last);
-          for (let index = 1, lastMissing = 0; index <= 7; index += 1) {
-            if (!added.some(([first, last]) => first <= index && index <= last)) lastMissing = index;
-            expect(coverage.startFor(index), added.join(" ")).to.equal(lastMissing);
-          }
-        }
+  it("agrees with a search index by index, for any three objects in any order", () => {
+    for (const one of RANGES)
+      for (const two of RANGES) for (const three of RANGES) expectSameAsSearch([one, two, three]);
   });
 });

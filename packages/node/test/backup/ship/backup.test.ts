@@ -8,7 +8,9 @@ import { BackupError } from "../../../dist/backup/errors.js";
 import { VERSION } from "../../../dist/base/version.js";
 import { encodedEntries, logInMemory } from "../../support/log-in-memory.js";
 
-const [EVERY_MS, SLOW_MS, RARE_MS] = [100, 1_000, 10_000];
+const EVERY_MS = 100;
+const SLOW_MS = 1_000;
+const RARE_MS = 10_000;
 const SNAPSHOT = { name: "snapshots/5", index: 5, revision: 5, timeMs: 0, bytes: 1 };
 
 describe("Backup", () => {
@@ -57,17 +59,21 @@ describe("Backup", () => {
       // While this is pending, the member neither takes snapshots nor prunes.
       founded: new Promise(() => {}),
     } as never);
+    /** Sets the clock to each of these times in turn, and ticks there. */
     const tickAt = async (...times: number[]) => {
       for (const ms of times) {
-        backup.tick((clock.nowMs = ms));
+        clock.nowMs = ms;
+        backup.tick(ms);
         await nextTurn();
       }
     };
-    const apply = () => {
-      store.revision = store.applied.index = group.appliedIndex += 1;
+    const applyEntry = ({ changesKeys = true } = {}) => {
+      group.appliedIndex += 1;
+      store.applied.index += 1;
+      if (changesKeys) store.revision += 1;
     };
     await tickAt(0, 0);
-    return { apply, backup, folder, group, log, remote, store, tickAt };
+    return { applyEntry, backup, folder, group, log, remote, tickAt };
   }
 
   it("lists rarely on a follower whose changes are all in the backup", async () => {
@@ -77,8 +83,8 @@ describe("Backup", () => {
   });
 
   it("lists sooner on a lagging follower, which reports the lag as of its last listing", async () => {
-    const { apply, backup, remote, tickAt } = await member("follower");
-    apply();
+    const { applyEntry, backup, remote, tickAt } = await member("follower");
+    applyEntry();
     await tickAt(10, SLOW_MS - 1, SLOW_MS, SLOW_MS + 50);
     expect(remote.listedAt).to.deep.equal([0, SLOW_MS]);
     expect(backup.status).to.include({ lagMs: SLOW_MS - 10, revision: 5, failure: null });
@@ -86,6 +92,7 @@ describe("Backup", () => {
 
   it("keeps the last shipped entry, and lists often while compaction waits for it (B4)", async () => {
     const { backup, remote, tickAt } = await member("follower");
+    // The backup ends at index 5. A request to compact that entry waits, and one up to index 4 does not.
     expect(backup.compactable(5)).to.equal(4);
     await tickAt(EVERY_MS - 1, EVERY_MS, 2 * EVERY_MS);
     expect(backup.compactable(4)).to.equal(4);
@@ -94,19 +101,20 @@ describe("Backup", () => {
   });
 
   it("reports a failed listing with a growing lag, and retries it", async () => {
-    const { apply, backup, remote, tickAt } = await member("follower");
+    const { applyEntry, backup, remote, tickAt } = await member("follower");
     remote.isDown = true;
     await tickAt(RARE_MS, RARE_MS + SLOW_MS);
     expect(remote.listedAt).to.have.length(3);
-    apply();
+    applyEntry();
     await tickAt(clock.nowMs, clock.nowMs + 7);
-    expect([backup.status.failure?.code, backup.status.lagMs]).to.deep.equal(["BACKUP_UNAVAILABLE", 7]);
+    expect(backup.status.failure?.code).to.equal("BACKUP_UNAVAILABLE");
+    expect(backup.status.lagMs).to.equal(7);
   });
 
   it("lets a follower's lag grow once its listing is stuck", async () => {
-    const { apply, backup, folder, tickAt } = await member("follower");
+    const { applyEntry, backup, folder, tickAt } = await member("follower");
     folder.list = () => new Promise(() => {});
-    apply();
+    applyEntry();
     await tickAt(SLOW_MS, 2 * SLOW_MS);
     expect(backup.status.lagMs).to.equal(0);
     clock.nowMs += 1;
@@ -123,27 +131,28 @@ describe("Backup", () => {
   });
 
   it("ships a leader's changes once per period, or at once if they fill an object", async () => {
-    const { apply, backup, log, remote, tickAt } = await member("leader");
-    apply();
+    const { applyEntry, backup, log, remote, tickAt } = await member("leader");
+    applyEntry();
     await tickAt(1, 2);
-    apply();
+
+    // The first change was shipped at 1 ms, so the second waits until `EVERY_MS + 1`.
+    applyEntry();
     await tickAt(10, EVERY_MS);
     expect(backup.status).to.include({ lagMs: EVERY_MS - 10, revision: 6 });
     await tickAt(EVERY_MS + 1);
-    apply();
-    // The log now reports that its newest bytes start after the first unshipped entry, so an object would be full.
+
+    applyEntry();
+    // The log reports that its newest bytes start after the first unshipped entry, so an object would be full.
     log.tailStart = () => 9;
     await tickAt(EVERY_MS + 2);
     expect(remote.writtenAt).to.deep.equal([1, EVERY_MS + 1, EVERY_MS + 2]);
   });
 
   it("does not hurry to ship an entry that holds no user's change", async () => {
-    const { apply, remote, store, tickAt } = await member("leader");
-    apply();
+    const { applyEntry, remote, tickAt } = await member("leader");
+    applyEntry();
     await tickAt(1, 2);
-    apply();
-    // The second entry thus advances the index but not the revision.
-    store.revision -= 1;
+    applyEntry({ changesKeys: false });
     await tickAt(SLOW_MS - 1);
     expect(remote.writtenAt).to.deep.equal([1]);
   });
@@ -153,39 +162,39 @@ describe("Backup", () => {
     await tickAt(SLOW_MS - 1, SLOW_MS);
     group.isCaughtUpLeader = false;
     await tickAt(RARE_MS);
-    expect([remote.listedAt, remote.writtenAt]).to.deep.equal([[0, SLOW_MS], []]);
+    expect(remote.listedAt).to.deep.equal([0, SLOW_MS]);
+    expect(remote.writtenAt).to.deep.equal([]);
   });
+
   for (const [event, change] of [
     ["it is deposed", { leads: false }],
     ["its term ends", { term: 2, isCaughtUpLeader: false }],
   ] as const)
     it(`ships exactly once more after ${event}`, async () => {
-      const { apply, group, remote, tickAt } = await member("leader");
+      const { applyEntry, group, remote, tickAt } = await member("leader");
       Object.assign(group, change);
-      apply();
+      applyEntry();
       await tickAt(1);
-      apply();
+      applyEntry();
       await tickAt(500);
       expect(remote.writtenAt).to.deep.equal([1]);
     });
 
   it("ships nothing during or after an unclean stop", async () => {
-    const { apply, backup, remote, tickAt } = await member("leader");
-    apply();
+    const { applyEntry, backup, remote, tickAt } = await member("leader");
+    applyEntry();
     await backup.stop({ isClean: false });
     await tickAt(500);
     expect(remote.writtenAt).to.deep.equal([]);
   });
 
   it("neither continues nor relies on a backup of another history (B3, B6)", async () => {
-    const { apply, backup, remote, tickAt } = await member("leader");
+    const { applyEntry, backup, remote, tickAt } = await member("leader");
     remote.snapshots = [{ ...SNAPSHOT, name: "snapshots/50", index: 50 }];
-    apply();
+    applyEntry();
     await tickAt(SLOW_MS);
-    expect([backup.status.failure?.code, backup.status.revision, remote.writtenAt]).to.deep.equal([
-      "BACKUP_DIVERGED",
-      null,
-      [],
-    ]);
+    expect(backup.status.failure?.code).to.equal("BACKUP_DIVERGED");
+    expect(backup.status.revision).to.equal(null);
+    expect(remote.writtenAt).to.deep.equal([]);
   });
 });

@@ -11,21 +11,32 @@ describe("the log objects of a backup", () => {
   // The log has two segments, and entry 1 is compacted.
   const log = logInMemory([encodedEntries(1, 4), encodedEntries(5, 8)], { base: 1 });
 
+  /** Every range of the entries 2 to 8, including both ends. */
+  const ranges: { first: number; last: number }[] = [];
+  for (let first = 2; first <= 8; first += 1)
+    for (let last = first; last <= 8; last += 1) ranges.push({ first, last });
+
   it("hold exactly the entries asked for, across reads and segments", async () => {
-    for (let first = 2; first <= 8; first += 1)
-      for (let last = first; last <= 8; last += 1) {
-        const [read, wanted] = [await readEntries(log, first, last), encodedEntries(first, last)];
-        expect(read).to.include({ last, bytes: wanted.length });
-        expect(Buffer.concat(read?.pieces ?? [])).to.deep.equal(wanted);
-      }
+    for (const { first, last } of ranges) {
+      const wanted = encodedEntries(first, last);
+      const read = await readEntries(log, first, last);
+      expect(read).to.include({ last, bytes: wanted.length });
+      expect(Buffer.concat(read?.pieces ?? [])).to.deep.equal(wanted);
+    }
   });
 
-  it("end when they are full, but not before their second entry (B2)", async () => {
-    for (const bytes of [OBJECT_BYTES / 2, OBJECT_BYTES]) {
-      const large = encodedEntries(1, OBJECT_BYTES / bytes, Buffer.alloc(bytes - frameSize(0)));
-      const full = logInMemory([large, encodedEntries(OBJECT_BYTES / bytes + 1, 4)], { entriesPerRead: 1 });
-      expect((await readEntries(full, 1, 4))?.last).to.equal(2);
-    }
+  const bodyOfEntryWith = (bytes: number): Buffer => Buffer.alloc(bytes - frameSize(0));
+
+  it("end when they are full", async () => {
+    const twoHalves = encodedEntries(1, 2, bodyOfEntryWith(OBJECT_BYTES / 2));
+    const large = logInMemory([twoHalves, encodedEntries(3, 4)], { entriesPerRead: 1 });
+    expect((await readEntries(large, 1, 4))?.last).to.equal(2);
+  });
+
+  it("do not end before their second entry, even if the first fills them (B2)", async () => {
+    const oneWhole = encodedEntries(1, 1, bodyOfEntryWith(OBJECT_BYTES));
+    const large = logInMemory([oneWhole, encodedEntries(2, 4)], { entriesPerRead: 1 });
+    expect((await readEntries(large, 1, 4))?.last).to.equal(2);
   });
 
   it("are null for compacted entries, while other errors are passed on", async () => {
@@ -39,18 +50,17 @@ describe("the log objects of a backup", () => {
       encodedEntries(5, 5, Buffer.from("other")),
       encodedEntries(6, 7),
     ]);
-    for (let first = 2; first <= 8; first += 1)
-      for (let last = first; last <= 8; last += 1)
-        expect(await firstDifference(log, object, { first, last })).to.equal(
-          first <= 5 && last >= 5 ? 5 : null,
-        );
+    for (const range of ranges) {
+      const includesOther = range.first <= 5 && 5 <= range.last;
+      expect(await firstDifference(log, object, range)).to.equal(includesOther ? 5 : null);
+    }
   });
 
   it("count as filled once an unshipped entry lies before the log's tail", () => {
-    // The tail that nearly fills an object starts at index 10. `shipped` is the last index in the backup.
-    expect([8, 9].map((shipped) => fillsObject({ tailStart: () => 10 } as never, shipped))).to.deep.equal([
-      true,
-      false,
-    ]);
+    // The entries from index 10 on nearly fill an object, so it is full if entry 9 is unshipped too.
+    const isFilled = ({ lastShipped }: { lastShipped: number }): boolean =>
+      fillsObject({ tailStart: () => 10 } as never, lastShipped);
+    expect(isFilled({ lastShipped: 8 })).to.equal(true);
+    expect(isFilled({ lastShipped: 9 })).to.equal(false);
   });
 });

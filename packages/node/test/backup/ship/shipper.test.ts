@@ -1,5 +1,5 @@
 // `Shipper` copies a leader's log to the backup, and `shipped` is the index after which it continues. A new leader
-// first "adopts" the existing backup, given its last restorable index, its highest index and its last log object.
+// first "adopts" the existing backup.
 import { codeOf, stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { BackupError } from "../../../dist/backup/errors.js";
@@ -10,8 +10,20 @@ import { encodedEntries, logInMemory } from "../../support/log-in-memory.js";
 const DAY_MS = 24 * 3_600_000;
 const LAST_LOG = { name: "log/last", first: 5, index: 7 };
 
-/** Returns the shipper of a leader that has applied 10 entries, and compacted those up to `base`. */
-function leader(base = 3) {
+/** What a leader finds in the backup. An index of 0 means that there is none. */
+interface Found {
+  /** The last restorable index. */
+  readonly end: number;
+  /** The highest index in any object, which lies beyond `end` if there is a gap. */
+  readonly highestIndex?: number;
+  readonly lastLog?: typeof LAST_LOG;
+}
+
+/**
+ * Returns the shipper of a leader in term 2 that has committed 11 entries, applied 10, and compacted those up to
+ * `base`. Every object that it reads from the backup has the entries 5 to 7.
+ */
+function leader({ base = 3 } = {}) {
   const group = {
     term: 2,
     leads: true,
@@ -32,8 +44,8 @@ function leader(base = 3) {
     folder as never,
     { group, log, store: {}, data: { replica: { machine } } } as never,
   );
-  const adopt = (index: number, highestIndex = index, lastLog: object | null = null) =>
-    shipper.adopt({ end: index === 0 ? null : { index }, highestIndex, lastLog } as never);
+  const adopt = ({ end, highestIndex = end, lastLog }: Found) =>
+    shipper.adopt({ end: end === 0 ? null : { index: end }, highestIndex, lastLog: lastLog ?? null } as never);
   return { adopt, folder, group, machine, shipper, written };
 }
 
@@ -47,35 +59,37 @@ describe("Shipper", () => {
     expect(shipper.nowMs()).to.equal(5_000);
     group.leads = false;
     clock.nowMs += 30;
-    expect(shipper.nowMs()).to.equal(5_030);
+    expect(shipper.nowMs()).to.equal(5_000 + 30);
     machine.logTimeMs = 6_000;
-    expect(shipper.nowMs()).to.equal(6_100);
+    expect(shipper.nowMs()).to.equal(machine.calendar.originMs + 6_000);
   });
 
   it("begins with the first snapshot's last entry, if the log still has it", () => {
-    for (const [index, shipped] of [
-      [2, 2],
-      [3, 3],
-      [4, 3],
-      [7, 6],
-    ] as const) {
-      const { shipper } = leader();
-      shipper.beginAt(index);
+    for (const { snapshotIndex, shipped } of [
+      { snapshotIndex: 2, shipped: 2 },
+      { snapshotIndex: 3, shipped: 3 },
+      { snapshotIndex: 4, shipped: 3 },
+      { snapshotIndex: 7, shipped: 6 },
+    ]) {
+      const { shipper } = leader({ base: 3 });
+      shipper.beginAt(snapshotIndex);
+      // A later snapshot changes nothing.
       shipper.beginAt(9);
       expect(shipper.shipped).to.equal(shipped);
     }
   });
 
   it("continues at the restorable end, or else at the highest index, if the log reaches back so far", async () => {
-    for (const [base, end, highest, shipped] of [
-      [0, 0, 0, null],
-      [0, 0, 1, 1],
-      [3, 3, 10, 3],
-      [3, 2, 7, 7],
-      [3, 2, 2, null],
-    ] as const) {
-      const { adopt, shipper } = leader(base);
-      expect([await adopt(end, highest), shipper.shipped]).to.deep.equal([true, shipped]);
+    for (const { base, end, highestIndex, shipped } of [
+      { base: 0, end: 0, highestIndex: 0, shipped: null },
+      { base: 0, end: 0, highestIndex: 1, shipped: 1 },
+      { base: 3, end: 3, highestIndex: 10, shipped: 3 },
+      { base: 3, end: 2, highestIndex: 7, shipped: 7 },
+      { base: 3, end: 2, highestIndex: 2, shipped: null },
+    ]) {
+      const { adopt, shipper } = leader({ base });
+      expect(await adopt({ end, highestIndex })).to.equal(true);
+      expect(shipper.shipped).to.equal(shipped);
     }
   });
 
@@ -87,52 +101,53 @@ describe("Shipper", () => {
     ]) {
       const { adopt, group, shipper } = leader();
       Object.assign(group, change);
-      expect([await adopt(7), shipper.shipped]).to.deep.equal([false, null]);
+      expect(await adopt({ end: 7 })).to.equal(false);
+      expect(shipper.shipped).to.equal(null);
     }
   });
 
   it("waits for committed entries, and refuses a backup that reaches beyond them (B3)", async () => {
-    expect(await leader().adopt(11)).to.equal(false);
-    expect(await codeOf(leader().adopt(12))).to.equal("BACKUP_DIVERGED");
+    expect(await leader().adopt({ end: 11 })).to.equal(false);
+    expect(await codeOf(leader().adopt({ end: 12 }))).to.equal("BACKUP_DIVERGED");
   });
 
   it("refuses a backup whose last object differs from the log (B3)", async () => {
-    expect(await leader().adopt(7, 7, LAST_LOG)).to.equal(true);
-    const { adopt, folder } = leader(6);
+    expect(await leader().adopt({ end: 7, lastLog: LAST_LOG })).to.equal(true);
+    const { adopt, folder } = leader({ base: 6 });
     folder.read = async () => encodedEntries(5, 7, Buffer.from("other"));
-    expect(await codeOf(adopt(7, 7, LAST_LOG))).to.equal("BACKUP_DIVERGED");
+    expect(await codeOf(adopt({ end: 7, lastLog: LAST_LOG }))).to.equal("BACKUP_DIVERGED");
   });
 
   it("starts beside another cluster's backup only if it continues another's data", async () => {
     const { adopt, folder, machine } = leader();
     folder.neighbours = async () => ["other"];
-    expect(await codeOf(adopt(0))).to.equal("BACKUP_EXISTS");
-    expect(await adopt(7)).to.equal(true);
+    expect(await codeOf(adopt({ end: 0 }))).to.equal("BACKUP_EXISTS");
+    expect(await adopt({ end: 7 })).to.equal(true);
     // A nonzero `leaseBase` marks a cluster that continues another's data, such as a restored one (F12).
     machine.settings.leaseBase = 1;
-    expect(await adopt(0)).to.equal(true);
+    expect(await adopt({ end: 0 })).to.equal(true);
   });
 
   it("ships a damaged object's entries again if it still has them (B2)", async () => {
-    for (const [base, isDamaged, shipped] of [
-      [5, true, 5],
-      [6, true, 7],
-      [5, false, 7],
-    ] as const) {
-      const { adopt, folder, shipper } = leader(base);
+    for (const { base, isDamaged, shipped } of [
+      { base: 5, isDamaged: true, shipped: 5 },
+      { base: 6, isDamaged: true, shipped: 7 },
+      { base: 5, isDamaged: false, shipped: 7 },
+    ]) {
+      const { adopt, folder, shipper } = leader({ base });
       if (isDamaged) folder.read = () => Promise.reject(new BackupError("BACKUP_DAMAGED", "damaged"));
-      await adopt(7, 7, LAST_LOG);
+      await adopt({ end: 7, lastLog: LAST_LOG });
       expect(shipper.shipped).to.equal(shipped);
     }
   });
 
   it("ships the applied entries, and repeats the last shipped one unless it is compacted (B1, B2)", async () => {
-    for (const [shipped, first] of [
-      [3, 4],
-      [4, 4],
-      [9, 9],
-    ] as const) {
-      const { shipper, written } = leader();
+    for (const { shipped, first } of [
+      { shipped: 3, first: 4 },
+      { shipped: 4, first: 4 },
+      { shipped: 9, first: 9 },
+    ]) {
+      const { shipper, written } = leader({ base: 3 });
       const stored: object[] = [];
       shipper.shipped = shipped;
       await shipper.ship({ applied: { index: 10 }, revision: 8 } as never, (object) => stored.push(object));
@@ -143,46 +158,58 @@ describe("Shipper", () => {
 
   it("needs a new beginning only if compaction took an unshipped entry", async () => {
     // The log is compacted up to 5, which the group's status may not show yet.
-    for (const [shownBase, before, after] of [
-      [5, 4, null],
-      [4, 4, null],
-      [4, 5, 5],
-    ] as const) {
-      const { group, shipper } = leader(5);
+    for (const { shownBase, shippedBefore, shippedAfter } of [
+      { shownBase: 5, shippedBefore: 4, shippedAfter: null },
+      { shownBase: 4, shippedBefore: 4, shippedAfter: null },
+      { shownBase: 4, shippedBefore: 5, shippedAfter: 5 },
+    ]) {
+      const { group, shipper } = leader({ base: 5 });
       group.status.base.index = shownBase;
-      shipper.shipped = before;
+      shipper.shipped = shippedBefore;
       await shipper.ship({ applied: { index: 10 } } as never, () => expect.fail("nothing can be stored"));
-      expect(shipper.shipped).to.equal(after);
+      expect(shipper.shipped).to.equal(shippedAfter);
     }
   });
 
-  it("gives a reason for a new snapshot exactly when one of its conditions is met", () => {
-    const { shipper } = leader();
-    const much = 256 * 1024 * 1024;
-    // Each default is just short of being a reason. The final 3 says that damage makes earlier snapshots unusable.
-    const why = (view: object, snapshot = {}, keepMs = 7 * DAY_MS) =>
-      shipper.whySnapshot(
-        {
-          end: { index: 3 },
-          logBytes: much,
-          snapshot: { index: 3, version: VERSION, bytes: 1, timeMs: 1, ...snapshot },
-          ...view,
-        } as never,
-        keepMs,
-        3,
-      );
-    expect(why({})).to.include("gone");
-    shipper.shipped = 3;
-    expect(why({})).to.equal(null);
-    expect(why({ snapshot: null })).to.include("none");
-    expect(why({ end: null })).to.include("none");
-    expect(why({ end: { index: 2 } })).to.include("gone");
-    expect(why({}, { index: 2 })).to.include("damaged");
-    expect(why({}, { version: "0.0.1" })).to.include("0.0.1");
-    expect(why({ logBytes: much + 1 })).to.include("much");
-    expect(why({ logBytes: much + 1 }, { bytes: much + 1 })).to.equal(null);
-    expect(why({}, { timeMs: 0 })).to.include("old");
-    expect(why({}, {}, 1_000)).to.include("old");
-    expect(why({}, { timeMs: 0, index: 10 })).to.equal(null);
+  describe("whySnapshot", () => {
+    const MUCH_BYTES = 256 * 1024 * 1024;
+
+    /** Returns the reason for a new snapshot. Each default is just short of being one, at the time `DAY_MS`. */
+    function reasonWith({ view = {}, snapshot = {}, keepMs = 7 * DAY_MS, isShipping = true }) {
+      const { shipper } = leader({ base: 3 });
+      shipper.shipped = isShipping ? 3 : null;
+      const lastSnapshot = { index: 3, version: VERSION, bytes: 1, timeMs: 1, ...snapshot };
+      const found = { end: { index: 3 }, logBytes: MUCH_BYTES, snapshot: lastSnapshot, ...view };
+      const firstUndamagedIndex = 3;
+      return shipper.whySnapshot(found as never, keepMs, firstUndamagedIndex);
+    }
+
+    it("gives no reason just short of every condition", () => {
+      expect(reasonWith({})).to.equal(null);
+    });
+
+    it("asks for a snapshot if the backup cannot be restored or continued", () => {
+      expect(reasonWith({ view: { snapshot: null } })).to.include("none");
+      expect(reasonWith({ view: { end: null } })).to.include("none");
+      expect(reasonWith({ isShipping: false })).to.include("gone");
+      expect(reasonWith({ view: { end: { index: 2 } } })).to.include("gone");
+      expect(reasonWith({ snapshot: { index: 2 } })).to.include("damaged");
+    });
+
+    it("asks for a snapshot if another version took the last one", () => {
+      expect(reasonWith({ snapshot: { version: "0.0.1" } })).to.include("0.0.1");
+    });
+
+    it("asks for a snapshot once the log exceeds both 256 MiB and the last snapshot", () => {
+      const view = { logBytes: MUCH_BYTES + 1 };
+      expect(reasonWith({ view })).to.include("much");
+      expect(reasonWith({ view, snapshot: { bytes: MUCH_BYTES + 1 } })).to.equal(null);
+    });
+
+    it("asks for a snapshot after a day or the retention, unless the last one has all applied entries", () => {
+      expect(reasonWith({ snapshot: { timeMs: 0 } })).to.include("old");
+      expect(reasonWith({ keepMs: 1_000 })).to.include("old");
+      expect(reasonWith({ snapshot: { timeMs: 0, index: 10 } })).to.equal(null);
+    });
   });
 });
