@@ -6,6 +6,21 @@ import type { LocalNodes } from "@raftkv/kit/cluster";
 import { parseCheckedJson } from "../../dist/data-dir/checked-json.js";
 import { exitCodeOf } from "../../dist/base/errors.js";
 
+function withBitFlipped(text: string, bit: number): string {
+  const bytes = Buffer.from(text);
+  const at = Math.floor(bit / 8);
+  bytes.writeUInt8(bytes.readUInt8(at) ^ (1 << (bit % 8)), at);
+  return bytes.toString();
+}
+
+function parsedOrNull(text: string): ReturnType<typeof parseCheckedJson> | null {
+  try {
+    return parseCheckedJson(text);
+  } catch {
+    return null;
+  }
+}
+
 describe("the checksum of node.json (R25)", () => {
   let nodes: LocalNodes;
   let path: string;
@@ -21,20 +36,14 @@ describe("the checksum of node.json (R25)", () => {
 
   it("detects every flipped bit that would change the parsed result", () => {
     const sound = parseCheckedJson(text);
-    const bytes = Buffer.from(text);
+    const bits = Buffer.byteLength(text) * 8;
     let refused = 0;
-    for (let bit = 0; bit < bytes.length * 8; bit += 1) {
-      const flipped = Buffer.from(bytes);
-      flipped.writeUInt8(flipped.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
-      let read: unknown = sound;
-      try {
-        read = parseCheckedJson(flipped.toString());
-      } catch {
-        refused += 1;
-      }
-      if (read !== sound) expect(read, `bit ${bit}`).to.deep.equal(sound);
+    for (let bit = 0; bit < bits; bit += 1) {
+      const parsed = parsedOrNull(withBitFlipped(text, bit));
+      if (parsed === null) refused += 1;
+      else expect(parsed, `bit ${bit}`).to.deep.equal(sound);
     }
-    expect(refused).to.be.above(bytes.length * 7);
+    expect(refused).to.be.above((bits * 7) / 8);
   });
 
   it("still matches with CRLF line endings", () => {

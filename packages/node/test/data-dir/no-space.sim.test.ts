@@ -23,6 +23,7 @@ const get = (key: string) => getRequest(1, 0, Buffer.from(key), true);
 /** Sets the free space of some members, and waits until they have noticed. */
 type SetFree = (names: readonly string[], free: keyof typeof FREE_MIB) => Promise<void>;
 
+/** Runs a test on three simulated members, each with a disk of 100 MiB whose free space the test sets. */
 function onSmallDisks(
   test: (cluster: SimulatedCluster, leader: NodeStatus, setFree: SetFree) => Promise<void>,
 ): Promise<void> {
@@ -157,21 +158,26 @@ describe("a cluster whose disks are full (W12)", () => {
     const settings = { spaceCheckMs: 10, spaceReserveBytes: MIB, walSegmentBytes: "64KiB" };
     return simulate({ nodes: 1, settings, partsOf: { n1: { statfs: disk.statfs } } }, async (cluster) => {
       const client = await cluster.connect({ timeoutMs: 200 });
+      // Half of the keys begin with "k0", and half with "k1".
       const keyOf = (at: number): string => `k${at % 2}/${at}`.padEnd(280);
       await Promise.all(
         Array.from({ length: 1_200 }, (_, at) => client.put(keyOf(at), "", { timeoutMs: 9_000 })),
       );
       // This is just short of the reserve plus one segment. It has room for the history of 600 deletions, not of 1,200.
-      disk.freeBytes = 1.0625 * MIB - 4096;
+      disk.freeBytes = MIB + 64 * 1024 - 4096;
       await until("it is full", async () => (await cluster.leader()).diskFull);
+      /** Returns the number of deleted keys, or the error's text. */
       const remove = (keys: string | { prefix: string }) =>
         client.delete(keys).then(({ deleted }) => deleted, String);
       expect(await remove({ prefix: "k" })).to.include("fewer keys");
-      const [first, single, second] = await Promise.all(
-        [{ prefix: "k0" }, keyOf(0), { prefix: "k1" }].map(remove),
-      );
-      expect([first, single]).to.deep.equal([600, 0]);
-      expect(second).to.include("fewer keys");
+      const [firstHalf, keyOfFirstHalf, secondHalf] = await Promise.all([
+        remove({ prefix: "k0" }),
+        remove(keyOf(0)),
+        remove({ prefix: "k1" }),
+      ]);
+      expect(firstHalf).to.equal(600);
+      expect(keyOfFirstHalf, "it is applied after the range delete").to.equal(0);
+      expect(secondHalf).to.include("fewer keys");
       // The first delete's estimated size counts against the free space, and that charge halves every two seconds.
       await pause(5_000);
       expect(await remove({ prefix: "k1" })).to.equal(600);
@@ -211,7 +217,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
    * Gives one follower a disk of 3 MiB, and overwrites `keys` keys until their history has filled it. Returns that
    * follower as `small`. It lags by then.
    */
-  async function outgrow(cluster: SimulatedCluster, leader: string, keys: number) {
+  async function outgrow(cluster: SimulatedCluster, leader: string, { keys }: { keys: number }) {
     const [small = ""] = cluster.others(leader);
     cluster.machine(small).disk.capacityBytes = 3 * MIB;
     const client = await cluster.connect();
@@ -229,13 +235,13 @@ describe("a member whose disk is too small for the history (W15)", () => {
     return { client, revision, small };
   }
 
-  for (const [keys, how] of [
-    [1, "beside"],
-    [50, "only in place of"],
-  ] as const)
+  for (const { keys, how } of [
+    { keys: 1, how: "beside" },
+    { keys: 50, how: "only in place of" },
+  ])
     itLong(`recovers after a compaction, if the snapshot fits ${how} its store`, () =>
       simulate({ settings }, async (cluster, { name }) => {
-        const { client, revision, small } = await outgrow(cluster, name, keys);
+        const { client, revision, small } = await outgrow(cluster, name, { keys });
         await client.compact(revision);
         await until("it has room", async () => !(await cluster.status(small)).diskFull, SLOWLY);
         await expectEqual(cluster, revision);
@@ -249,20 +255,25 @@ describe("a member whose disk is too small for the history (W15)", () => {
       .disk.paths()
       .some((path) => path.endsWith("damaged.json"));
 
+  /** Cuts the member's power at its `step`th disk operation after it has begun to give up its store. */
+  function losePowerWhileGivingUp(cluster: SimulatedCluster, name: string, step: number): void {
+    const machine = cluster.machine(name);
+    const scheduleOperation = machine.disk.later.bind(machine.disk);
+    let steps = 0;
+    machine.disk.later = (...operation) => {
+      if (steps > 0 || hasGivenUp(cluster, name)) steps += 1;
+      if (steps === step) cluster.world.at(cluster.world.nowMs, () => machine.losePower());
+      scheduleOperation(...operation);
+    };
+  }
+
   for (const step of [1, 20])
     itLong(`recovers from a power loss at disk operation ${step} of giving up its store`, () =>
       simulate({ settings }, async (cluster, { name }) => {
-        const { client, revision, small } = await outgrow(cluster, name, 50);
-        const machine = cluster.machine(small);
-        const later = machine.disk.later.bind(machine.disk);
-        let steps = 0;
-        machine.disk.later = (...operation) => {
-          if ((steps > 0 || hasGivenUp(cluster, small)) && ++steps === step)
-            cluster.world.at(cluster.world.nowMs, () => machine.losePower());
-          later(...operation);
-        };
+        const { client, revision, small } = await outgrow(cluster, name, { keys: 50 });
+        losePowerWhileGivingUp(cluster, small, step);
         await client.compact(revision);
-        await until("it loses power", () => !machine.isOn, SLOWLY);
+        await until("it loses power", () => !cluster.machine(small).isOn, SLOWLY);
         await cluster.start(small);
         await until("it is back", async () => (await cluster.status(small)).revision === revision, SLOWLY);
         await expectEqual(cluster, revision);
@@ -271,7 +282,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
 
   itLong("keeps its store while another member is down, since it is the only spare copy", () =>
     simulate({ settings }, async (cluster, { name }) => {
-      const { client, revision, small } = await outgrow(cluster, name, 50);
+      const { client, revision, small } = await outgrow(cluster, name, { keys: 50 });
       const [, other = ""] = cluster.others(name);
       await client.compact(revision);
       cluster.kill(other);
@@ -288,7 +299,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
       async (cluster, { name }) => {
         const [, second = ""] = cluster.others(name);
         cluster.machine(second).disk.capacityBytes = 3 * MIB;
-        const { client, revision, small } = await outgrow(cluster, name, 50);
+        const { client, revision, small } = await outgrow(cluster, name, { keys: 50 });
         await client.compact(revision);
         await until("both give up", () => hasGivenUp(cluster, small) && hasGivenUp(cluster, second), SLOWLY);
         cluster.wipe(name);
@@ -304,7 +315,7 @@ describe("a member whose disk is too small for the history (W15)", () => {
 
   itLong("keeps its store beside a witness, where only one other member has the data", () =>
     simulate({ settings, witnesses: 1 }, async (cluster, { name }) => {
-      const { client, revision, small } = await outgrow(cluster, name, 50);
+      const { client, revision, small } = await outgrow(cluster, name, { keys: 50 });
       await client.compact(revision);
       await pause(30_000);
       expect(await cluster.status(small)).to.include({ diskFull: true, healing: null, keys: 50 });

@@ -10,39 +10,29 @@ import { RawClient } from "../support/raw-client.js";
 
 const KEY = Buffer.from("k");
 
+/** Starts a cluster on disks that a test can break. Returns it with the leader's name and disk. */
+async function startOnFailingDisks(count: number, settings: Record<string, string>) {
+  const nodes = await planCluster({ disk: true, nodes: count, settings });
+  const disks = new Map(nodes.options.map(({ name }) => [name, new FailingDisk()]));
+  for (const [name, { fileSystem }] of disks) nodes.parts.set(name, { fileSystem });
+  const { name: leader } = await nodes.start();
+  return { disk: disks.get(leader) as FailingDisk, leader, nodes };
+}
+
+function breakDisk(disk: FailingDisk): void {
+  disk.failure = Object.assign(new Error("EIO: i/o error, fdatasync"), { code: "EIO", syscall: "fdatasync" });
+}
+
+/** Resolves with the error that ends the node. */
+const endOf = (nodes: LocalNodes, name: string): Promise<unknown> =>
+  Promise.resolve(nodes.running.get(name)?.ended).then(
+    () => null,
+    (error: unknown) => error,
+  );
+
 describe("a node whose log fails to sync (W1)", () => {
-  let nodes: LocalNodes;
-  const disks = new Map<string, FailingDisk>();
-
-  /** Starts a cluster on disks that the test can break, and returns the leader's name. */
-  async function start(count: number, settings: Record<string, string> = {}): Promise<string> {
-    nodes = await planCluster({ disk: true, nodes: count, settings });
-    for (const { name } of nodes.options) {
-      const disk = new FailingDisk();
-      disks.set(name, disk);
-      nodes.parts.set(name, { fileSystem: disk.fileSystem });
-    }
-    return (await nodes.start()).name;
-  }
-
-  function breakDisk(name: string): void {
-    const disk = disks.get(name);
-    if (disk === undefined) throw new Error(`${name} has no disk`);
-    disk.failure = Object.assign(new Error("EIO: i/o error, fdatasync"), {
-      code: "EIO",
-      syscall: "fdatasync",
-    });
-  }
-
-  /** Resolves with the error that ends the node. */
-  const endOf = (name: string): Promise<unknown> =>
-    Promise.resolve(nodes.running.get(name)?.ended).then(
-      () => null,
-      (error: unknown) => error,
-    );
-
   it("exits with 74 and refuses requests, and the next leader has the acknowledged writes", async () => {
-    const leader = await start(3, { walSealAfterMs: "60000" });
+    const { disk, leader, nodes } = await startOnFailingDisks(3, { walSealAfterMs: "60000" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
     await client.ask([putRequest(1, 0, KEY, Buffer.from("kept"))]);
     // The followers' syncs may have committed that put before the leader's own sync finished (§10.2.1).
@@ -50,15 +40,19 @@ describe("a node whose log fails to sync (W1)", () => {
       "its log is at rest",
       async () => (await metricOf(nodes.endpoint(leader), "raftkv_wal_queued_appends")) === 0,
     );
-    breakDisk(leader);
+
+    // The next write ends the node.
+    breakDisk(disk);
     const doomed = (await client.ask([putRequest(2, 0, Buffer.from("doomed"), Buffer.from("v"))])).get(2);
     // The followers may have committed it before this node's own sync returned (§10.2.1).
     expect(doomed?.op === REPLY_ERROR ? doomed.code : "applied").to.be.oneOf(["OUTCOME_UNKNOWN", "applied"]);
-    const error = await endOf(leader);
+    const error = await endOf(nodes, leader);
     expect(exitCodeOf(error)).to.equal(74);
     expect((error as Error).message).to.equal(
       "the log failed and accepts no more writes: EIO: i/o error, fdatasync",
     );
+
+    // The failed node refuses serializable reads, linearizable reads and writes.
     const refused = await client.ask([
       getRequest(3, 0, KEY, false),
       getRequest(4, 0, KEY, true),
@@ -67,6 +61,8 @@ describe("a node whose log fails to sync (W1)", () => {
     for (const reply of refused.values())
       expect(reply).to.deep.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
     expect((await ask(nodes.endpoint(leader), "/health")).status).to.equal(503);
+
+    // The acknowledged write survives.
     const others = nodes.names.filter((name) => name !== leader);
     const read = await until("another leader serves", async () => {
       const reader = await RawClient.greeted(nodes.endpoint(others[0] ?? ""));
@@ -79,18 +75,17 @@ describe("a node whose log fails to sync (W1)", () => {
   });
 
   it("exits even if no request waits for the failed write, as with the seal of an idle log (W3)", async () => {
-    const leader = await start(1, { walSealAfterMs: "300" });
+    const { disk, leader, nodes } = await startOnFailingDisks(1, { walSealAfterMs: "300" });
     const client = await RawClient.greeted(nodes.endpoint(leader));
-    const disk = disks.get(leader) as FailingDisk;
     const value = Buffer.from("the last that is synced");
     // Break the disk at the first write after the put's sync. Waiting for the put's reply could miss the seal.
-    let syncedBefore = Infinity;
+    let syncsBeforePut = Infinity;
     disk.onWrite = (buffers) => {
-      if (disk.synced > syncedBefore) breakDisk(leader);
-      else if (Buffer.concat(buffers).includes(value)) syncedBefore = disk.synced;
+      if (disk.synced > syncsBeforePut) breakDisk(disk);
+      else if (Buffer.concat(buffers).includes(value)) syncsBeforePut = disk.synced;
     };
     await client.ask([putRequest(1, 0, KEY, value)]);
-    expect(exitCodeOf(await endOf(leader))).to.equal(74);
+    expect(exitCodeOf(await endOf(nodes, leader))).to.equal(74);
     const read = (await client.ask([getRequest(2, 0, KEY, false)])).get(2);
     expect(read).to.deep.include({ op: REPLY_ERROR, code: "UNAVAILABLE" });
     client.close();

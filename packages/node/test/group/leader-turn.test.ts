@@ -21,10 +21,12 @@ describe("carryOut (C1)", () => {
       logWrites: stub,
       outgoing: stub,
     };
-    const appended = ["noop", "commands", "configuration", "commands"].map((kind, at) => ({
-      kind,
-      firstIndex: at + 1,
-    }));
+    const appended = [
+      { kind: "noop", firstIndex: 1 },
+      { kind: "commands", firstIndex: 2 },
+      { kind: "configuration", firstIndex: 3 },
+      { kind: "commands", firstIndex: 4 },
+    ];
     const ready = {
       softState: null,
       write: null,
@@ -43,7 +45,7 @@ describe("carryOut (C1)", () => {
  * Returns the duties of a leader that has caught up, and has no work apart from its settings and expired keys.
  * `inForce` has the replicated settings, and `own` has those with which this node was started.
  */
-function elected(inForce: Partial<Settings>, own: Partial<Settings>): LeaderDuties {
+function elected({ inForce, own }: { inForce: Partial<Settings>; own: Partial<Settings> }): LeaderDuties {
   const machine = {
     settings: inForce,
     calendar: { isHeld: false, skippedMs: 0 },
@@ -72,26 +74,28 @@ function elected(inForce: Partial<Settings>, own: Partial<Settings>): LeaderDuti
 describe("LeaderDuties: key expiry (F9)", () => {
   it("scans for expired keys only from STREAMS_FORMAT on", () => {
     const scans = (logFormat: number): boolean => {
-      const duties = elected({ logFormat }, {});
+      const duties = elected({ inForce: { logFormat }, own: {} });
       duties.next();
       return duties.isScanning;
     };
-    expect([STREAMS_FORMAT - 1, STREAMS_FORMAT].map(scans)).to.deep.equal([false, true]);
+    expect(scans(STREAMS_FORMAT - 1)).to.equal(false);
+    expect(scans(STREAMS_FORMAT)).to.equal(true);
   });
 });
 
 describe("LeaderDuties: settings (F1)", () => {
   const inForce = { ...DEFAULT_SETTINGS, logFormat: STREAMS_FORMAT, streamsMax: 5 };
-  const { logFormat: _, ...older } = DEFAULT_SETTINGS;
-  const proposed = (own: Partial<Settings>) => elected(inForce, own).next()?.command ?? null;
+  // The defaults have no `streamsMax`, and a node's own settings have no log format.
+  const { logFormat: _, ...ownDefaults } = DEFAULT_SETTINGS;
+  const proposed = (own: Partial<Settings>) => elected({ inForce, own }).next()?.command ?? null;
 
   it("proposes the leader's settings only if they differ from the replicated ones", () => {
-    const settings = { ...older, streamsMax: 6 };
+    const settings = { ...ownDefaults, streamsMax: 6 };
     expect(proposed(settings)).to.deep.equal({ kind: "settingsChange", settings });
-    expect(proposed({ ...older, streamsMax: 5 })).to.equal(null);
+    expect(proposed({ ...ownDefaults, streamsMax: 5 })).to.equal(null);
   });
 
   it("leaves streamsMax alone if the leader's settings do not include it", () => {
-    expect(proposed(older)).to.equal(null);
+    expect(proposed(ownDefaults)).to.equal(null);
   });
 });

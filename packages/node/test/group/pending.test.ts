@@ -1,71 +1,67 @@
 import { expect } from "chai";
 import { logIndex, term } from "raft-ts";
 import type { ClientProposal } from "../../dist/group/writes/client-proposal.js";
-import type { LogProposal } from "../../dist/group/writes/log-proposal.js";
 import { PendingReads } from "../../dist/group/reads/pending-reads.js";
 import type { ReadPermit } from "../../dist/group/reads/pending-reads.js";
 import { PendingWrites } from "../../dist/group/writes/pending-writes.js";
 import { notLeader } from "../../dist/base/refusals.js";
-import { proposalOf, told as toldOf } from "../support/proposals.js";
-
-/** Returns a factory of proposals, and the list of their outcomes, such as "1 applied" for request 1. */
-function told() {
-  const { answers, origin } = toldOf();
-  const proposal = (requestId: number, expiresAtMs = 1_000): ClientProposal =>
-    proposalOf(origin, requestId, { expiresAtMs });
-  return { answers, proposal };
-}
+import { proposalOf, told } from "../support/proposals.js";
 
 const RESULT = { kind: "put", revision: 9, previous: null } as const;
 
 describe("PendingWrites (C1)", () => {
-  const appended = (firstIndex: number, inTerm: number, proposals: ClientProposal[]) =>
-    ({
-      firstIndex: logIndex(firstIndex),
-      term: term(inTerm),
-      proposals,
-      kind: "command",
-      configuration: null,
-    }) as const;
+  /** `answers` collects outcomes such as "1 applied" for request 1. A lost write is answered with UNAVAILABLE. */
+  function setUp() {
+    const { answers, origin } = told();
+    const writes = new PendingWrites();
+    const proposal = (requestId: number, { expiresAtMs = 1_000 } = {}): ClientProposal =>
+      proposalOf(origin, requestId, { expiresAtMs });
+    const append = (first: { index: number; term: number }, proposals: ClientProposal[]): void =>
+      writes.add({
+        firstIndex: logIndex(first.index),
+        term: term(first.term),
+        proposals,
+        kind: "command",
+        configuration: null,
+      });
+    const apply = (entry: { index: number; term: number }, result: typeof RESULT | null = RESULT): void =>
+      writes.applied(logIndex(entry.index), term(entry.term), result, (lost) => lost.refused(notLeader(null)));
+    return { answers, append, apply, proposal, writes };
+  }
 
   it("answers a write once, when its entry is applied", () => {
-    const { answers, proposal } = told();
-    const writes = new PendingWrites();
-    writes.add(appended(5, 2, [proposal(1), proposal(2)]));
-    const lost = (): void => void answers.push("lost");
-    writes.applied(logIndex(5), term(2), RESULT, lost);
-    writes.applied(logIndex(5), term(2), RESULT, lost);
+    const { answers, append, apply, proposal, writes } = setUp();
+    append({ index: 5, term: 2 }, [proposal(1), proposal(2)]);
+    apply({ index: 5, term: 2 });
+    apply({ index: 5, term: 2 });
     expect(answers).to.deep.equal(["1 applied"]);
     expect(writes.size).to.equal(1);
   });
 
   it("reports a write as lost when an entry of another term is applied at its index", () => {
-    const { answers, proposal } = told();
-    const writes = new PendingWrites();
-    writes.add(appended(5, 2, [proposal(1)]));
-    writes.applied(logIndex(5), term(3), RESULT, (lost) => lost.refused(notLeader(null)));
+    const { answers, append, apply, proposal } = setUp();
+    append({ index: 5, term: 2 }, [proposal(1)]);
+    apply({ index: 5, term: 3 });
     expect(answers).to.deep.equal(["1 UNAVAILABLE"]);
   });
 
   it("reports OUTCOME_UNKNOWN if this server reuses a write's index, as another may still commit it", () => {
-    const { answers, proposal } = told();
-    const writes = new PendingWrites();
-    writes.add(appended(5, 2, [proposal(1)]));
-    writes.add(appended(5, 4, [proposal(2)]));
+    const { answers, append, apply, proposal } = setUp();
+    append({ index: 5, term: 2 }, [proposal(1)]);
+    append({ index: 5, term: 4 }, [proposal(2)]);
     expect(answers).to.deep.equal(["1 OUTCOME_UNKNOWN"]);
-    writes.applied(logIndex(5), term(4), RESULT, () => answers.push("lost"));
+    apply({ index: 5, term: 4 });
     expect(answers).to.deep.equal(["1 OUTCOME_UNKNOWN", "2 applied"]);
   });
 
   it("reports OUTCOME_UNKNOWN for exactly the writes that a snapshot covers", () => {
     for (const last of [9, 10, 11, 12, 13]) {
-      const { answers, proposal } = told();
-      const writes = new PendingWrites();
-      writes.add(appended(10, 2, [proposal(10), proposal(11)]));
-      writes.add(appended(12, 2, [proposal(12), proposal(13)]));
+      const { answers, append, apply, proposal, writes } = setUp();
+      append({ index: 10, term: 2 }, [proposal(10), proposal(11)]);
+      append({ index: 12, term: 2 }, [proposal(12), proposal(13)]);
       writes.covered(logIndex(last));
       for (let index = last + 1; index <= 13; index += 1)
-        writes.applied(logIndex(index), term(2), RESULT, () => answers.push("lost"));
+        apply({ index, term: 2 });
       expect(answers, `a snapshot up to ${last}`).to.have.members(
         [10, 11, 12, 13].map((index) => `${index} ${index <= last ? "OUTCOME_UNKNOWN" : "applied"}`),
       );
@@ -74,20 +70,17 @@ describe("PendingWrites (C1)", () => {
   });
 
   it("answers each write of a batch separately if a new leader kept only the first", () => {
-    const { answers, proposal } = told();
-    const writes = new PendingWrites();
-    writes.add(appended(5, 2, [proposal(1), proposal(2), proposal(3)]));
-    const lost = (one: LogProposal): void => one.refused(notLeader(null));
-    writes.applied(logIndex(5), term(2), RESULT, lost);
-    writes.applied(logIndex(6), term(3), null, lost);
-    writes.applied(logIndex(7), term(3), RESULT, lost);
+    const { answers, append, apply, proposal } = setUp();
+    append({ index: 5, term: 2 }, [proposal(1), proposal(2), proposal(3)]);
+    apply({ index: 5, term: 2 });
+    apply({ index: 6, term: 3 }, null);
+    apply({ index: 7, term: 3 });
     expect(answers).to.deep.equal(["1 applied", "2 UNAVAILABLE", "3 UNAVAILABLE"]);
   });
 
   it("reports OUTCOME_UNKNOWN at a write's deadline, and for all writes when the node stops", () => {
-    const { answers, proposal } = told();
-    const writes = new PendingWrites();
-    writes.add(appended(5, 2, [proposal(1, 100), proposal(2, 200)]));
+    const { answers, append, proposal, writes } = setUp();
+    append({ index: 5, term: 2 }, [proposal(1, { expiresAtMs: 100 }), proposal(2, { expiresAtMs: 200 })]);
     writes.tick(150);
     expect(answers).to.deep.equal(["1 OUTCOME_UNKNOWN"]);
     writes.abandon();
@@ -96,13 +89,16 @@ describe("PendingWrites (C1)", () => {
   });
 });
 
+// `takeTurn` gives the reads that were added since the last turn a read id. The ids count up from 1.
 describe("PendingReads (R18)", () => {
-  const grant = (readId: number, index: number, leaseEndMicros: number | null = null) => ({
-    readId,
-    index: logIndex(index),
-    term: term(1),
-    leaseEndMicros,
-  });
+  /** Gives the reads with `readId` their read index, on a member that has applied the log up to `applied`. */
+  function grant(
+    reads: PendingReads,
+    given: { readId: number; index: number; applied: number; leaseEndMicros?: number | null },
+  ): void {
+    const { applied, index, leaseEndMicros = null, readId } = given;
+    reads.granted({ readId, index: logIndex(index), term: term(1), leaseEndMicros }, logIndex(applied));
+  }
   const pending = (leaseHolds = (): boolean => true): PendingReads => new PendingReads({ leaseHolds });
 
   function read(answers: string[], name: string) {
@@ -121,8 +117,8 @@ describe("PendingReads (R18)", () => {
     expect(reads.takeTurn()).to.deep.equal({ readId: 1, byMajorityId: null });
     reads.add(read(answers, "c"));
     expect(reads.takeTurn()).to.deep.equal({ readId: 2, byMajorityId: null });
-    reads.granted(grant(1, 7), logIndex(6));
-    reads.granted(grant(2, 6), logIndex(6));
+    grant(reads, { readId: 1, index: 7, applied: 6 });
+    grant(reads, { readId: 2, index: 6, applied: 6 });
     expect(answers).to.deep.equal(["c granted"]);
     reads.applied(logIndex(7));
     expect(answers).to.deep.equal(["c granted", "a granted", "b granted"]);
@@ -142,7 +138,7 @@ describe("PendingReads (R18)", () => {
       for (const [at, index] of indexes.entries()) {
         reads.add(read(answers, `${at}`));
         reads.takeTurn();
-        reads.granted(grant(at + 1, index), logIndex(1));
+        grant(reads, { readId: at + 1, index, applied: 1 });
       }
       for (let applied = 2; applied <= 9; applied += 1) {
         reads.applied(logIndex(applied));
@@ -160,7 +156,7 @@ describe("PendingReads (R18)", () => {
     for (const [at, leaseEndMicros] of [2_000, 1_000, null, 1_200, 3_000].entries()) {
       reads.add({ granted: (permit) => void held.push(permit.isValid()), refused: () => undefined });
       reads.takeTurn();
-      reads.granted(grant(at + 1, 7, leaseEndMicros), logIndex(6));
+      grant(reads, { readId: at + 1, index: 7, applied: 6, leaseEndMicros });
     }
     reads.applied(logIndex(7));
     expect(held).to.deep.equal([true, false, true, false, true]);
@@ -174,7 +170,7 @@ describe("PendingReads (R18)", () => {
       reads.takeTurn();
     }
     reads.rejected(2);
-    for (const readId of [1, 2, 3]) reads.granted(grant(readId, 4), logIndex(4));
+    for (const readId of [1, 2, 3]) grant(reads, { readId, index: 4, applied: 4 });
     expect(answers).to.deep.equal(["b refused", "c refused", "a granted", "d granted"]);
   });
 
@@ -192,13 +188,13 @@ describe("PendingReads (R18)", () => {
     reads.add(expiring("c", 1_000));
     reads.add(expiring("d", 2_000));
     reads.takeTurn();
-    reads.granted(grant(2, 9), logIndex(1));
+    grant(reads, { readId: 2, index: 9, applied: 1 });
     reads.tick(900);
     expect(answers).to.deep.equal([]);
     reads.tick(1_000);
     expect(answers).to.deep.equal(["a late", "c late"]);
     expect(reads.size).to.equal(2);
-    reads.granted(grant(1, 9), logIndex(1));
+    grant(reads, { readId: 1, index: 9, applied: 1 });
     reads.applied(logIndex(9));
     expect(answers.slice(2)).to.deep.equal(["d granted", "b granted"]);
   });
@@ -206,29 +202,35 @@ describe("PendingReads (R18)", () => {
   it("refuses the reads at every stage when the node stops", () => {
     const answers: string[] = [];
     const reads = pending();
-    reads.add(read(answers, "a"));
+    reads.add(read(answers, "rejected"));
     reads.takeTurn();
     reads.rejected(1);
-    reads.add(read(answers, "b"));
+    reads.add(read(answers, "unapplied"));
     reads.takeTurn();
-    reads.granted(grant(2, 9), logIndex(1));
-    reads.add(read(answers, "c"));
+    grant(reads, { readId: 2, index: 9, applied: 1 });
+    reads.add(read(answers, "without index"));
     reads.takeTurn();
-    reads.add(read(answers, "d"));
+    reads.add(read(answers, "without id"));
     reads.abandon();
-    expect(answers).to.deep.equal(["a refused", "d refused", "c refused", "b refused"]);
+    expect(answers).to.deep.equal([
+      "rejected refused",
+      "without id refused",
+      "without index refused",
+      "unapplied refused",
+    ]);
   });
 
   it("gives addByMajority reads their own id, and permits that outlast the leader lease (R19)", () => {
     const answers: string[] = [];
     let isLeaseValid = true;
-    const permits: ReadPermit[] = [];
+    const permits = new Map<string, ReadPermit>();
+    const withValidPermit = (): string[] => [...permits.keys()].filter((name) => permits.get(name)?.isValid());
     const reads = pending(() => isLeaseValid);
     const asked = (name: string) => ({
       ...read(answers, name),
       granted: (permit: ReadPermit) => {
         answers.push(`${name} granted`);
-        permits.push(permit);
+        permits.set(name, permit);
       },
     });
     reads.add(asked("a"));
@@ -236,14 +238,14 @@ describe("PendingReads (R18)", () => {
     reads.addByMajority(asked("c"));
     expect(reads.size).to.equal(3);
     expect(reads.takeTurn()).to.deep.equal({ readId: 1, byMajorityId: 2 });
-    reads.granted(grant(1, 7, 1_000), logIndex(6));
-    reads.granted(grant(2, 6), logIndex(6));
+    grant(reads, { readId: 1, index: 7, applied: 6, leaseEndMicros: 1_000 });
+    grant(reads, { readId: 2, index: 6, applied: 6 });
     reads.applied(logIndex(7));
     expect(answers).to.deep.equal(["c granted", "a granted", "b granted"]);
-    expect(permits.map((permit) => permit.isValid())).to.deep.equal([true, true, true]);
+    expect(withValidPermit()).to.deep.equal(["c", "a", "b"]);
     expect(reads.leases).to.deep.equal({ granted: 2, ended: 0 });
     isLeaseValid = false;
-    expect(permits.map((permit) => permit.isValid())).to.deep.equal([true, false, false]);
+    expect(withValidPermit()).to.deep.equal(["c"]);
     expect(reads.leases).to.deep.equal({ granted: 2, ended: 2 });
     reads.addByMajority(asked("d"));
     reads.abandon();

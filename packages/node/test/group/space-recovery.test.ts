@@ -7,12 +7,23 @@ import type { RoomReport } from "../../dist/base/room.js";
 import { standIn } from "../support/stand-in.js";
 
 // `SpaceRecovery` frees space on full disks. It takes checkpoints, which compact the log, and has a full ("stranded")
-// member replace its store with the leader's smaller one. In the fixture, `admits` is false on a full disk, `lacksRoom`
-// means that a snapshot did not fit, and `othersApplied` has the other members' applied indexes. `leaderBytes` is the
-// size of the leader's store, and NaN means that no size is reported.
+// member replace its store with the leader's smaller one.
+
+/** The size of a store whose member reports none. */
+const UNREPORTED = NaN;
+
+interface Situation {
+  readonly isDiskFull?: boolean;
+  /** Whether the last snapshot did not fit. */
+  readonly lacksRoom?: boolean;
+  /** The applied indexes of the other members. */
+  readonly othersApplied?: number[];
+  /** Overrides fields of the Raft core's status. */
+  readonly status?: object;
+}
 
 /** Builds a follower of "L" with a store of 100 bytes, 20 free bytes and a log that ends at 10. */
-function member({ admits = true, lacksRoom = false, othersApplied = [11, 11], status = {} } = {}) {
+function member({ isDiskFull = false, lacksRoom = false, othersApplied = [11, 11], status = {} }: Situation) {
   const actions: string[] = [];
   const reports = new Map<string, RoomReport>();
   const store = {
@@ -37,15 +48,15 @@ function member({ admits = true, lacksRoom = false, othersApplied = [11, 11], st
     happened: ({ peer }: { peer: string }) => actions.push(`unreachable ${peer}`),
   };
   const recovery = new SpaceRecovery(
-    standIn({ admits, headroomBytes: 20 }),
+    standIn({ admits: !isDiskFull, headroomBytes: 20 }),
     reports,
     async () => othersApplied,
     () => actions.push("failed"),
   );
   let nowMs = 0;
 
-  /** Ticks, and returns what the recovery has done. */
-  async function tick({ afterMs = 1_000, leaderBytes = NaN } = {}): Promise<string> {
+  /** Ticks, and returns what the recovery has done. `leaderBytes` is the reported size of the leader's store. */
+  async function tick({ afterMs = 1_000, leaderBytes = UNREPORTED } = {}): Promise<string> {
     reports.set("L", { room: ROOM.writes, headroomBytes: 0, storeBytes: leaderBytes });
     nowMs += afterMs;
     recovery.tick(nowMs, standIn(group));
@@ -60,11 +71,11 @@ describe("SpaceRecovery (W15)", () => {
     const { recovery, store, tick } = member({ status: { progress: [{ id: "B" }] } });
     store.compactionFloor = 6;
     expect(await tick()).to.equal("");
-    expect(recovery.storeBytes).to.deep.equal(NaN);
+    expect(recovery.storeBytes).to.deep.equal(UNREPORTED);
   });
 
   it("takes a checkpoint once a second while its disk is full", async () => {
-    const { recovery, tick } = member({ admits: false });
+    const { recovery, tick } = member({ isDiskFull: true });
     expect(await tick({ leaderBytes: 50 })).to.equal("checkpoint");
     expect(recovery.storeBytes).to.equal(100);
     expect(await tick({ afterMs: 999 })).to.equal("");
@@ -81,10 +92,10 @@ describe("SpaceRecovery (W15)", () => {
 
   it("reports a missing store as empty, except on the leader", async () => {
     for (const leads of [false, true]) {
-      const { group, recovery, tick } = member({ admits: false });
+      const { group, recovery, tick } = member({ isDiskFull: true });
       Object.assign(group, { leads, data: null });
       await tick();
-      expect(recovery.storeBytes).to.deep.equal(leads ? NaN : 0);
+      expect(recovery.storeBytes).to.deep.equal(leads ? UNREPORTED : 0);
     }
   });
 
@@ -106,42 +117,46 @@ describe("SpaceRecovery (W15)", () => {
 
   it("retries a snapshot after progress, or once the leader's store is below three quarters of its peak", async () => {
     const { group, tick } = member({ lacksRoom: true });
-    for (const [leaderBytes, action] of [
-      [NaN, ""],
-      [400, "retry"],
-      [800, ""],
-      [600, ""],
-      [599, "retry"],
-      [599, ""],
-    ] as const)
-      expect(await tick({ leaderBytes }), `${leaderBytes}`).to.equal(action);
+    expect(await tick({ leaderBytes: UNREPORTED })).to.equal("");
+    expect(await tick({ leaderBytes: 400 }), "the first report").to.equal("retry");
+    expect(await tick({ leaderBytes: 800 }), "the peak").to.equal("");
+    expect(await tick({ leaderBytes: 600 }), "three quarters of the peak").to.equal("");
+    expect(await tick({ leaderBytes: 599 })).to.equal("retry");
+    expect(await tick({ leaderBytes: 599 })).to.equal("");
     group.appliedIndex += 1;
     expect(await tick({ leaderBytes: 599 })).to.equal("retry");
   });
 
-  it("gives up its store only for a newer snapshot that fits, and that a majority of at least two has", async () => {
-    // The snapshot must be smaller than 120 bytes: the store's 100 and the 20 that are free.
-    async function afterFailedRetry(options: Parameters<typeof member>[0], leaderBytes = 119) {
-      const { tick } = member({ lacksRoom: true, ...options });
+  describe("when a retried snapshot has not fitted either", () => {
+    /** By default, the snapshot has index 11, both other voters have applied it, and it is just small enough. */
+    async function nextAction(situation: Situation, { leaderBytes = 119 } = {}): Promise<string> {
+      const { tick } = member({ lacksRoom: true, ...situation });
       await tick({ leaderBytes });
       return tick({ leaderBytes });
     }
-    const four = ["L", "B", "C", "D"];
-    expect(await afterFailedRetry({})).to.equal("give up store");
-    expect(await afterFailedRetry({}, 120)).to.equal("");
-    for (const options of [
-      { othersApplied: [11, 10] },
-      { status: { incomingSnapshot: { index: 10 } } },
-      { status: { incomingSnapshot: null } },
-      { status: { configuration: { voters: four, outgoing: [] } } },
-      { status: { configuration: { voters: ["L"], outgoing: four } } },
-      { othersApplied: [11], status: { configuration: { voters: ["L"], outgoing: [] } } },
-    ])
-      expect(await afterFailedRetry(options), JSON.stringify(options)).to.equal("");
+    const configured = (voters: string[], outgoing: string[] = []) => ({ configuration: { voters, outgoing } });
+
+    it("gives up its store only for a snapshot that is smaller than that store plus the free space", async () => {
+      expect(await nextAction({}, { leaderBytes: 100 + 20 - 1 })).to.equal("give up store");
+      expect(await nextAction({}, { leaderBytes: 100 + 20 })).to.equal("");
+    });
+
+    it("keeps its store unless the snapshot is newer than its log", async () => {
+      expect(await nextAction({ status: { incomingSnapshot: { index: 10 } } })).to.equal("");
+      expect(await nextAction({ status: { incomingSnapshot: null } })).to.equal("");
+    });
+
+    it("keeps its store unless a majority of at least two has applied the snapshot's index", async () => {
+      const four = ["L", "B", "C", "D"];
+      expect(await nextAction({ othersApplied: [11, 10] }), "one of three").to.equal("");
+      expect(await nextAction({ status: configured(four) }), "two of four").to.equal("");
+      expect(await nextAction({ status: configured(["L"], four) }), "two of four outgoing").to.equal("");
+      expect(await nextAction({ othersApplied: [11], status: configured(["L"]) }), "one of one").to.equal("");
+    });
   });
 
   it("reports an unexpected error and goes on", async () => {
-    const { store, tick } = member({ admits: false });
+    const { store, tick } = member({ isDiskFull: true });
     store.sizes = () => Promise.reject(new Error("unexpected"));
     expect([await tick(), await tick()]).to.deep.equal(["failed", "failed"]);
   });

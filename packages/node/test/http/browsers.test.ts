@@ -15,7 +15,7 @@ const OPTIONS = {
 };
 
 describe("the guards against web pages (C16)", () => {
-  const codeAt = (
+  const refusalCode = (
     path: string,
     headers: object,
     { consoleHosts = [] as string[], reportsDamage = false } = {},
@@ -28,54 +28,63 @@ describe("the guards against web pages (C16)", () => {
       reportsDamage,
     )?.code;
 
-  it("guard each route as far as it is sensitive, costly or administrative", () => {
-    // A sensitive route refuses an unknown Host, a costly one a cross-site request, and an admin route a foreign
-    // Origin.
-    for (const [path, isSensitive, isCostly, isAdmin] of [
-      ["/v1/snapshot", true, true, true],
-      ["/v1/admin/x", true, true, true],
-      ["/v1/status?hash=true", true, true, false],
-      ["/v1/clients", true, false, false],
-      ["/v1/status", false, false, false],
-      ["/health?hash=true", false, false, false],
-    ] as const) {
-      const refused = [FOREIGN_NAME, { "sec-fetch-site": "cross-site" }, { origin: "null" }].map(
-        (headers) => codeAt(path, headers) !== undefined,
-      );
-      expect(refused, path).to.deep.equal([isSensitive, isCostly, isAdmin]);
-      for (const site of ["none", "same-origin"])
-        expect(codeAt(path, { "sec-fetch-site": site })).to.equal(undefined);
-    }
-  });
+  const SUSPECT_HEADERS = {
+    "unknown host": FOREIGN_NAME,
+    "cross-site": { "sec-fetch-site": "cross-site" },
+    "foreign origin": { origin: "null" },
+  };
+
+  // A sensitive route refuses an unknown host, a costly one a cross-site request, and an admin route a foreign origin.
+  for (const { path, refuses } of [
+    { path: "/v1/snapshot", refuses: ["unknown host", "cross-site", "foreign origin"] },
+    { path: "/v1/admin/x", refuses: ["unknown host", "cross-site", "foreign origin"] },
+    { path: "/v1/status?hash=true", refuses: ["unknown host", "cross-site"] },
+    { path: "/v1/clients", refuses: ["unknown host"] },
+    { path: "/v1/status", refuses: [] },
+    { path: "/health?hash=true", refuses: [] },
+  ])
+    it(`guard ${path} as far as it is sensitive, costly or administrative`, () => {
+      const refused = Object.entries(SUSPECT_HEADERS)
+        .filter(([, headers]) => refusalCode(path, headers) !== undefined)
+        .map(([name]) => name);
+      expect(refused).to.deep.equal(refuses);
+      expect(refusalCode(path, { "sec-fetch-site": "none" })).to.equal(undefined);
+      expect(refusalCode(path, { "sec-fetch-site": "same-origin" })).to.equal(undefined);
+    });
 
   it("check the Host on every route if there are credentials, damage or consoleHosts", () => {
-    expect(codeAt("/health", { ...FOREIGN_NAME, authorization: "Basic" })).to.equal("UNKNOWN_HOST");
-    expect(codeAt("/health", FOREIGN_NAME, { reportsDamage: true })).to.equal("UNKNOWN_HOST");
-    expect(codeAt("/health", FOREIGN_NAME, { consoleHosts: ["own.example"] })).to.equal("UNKNOWN_HOST");
+    expect(refusalCode("/health", { ...FOREIGN_NAME, authorization: "Basic" })).to.equal("UNKNOWN_HOST");
+    expect(refusalCode("/health", FOREIGN_NAME, { reportsDamage: true })).to.equal("UNKNOWN_HOST");
+    expect(refusalCode("/health", FOREIGN_NAME, { consoleHosts: ["own.example"] })).to.equal("UNKNOWN_HOST");
+  });
+});
+
+describe("guardKeys, which tells browsers from programs by headers that a script cannot remove (C16)", () => {
+  /** Over plain HTTP, a browser sends these headers to a foreign name, but no Sec-Fetch header. */
+  const BROWSER = { host: "other.example", "accept-language": "en", "accept-encoding": "gzip" };
+  const isRefused = (headers: object, { overTls = false } = {}): boolean =>
+    guardKeys(requestWith(headers, overTls), OPTIONS as never) !== null;
+
+  it("refuses a browser", () => {
+    expect(isRefused(BROWSER)).to.equal(true);
+    expect(isRefused({ ...BROWSER, host: "localhost", "user-agent": "Mozilla/5" })).to.equal(true);
   });
 
-  // Over plain HTTP, a browser sends Accept-Language and Accept-Encoding, but no Sec-Fetch header to a foreign name.
-  // Deno differs only by having both its user agent and Brotli. Over TLS, a browser would send Sec-Fetch-Site.
-  it("tell browsers from programs by the headers that a script cannot remove", () => {
-    const isRefused = (headers: object, encrypted = false) =>
-      guardKeys(
-        requestWith(
-          { host: "other.example", "accept-language": "en", "accept-encoding": "gzip", ...headers },
-          encrypted,
-        ),
-        OPTIONS as never,
-      ) !== null;
-    const [deno, brotli] = [{ "user-agent": "Deno/2" }, { "accept-encoding": "br" }];
-    for (const browser of [{}, deno, brotli, { host: "localhost", "user-agent": "Mozilla/5" }])
-      expect(isRefused(browser), JSON.stringify(browser)).to.equal(true);
-    for (const program of [
-      { ...deno, ...brotli },
-      { "sec-fetch-mode": "cors" },
-      { "accept-language": undefined },
-      { "accept-encoding": undefined },
-      { host: "localhost" },
-    ])
-      expect(isRefused(program), JSON.stringify(program)).to.equal(false);
-    expect([isRefused({}, true), isRefused({ origin: "null" }, true)]).to.deep.equal([false, true]);
+  it("admits a program, whose headers differ from a browser's", () => {
+    expect(isRefused({ ...BROWSER, "sec-fetch-mode": "cors" })).to.equal(false);
+    expect(isRefused({ ...BROWSER, "accept-language": undefined })).to.equal(false);
+    expect(isRefused({ ...BROWSER, "accept-encoding": undefined })).to.equal(false);
+    expect(isRefused({ ...BROWSER, host: "localhost" })).to.equal(false);
+  });
+
+  it("admits Deno only if it has both its user agent and Brotli", () => {
+    expect(isRefused({ ...BROWSER, "user-agent": "Deno/2", "accept-encoding": "br" })).to.equal(false);
+    expect(isRefused({ ...BROWSER, "user-agent": "Deno/2" })).to.equal(true);
+    expect(isRefused({ ...BROWSER, "accept-encoding": "br" })).to.equal(true);
+  });
+
+  it("admits those headers over TLS, where a browser would add Sec-Fetch-Site, unless there is an Origin", () => {
+    expect(isRefused(BROWSER, { overTls: true })).to.equal(false);
+    expect(isRefused({ ...BROWSER, origin: "null" }, { overTls: true })).to.equal(true);
   });
 });

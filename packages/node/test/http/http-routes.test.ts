@@ -59,7 +59,10 @@ function leader() {
         protocols as never,
       );
     });
-  return { ask, authority, formation, group, source, time };
+  const expectAnswers = async (lines: string[], answer: RegExp): Promise<void> => {
+    for (const line of lines) expect(await ask(line), line).to.match(answer);
+  };
+  return { ask, expectAnswers, authority, formation, group, source, time };
 }
 
 describe("httpRoutes", () => {
@@ -88,63 +91,83 @@ describe("httpRoutes", () => {
       expect(await leader().ask(line), line).to.match(answer);
   });
 
-  // Each row changes one part of the healthy leader, and lists the requests whose answers must then match the pattern.
-  for (const [state, part, change, lines, answer] of [
-    [
-      "has failed",
-      "source",
-      { failure: () => new Error("broken") },
-      ["GET /health", "GET /ready", "GET /voting", "GET /v1/snapshot", HISTORY],
-      /^503.*broken/,
-    ],
-    ["is alive while healing", "group", { healing: { reason: "damage" } }, ["GET /health"], /^200.*healing/],
-    [
-      "is not ready while healing",
-      "group",
-      { healing: { reason: "damage" } },
-      ["GET /ready", "GET /v1/snapshot", HISTORY],
-      /^503.*"damage"/,
-    ],
-    [
-      "receives a snapshot",
-      "group",
-      { data: { snapshots: { progress: "receiving" } } },
-      ["GET /ready"],
-      /^503.*receiving/,
-    ],
-    [
-      "waits for its replacement",
-      "formation",
-      { refusal: { isWaiting: true } },
-      ["GET /health"],
-      /^200.*waiting/,
-    ],
-    ["has no vote", "formation", { isVoter: false }, ["GET /voting", "GET /reached"], /^503.*not a voter/],
-    ["does not lead", "group", { leads: false }, [ACCEPT, RESUME], /^503/],
-    ["has not caught up", "group", { isCaughtUpLeader: false }, [ACCEPT], /^503/],
-    ["has no backup to accept", "source", { backup: { accept: () => false } }, [ACCEPT], /^503/],
-    [
-      "has no data",
-      "group",
-      { hasData: false, history: null },
-      [RESUME, HISTORY, "GET /v1/snapshot"],
-      /^503/,
-    ],
-    ["has no settled time", "time", { isSettled: false }, [RESUME], /^503/],
-    ["cannot check logins", "authority", { users: () => null }, ["GET /v1/clients"], /^503/],
-    [
-      "does not serve",
-      "source",
-      { serving: () => null },
-      ["POST /v1/admin/checkpoint", ACCEPT, RESUME],
-      /^503/,
-    ],
-  ] as const)
-    it(`reports that the node ${state}`, async () => {
-      const node = leader();
-      Object.assign(node[part], change);
-      for (const line of lines) expect(await node.ask(line), line).to.match(answer);
-    });
+  it("reports a failure on its probes and on the routes that need data", async () => {
+    const { expectAnswers, source } = leader();
+    Object.assign(source, { failure: () => new Error("broken") });
+    await expectAnswers(["GET /health", "GET /ready", "GET /voting", "GET /v1/snapshot", HISTORY], /^503.*broken/);
+  });
+
+  it("reports that the node is alive while healing", async () => {
+    const { expectAnswers, group } = leader();
+    Object.assign(group, { healing: { reason: "damage" } });
+    await expectAnswers(["GET /health"], /^200.*healing/);
+  });
+
+  it("reports that the node is not ready while healing", async () => {
+    const { expectAnswers, group } = leader();
+    Object.assign(group, { healing: { reason: "damage" } });
+    await expectAnswers(["GET /ready", "GET /v1/snapshot", HISTORY], /^503.*"damage"/);
+  });
+
+  it("reports that the node receives a snapshot", async () => {
+    const { expectAnswers, group } = leader();
+    Object.assign(group, { data: { snapshots: { progress: "receiving" } } });
+    await expectAnswers(["GET /ready"], /^503.*receiving/);
+  });
+
+  it("reports that the node waits for its replacement", async () => {
+    const { expectAnswers, formation } = leader();
+    Object.assign(formation, { refusal: { isWaiting: true } });
+    await expectAnswers(["GET /health"], /^200.*waiting/);
+  });
+
+  it("reports that the node has no vote", async () => {
+    const { expectAnswers, formation } = leader();
+    Object.assign(formation, { isVoter: false });
+    await expectAnswers(["GET /voting", "GET /reached"], /^503.*not a voter/);
+  });
+
+  it("refuses a leader's tasks on a follower", async () => {
+    const { expectAnswers, group } = leader();
+    Object.assign(group, { leads: false });
+    await expectAnswers([ACCEPT, RESUME], /^503/);
+  });
+
+  it("accepts no backup on a leader that has not caught up", async () => {
+    const { expectAnswers, group } = leader();
+    Object.assign(group, { isCaughtUpLeader: false });
+    await expectAnswers([ACCEPT], /^503/);
+  });
+
+  it("reports that the node has no backup to accept", async () => {
+    const { expectAnswers, source } = leader();
+    Object.assign(source, { backup: { accept: () => false } });
+    await expectAnswers([ACCEPT], /^503/);
+  });
+
+  it("refuses the routes that need data on a node without data", async () => {
+    const { expectAnswers, group } = leader();
+    Object.assign(group, { hasData: false, history: null });
+    await expectAnswers([RESUME, HISTORY, "GET /v1/snapshot"], /^503/);
+  });
+
+  it("does not resume expiry while the time is unsettled", async () => {
+    const { expectAnswers, time } = leader();
+    Object.assign(time, { isSettled: false });
+    await expectAnswers([RESUME], /^503/);
+  });
+
+  it("lists no clients while it cannot check logins", async () => {
+    const { expectAnswers, authority } = leader();
+    Object.assign(authority, { users: () => null });
+    await expectAnswers(["GET /v1/clients"], /^503/);
+  });
+
+  it("refuses administration while the node does not serve", async () => {
+    const { expectAnswers, source } = leader();
+    Object.assign(source, { serving: () => null });
+    await expectAnswers(["POST /v1/admin/checkpoint", ACCEPT, RESUME], /^503/);
+  });
 
   it("blames empty nodes for an unconfirmed read only if there are some, and no leader", async () => {
     const { ask, formation, group } = leader();

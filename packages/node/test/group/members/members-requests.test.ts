@@ -82,56 +82,56 @@ class Leader {
     return this.turn();
   }
 
-  // Lets the core refuse a command. Returns whether `Members` was waiting for that command.
+  /** Lets the core refuse a command. Returns whether `Members` was waiting for that command. */
   refuse(command: string, reason: string): boolean {
     return this.members.refused(standIn({ command, reason }));
   }
 }
 
 describe("Members' requests (R20, R21, C1)", () => {
-  let leader: Leader;
-  beforeEach(() => void (leader = new Leader()));
-
-  for (const [when, change, outcome] of [
-    ["it is committed", { commitIndex: 6 }, "done"],
-    ["another entry took its place", { commitIndex: 6, termAt: () => 2 }, "NOT_LEADER"],
-    ["its place is compacted", { commitIndex: 6, termAt: () => null }, "OUTCOME_UNKNOWN"],
-    ["the leader is deposed", { isLeader: false }, "OUTCOME_UNKNOWN"],
-  ] as const)
+  for (const { when, change, outcome } of [
+    { when: "it is committed", change: { commitIndex: 6 }, outcome: "done" },
+    { when: "another entry took its place", change: { commitIndex: 6, termAt: () => 2 }, outcome: "NOT_LEADER" },
+    { when: "its place is compacted", change: { commitIndex: 6, termAt: () => null }, outcome: "OUTCOME_UNKNOWN" },
+    { when: "the leader is deposed", change: { isLeader: false }, outcome: "OUTCOME_UNKNOWN" },
+  ])
     it(`answers an appended change with ${outcome} when ${when}`, () => {
+      const leader = new Leader();
       expect(leader.remove("c")).to.equal("changeMembership");
       leader.members.appended(logIndex(6), term(1));
-      expect([leader.turn(), leader.turn(change)]).to.deep.equal(["", outcome]);
+      expect(leader.turn()).to.equal("");
+      expect(leader.turn(change)).to.equal(outcome);
     });
 
   it("redirects the changes that were not appended when it is deposed", () => {
+    const leader = new Leader();
     leader.remove("c");
     expect(leader.remove("b")).to.equal("");
     expect(leader.turn({ isLeader: false, configurationIndex: 6 })).to.equal("NOT_LEADER, NOT_LEADER");
     expect(leader.list()).to.equal("NOT_LEADER");
   });
 
-  for (const [reason, next] of [
-    ["changeInFlight", "changeMembership"],
-    ["termNotCommitted", "changeMembership"],
-    ["noDataVoter", "QUORUM_AT_RISK"],
-    ["notLeader", "NOT_LEADER"],
-  ] as const)
+  for (const { reason, next } of [
+    { reason: "changeInFlight", next: "changeMembership" },
+    { reason: "termNotCommitted", next: "changeMembership" },
+    { reason: "noDataVoter", next: "QUORUM_AT_RISK" },
+    { reason: "notLeader", next: "NOT_LEADER" },
+  ])
     it(`follows the core's refusal ${reason} with ${next}`, () => {
+      const leader = new Leader();
       leader.remove("c");
-      expect(leader.refuse("transferLeadership", "expired")).to.equal(false);
-      expect([
-        leader.refuse("changeMembership", reason),
-        leader.refuse("changeMembership", reason),
-      ]).to.deep.equal([true, false]);
+      expect(leader.refuse("transferLeadership", "expired"), "another command").to.equal(false);
+      expect(leader.refuse("changeMembership", reason)).to.equal(true);
+      expect(leader.refuse("changeMembership", reason), "a second time").to.equal(false);
       expect(leader.tick(0)).to.equal(next);
     });
 
-  for (const [reason, ofTransfer, ofRemoval] of [
-    ["expired", "TRANSFER_FAILED", "changeMembership"],
-    ["notLeader", "NOT_LEADER", "NOT_LEADER"],
-  ] as const) {
+  for (const { reason, ofTransfer, ofRemoval } of [
+    { reason: "expired", ofTransfer: "TRANSFER_FAILED", ofRemoval: "changeMembership" },
+    { reason: "notLeader", ofTransfer: "NOT_LEADER", ofRemoval: "NOT_LEADER" },
+  ]) {
     it(`answers a transfer that ends as ${reason} with ${ofTransfer}`, () => {
+      const leader = new Leader();
       leader.transfer(null);
       expect(leader.refuse("changeMembership", reason)).to.equal(false);
       leader.refuse("transferLeadership", reason);
@@ -139,6 +139,7 @@ describe("Members' requests (R20, R21, C1)", () => {
     });
 
     it(`continues its own removal with ${ofRemoval} if the transfer ends as ${reason}`, () => {
+      const leader = new Leader();
       expect(leader.remove("a")).to.equal("transferLeadership");
       leader.refuse("transferLeadership", reason);
       expect(leader.tick(0)).to.equal(ofRemoval);
@@ -146,16 +147,16 @@ describe("Members' requests (R20, R21, C1)", () => {
   }
 
   it("leaves its own removal to its successor", () => {
+    const leader = new Leader();
     leader.remove("a");
     expect(leader.turn({ isLeader: false })).to.equal("NOT_LEADER");
   });
 
   it("answers a transfer once it knows the outcome and the leader", () => {
-    expect(["a", "x", "b"].map((to) => leader.transfer(to))).to.deep.equal([
-      "done",
-      "MEMBER_NOT_FOUND",
-      "transferLeadership",
-    ]);
+    const leader = new Leader();
+    expect(leader.transfer("a")).to.equal("done");
+    expect(leader.transfer("x")).to.equal("MEMBER_NOT_FOUND");
+    expect(leader.transfer("b")).to.equal("transferLeadership");
     leader.knowsLeader = false;
     expect(leader.turn({ isLeader: false })).to.equal("");
     leader.knowsLeader = true;
@@ -163,55 +164,62 @@ describe("Members' requests (R20, R21, C1)", () => {
   });
 
   it("holds lists and changes back until the configuration is committed (C8)", () => {
+    const leader = new Leader();
     leader.turn({ configurationIndex: 6 });
-    expect([leader.list(), leader.remove("c"), leader.tick(0)]).to.deep.equal(["", "", ""]);
-    expect([leader.turn({ commitIndex: 6 }), leader.tick(99), leader.tick(100)]).to.deep.equal([
-      "done",
-      "",
-      "changeMembership",
-    ]);
+    expect(leader.list()).to.equal("");
+    expect(leader.remove("c")).to.equal("");
+    expect(leader.tick(0)).to.equal("");
+    expect(leader.turn({ commitIndex: 6 })).to.equal("done");
+    // A change that had to wait is tried again every 100 ms.
+    expect(leader.tick(99)).to.equal("");
+    expect(leader.tick(100)).to.equal("changeMembership");
     expect(leader.reportedCommits).to.deep.equal([false, true]);
   });
 
   it("refuses a transfer, a list and a queued change at their deadline", () => {
+    const leader = new Leader();
     leader.turn({ configurationIndex: 6 });
-    expect([leader.transfer("b"), leader.list(), leader.remove("c"), leader.tick(999)]).to.deep.equal([
-      "transferLeadership",
-      "",
-      "",
-      "",
-    ]);
-    expect([leader.tick(1_000), leader.tick(2_000)]).to.deep.equal([
-      "UNAVAILABLE, UNAVAILABLE, UNAVAILABLE",
-      "",
-    ]);
+    expect(leader.transfer("b")).to.equal("transferLeadership");
+    expect(leader.list()).to.equal("");
+    expect(leader.remove("c")).to.equal("");
+    expect(leader.tick(999)).to.equal("");
+    expect(leader.tick(1_000)).to.equal("UNAVAILABLE, UNAVAILABLE, UNAVAILABLE");
+    expect(leader.tick(2_000)).to.equal("");
   });
 
   it("does not know the outcome of a begun change at its deadline", () => {
+    const leader = new Leader();
     leader.remove("c");
     expect(leader.tick(1_000)).to.equal("OUTCOME_UNKNOWN");
   });
 
   it("knows at a stop that a change failed only if it was not appended", () => {
-    for (const isAppended of [false, true]) {
-      leader.remove("c");
-      if (isAppended) leader.members.appended(logIndex(6), term(1));
-      leader.members.abandon();
-      expect(leader.turn()).to.equal(isAppended ? "OUTCOME_UNKNOWN" : "UNAVAILABLE");
-    }
+    const leader = new Leader();
+    leader.remove("c");
+    leader.members.abandon();
+    expect(leader.turn()).to.equal("UNAVAILABLE");
+
+    leader.remove("c");
+    leader.members.appended(logIndex(6), term(1));
+    leader.members.abandon();
+    expect(leader.turn()).to.equal("OUTCOME_UNKNOWN");
   });
 
   it("binds an added member once, and without a deadline", () => {
     // To "bind" is to record the id of the server that answers at an added member's address.
-    leader = new Leader({ unstarted: "d" });
+    const leader = new Leader({ unstarted: "d" });
     leader.turn({ configurationIndex: 6 });
-    expect([leader.tick(0), leader.tick(100), leader.turn({ commitIndex: 6 })]).to.deep.equal(["", "", ""]);
-    expect([leader.tick(200), leader.tick(1e9)]).to.deep.equal(["changeMembership", ""]);
+    expect(leader.tick(0)).to.equal("");
+    expect(leader.tick(100)).to.equal("");
+    expect(leader.turn({ commitIndex: 6 })).to.equal("");
+    expect(leader.tick(200)).to.equal("changeMembership");
+    expect(leader.tick(1e9)).to.equal("");
     leader.members.appended(logIndex(7), term(1));
     expect(leader.turn({ commitIndex: 7 })).to.equal("");
   });
 
   it("changes the leases only if they differ and the log's format allows them (R19)", () => {
+    const leader = new Leader();
     const lease = { electionTimeoutMicros: 1, marginPercent: 10 };
     leader.logFormat = 2;
     leader.members.setLeases(null, leader.requester);

@@ -4,7 +4,6 @@ import type { LeaderHint } from "@raftkv/protocol";
 import { logIndex, serverId, term } from "raft-ts";
 import type { Configuration, MemberEntry, ProgressState, Raft, RaftEvent, ServerId } from "raft-ts";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
-import type { RequestRefusal } from "../../../dist/base/refusals.js";
 import { Members } from "../../../dist/group/members/members.js";
 import type { Answered } from "../../../dist/group/members/view.js";
 
@@ -36,7 +35,7 @@ class FakeRaft {
   lag = 0;
   readonly steps: RaftEvent<LogProposal>[] = [];
 
-  constructor(members: readonly MemberEntry[], learners: readonly ServerId[] = []) {
+  constructor(members: readonly MemberEntry[], { learners = [] }: { learners?: readonly ServerId[] } = {}) {
     const known = members.flatMap(({ id }) => (id === null ? [] : [id]));
     this.configuration = {
       voters: known.filter((id) => !learners.includes(id)),
@@ -69,32 +68,31 @@ class FakeRaft {
 /** Returns n2's handshake, as received from this peer address. */
 const n2At = (peer: string): Answered => ({ id: N2, peer, client: "127.0.0.1:7402" });
 
-/**
- * Builds `Members` over a fake core.
- * @param formats `inForce` is the current log format, or null while it may change. `met` is the newest that the peers
- * support.
- * @param answered the server that answered at each member's address, by the member's name.
- */
-function membersOver(
-  raft: FakeRaft,
-  formats: { inForce: number | null; met: number } = { inForce: 1, met: 1 },
-  answered: ReadonlyMap<string, Answered> = new Map(),
-  { isAuto = false, reaches = true } = {},
-): Members {
+interface Surroundings {
+  /** `inForce` is the current log format, or null while it may change. `ofPeers` is the newest that they support. */
+  readonly formats?: { inForce: number | null; ofPeers: number };
+  /** The server that answered at each member's address, by the member's name. */
+  readonly answered?: ReadonlyMap<string, Answered>;
+  readonly isAuto?: boolean;
+  readonly reaches?: boolean;
+}
+
+function membersOver(raft: FakeRaft, surroundings: Surroundings = {}): Members {
+  const { answered, formats = { inForce: 1, ofPeers: 1 }, isAuto = false, reaches = true } = surroundings;
   return new Members({
     raft: raft as unknown as Raft<LogProposal>,
     step: (event) => raft.steps.push(event),
     leader: () => LEADER,
     logFormat: () => formats.inForce,
-    formatOfAll: () => formats.met,
+    formatOfAll: () => formats.ofPeers,
     places: {
       entries: () => [],
       member: () => null,
-      answered: (name) => answered.get(name) ?? null,
+      answered: (name) => answered?.get(name) ?? null,
       successorOf: () => null,
       runsWithAuto: () => isAuto,
       runsAt: () => null,
-      logFormatOf: () => formats.met,
+      logFormatOf: () => formats.ofPeers,
     },
     reaches: () => reaches,
     replaceAfterTicks: null,
@@ -103,28 +101,51 @@ function membersOver(
   });
 }
 
-/** Makes a request, and returns its immediate outcome: "done", an error code, or "nothing yet". */
-function outcomeOf(ask: (requester: Parameters<Members["change"]>[1]) => void): string {
-  let said = "nothing yet";
-  ask({
-    expiresAtMs: Number.POSITIVE_INFINITY,
-    done: () => (said = "done"),
-    refused: ({ code }) => (said = code),
-  });
-  return said;
+type Refusal = Parameters<Parameters<Members["change"]>[1]["refused"]>[0];
+
+/** Records what a request is told. Its `outcome` is "nothing yet", "done" or an error code. */
+function newRequester() {
+  const requester = {
+    outcome: "nothing yet",
+    refusal: null as Refusal | null,
+    expiresAtMs: Infinity,
+    done(): void {
+      requester.outcome = "done";
+    },
+    refused(refusal: Refusal): void {
+      requester.outcome = refusal.code;
+      requester.refusal = refusal;
+    },
+  };
+  return requester;
 }
 
-describe("Members", () => {
-  const bindCount = (raft: FakeRaft): number =>
-    raft.steps.filter(
-      (step) => step.kind === "changeMembership" && step.change.members[0]?.kind === "addLearner",
-    ).length;
+/** Requests a change, and returns the requester with what it was told at once. */
+function request(members: Members, change: Parameters<Members["change"]>[0]) {
+  const requester = newRequester();
+  members.change(change, requester);
+  return requester;
+}
 
+const addOf = (name: string, { learnerOnly = true } = {}) =>
+  ({ kind: "add", name, peer: `127.0.0.1:750${name.slice(1)}`, witness: false, learnerOnly }) as const;
+
+/** Counts the proposals that bind a server to a member's name, which makes the server a learner. */
+const bindCount = (raft: FakeRaft): number =>
+  raft.steps.filter((step) => step.kind === "changeMembership" && step.change.members[0]?.kind === "addLearner")
+    .length;
+
+/** Returns a core in which n2 is a learner that is to become a voter. */
+const withLearner = (): FakeRaft =>
+  new FakeRaft([entry("n1", N1), entry("n2", N2, { willVote: true })], { learners: [N2] });
+
+describe("Members", () => {
   it("binds a new member's server again if the first binding was truncated (R21)", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null, { willVote: true })]);
-    const members = membersOver(raft, undefined, new Map([["n2", n2At("127.0.0.1:7502")]]));
+    const members = membersOver(raft, { answered: new Map([["n2", n2At("127.0.0.1:7502")]]) });
     members.tick(1_000);
     expect(bindCount(raft)).to.equal(1);
+    // The binding is appended, but n1 is deposed before it commits, and is then elected again.
     members.appended(logIndex(6), term(1));
     raft.isLeader = false;
     members.observe();
@@ -136,7 +157,7 @@ describe("Members", () => {
   it("does not bind a server that answered at the member's former address (R25)", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null, { peer: "127.0.0.1:7592" })]);
     const answered = new Map([["n2", n2At("127.0.0.1:7502")]]);
-    const members = membersOver(raft, undefined, answered);
+    const members = membersOver(raft, { answered });
     members.tick(1_000);
     expect(raft.steps).to.deep.equal([]);
     answered.set("n2", n2At("127.0.0.1:7592"));
@@ -146,10 +167,10 @@ describe("Members", () => {
 
   it("binds no server that lacks the current log format, and none while the format may change", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null)]);
-    const formats: { inForce: number | null; met: number } = { inForce: 2, met: 1 };
-    const members = membersOver(raft, formats, new Map([["n2", n2At("127.0.0.1:7502")]]));
+    const formats: { inForce: number | null; ofPeers: number } = { inForce: 2, ofPeers: 1 };
+    const members = membersOver(raft, { formats, answered: new Map([["n2", n2At("127.0.0.1:7502")]]) });
     members.tick(1_000);
-    formats.met = 2;
+    formats.ofPeers = 2;
     formats.inForce = null;
     members.tick(2_000);
     expect(raft.steps).to.deep.equal([]);
@@ -158,24 +179,28 @@ describe("Members", () => {
     expect(bindCount(raft)).to.equal(1);
   });
 
-  it("does not promote a learner in the probe or snapshot state, even with force (R22)", () => {
-    for (const state of ["probe", "snapshot", "replicate"] as const) {
-      const raft = new FakeRaft([entry("n1", N1), entry("n2", N2, { willVote: true })], [N2]);
+  it("promotes a learner in the replicate state by itself (R22)", () => {
+    const raft = withLearner();
+    const members = membersOver(raft);
+    for (let nowMs = 1_000; nowMs < 3_000 && raft.steps.length === 0; nowMs += 100) members.tick(nowMs);
+    expect(raft.steps).to.have.length(1);
+  });
+
+  for (const state of ["probe", "snapshot"] as const)
+    it(`does not promote a learner in the ${state} state, even with force (R22)`, () => {
+      const raft = withLearner();
       raft.state = state;
       const members = membersOver(raft);
-      for (let nowMs = 1_000; nowMs < 3_000 && raft.steps.length === 0; nowMs += 100) members.tick(nowMs);
-      expect(raft.steps.length, `by itself, ${state}`).to.equal(state === "replicate" ? 1 : 0);
-      if (state === "replicate") continue;
-      const promote = { kind: "promote", name: "n2", force: true } as const;
-      expect(outcomeOf((requester) => members.change(promote, requester))).to.equal("MEMBER_LAGS");
-    }
-  });
+      for (let nowMs = 1_000; nowMs < 3_000; nowMs += 100) members.tick(nowMs);
+      expect(raft.steps).to.deep.equal([]);
+      expect(request(members, { kind: "promote", name: "n2", force: true }).outcome).to.equal("MEMBER_LAGS");
+    });
 
   // The leader checks every 100 ms, or 10 entries. A learner is promoted after 5 checks at which it has the entries of
   // the check before, or after 50 at which it is merely near.
   it("promotes a learner with a constant small lag, though later than one that keeps up (R22)", () => {
     const votesAfterMs = (lag: number): number => {
-      const raft = new FakeRaft([entry("n1", N1), entry("n2", N2, { willVote: true })], [N2]);
+      const raft = withLearner();
       raft.lag = lag;
       const members = membersOver(raft);
       let nowMs = 0;
@@ -194,62 +219,40 @@ describe("Members", () => {
   it("refuses a transfer to a silent member, which would block writes for an election timeout (R20)", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
     raft.recentlyActive = false;
-    const members = membersOver(raft);
-    expect(outcomeOf((requester) => members.transfer("n2", requester))).to.equal("TRANSFER_FAILED");
+    const requester = newRequester();
+    membersOver(raft).transfer("n2", requester);
+    expect(requester.outcome).to.equal("TRANSFER_FAILED");
     expect(raft.steps).to.deep.equal([]);
   });
 
   it("refuses a member beyond MEMBERS_MAX with TOO_LARGE, but accepts a repeated add (C7)", () => {
     const all = Array.from({ length: MEMBERS_MAX }, (_, at) => entry(`n${at + 1}`, at === 0 ? N1 : null));
     const add = (raft: FakeRaft, name: string) => {
-      let said: Partial<RequestRefusal> | null = null;
-      membersOver(raft).change(
-        { kind: "add", name, peer: `127.0.0.1:750${name.slice(1)}`, witness: false, learnerOnly: true },
-        {
-          expiresAtMs: Number.POSITIVE_INFINITY,
-          done: () => undefined,
-          refused: (refusal) => (said = refusal),
-        },
-      );
-      return { said, steps: raft.steps.length };
+      const { refusal } = request(membersOver(raft), addOf(name));
+      return { refusal, steps: raft.steps.length };
     };
-    const full = add(new FakeRaft(all), "n99");
-    expect(full.said).to.include({ code: "TOO_LARGE", limit: MEMBERS_MAX });
-    expect(full.steps).to.equal(0);
-    expect(add(new FakeRaft(all), "n2")).to.deep.equal({ said: null, steps: 0 });
-    expect(add(new FakeRaft(all.slice(1)), "n99")).to.deep.equal({ said: null, steps: 1 });
+    const beyond = add(new FakeRaft(all), "n99");
+    expect(beyond.refusal).to.include({ code: "TOO_LARGE", limit: MEMBERS_MAX });
+    expect(beyond.steps).to.equal(0);
+    expect(add(new FakeRaft(all), "n2"), "repeated").to.deep.equal({ refusal: null, steps: 0 });
+    expect(add(new FakeRaft(all.slice(1)), "n99"), "the last place").to.deep.equal({ refusal: null, steps: 1 });
   });
 
   it("refuses a repeated add with MEMBER_EXISTS if its learnerOnly differs", () => {
     const raft = new FakeRaft([entry("n1", N1), entry("n2", null), entry("n3", null, { willVote: true })]);
     const members = membersOver(raft);
-    const add = (name: string, learnerOnly: boolean): string =>
-      outcomeOf((requester) =>
-        members.change(
-          { kind: "add", name, peer: `127.0.0.1:750${name.slice(1)}`, witness: false, learnerOnly },
-          requester,
-        ),
-      );
-    expect(add("n2", true)).to.equal("done");
-    expect(add("n2", false)).to.equal("MEMBER_EXISTS");
-    expect(add("n3", false)).to.equal("done");
-    expect(add("n3", true)).to.equal("MEMBER_EXISTS");
+    expect(request(members, addOf("n2", { learnerOnly: true })).outcome).to.equal("done");
+    expect(request(members, addOf("n2", { learnerOnly: false })).outcome).to.equal("MEMBER_EXISTS");
+    expect(request(members, addOf("n3", { learnerOnly: false })).outcome).to.equal("done");
+    expect(request(members, addOf("n3", { learnerOnly: true })).outcome).to.equal("MEMBER_EXISTS");
   });
 
-  const ADD_N3 = {
-    kind: "add",
-    name: "n3",
-    peer: "127.0.0.1:7503",
-    witness: false,
-    learnerOnly: true,
-  } as const;
-
   it("reports OUTCOME_UNKNOWN at a stop only for the change that is in the log (C1)", () => {
-    const outcomesAtStop = (isAppended: boolean): string[] => {
+    const outcomesAtStop = ({ isAppended }: { isAppended: boolean }): string[] => {
       const members = membersOver(new FakeRaft([entry("n1", N1), entry("n2", N2)]));
       const outcomes: string[] = [];
       for (const name of ["active", "queued"]) {
-        members.change(ADD_N3, {
+        members.change(addOf("n3"), {
           expiresAtMs: Infinity,
           done: () => outcomes.push(`${name} done`),
           refused: ({ code }) => outcomes.push(`${name} ${code}`),
@@ -259,17 +262,16 @@ describe("Members", () => {
       members.abandon();
       return outcomes;
     };
-    expect(outcomesAtStop(false)).to.deep.equal(["queued UNAVAILABLE", "active UNAVAILABLE"]);
-    expect(outcomesAtStop(true)).to.deep.equal(["queued UNAVAILABLE", "active OUTCOME_UNKNOWN"]);
+    expect(outcomesAtStop({ isAppended: false })).to.deep.equal(["queued UNAVAILABLE", "active UNAVAILABLE"]);
+    expect(outcomesAtStop({ isAppended: true })).to.deep.equal(["queued UNAVAILABLE", "active OUTCOME_UNKNOWN"]);
   });
 
   it("queues a change behind an uncommitted one on the leader, but redirects it on a follower (R21)", () => {
-    const said = [true, false].map((isLeader) => {
-      const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
-      [raft.isLeader, raft.configurationIndex] = [isLeader, logIndex(6)];
-      return outcomeOf((requester) => membersOver(raft).change(ADD_N3, requester));
-    });
-    expect(said).to.deep.equal(["nothing yet", "NOT_LEADER"]);
+    const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)]);
+    raft.configurationIndex = logIndex(raft.commitIndex + 1);
+    expect(request(membersOver(raft), addOf("n3")).outcome).to.equal("nothing yet");
+    raft.isLeader = false;
+    expect(request(membersOver(raft), addOf("n3")).outcome).to.equal("NOT_LEADER");
   });
 
   it("lists a member's liveness and lag only on the leader", () => {
@@ -280,9 +282,9 @@ describe("Members", () => {
   });
 
   it("recommends `member replace` to an empty server only if the leader lacks --auto (R30)", () => {
-    const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)], [N2]);
+    const raft = new FakeRaft([entry("n1", N1), entry("n2", N2)], { learners: [N2] });
     const why = (isAuto: boolean) =>
-      membersOver(raft, undefined, undefined, { isAuto, reaches: false }).whyNotReplaced("n2", false);
+      membersOver(raft, { isAuto, reaches: false }).whyNotReplaced("n2", false);
     expect(why(true)).to.equal(null);
     expect(why(false)).to.contain("`raftkv member replace n2`");
   });

@@ -5,37 +5,58 @@ import { until } from "@raftkv/kit";
 import { Applier } from "../../../dist/group/replica/applier.js";
 import type { ApplierOptions } from "../../../dist/group/replica/applier.js";
 
+type Entries = readonly { readonly index: number }[];
+
+const indexesOf = (entries: Entries): string => entries.map(({ index }) => index).join();
+
+/**
+ * Returns an applier over a state machine with this `apply`. Unless `options` says otherwise, a client awaits the
+ * state, and the log has every entry, with its index plus 10 as its term. `commit` hands it the entries [from, to).
+ */
+function applierOver(apply: (entries: Entries, answerBytesMax: number) => Promise<unknown[]>, options: object) {
+  const cached = (_group: number, from: number, to: number) =>
+    Array.from({ length: to - from }, (_, at) => ({ index: from + at, term: from + at + 10, size: 1 }));
+  const applier = new Applier({
+    group: groupId(1),
+    log: { cached },
+    machine: () => ({ apply }),
+    appliedIndex: logIndex(0),
+    isAwaited: () => true,
+    onResult: () => undefined,
+    onApplied: () => undefined,
+    onTook: () => undefined,
+    onFailed: (error: unknown) => {
+      throw error as Error;
+    },
+    ...options,
+  } as unknown as ApplierOptions);
+  const commit = ({ from, to }: { from: number; to: number }): void =>
+    applier.add({ from: logIndex(from), to: logIndex(to) });
+  return { applier, commit };
+}
+
 describe("Applier", () => {
   it("reports the results of a partly applied batch before it applies the rest (C7)", async () => {
     const header = { group: groupId(1), term: term(1), kind: "command" } as const;
+    // With its header, each frame has 64 bytes.
     const frames = [1, 2, 3, 4, 5].map((index) =>
       encodeFrame({ ...header, index: logIndex(index) }, Buffer.alloc(32)),
     );
     const told: string[] = [];
     // This state machine applies two entries per call, as if their results had reached the size limit.
-    const machine = {
-      apply: async (entries: readonly { readonly index: number }[], answerBytesMax: number) => {
-        told.push(`apply ${entries.map(({ index }) => index).join()}`);
-        expect(answerBytesMax).to.be.below(64 * 1024 * 1024);
-        return entries.slice(0, 2).map(() => null);
-      },
+    const applyTwo = async (entries: Entries, answerBytesMax: number) => {
+      told.push(`apply ${indexesOf(entries)}`);
+      expect(answerBytesMax).to.be.below(64 * 1024 * 1024);
+      return entries.slice(0, 2).map(() => null);
     };
-    const log = {
-      cached: (_group: number, from: number, to: number) => frames.slice(from - 1, to - 1),
-    };
-    const applier = new Applier({
-      group: groupId(1),
-      log,
-      machine: () => machine,
-      appliedIndex: logIndex(0),
-      isAwaited: () => true,
+    const { applier, commit } = applierOver(applyTwo, {
+      log: { cached: (_group: number, from: number, to: number) => frames.slice(from - 1, to - 1) },
       onResult: (index: number) => told.push(`told ${index}`),
       onApplied: (index: number, entries: number, bytes: number) =>
         told.push(`applied ${index}: ${entries}, ${bytes} bytes`),
-      onTook: () => undefined,
       onFailed: (error: unknown) => told.push(String(error)),
-    } as unknown as ApplierOptions);
-    applier.add({ from: logIndex(1), to: logIndex(6) });
+    });
+    commit({ from: 1, to: 6 });
     await until("all is applied", () => applier.appliedIndex === 5);
     await applier.stop();
     expect(told).to.deep.equal([
@@ -54,51 +75,33 @@ describe("Applier", () => {
   });
 
   describe("while snapshots are installed (S10)", () => {
-    /**
-     * Builds an applier whose batches block until the test calls their function in `ends`. `results` collects [index,
-     * term, result], where entry 1 has the term 11 and the result "of 1".
-     */
-    function gated() {
+    /** Returns an applier whose batch blocks until `finishBatch` is called. */
+    function withBlockingMachine() {
       const batches: string[] = [];
       const results: unknown[] = [];
-      const ends: (() => void)[] = [];
-      const apply = async (entries: readonly { readonly index: number }[]) => {
-        batches.push(entries.map(({ index }) => index).join());
-        await new Promise<void>((resolve) => ends.push(resolve));
+      const blocked: (() => void)[] = [];
+      const apply = async (entries: Entries) => {
+        batches.push(indexesOf(entries));
+        await new Promise<void>((resolve) => blocked.push(resolve));
         return entries.map(({ index }) => `of ${index}`);
       };
-      const applier = new Applier({
-        group: groupId(1),
-        log: {
-          cached: (_group: number, from: number, to: number) =>
-            Array.from({ length: to - from }, (_, at) => ({
-              index: from + at,
-              term: 10 + from + at,
-              size: 1,
-            })),
-        },
-        machine: () => ({ apply }),
-        appliedIndex: logIndex(0),
-        isAwaited: () => true,
-        onResult: (...told: unknown[]) => results.push(told),
-        onApplied: () => undefined,
-        onTook: () => undefined,
+      const { applier, commit } = applierOver(apply, {
+        onResult: (index: number, inTerm: number, result: string) => results.push({ index, inTerm, result }),
         onFailed: (error: unknown) => results.push(error),
-      } as unknown as ApplierOptions);
-      const add = (from: number, to: number): void => applier.add({ from: logIndex(from), to: logIndex(to) });
-      return { add, applier, batches, ends, results };
+      });
+      return { applier, batches, commit, finishBatch: () => blocked.shift()?.(), results };
     }
 
     it("stays suspended until the last snapshot is installed, and continues after its index", async () => {
-      for (const bases of [[10], [10, 20], [10, 20, 30]]) {
-        const { add, applier, batches } = gated();
-        const last = bases.at(-1) ?? 0;
-        await Promise.all(bases.map(() => applier.suspend()));
-        add(last + 1, last + 3);
-        for (const base of bases) {
+      for (const snapshotIndexes of [[10], [10, 20], [10, 20, 30]]) {
+        const { applier, batches, commit } = withBlockingMachine();
+        const last = snapshotIndexes.at(-1) ?? 0;
+        await Promise.all(snapshotIndexes.map(() => applier.suspend()));
+        commit({ from: last + 1, to: last + 3 });
+        for (const index of snapshotIndexes) {
           await nextTurn();
-          expect(batches, `before the snapshot of ${base}`).to.deep.equal([]);
-          applier.resume(logIndex(base));
+          expect(batches, `before the snapshot of ${index}`).to.deep.equal([]);
+          applier.resume(logIndex(index));
         }
         await nextTurn();
         expect(batches).to.deep.equal([`${last + 1},${last + 2}`]);
@@ -106,76 +109,63 @@ describe("Applier", () => {
     });
 
     it("resolves suspend() and stop() only after the running batch has reported its results", async () => {
-      const { add, applier, ends, results } = gated();
-      add(1, 3);
+      const { applier, commit, finishBatch, results } = withBlockingMachine();
+      commit({ from: 1, to: 3 });
       await nextTurn();
-      const idle: number[] = [];
+      const resultsWhenResolved: number[] = [];
       for (const waiting of [applier.suspend(), applier.suspend(), applier.stop()])
-        void waiting.then(() => idle.push(results.length));
+        void waiting.then(() => resultsWhenResolved.push(results.length));
       await nextTurn();
-      expect(idle).to.deep.equal([]);
-      ends[0]?.();
+      expect(resultsWhenResolved).to.deep.equal([]);
+      finishBatch();
       await nextTurn();
-      expect(idle).to.deep.equal([2, 2, 2]);
+      expect(resultsWhenResolved).to.deep.equal([2, 2, 2]);
       expect(results).to.deep.equal([
-        [1, 11, "of 1"],
-        [2, 12, "of 2"],
+        { index: 1, inTerm: 11, result: "of 1" },
+        { index: 2, inTerm: 12, result: "of 2" },
       ]);
     });
   });
 
   describe("while no client waits for the state", () => {
-    // `applied` collects the last index of each batch.
-    function idle() {
-      const applied: number[] = [];
+    function withoutReaders() {
+      const batchEnds: number[] = [];
       const readers = { isThere: false };
-      const frame = { index: logIndex(1), size: 1 };
-      const applier = new Applier({
-        group: groupId(1),
-        log: {
-          cached: (_group: number, from: number, to: number) =>
-            Array.from({ length: to - from }, (_, at) => ({ ...frame, index: from + at })),
-        },
-        machine: () => ({ apply: async (entries: readonly unknown[]) => entries.map(() => null) }),
-        appliedIndex: logIndex(0),
+      const { applier, commit } = applierOver(async (entries) => entries.map(() => null), {
         isAwaited: () => readers.isThere,
-        onResult: () => undefined,
-        onApplied: (index: number) => applied.push(index),
-        onTook: () => undefined,
-        onFailed: (error: unknown) => {
-          throw error as Error;
-        },
-      } as unknown as ApplierOptions);
-      const add = (from: number, to: number): void => applier.add({ from: logIndex(from), to: logIndex(to) });
-      return { add, applied, applier, readers };
+        onApplied: (index: number) => batchEnds.push(index),
+      });
+      return { applier, batchEnds, commit, readers };
+    }
+
+    /** Runs no timers, so only work that needs no further event-loop turn completes. */
+    async function runMicrotasks(): Promise<void> {
+      for (let step = 0; step < 20; step += 1) await Promise.resolve();
     }
 
     it("merges entries that are committed in quick succession into one batch", async () => {
-      const { add, applied, applier } = idle();
-      add(1, 5);
-      add(5, 9);
-      await until("all is applied", () => applied.length > 0);
-      expect(applied).to.deep.equal([8]);
+      const { applier, batchEnds, commit } = withoutReaders();
+      commit({ from: 1, to: 5 });
+      commit({ from: 5, to: 9 });
+      await until("all is applied", () => batchEnds.length > 0);
+      expect(batchEnds).to.deep.equal([8]);
       await applier.stop();
     });
 
     it("applies at once if there are many entries, after hurry(), or when a reader appears", async () => {
-      const { add, applied, applier, readers } = idle();
-      add(1, 500);
-      expect(await settled(applied)).to.deep.equal([499]);
-      add(500, 502);
+      const { applier, batchEnds, commit, readers } = withoutReaders();
+      commit({ from: 1, to: 500 });
+      await runMicrotasks();
+      expect(batchEnds).to.deep.equal([499]);
+      commit({ from: 500, to: 502 });
       applier.hurry();
-      expect(await settled(applied)).to.deep.equal([499, 501]);
+      await runMicrotasks();
+      expect(batchEnds).to.deep.equal([499, 501]);
       readers.isThere = true;
-      add(502, 503);
-      expect(await settled(applied)).to.deep.equal([499, 501, 502]);
+      commit({ from: 502, to: 503 });
+      await runMicrotasks();
+      expect(batchEnds).to.deep.equal([499, 501, 502]);
       await applier.stop();
     });
-
-    /** Runs pending microtasks but no timers, so only work that needs no further event-loop turn completes. */
-    async function settled(applied: readonly number[]): Promise<readonly number[]> {
-      for (let step = 0; step < 20; step += 1) await Promise.resolve();
-      return applied;
-    }
   });
 });

@@ -7,10 +7,10 @@ import { createLogger } from "../../../dist/log-lines/logger.js";
 /** Longer than any test takes. */
 const INTERVAL_MS = 1_000_000;
 
-/** Returns a `Checkpointer` as `one`, and its checkpoints' indexes as `made`. `hasSpare` is false on a low disk. */
-function checkpointer(hasSpare: () => boolean, checkpoint = () => Promise.resolve(logIndex(7))) {
+/** `made` collects the checkpoints' indexes. `hasSpare` is false on a disk that is low on space. */
+function setUp({ hasSpare = true, checkpoint = () => Promise.resolve(logIndex(7)) } = {}) {
   const made: number[] = [];
-  const one = new Checkpointer({
+  const checkpointer = new Checkpointer({
     policy: { checkpointBytes: 1_000, checkpointEntries: 1_000, checkpointIntervalMs: INTERVAL_MS },
     logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
     onTook: () => undefined,
@@ -19,50 +19,51 @@ function checkpointer(hasSpare: () => boolean, checkpoint = () => Promise.resolv
       made.push(index);
       return Promise.resolve();
     },
-    hasSpare,
+    hasSpare: () => hasSpare,
     onFailed: (error) => {
       throw error;
     },
   });
-  return { made, one };
+  return { checkpointer, made };
 }
 
 describe("Checkpointer", () => {
   it("takes a checkpoint after the interval, but only if an entry was applied", async () => {
-    const { made, one } = checkpointer(() => true);
+    const { checkpointer, made } = setUp();
     const laterMs = performance.now() + 2 * INTERVAL_MS;
-    one.tick(laterMs);
-    await one.idle();
+    checkpointer.tick(laterMs);
+    await checkpointer.idle();
     expect(made).to.deep.equal([]);
-    one.applied(1, 1);
-    one.tick(performance.now());
-    await one.idle();
+    checkpointer.applied(1, 1);
+    checkpointer.tick(performance.now());
+    await checkpointer.idle();
     expect(made).to.deep.equal([]);
-    one.tick(laterMs);
-    await one.idle();
+    checkpointer.tick(laterMs);
+    await checkpointer.idle();
     expect(made).to.deep.equal([7]);
   });
 
   it("takes a checkpoint when the bytes or entries since the last one reach their limit", async () => {
-    for (const [bytes, entries] of [
-      [350, 1],
-      [1, 350],
-    ] as const) {
-      const { made, one } = checkpointer(() => true);
-      const counts: number[] = [];
+    for (const { bytes, entries } of [
+      { bytes: 350, entries: 1 },
+      { bytes: 1, entries: 350 },
+    ]) {
+      const { checkpointer, made } = setUp();
+      const totalAfterEachBatch: number[] = [];
       for (let batch = 0; batch < 6; batch += 1) {
-        one.applied(bytes, entries);
-        await one.idle();
-        counts.push(made.length);
+        checkpointer.applied(bytes, entries);
+        await checkpointer.idle();
+        totalAfterEachBatch.push(made.length);
       }
-      expect(counts).to.deep.equal([0, 0, 1, 1, 1, 2]);
+      // Every third batch passes the limit of 1,000.
+      expect(totalAfterEachBatch).to.deep.equal([0, 0, 1, 1, 1, 2]);
     }
   });
 
   it("takes a checkpoint without new entries if space is low, so that the log can shrink (W12)", async () => {
-    const { made, one } = checkpointer(() => false);
-    one.tick(performance.now() + 2 * INTERVAL_MS);
-    await one.idle();
+    const { checkpointer, made } = setUp({ hasSpare: false });
+    checkpointer.tick(performance.now() + 2 * INTERVAL_MS);
+    await checkpointer.idle();
     expect(made).to.deep.equal([7]);
   });
 });
@@ -70,27 +71,39 @@ describe("Checkpointer", () => {
 describe("Checkpointer.now (S2)", () => {
   it("lets all calls during a running checkpoint share the next one, which starts afterwards", async () => {
     let appliedIndex = 1;
-    const ends: (() => void)[] = [];
-    const { made, one } = checkpointer(
-      () => true,
-      async () => {
-        const index = logIndex(appliedIndex);
-        await new Promise<void>((resolve) => ends.push(resolve));
-        return index;
-      },
-    );
-    const asked = [one.now()];
-    for (const requesters of [2, 1, 3]) {
-      appliedIndex += 1;
-      for (let i = 0; i < requesters; i += 1) asked.push(one.now());
-      one.applied(1_000, 1_000);
-      expect(ends, "under way").to.have.length(1);
-      ends.pop()?.();
+    const running: (() => void)[] = [];
+    const checkpoint = async () => {
+      const index = logIndex(appliedIndex);
+      await new Promise<void>((resolve) => running.push(resolve));
+      return index;
+    };
+    const { checkpointer, made } = setUp({ checkpoint });
+    const finishCheckpoint = async (): Promise<void> => {
+      expect(running, "under way").to.have.length(1);
+      running.pop()?.();
       await nextTurn();
-    }
-    ends.pop()?.();
-    await nextTurn();
+    };
+    /** Applies enough to make a checkpoint due, and calls `now` this often. Resolves with the calls' results. */
+    const applyAndCall = ({ index, calls }: { index: number; calls: number }) => {
+      appliedIndex = index;
+      const results = Array.from({ length: calls }, () => checkpointer.now());
+      checkpointer.applied(1_000, 1_000);
+      return Promise.all(results);
+    };
+
+    const first = checkpointer.now();
+    const duringFirst = applyAndCall({ index: 2, calls: 2 });
+    await finishCheckpoint();
+    const duringSecond = applyAndCall({ index: 3, calls: 1 });
+    await finishCheckpoint();
+    const duringThird = applyAndCall({ index: 4, calls: 3 });
+    await finishCheckpoint();
+    await finishCheckpoint();
+
     expect(made).to.deep.equal([1, 2, 3, 4]);
-    expect(await Promise.all(asked)).to.deep.equal([1, 2, 2, 3, 4, 4, 4]);
+    expect(await first).to.equal(1);
+    expect(await duringFirst).to.deep.equal([2, 2]);
+    expect(await duringSecond).to.deep.equal([3]);
+    expect(await duringThird).to.deep.equal([4, 4, 4]);
   });
 });

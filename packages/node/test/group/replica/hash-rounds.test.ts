@@ -1,7 +1,8 @@
 // One hash check compares one key range of the replicas, called a part. A round of checks covers all keys. Here a part
 // has two keys, so the parts of a round start at "", "c" and "e".
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
-import { until } from "@raftkv/kit";
+import { closeWithTest, until } from "@raftkv/kit";
 import { decodeDataMessage } from "@raftkv/protocol";
 import type { KeysPart, Store } from "@raftkv/store";
 import { groupId, serverId } from "raft-ts";
@@ -21,10 +22,9 @@ class Replica {
   readonly checks: HashChecks;
   differs: ReplicaDiffersError | null = null;
   /** While this is true, the replica does not finish hashing. */
-  isReading = false;
-  /** The number of keys that the store claims to have. */
-  keys = KEYS.length;
-  readonly parts: KeysPart[] = [];
+  isStalled = false;
+  claimedKeys = KEYS.length;
+  readonly hashedParts: KeysPart[] = [];
 
   constructor(name: string, members: () => readonly Replica[]) {
     this.id = serverId(name);
@@ -34,7 +34,7 @@ class Replica {
       version: "1.2.3",
       store: () =>
         ({
-          keys: this.keys,
+          keys: this.claimedKeys,
           hashSlowly: async (_revision: number, part: KeysPart) => this.#hash(part),
         }) as unknown as Store,
       configuration: () => ({
@@ -64,119 +64,127 @@ class Replica {
 
   async #hash(asked: KeysPart): Promise<{ hash: string; next: Uint8Array | null }> {
     const { keysMax, start } = asked;
-    this.parts.push(asked);
+    this.hashedParts.push(asked);
     const keys = KEYS.filter((key) => key >= Buffer.from(start).toString());
     const part = keys.slice(0, keysMax).map((key) => `${key} ${this.values.get(key) ?? ""}`);
     const next = keys[keysMax];
-    while (this.isReading) await new Promise((resolve) => setImmediate(resolve));
+    while (this.isStalled) await nextTurn();
     return { hash: part.join(), next: next === undefined ? null : Buffer.from(next) };
   }
 }
 
-describe("HashChecks over several parts", () => {
-  let replicas: Replica[];
-  let leader: Replica;
-  let index: number;
+/** Replicas that exchange their hashes. Each check has a log entry, and the first is at index 11. */
+class Cluster {
+  readonly replicas: Replica[] = [];
+  leader: Replica;
+  #lastIndex = 10;
 
-  function createReplicas(count: number): void {
-    index = 10;
-    replicas = [];
-    replicas = Array.from({ length: count }, (_, i) => new Replica(`n${i + 1}`, () => replicas));
-    leader = replicas[0] as Replica;
+  constructor(size: number) {
+    for (let i = 1; i <= size; i += 1) this.replicas.push(new Replica(`n${i}`, () => this.replicas));
+    this.leader = this.replica("n1");
+    closeWithTest({ close: () => this.replicas.forEach(({ checks }) => checks.stop()) });
   }
-  afterEach(() => replicas.forEach(({ checks }) => checks.stop()));
 
-  /** Returns the start key of the hash check that would be due `laterMs` from now, or null. */
-  function due(laterMs = 0): string | null {
-    const start = leader.checks.due(performance.now() + laterMs);
+  replica(name: string): Replica {
+    return this.replicas.find(({ id }) => id === serverId(name)) as Replica;
+  }
+
+  /** Returns the start key of the part that the leader would check `laterMs` from now, or null. */
+  duePart(laterMs = 0): string | null {
+    const start = this.leader.checks.due(performance.now() + laterMs);
     return start === null ? null : Buffer.from(start).toString();
   }
 
-  /** Makes every replica apply the check entry for the part that begins at `start`. */
-  function apply(start: string): void {
-    index += 1;
-    const point = { index, revision: index, floor: 0, start: Buffer.from(start), state: () => [] };
-    for (const { checks } of replicas) checks.begin(point);
+  /** Checks the part that begins at `start`, and waits until the replicas agree on it. */
+  async checkEqualPart(start: string): Promise<void> {
+    const index = this.#applyCheckEntry(start);
+    await until("they are equal there", () => this.leader.checks.state.comparedIndex === index);
   }
 
   /** Runs the check that is due after the interval, and all that follow at once. Returns their start keys. */
-  async function runDueChecks(): Promise<string[]> {
+  async runDueChecks(): Promise<string[]> {
     const starts: string[] = [];
-    for (let start = due(INTERVAL_MS); start !== null; start = due()) {
+    for (let start = this.duePart(INTERVAL_MS); start !== null; start = this.duePart()) {
       starts.push(start);
-      apply(start);
-      const at = index;
-      await until(
-        "this part was compared",
-        () => leader.checks.state.comparedIndex === at || leader.checks.state.alarm !== null,
-      );
-      for (let turn = 0; turn < 10; turn += 1) await new Promise((resolve) => setImmediate(resolve));
+      const index = this.#applyCheckEntry(start);
+      await until("this part was compared", () => {
+        const { alarm, comparedIndex } = this.leader.checks.state;
+        return comparedIndex === index || alarm !== null;
+      });
+      for (let turn = 0; turn < 10; turn += 1) await nextTurn();
     }
     return starts;
   }
 
+  #applyCheckEntry(start: string): number {
+    this.#lastIndex += 1;
+    const index = this.#lastIndex;
+    const point = { index, revision: index, floor: 0, start: Buffer.from(start), state: () => [] };
+    for (const { checks } of this.replicas) checks.begin(point);
+    return index;
+  }
+}
+
+describe("HashChecks over several parts", () => {
   it("checks all parts without a pause, and starts the next round after the interval", async () => {
-    createReplicas(3);
-    expect(due()).to.equal(null);
+    const cluster = new Cluster(3);
+    expect(cluster.duePart()).to.equal(null);
     for (let round = 0; round < 2; round += 1) {
-      expect(await runDueChecks()).to.deep.equal(["", "c", "e"]);
-      expect(due()).to.equal(null);
+      expect(await cluster.runDueChecks()).to.deep.equal(["", "c", "e"]);
+      expect(cluster.duePart()).to.equal(null);
     }
   });
 
   it("waits at most one interval for a slow replica, and a new leader continues the round", async () => {
-    createReplicas(3);
-    const [, next, slow] = replicas as [Replica, Replica, Replica];
-    slow.isReading = true;
-    expect(await runDueChecks()).to.deep.equal([""]);
-    expect([due(), due(INTERVAL_MS)]).to.deep.equal([null, "c"]);
-    slow.isReading = false;
-    await until("it has told", () => (due() === null ? null : true));
-    leader = next;
-    expect(due()).to.equal("c");
+    const cluster = new Cluster(3);
+    const slow = cluster.replica("n3");
+    slow.isStalled = true;
+    expect(await cluster.runDueChecks()).to.deep.equal([""]);
+    expect(cluster.duePart()).to.equal(null);
+    expect(cluster.duePart(INTERVAL_MS)).to.equal("c");
+    slow.isStalled = false;
+    await until("the slow replica has sent its hash", () => cluster.duePart() !== null);
+    cluster.leader = cluster.replica("n2");
+    expect(cluster.duePart()).to.equal("c");
   });
 
   it("samples a changing tenth of the values of ten million keys, and so clears no alarm", async () => {
-    createReplicas(2);
-    const [, other] = replicas as [Replica, Replica];
-    for (const replica of replicas) replica.keys = 10_000_000;
+    const cluster = new Cluster(2);
+    const other = cluster.replica("n2");
+    for (const replica of cluster.replicas) replica.claimedKeys = 10_000_000;
     other.values.set("a", "wrong");
-    await runDueChecks();
+    await cluster.runDueChecks();
     other.values.set("a", "right");
-    for (let round = 0; round < 8; round += 1) {
-      for (const start of ["", "c", "e"]) {
-        apply(start);
-        await until("they are equal there", () => leader.checks.state.comparedIndex === index);
-      }
-    }
-    expect(leader.parts).to.deep.equal(other.parts);
-    const chosen = new Set(leader.parts.map(({ values }) => `${values?.turn} of ${values?.of}`));
+    for (let round = 0; round < 8; round += 1)
+      for (const start of ["", "c", "e"]) await cluster.checkEqualPart(start);
+    expect(cluster.leader.hashedParts).to.deep.equal(other.hashedParts);
+    const chosen = new Set(cluster.leader.hashedParts.map(({ values }) => `${values?.turn} of ${values?.of}`));
     expect([...chosen].sort()).to.deep.equal(Array.from({ length: 10 }, (_, turn) => `${turn} of 10`));
-    expect(leader.checks.state.alarm).to.contain("differ");
+    expect(cluster.leader.checks.state.alarm).to.contain("differ");
   });
 
   it("names the differing key range in its alarm, which stays until a whole round agrees", async () => {
-    createReplicas(2);
-    const [, other] = replicas as [Replica, Replica];
+    const cluster = new Cluster(2);
+    const other = cluster.replica("n2");
     other.values.set("d", "wrong");
-    expect(await runDueChecks()).to.deep.equal(["", "c"]);
-    const { alarm } = leader.checks.state;
+    expect(await cluster.runDueChecks()).to.deep.equal(["", "c"]);
+    const { alarm } = cluster.leader.checks.state;
     expect(alarm).to.contain('differ at index 12, in the keys from "c" to "e", and no majority');
     other.values.set("d", "right");
-    const alarms: (string | null)[] = [];
-    for (const start of ["e", "", "c", "e"]) {
-      apply(start);
-      await until("they are equal there", () => leader.checks.state.comparedIndex === index);
-      alarms.push(leader.checks.state.alarm);
+    // The rest of this round and most of the next leave the alarm in place.
+    for (const start of ["e", "", "c"]) {
+      await cluster.checkEqualPart(start);
+      expect(cluster.leader.checks.state.alarm, `after the part at "${start}"`).to.equal(alarm);
     }
-    expect(alarms).to.deep.equal([alarm, alarm, alarm, null]);
+    await cluster.checkEqualPart("e");
+    expect(cluster.leader.checks.state.alarm).to.equal(null);
   });
 
   it("names the key range in the error of a replica that differs from the majority", async () => {
-    createReplicas(3);
-    const [, , wrong] = replicas as [Replica, Replica, Replica];
+    const cluster = new Cluster(3);
+    const wrong = cluster.replica("n3");
     wrong.values.set("e", "wrong");
-    await runDueChecks();
+    await cluster.runDueChecks();
     const { differs } = await until("it knows", () => (wrong.differs === null ? null : wrong));
     expect(differs?.message).to.contain('(n1, n2) at index 13, in the keys from "e" on: expected');
   });

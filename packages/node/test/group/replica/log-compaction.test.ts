@@ -6,10 +6,22 @@ import { standIn } from "../../support/stand-in.js";
 // `LogCompaction` drops old log entries after a checkpoint of the store, but keeps a tail whose size `policy` sets. A
 // follower is "stranded" if its disk is too full to take entries, so that it needs a snapshot anyway.
 
+const KEEP_BYTES = 50;
+/** The most that the log keeps for a lagging follower, and for one that catches up from a snapshot. */
+const KEEP_ACTIVE_BYTES = 200;
+const KEEP_SNAPSHOT_BYTES = 400;
+const SEGMENT_BYTES = 20;
+const LAST_SEGMENT_BYTES = 5;
+/** The index up to which the log is compacted at the start. */
+const BASE = 10;
+
 const TIGHT = { hasSpare: () => false };
 const FULL = { ...TIGHT, isFull: () => true };
 
-/** Returns the index up to which a log of 1,000 one-byte entries is compacted, or null if it is left alone. */
+/**
+ * Returns the index up to which a log of 1,000 one-byte entries is compacted, or null if it is left alone. By default,
+ * A leads, its follower B has every entry, and the disk has room. Each argument overrides fields of its namesake.
+ */
 async function compacted({
   options = {},
   status = {},
@@ -25,16 +37,16 @@ async function compacted({
       group: 1,
       policy: {
         logKeepEntries: 100,
-        logKeepBytes: 50,
-        logKeepActiveBytes: 200,
-        logKeepSnapshotBytes: 400,
-        walSegmentBytes: 20,
+        logKeepBytes: KEEP_BYTES,
+        logKeepActiveBytes: KEEP_ACTIVE_BYTES,
+        logKeepSnapshotBytes: KEEP_SNAPSHOT_BYTES,
+        walSegmentBytes: SEGMENT_BYTES,
         ...policy,
       },
       raft: {
         status: () => ({
           id: "A",
-          base: { index: 10 },
+          base: { index: BASE },
           appliedIndex: 1_000,
           dataDurableIndex: 300,
           progress,
@@ -43,13 +55,13 @@ async function compacted({
         baseAt: (index: number) => ({ index }),
       },
       log: {
-        lastSegment: { bytes: 5 },
+        lastSegment: { bytes: LAST_SEGMENT_BYTES },
         spareSegments: 1,
         stats: () => ({
           segments: 1,
           groups: [
-            { group: 1, baseIndex: 10 },
-            { group: 2, baseIndex: 11 },
+            { group: 1, baseIndex: BASE },
+            { group: 2, baseIndex: BASE + 1 },
           ],
         }),
         tailStart: (_group: number, bytes: number) => 1_001 - bytes,
@@ -73,45 +85,80 @@ async function compacted({
   return compactedTo;
 }
 
-/** Each row has a title, the changes from the defaults, and the expected index. Keeping N bytes gives 1,000 - N. */
-const CASES: [string, Parameters<typeof compacted>[0], number | null][] = [
-  ["keeps a tail of limited bytes", {}, 950],
-  ["keeps a tail of limited entries", { policy: { logKeepEntries: 30 } }, 970],
-  ["stops at the checkpoint", { checkpoint: 500 }, 500],
-  ["stops at the core's applied index", { status: { appliedIndex: 400 } }, 400],
-  ["keeps one segment when space is tight", { options: TIGHT }, 980],
-  ["keeps only the last segment on a full disk", { options: FULL }, 995],
-  ["keeps what an active follower needs", { follower: { matchIndex: 850 } }, 850],
-  ["limits what it keeps for a follower", { follower: { matchIndex: 20 } }, 800],
-  ["keeps one segment for a follower on a full disk", { options: FULL, follower: { matchIndex: 20 } }, 980],
-  ["keeps more for a follower after a snapshot", { follower: { matchIndex: 20, catchingUp: true } }, 600],
-  ["ignores a silent follower", { follower: { matchIndex: 20, recentlyActive: false } }, 950],
-  ["ignores a follower that awaits a snapshot", { follower: { matchIndex: 20, state: "snapshot" } }, 950],
-  ["ignores its own progress", { follower: { matchIndex: 20, id: "A" } }, 950],
-  [
-    "keeps nothing if a follower is stranded",
-    { options: { isStranded: () => true }, follower: { matchIndex: 20 } },
-    1_000,
-  ],
-  ["keeps the entries after a snapshot that it sends", { options: { coveredFor: () => 870 } }, 870],
-  ["keeps the entries that a receiver asks for", { options: { heldIndex: () => 700 } }, 700],
-  ["keeps less for a receiver when space is tight", { options: { ...TIGHT, heldIndex: () => 700 } }, 800],
-  ["keeps a limited tail for a lagging backup", { options: { compactable: () => 20 } }, 600],
-  ["ignores the backup when space is tight", { options: { ...TIGHT, compactable: () => 20 } }, 980],
-  ["keeps on a witness what the data members lack", { options: { isWitness: true } }, 300],
-  ["does nothing without a newer checkpoint", { checkpoint: 10 }, null],
-  ["deletes leftover segments when space is tight", { checkpoint: 10, options: TIGHT }, 10],
-  ["leaves a single segment alone", { checkpoint: 10, options: TIGHT, log: { spareSegments: 0 } }, null],
-  [
-    "waits until the log has the core's base",
-    { checkpoint: 10, options: TIGHT, status: { base: { index: 11 } } },
-    null,
-  ],
-];
+async function expectCompactedTo(index: number | null, given: Parameters<typeof compacted>[0]): Promise<void> {
+  expect(await compacted(given)).to.equal(index);
+}
 
 describe("LogCompaction (W5, W15)", () => {
-  for (const [title, situation, index] of CASES)
-    it(title, async () => {
-      expect(await compacted(situation)).to.equal(index);
-    });
+  it("keeps a tail of limited bytes", () =>
+    expectCompactedTo(1_000 - KEEP_BYTES, {}));
+
+  it("keeps a tail of limited entries", () =>
+    expectCompactedTo(1_000 - 30, { policy: { logKeepEntries: 30 } }));
+
+  it("stops at the checkpoint", () =>
+    expectCompactedTo(500, { checkpoint: 500 }));
+
+  it("stops at the core's applied index", () =>
+    expectCompactedTo(400, { status: { appliedIndex: 400 } }));
+
+  it("keeps one segment when space is tight", () =>
+    expectCompactedTo(1_000 - SEGMENT_BYTES, { options: TIGHT }));
+
+  it("keeps only the last segment on a full disk", () =>
+    expectCompactedTo(1_000 - LAST_SEGMENT_BYTES, { options: FULL }));
+
+  it("keeps what an active follower needs", () =>
+    expectCompactedTo(850, { follower: { matchIndex: 850 } }));
+
+  it("limits what it keeps for a follower", () =>
+    expectCompactedTo(1_000 - KEEP_ACTIVE_BYTES, { follower: { matchIndex: 20 } }));
+
+  it("keeps one segment for a follower on a full disk", () =>
+    expectCompactedTo(1_000 - SEGMENT_BYTES, { options: FULL, follower: { matchIndex: 20 } }));
+
+  it("keeps more for a follower after a snapshot", () =>
+    expectCompactedTo(1_000 - KEEP_SNAPSHOT_BYTES, { follower: { matchIndex: 20, catchingUp: true } }));
+
+  it("ignores a silent follower", () =>
+    expectCompactedTo(1_000 - KEEP_BYTES, { follower: { matchIndex: 20, recentlyActive: false } }));
+
+  it("ignores a follower that awaits a snapshot", () =>
+    expectCompactedTo(1_000 - KEEP_BYTES, { follower: { matchIndex: 20, state: "snapshot" } }));
+
+  it("ignores its own progress", () =>
+    expectCompactedTo(1_000 - KEEP_BYTES, { follower: { matchIndex: 20, id: "A" } }));
+
+  it("keeps nothing if a follower is stranded", () =>
+    expectCompactedTo(1_000, { options: { isStranded: () => true }, follower: { matchIndex: 20 } }));
+
+  it("keeps the entries after a snapshot that it sends", () =>
+    expectCompactedTo(870, { options: { coveredFor: () => 870 } }));
+
+  it("keeps the entries that a receiver asks for", () =>
+    expectCompactedTo(700, { options: { heldIndex: () => 700 } }));
+
+  it("keeps less for a receiver when space is tight", () =>
+    expectCompactedTo(1_000 - KEEP_ACTIVE_BYTES, { options: { ...TIGHT, heldIndex: () => 700 } }));
+
+  it("keeps a limited tail for a lagging backup", () =>
+    expectCompactedTo(1_000 - KEEP_SNAPSHOT_BYTES, { options: { compactable: () => 20 } }));
+
+  it("ignores the backup when space is tight", () =>
+    expectCompactedTo(1_000 - SEGMENT_BYTES, { options: { ...TIGHT, compactable: () => 20 } }));
+
+  it("keeps on a witness what the data members lack", () =>
+    expectCompactedTo(300, { options: { isWitness: true }, status: { dataDurableIndex: 300 } }));
+
+  it("does nothing without a newer checkpoint", () =>
+    expectCompactedTo(null, { checkpoint: BASE }));
+
+  it("deletes leftover segments when space is tight", () =>
+    expectCompactedTo(BASE, { checkpoint: BASE, options: TIGHT }));
+
+  it("leaves a single segment alone", () =>
+    expectCompactedTo(null, { checkpoint: BASE, options: TIGHT, log: { spareSegments: 0 } }));
+
+  it("waits until the log has the core's base", () =>
+    expectCompactedTo(null, { checkpoint: BASE, options: TIGHT, status: { base: { index: BASE + 1 } } }));
 });

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "chai";
 import { itLong, metricOf, until } from "@raftkv/kit";
@@ -8,167 +8,132 @@ import { REPLY_ERROR, getRequest } from "@raftkv/protocol";
 import type { NodeStatus } from "@raftkv/node";
 import { ask } from "../../support/http.js";
 import { RawClient } from "../../support/raw-client.js";
+import { tamperWithValue } from "../../support/tampered-store.js";
 
-interface Tables {
-  getSync(key: Buffer): Buffer | undefined;
-  batch(): {
-    put(key: Buffer, value: Buffer): void;
-    write(options: { readonly sync: true }): Promise<void>;
-  };
-  close(): Promise<void>;
+const CONSTANT_CHECKS = { hashCheckIntervalMs: "100", hashCheckPercent: "100" };
+
+async function statusOf(nodes: LocalNodes, name: string): Promise<NodeStatus> {
+  return JSON.parse((await ask(nodes.endpoint(name), "/v1/status")).text) as NodeStatus;
 }
 
-interface TablesModule {
-  readonly SortedTables: {
-    open(location: string, options: object, fileSystem: unknown): Promise<Tables>;
-  };
+/** Waits until the node's status meets the condition, and returns that status. */
+function untilStatus(nodes: LocalNodes, name: string, what: string, holds: (status: NodeStatus) => boolean) {
+  return until(`${name} ${what}`, async () => {
+    const status = await statusOf(nodes, name);
+    return holds(status) ? status : null;
+  });
 }
 
-/** Imports a module that the store package does not export. */
-function storeModule<Module>(path: string): Promise<Module> {
-  return import(new URL(`../../../../store/dist/${path}`, import.meta.url).href) as Promise<Module>;
+/** Waits until the node has matched a majority at an index beyond `above`, and returns that index. */
+async function untilCompared(nodes: LocalNodes, name: string, above: number): Promise<number> {
+  const status = await untilStatus(nodes, name, "was compared", (now) => now.hashComparedIndex > above);
+  return status.hashComparedIndex;
 }
 
-/** Changes the last byte of a short value in a stopped node's store, in a way that no checksum detects. */
-async function tamper(dataDir: string, key: string): Promise<void> {
-  const { SortedTables } = await storeModule<TablesModule>("tables/sorted-tables.js");
-  const { nodeFileSystem } = await storeModule<{ readonly nodeFileSystem: unknown }>("disk/file-system.js");
-  const group = join(dataDir, "groups", "1");
-  const store = readdirSync(group).find((name) => name.startsWith("store-")) ?? "";
-  const options = { create: false, writeBufferBytes: 1_000_000 };
-  const tables = await SortedTables.open(join(group, store, "tables"), options, nodeFileSystem);
-  const latest = Buffer.from(`L${key}`);
-  const record = tables.getSync(latest) ?? Buffer.alloc(0);
-  record[record.length - 1] = (record.at(-1) ?? 0) ^ 1;
-  const batch = tables.batch();
-  batch.put(latest, record);
-  await batch.write({ sync: true });
-  await tables.close();
+async function hasLeader(nodes: LocalNodes): Promise<boolean> {
+  return (await nodes.statuses()).some(({ role }) => role === "leader");
 }
 
-async function statusOf(endpoint: string): Promise<NodeStatus> {
-  return JSON.parse((await ask(endpoint, "/v1/status")).text) as NodeStatus;
+/** Puts keys through the client library, which retries if the leader changes. */
+async function putKeys(nodes: LocalNodes, count: number): Promise<void> {
+  const client = await nodes.connect();
+  try {
+    await Promise.all(Array.from({ length: count }, (_, at) => client.put(`key ${at}`, `value ${at}`)));
+  } finally {
+    await client.close();
+  }
+}
+
+/** Restarts a node with a wrong value for `key`, which no checksum detects. */
+async function restartWithWrongValue(nodes: LocalNodes, name: string, key: string): Promise<void> {
+  await nodes.stop(name);
+  await tamperWithValue(nodes.option(name).dataDir, key);
+  await nodes.launch(name);
+}
+
+/** Waits until `bad` fails, and checks that it names the `good` members and serves nothing. */
+async function expectQuarantined(nodes: LocalNodes, bad: string, good: string[]): Promise<void> {
+  const status = await untilStatus(nodes, bad, "knows that it differs", ({ failure }) => failure !== null);
+  expect(status).to.include({ role: "failed", leader: null });
+  expect(status.failure?.code).to.equal("REPLICA_DIFFERS");
+  expect(status.failure?.message).to.contain(good.join(", ")).and.to.contain("must be replaced");
+  const endpoint = nodes.endpoint(bad);
+  for (const path of ["/ready", "/health"]) {
+    const response = await ask(endpoint, path);
+    expect(response.status, path).to.equal(503);
+    expect(JSON.parse(response.text), path).to.include({ code: "REPLICA_DIFFERS" });
+  }
+  expect(await metricOf(endpoint, "raftkv_failed")).to.equal(1);
+  expect(await metricOf(endpoint, "raftkv_hash_differs")).to.equal(1);
+  const client = await RawClient.greeted(endpoint);
+  const reply = await client.one(getRequest(1, 0, Buffer.from("key 77"), false, 0));
+  expect(reply, "serializable reads too").to.include({ op: REPLY_ERROR, code: "UNAVAILABLE", retryable: true });
+  client.close();
+}
+
+/** A node that receives the wrong hash before the other correct one first reports a tie, which is no verdict. */
+function hasVerdict({ hashAlarm }: NodeStatus): boolean {
+  return hashAlarm !== null && !hashAlarm.includes("no majority says yet");
 }
 
 describe("background hash checks", () => {
-  let nodes: LocalNodes;
-  const settings = { hashCheckIntervalMs: "100", hashCheckPercent: "100" };
-
-  async function started(count: number, witnesses = 0): Promise<void> {
-    nodes = await startCluster({ nodes: count, witnesses, settings });
-  }
-
-  /** Puts keys through the client library, which retries if the leader changes. */
-  async function put(count: number): Promise<void> {
-    const client = await nodes.connect();
-    try {
-      await Promise.all(Array.from({ length: count }, (_, at) => client.put(`key ${at}`, `value ${at}`)));
-    } finally {
-      await client.close();
-    }
-  }
-
-  /** Waits until the node has matched a majority at an index beyond `above`, and returns that index. */
-  const compared = (name: string, above: number): Promise<number> =>
-    until(`${name} was compared`, async () => {
-      const { hashComparedIndex } = await statusOf(nodes.endpoint(name));
-      return hashComparedIndex > above ? hashComparedIndex : null;
-    });
-
   itLong(
     "quarantine a replica that differs, for good, while the others name it and keep serving",
     async () => {
-      await started(3);
+      const nodes = await startCluster({ nodes: 3, witnesses: 0, settings: CONSTANT_CHECKS });
+
       // Equal replicas raise no alarm, even under writes.
-      let index = 0;
-      for (let round = 0; round < 2; round += 1) {
-        await put(300);
-        index = await compared("n2", index);
-      }
-      for (const name of ["n1", "n2", "n3"]) await compared(name, 0);
+      await putKeys(nodes, 300);
+      const firstCompared = await untilCompared(nodes, "n2", 0);
+      await putKeys(nodes, 300);
+      await untilCompared(nodes, "n2", firstCompared);
+      for (const name of ["n1", "n2", "n3"]) await untilCompared(nodes, name, 0);
       for (const status of await nodes.statuses()) {
         expect(status).to.include({ hashAlarm: null, failure: null });
         expect(await metricOf(nodes.endpoint(status.name), "raftkv_hash_differs")).to.equal(0);
       }
-      // One replica gets a wrong value.
+
+      // A replica with a wrong value quarantines itself.
       const bad = (await nodes.leader()).name;
       const good = ["n1", "n2", "n3"].filter((name) => name !== bad);
-      await nodes.stop(bad);
-      await tamper(nodes.option(bad).dataDir, "key 77");
-      await nodes.launch(bad);
-
-      const expectStopped = async (): Promise<void> => {
-        const status = await until(`${bad} knows that it differs`, async () => {
-          const now = await statusOf(nodes.endpoint(bad));
-          return now.failure === null ? null : now;
-        });
-        expect(status).to.include({ role: "failed", leader: null });
-        expect(status.failure?.code).to.equal("REPLICA_DIFFERS");
-        expect(status.failure?.message).to.contain(good.join(", ")).and.to.contain("must be replaced");
-        for (const path of ["/ready", "/health"]) {
-          const response = await ask(nodes.endpoint(bad), path);
-          expect(response.status, path).to.equal(503);
-          expect(JSON.parse(response.text), path).to.include({ code: "REPLICA_DIFFERS" });
-        }
-        expect(await metricOf(nodes.endpoint(bad), "raftkv_failed")).to.equal(1);
-        expect(await metricOf(nodes.endpoint(bad), "raftkv_hash_differs")).to.equal(1);
-        const client = await RawClient.greeted(nodes.endpoint(bad));
-        const reply = await client.one(getRequest(1, 0, Buffer.from("key 77"), false, 0));
-        expect(reply, "serializable reads too").to.include({
-          op: REPLY_ERROR,
-          code: "UNAVAILABLE",
-          retryable: true,
-        });
-        client.close();
-      };
-      await expectStopped();
+      await restartWithWrongValue(nodes, bad, "key 77");
+      await expectQuarantined(nodes, bad, good);
       expect(existsSync(join(nodes.option(bad).dataDir, "quarantine.json"))).to.equal(true);
+
+      // The others name it, and keep serving.
       for (const name of good) {
-        const status = await until(`${name} knows of it`, async () => {
-          const now = await statusOf(nodes.endpoint(name));
-          // A node that receives the wrong hash before the other correct one first reports a tie.
-          return now.hashAlarm === null || now.hashAlarm.includes("no majority says yet") ? null : now;
-        });
+        const status = await untilStatus(nodes, name, "knows of it", hasVerdict);
         expect(status).to.include({ hashAlarm: `${bad} differs from the majority`, failure: null });
         expect(await metricOf(nodes.endpoint(name), "raftkv_hash_differs")).to.equal(1);
       }
-      await until("the others have a leader", async () =>
-        (await nodes.statuses()).some(({ role }) => role === "leader"),
-      );
-      await put(10);
+      await until("the others have a leader", () => hasLeader(nodes));
+      await putKeys(nodes, 10);
 
-      // The quarantine survives a restart, and the node no longer counts towards a majority.
+      // The quarantine survives a restart, and the node does not count towards a majority.
       await nodes.stop(bad);
       await nodes.launch(bad);
-      await expectStopped();
+      await expectQuarantined(nodes, bad, good);
       const { lastIndex } = await nodes.leader();
       await nodes.stop(good[0] ?? "");
-      await until("the last one leads no more: the wrong one votes for nobody", async () =>
-        (await nodes.statuses()).some(({ role }) => role === "leader") ? null : true,
-      );
-      expect((await statusOf(nodes.endpoint(bad))).lastIndex).to.be.at.most(lastIndex);
+      await until("the last good member does not lead", async () => !(await hasLeader(nodes)));
+      expect((await statusOf(nodes, bad)).lastIndex).to.be.at.most(lastIndex);
     },
   );
 
   it("raise an alarm but stop neither of two differing replicas, as a witness has no hash (R24)", async () => {
-    await started(3, 1);
-    await put(100);
+    const nodes = await startCluster({ nodes: 3, witnesses: 1, settings: CONSTANT_CHECKS });
+    await putKeys(nodes, 100);
     // Wait for a check after the puts. n2 has then applied them, and will not replay them over the changed value.
-    await compared("n1", (await statusOf(nodes.endpoint("n1"))).lastIndex);
-    await nodes.stop("n2");
-    await tamper(nodes.option("n2").dataDir, "key 5");
-    await nodes.launch("n2");
+    await untilCompared(nodes, "n1", (await statusOf(nodes, "n1")).lastIndex);
+    await restartWithWrongValue(nodes, "n2", "key 5");
     for (const name of ["n1", "n2"]) {
-      const status = await until(`${name} raises the alarm`, async () => {
-        const now = await statusOf(nodes.endpoint(name));
-        return now.hashAlarm === null ? null : now;
-      });
+      const status = await untilStatus(nodes, name, "raises the alarm", ({ hashAlarm }) => hashAlarm !== null);
       expect(status.failure).to.equal(null);
       expect(status.hashAlarm).to.match(
         /differ at index \d+, and no majority says yet which is right: n1 .*, n2 /,
       );
     }
-    expect(await statusOf(nodes.endpoint("n3"))).to.include({ hashAlarm: null, hashComparedIndex: 0 });
-    await put(10);
+    expect(await statusOf(nodes, "n3"), "the witness").to.include({ hashAlarm: null, hashComparedIndex: 0 });
+    await putKeys(nodes, 10);
   });
 });

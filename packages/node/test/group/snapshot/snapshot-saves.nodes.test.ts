@@ -5,9 +5,9 @@ import { connect } from "node:net";
 import { Writable } from "node:stream";
 import { setTimeout as pause } from "node:timers/promises";
 import { expect } from "chai";
-import { itLong, until } from "@raftkv/kit";
-import { planCluster, startCluster } from "@raftkv/kit/cluster";
-import { putRequest } from "@raftkv/protocol";
+import { closeWithTest, itLong, until } from "@raftkv/kit";
+import { startCluster } from "@raftkv/kit/cluster";
+import { Op, putRequest } from "@raftkv/protocol";
 import type { SnapshotReader } from "@raftkv/store";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
 import { handOut } from "../../../dist/group/snapshot/save.js";
@@ -40,6 +40,35 @@ class SlowReader extends Writable {
   }
 }
 
+/** Starts one node with these settings, and writes the values to one key. Returns the node's endpoint. */
+async function nodeWith(settings: Record<string, string>, values: Buffer[]): Promise<string> {
+  const nodes = await startCluster({ nodes: 1, settings });
+  const endpoint = nodes.endpoint("n1");
+  const client = await RawClient.greeted(endpoint);
+  for (const [at, value] of values.entries())
+    expect((await client.one(putRequest(at + 1, 0, Buffer.from("k"), value, 0, false))).op).to.equal(Op.put);
+  client.close();
+  return endpoint;
+}
+
+/** Starts a node whose snapshot takes two seconds to download: 128 KiB at 64 KiB a second. */
+function nodeWithSlowDownloads({ slots }: { slots: number }): Promise<string> {
+  const settings = { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: String(slots) };
+  return nodeWith(settings, [Buffer.alloc(128 * 1024)]);
+}
+
+function abortedWithTest(): AbortController {
+  const controller = new AbortController();
+  closeWithTest({ close: () => controller.abort() });
+  return controller;
+}
+
+/** Waits until a download begins, and leaves it running. */
+async function takeFreeSlot(url: string): Promise<void> {
+  const { signal } = abortedWithTest();
+  await until("there is room again", async () => (await fetch(url, { signal })).status === 200);
+}
+
 describe("snapshot downloads (C7)", () => {
   it("leak no event listeners while they wait for a slow reader", async () => {
     const reader = {
@@ -57,52 +86,30 @@ describe("snapshot downloads (C7)", () => {
   });
 
   it("free their slots when the connection closes, including that of a pipelined request", async () => {
-    const nodes = await planCluster({
-      nodes: 1,
-      settings: { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "2" },
+    const endpoint = await nodeWithSlowDownloads({ slots: 2 });
+    const url = `http://${endpoint}/v1/snapshot`;
+    const { hostname, port } = new URL(url);
+    const pipelined = connect(Number(port), hostname);
+    pipelined.on("error", () => undefined);
+    pipelined.write(`GET /v1/snapshot HTTP/1.1\r\nhost: ${endpoint}\r\n\r\n`.repeat(2));
+    // Once data arrives, the node has both requests, ahead of any other.
+    await once(pipelined, "data");
+    await until("a third download is refused", async () => {
+      const third = new AbortController();
+      const { status } = await fetch(url, { signal: third.signal });
+      third.abort();
+      return status === 503;
     });
-    const both = [new AbortController(), new AbortController()];
-    try {
-      await nodes.start();
-      const endpoint = nodes.endpoint("n1");
-      const client = await RawClient.greeted(endpoint);
-      const value = Buffer.alloc(128 * 1024);
-      expect((await client.one(putRequest(1, 0, Buffer.from("k"), value, 0, false))).op).to.equal(1);
-      client.close();
-      const url = `http://${endpoint}/v1/snapshot`;
-      const { hostname, port } = new URL(url);
-      const pipelined = connect(Number(port), hostname);
-      pipelined.on("error", () => undefined);
-      pipelined.write(`GET /v1/snapshot HTTP/1.1\r\nhost: ${endpoint}\r\n\r\n`.repeat(2));
-      // Once data arrives, the node has both requests, ahead of any other.
-      await once(pipelined, "data");
-      await until("both are begun", async () => {
-        const third = new AbortController();
-        const { status } = await fetch(url, { signal: third.signal });
-        third.abort();
-        return status === 503;
-      });
-      pipelined.destroy();
-      for (const { signal } of both) {
-        await until("there is room again", async () => (await fetch(url, { signal })).status === 200);
-      }
-    } finally {
-      for (const one of both) one.abort();
-      await nodes.close();
-    }
+    pipelined.destroy();
+    await takeFreeSlot(url);
+    await takeFreeSlot(url);
   });
 
   itLong("finish for a slow reader, even if one value takes longer than the idle timeouts", async () => {
     const bytesMin = 24 * 1024 * 1024;
     const sizes = { maxValueBytes: "32MiB", maxFrameBytes: "36MiB" };
-    const nodes = await startCluster({
-      nodes: 1,
-      settings: { ...sizes, snapshotIdleMs: "1000", clientSilenceMs: "2000" },
-    });
-    const endpoint = nodes.endpoint("n1");
-    const client = await RawClient.greeted(endpoint);
-    expect((await client.one(putRequest(1, 0, Buffer.from("k"), Buffer.alloc(bytesMin)))).op).to.equal(1);
-    client.close();
+    const timeouts = { snapshotIdleMs: "1000", clientSilenceMs: "2000" };
+    const endpoint = await nodeWith({ ...sizes, ...timeouts }, [Buffer.alloc(bytesMin)]);
     const [response] = (await once(get(`http://${endpoint}/v1/snapshot`), "response")) as [IncomingMessage];
     let bytes = 0;
     for await (const piece of response) {
@@ -113,58 +120,30 @@ describe("snapshot downloads (C7)", () => {
   });
 
   it("announce their approximate size, which includes the history", async () => {
-    const nodes = await planCluster({ nodes: 1, settings: { snapshotBytesPerSecond: "auto" } });
-    try {
-      await nodes.start();
-      const endpoint = nodes.endpoint("n1");
-      const client = await RawClient.greeted(endpoint);
-      for (let id = 1; id <= 20; id += 1)
-        await client.one(putRequest(id, 0, Buffer.from("k"), Buffer.alloc(64 * 1024, id), 0, false));
-      client.close();
-      await (await fetch(`http://${endpoint}/v1/admin/checkpoint`, { method: "POST" })).text();
-      const response = await fetch(`http://${endpoint}/v1/snapshot`);
-      const { byteLength } = await response.arrayBuffer();
-      expect(Number(response.headers.get("raftkv-estimated-bytes")) / byteLength).to.be.within(0.9, 1.1);
-    } finally {
-      await nodes.close();
-    }
+    const versions = Array.from({ length: 20 }, (_, at) => Buffer.alloc(64 * 1024, at + 1));
+    const endpoint = await nodeWith({ snapshotBytesPerSecond: "auto" }, versions);
+    await (await fetch(`http://${endpoint}/v1/admin/checkpoint`, { method: "POST" })).text();
+    const response = await fetch(`http://${endpoint}/v1/snapshot`);
+    const { byteLength } = await response.arrayBuffer();
+    expect(Number(response.headers.get("raftkv-estimated-bytes")) / byteLength).to.be.within(0.9, 1.1);
   });
 
   it("are limited by --max-snapshot-saves, and one more is refused with that reason", async () => {
-    const nodes = await planCluster({
-      nodes: 1,
-      settings: { snapshotBytesPerSecond: "64KiB", maxSnapshotSaves: "1" },
+    const url = `http://${await nodeWithSlowDownloads({ slots: 1 })}/v1/snapshot`;
+    const first = abortedWithTest();
+    // If the machine stalls for as long as a download takes, the two do not overlap, so try again.
+    const refused = await until("one is asked for during another", async () => {
+      const begun = await fetch(url, { signal: first.signal });
+      // The previous attempt frees its slot only shortly after its last byte.
+      if (begun.status !== 200) return null;
+      const next = await fetch(url);
+      if (next.status !== 200) return next;
+      await Promise.all([begun.arrayBuffer(), next.arrayBuffer()]);
+      return null;
     });
-    const first = new AbortController();
-    const second = new AbortController();
-    try {
-      await nodes.start();
-      const endpoint = nodes.endpoint("n1");
-      const client = await RawClient.greeted(endpoint);
-      const value = Buffer.alloc(128 * 1024);
-      expect((await client.one(putRequest(1, 0, Buffer.from("k"), value, 0, false))).op).to.equal(1);
-      client.close();
-      const url = `http://${endpoint}/v1/snapshot`;
-      // A download takes two seconds. If the machine stalls for that long, the two do not overlap, so try again.
-      const refused = await until("one is asked for during another", async () => {
-        const begun = await fetch(url, { signal: first.signal });
-        // The previous attempt frees its slot only shortly after its last byte.
-        if (begun.status !== 200) return null;
-        const next = await fetch(url);
-        if (next.status !== 200) return next;
-        await Promise.all([begun.arrayBuffer(), next.arrayBuffer()]);
-        return null;
-      });
-      expect(refused.status).to.equal(503);
-      expect(await refused.text()).to.contain("too many snapshots at once");
-      first.abort();
-      await until(
-        "there is room again",
-        async () => (await fetch(url, { signal: second.signal })).status === 200,
-      );
-    } finally {
-      second.abort();
-      await nodes.close();
-    }
+    expect(refused.status).to.equal(503);
+    expect(await refused.text()).to.contain("too many snapshots at once");
+    first.abort();
+    await takeFreeSlot(url);
   });
 });

@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 import { expect } from "chai";
-import { temporaryDirectory, until } from "@raftkv/kit";
+import { closeWithTest, temporaryDirectory, until } from "@raftkv/kit";
 import type { SnapshotBody } from "@raftkv/protocol";
 import { Store } from "@raftkv/store";
 import { logIndex, serverId, term } from "raft-ts";
-import type { LogBase } from "raft-ts";
+import type { InstallSnapshot, LogBase } from "raft-ts";
 import { createLogger } from "../../../dist/log-lines/logger.js";
 import { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
 import { HealingSender } from "../../../dist/group/snapshot/healing-sender.js";
@@ -29,133 +29,119 @@ const baseAt = (index: number): LogBase => ({
   configuration: CONFIGURATION,
 });
 
-describe("SnapshotSender with several followers (S10, R23)", () => {
-  let root: string;
-  let store: Store;
-  let sender: SnapshotSender;
-  let reports: string[];
-  /** The indexes of the streams that were closed. */
-  let closed: number[];
-  /** The id of each follower's stream. */
-  let transfers: Map<string, number>;
+function announcementTo(peer: string, { withData }: { withData: boolean }): InstallSnapshot {
+  const from = serverId("a");
+  return { kind: "installSnapshot", from, to: serverId(peer), term: TERM, base: baseAt(1), withData };
+}
 
-  /** Opens a stream for each follower. The snapshots have index 1 for b, 2 for c and 3 for d. */
-  beforeEach(async () => {
-    root = temporaryDirectory();
-    store = await Store.open(root);
-    store.attachGroup({ smallState: () => new Map() });
-    [reports, closed, transfers] = [[], [], new Map<string, number>()];
-    sender = new SnapshotSender({
-      bandwidth: new Bandwidth(1e12),
-      isQuiet: () => false,
-      idleMs: IDLE_MS,
-      openSnapshot: async () => {
-        const reader = await store.openSnapshot();
-        const close = reader.close.bind(reader);
-        reader.close = () => {
-          closed.push(reader.position.index);
-          return close();
-        };
-        return reader;
-      },
-      baseAt,
-      announce: () => undefined,
-      send: (to, message) => void transfers.set(to, toWire(message).transfer),
-      reported: (peer, ok) => void reports.push(`${peer} ${ok ? "done" : "failed"}`),
-      logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
-    });
-    const announcement = {
-      kind: "installSnapshot",
-      from: serverId("a"),
-      term: TERM,
-      withData: true,
-    } as const;
-    sender.announced(
-      PEERS.map((peer) => ({ ...announcement, to: serverId(peer), base: baseAt(1) })),
-      0,
-    );
-    for (const peer of PEERS) {
-      const batch = store.beginBatch();
-      batch.beginEntry(store.applied.index + 1, 1);
-      batch.put(Buffer.from(peer), Buffer.from("v"));
-      await store.applyMutationsRaft(batch);
-      says(peer, { kind: "fetch", next: 0 });
-      await until(`${peer} has a stream`, () => transfers.get(peer) ?? null);
-    }
+/** Returns a sender with an open stream to each follower. The snapshots have index 1 for b, 2 for c and 3 for d. */
+async function senderWithThreeStreams() {
+  const root = temporaryDirectory();
+  closeWithTest({ close: () => rmSync(root, { recursive: true, force: true }) });
+  const store = closeWithTest(await Store.open(root));
+  store.attachGroup({ smallState: () => new Map() });
+  const reports: string[] = [];
+  const closedIndexes: number[] = [];
+  const streamIds = new Map<string, number>();
+  const sender = new SnapshotSender({
+    bandwidth: new Bandwidth(1e12),
+    isQuiet: () => false,
+    idleMs: IDLE_MS,
+    openSnapshot: async () => {
+      const reader = await store.openSnapshot();
+      const close = reader.close.bind(reader);
+      reader.close = () => {
+        closedIndexes.push(reader.position.index);
+        return close();
+      };
+      return reader;
+    },
+    baseAt,
+    announce: () => undefined,
+    send: (to, message) => void streamIds.set(to, toWire(message).transfer),
+    reported: (peer, ok) => void reports.push(`${peer} ${ok ? "done" : "failed"}`),
+    logger: createLogger("silent", "n1", () => ({ group: 1, term: 1 })),
   });
-  afterEach(async () => {
-    sender.stop();
-    await store.close();
-    rmSync(root, { recursive: true, force: true });
-  });
+  closeWithTest({ close: () => sender.stop() });
 
-  /** Delivers a message from `peer`, with the stream id of the follower `about`. */
-  function says(peer: string, body: SnapshotBody, { nowMs = 0, about = peer } = {}): void {
-    const transfer = transfers.get(about) ?? 0;
-    sender.received(serverId(peer), { term: TERM, transfer, ...body }, nowMs);
+  const receiveFrom = (peer: string, body: SnapshotBody, { nowMs = 0, streamOf = peer } = {}): void =>
+    sender.received(serverId(peer), { term: TERM, transfer: streamIds.get(streamOf) ?? 0, ...body }, nowMs);
+  /** Returns the index of the snapshot that each follower is being sent, or null. */
+  const covered = () => Object.fromEntries(PEERS.map((peer) => [peer, sender.coveredFor(serverId(peer))]));
+
+  const announcements = PEERS.map((peer) => announcementTo(peer, { withData: true }));
+  sender.announced(announcements, 0);
+  for (const peer of PEERS) {
+    const batch = store.beginBatch();
+    batch.beginEntry(store.applied.index + 1, 1);
+    batch.put(Buffer.from(peer), Buffer.from("v"));
+    await store.applyMutationsRaft(batch);
+    receiveFrom(peer, { kind: "fetch", next: 0 });
+    await until(`${peer} has a stream`, () => streamIds.has(peer));
   }
-  const covered = (): (number | null)[] => PEERS.map((peer) => sender.coveredFor(serverId(peer)));
+  return { closedIndexes, covered, receiveFrom, reports, sender };
+}
 
-  it("ends only the stream that is done, and still reports the indexes of the others", () => {
-    expect(covered()).to.deep.equal([1, 2, 3]);
-    says("c", { kind: "done" }, { about: "b" });
+describe("SnapshotSender with several followers (S10, R23)", () => {
+  it("ends only the stream that is done, and still reports the indexes of the others", async () => {
+    const { closedIndexes, covered, receiveFrom, reports } = await senderWithThreeStreams();
+    expect(covered()).to.deep.equal({ b: 1, c: 2, d: 3 });
+    receiveFrom("c", { kind: "done" }, { streamOf: "b" });
     expect(reports, "of another one's stream").to.deep.equal([]);
-    says("c", { kind: "done" });
-    expect([covered(), closed]).to.deep.equal([[1, null, 3], [2]]);
-    says("b", { kind: "done" });
-    expect([covered(), closed]).to.deep.equal([
-      [null, null, 3],
-      [2, 1],
-    ]);
+
+    receiveFrom("c", { kind: "done" });
+    expect(covered()).to.deep.equal({ b: 1, c: null, d: 3 });
+    expect(closedIndexes).to.deep.equal([2]);
+
+    receiveFrom("b", { kind: "done" });
+    expect(covered()).to.deep.equal({ b: null, c: null, d: 3 });
+    expect(closedIndexes).to.deep.equal([2, 1]);
     expect(reports).to.deep.equal(["c done", "b done"]);
   });
 
-  it("gives up on the silent followers, and keeps the one that answers", () => {
-    says("c", { kind: "ack", next: 0 }, { nowMs: IDLE_MS - 1 });
+  it("gives up on the silent followers, and keeps the one that answers", async () => {
+    const { closedIndexes, covered, receiveFrom, reports, sender } = await senderWithThreeStreams();
+    receiveFrom("c", { kind: "ack", next: 0 }, { nowMs: IDLE_MS - 1 });
     sender.tick(IDLE_MS);
     expect(reports).to.deep.equal(["b failed", "d failed"]);
-    expect([covered(), closed]).to.deep.equal([
-      [null, 2, null],
-      [1, 3],
-    ]);
+    expect(covered()).to.deep.equal({ b: null, c: 2, d: null });
+    expect(closedIndexes).to.deep.equal([1, 3]);
   });
 
-  it("ignores a witness's snapshot, which has no data", () => {
-    const [from, to] = [serverId("a"), serverId("witness")];
-    sender.announced(
-      [{ kind: "installSnapshot", from, to, term: TERM, base: baseAt(1), withData: false }],
-      0,
-    );
-    expect(sender.coveredFor(to)).to.equal(null);
+  it("ignores a witness's snapshot, which has no data", async () => {
+    const { sender } = await senderWithThreeStreams();
+    sender.announced([announcementTo("witness", { withData: false })], 0);
+    expect(sender.coveredFor(serverId("witness"))).to.equal(null);
   });
 
-  it("closes every stream when it stops", () => {
+  it("closes every stream when it stops", async () => {
+    const { closedIndexes, covered, sender } = await senderWithThreeStreams();
     sender.stop();
-    expect([covered(), closed]).to.deep.equal([
-      [null, null, null],
-      [1, 2, 3],
-    ]);
+    expect(covered()).to.deep.equal({ b: null, c: null, d: null });
+    expect(closedIndexes).to.deep.equal([1, 2, 3]);
   });
 });
 
 describe("HealingSender (R26)", () => {
   it("reuses a snapshot unless a later index is requested, and declines an index that it lacks", () => {
-    const told: string[] = [];
+    const actions: string[] = [];
     const healingSender = new HealingSender({
       self: serverId("a"),
       logBase: () => baseAt(1),
       appliedIndex: () => logIndex(6),
-      openSnapshot: () => new Promise(() => told.push("opens")),
-      send: (_: unknown, { kind }: SnapshotBody) => told.push(kind),
+      // The snapshot never finishes opening.
+      openSnapshot: () => new Promise(() => actions.push("opens")),
+      send: (_: unknown, { kind }: SnapshotBody) => actions.push(kind),
     } as never);
-    const answers = [5, 5, 4, 6, 7].map((index) => {
-      healingSender.received(
-        serverId("b"),
-        { kind: "healRequest", term: HEALING_TERM, leastIndex: logIndex(index) },
-        0,
-      );
-      return told.splice(0).join();
-    });
-    expect(answers).to.deep.equal(["opens", "", "", "opens", "declined"]);
+    const actionsOnRequestFor = (index: number): string[] => {
+      const request = { kind: "healRequest", term: HEALING_TERM, leastIndex: logIndex(index) } as const;
+      healingSender.received(serverId("b"), request, 0);
+      return actions.splice(0);
+    };
+    expect(actionsOnRequestFor(5)).to.deep.equal(["opens"]);
+    expect(actionsOnRequestFor(5)).to.deep.equal([]);
+    expect(actionsOnRequestFor(4)).to.deep.equal([]);
+    expect(actionsOnRequestFor(6)).to.deep.equal(["opens"]);
+    expect(actionsOnRequestFor(7)).to.deep.equal(["declined"]);
   });
 });

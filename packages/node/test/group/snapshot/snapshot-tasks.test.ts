@@ -1,5 +1,5 @@
-// `prepare(tasks)` runs before a Ready is written to the log. It returns a function that starts the tasks, and that
-// takes the write's sequence number. A snapshot's "base" is its last index, term and configuration.
+// A snapshot's "base" is its last index, term and configuration.
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect } from "chai";
 import { logIndex, serverId, term } from "raft-ts";
 import type { LogBase, LogWriter, SnapshotTask } from "raft-ts";
@@ -19,20 +19,15 @@ const BASE: LogBase = { index: logIndex(100), term: term(2), configuration: CONF
 const INSTALL: SnapshotTask = { kind: "install", base: BASE, withData: true };
 const RECEIVE: SnapshotTask = { kind: "receive", from: serverId("leader"), term: term(3), base: BASE };
 
-/** Callbacks with which a test reports that the log is durable and that the applier is idle. */
-interface Waits {
-  durable: (error: Error | null) => void;
-  idle: () => void;
-}
-
-/** Builds `SnapshotTasks` over a log and an applier that block until `waits` is called. `calls` logs the actions. */
-function tasks(options: { readonly stopped?: () => boolean } = {}) {
+/** Builds `SnapshotTasks` over a log and an applier that block until the test ends their work. */
+function setUp({ isStopped = false } = {}) {
   const calls: string[] = [];
-  const waits: Waits = { durable: () => undefined, idle: () => undefined };
-  const idle = new Promise<void>((resolve) => (waits.idle = resolve));
+  let onDurable: (error: Error | null) => void = () => undefined;
   const log = {
-    durability: { wait: (_seq: number, callback: Waits["durable"]) => (waits.durable = callback) },
+    durability: { wait: (_seq: number, callback: typeof onDurable) => (onDurable = callback) },
   };
+  let onIdle = (): void => undefined;
+  const idle = new Promise<void>((resolve) => (onIdle = resolve));
   const applier = {
     suspend: () => idle,
     resume: (index: number) => calls.push(`resume ${index}`),
@@ -46,27 +41,36 @@ function tasks(options: { readonly stopped?: () => boolean } = {}) {
       return begun;
     },
   };
-  const made = new SnapshotTasks({
+  const tasks = new SnapshotTasks({
     log: log as unknown as LogWriter,
     applier: applier as unknown as Applies,
     snapshots: snapshots as unknown as GroupSnapshots,
     healing: null,
-    isStopped: options.stopped ?? (() => false),
+    isStopped: () => isStopped,
     onInstalled: (index) => calls.push(`installed ${index}`),
     onFailed: (error) => calls.push((error as Error).message),
   });
-  return { calls, waits, made };
+  let writes = 0;
+  return {
+    calls,
+    /** Prepares the tasks of a Ready, and starts them with the sequence number of that Ready's log write. */
+    handleReady: (ofReady: SnapshotTask[]): void => {
+      const start = tasks.prepare(ofReady);
+      writes += 1;
+      start(writes);
+    },
+    finishLogWrite: (error: Error | null = null): void => onDurable(error),
+    finishApplying: (): void => onIdle(),
+  };
 }
 
-const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
-
-describe("the core's snapshot tasks (R23, S10)", () => {
+describe("SnapshotTasks (R23, S10)", () => {
   it("S10: run in order, so that a later one cannot discard the snapshot being installed", async () => {
-    const { calls, made } = tasks();
-    made.prepare([INSTALL])(1);
+    const { calls, handleReady } = setUp();
+    handleReady([INSTALL]);
     // Before the base is durable, the next Ready asks for another leader's snapshot.
-    made.prepare([RECEIVE])(2);
-    await turn();
+    handleReady([RECEIVE]);
+    await nextTurn();
     expect(calls).to.deep.equal(["install", "receive"]);
   });
 
@@ -77,39 +81,49 @@ describe("the core's snapshot tasks (R23, S10)", () => {
       [INSTALL, RECEIVE],
       [RECEIVE, discard, INSTALL],
     ]) {
-      const { calls, made } = tasks();
-      made.prepare(several)(1);
+      const { calls, handleReady } = setUp();
+      handleReady(several);
       expect(calls).to.deep.equal(several.map(({ kind }) => kind));
     }
   });
 
-  it("S10: install only once the base is durable in the log and nothing is being applied", async () => {
-    for (const first of ["durable", "idle"] as const) {
-      const { calls, waits, made } = tasks();
-      made.prepare([INSTALL])(1);
-      if (first === "durable") waits.durable(null);
-      else waits.idle();
-      await turn();
-      expect(calls).to.deep.equal(["install"]);
-      if (first === "durable") waits.idle();
-      else waits.durable(null);
-      await turn();
-      expect(calls).to.deep.equal(["install", "begun", "resume 100", "installed 100"]);
-    }
+  it("S10: install only once nothing is being applied", async () => {
+    const { calls, finishApplying, finishLogWrite, handleReady } = setUp();
+    handleReady([INSTALL]);
+    finishLogWrite();
+    await nextTurn();
+    expect(calls).to.deep.equal(["install"]);
+    finishApplying();
+    await nextTurn();
+    expect(calls).to.deep.equal(["install", "begun", "resume 100", "installed 100"]);
   });
 
-  it("cancel an installation when the node stops or the log fails", async () => {
-    const stopped = tasks({ stopped: () => true });
-    stopped.made.prepare([INSTALL])(1);
-    stopped.waits.durable(null);
-    stopped.waits.idle();
-    await turn();
-    expect(stopped.calls).to.deep.equal(["install", "given up"]);
-    const failed = tasks();
-    failed.made.prepare([INSTALL])(1);
-    failed.waits.idle();
-    failed.waits.durable(new Error("the disk is gone"));
-    await turn();
-    expect(failed.calls).to.deep.equal(["install", "the disk is gone"]);
+  it("S10: install only once the base is durable in the log", async () => {
+    const { calls, finishApplying, finishLogWrite, handleReady } = setUp();
+    handleReady([INSTALL]);
+    finishApplying();
+    await nextTurn();
+    expect(calls).to.deep.equal(["install"]);
+    finishLogWrite();
+    await nextTurn();
+    expect(calls).to.deep.equal(["install", "begun", "resume 100", "installed 100"]);
+  });
+
+  it("cancel an installation when the node stops", async () => {
+    const { calls, finishApplying, finishLogWrite, handleReady } = setUp({ isStopped: true });
+    handleReady([INSTALL]);
+    finishLogWrite();
+    finishApplying();
+    await nextTurn();
+    expect(calls).to.deep.equal(["install", "given up"]);
+  });
+
+  it("cancel an installation when the log fails", async () => {
+    const { calls, finishApplying, finishLogWrite, handleReady } = setUp();
+    handleReady([INSTALL]);
+    finishApplying();
+    finishLogWrite(new Error("the disk is gone"));
+    await nextTurn();
+    expect(calls).to.deep.equal(["install", "the disk is gone"]);
   });
 });

@@ -8,89 +8,101 @@ import type { Bandwidth } from "../../../dist/group/snapshot/bandwidth.js";
 import { handOut } from "../../../dist/group/snapshot/save.js";
 import { sendSaved } from "../../../dist/http/snapshot-response.js";
 
-const IDLE_MS = 800;
+const SMALL_CHUNK = Buffer.alloc(20);
 /** More than the system's buffers take, so the node has to wait for the receiver. */
-const CHUNK = Buffer.alloc(32 * 2 ** 20);
+const HUGE_CHUNK = Buffer.alloc(32 * 2 ** 20);
 
-/** A fake HTTP/2 response on an idle socket. Its client reads `step` bytes between two checks of `writableLength`. */
-class WindowedResponse extends EventEmitter {
+/** A fake HTTP/2 response with 20 bytes queued. Its client reads some between two checks of `writableLength`. */
+class Http2Response extends EventEmitter {
   readonly req = { socket: new EventEmitter() };
   outcome = "open";
-  #queued = 20;
-  readonly #step: number;
+  #queuedBytes = 20;
+  readonly #bytesReadPerCheck: number;
 
-  constructor(step: number) {
+  constructor({ bytesReadPerCheck }: { bytesReadPerCheck: number }) {
     super();
-    this.#step = step;
+    this.#bytesReadPerCheck = bytesReadPerCheck;
   }
 
   get writableLength(): number {
-    this.#queued -= this.#step;
-    if (this.#queued <= 0) setImmediate(() => this.emit("drain"));
-    return this.#queued;
+    this.#queuedBytes -= this.#bytesReadPerCheck;
+    if (this.#queuedBytes <= 0) setImmediate(() => this.emit("drain"));
+    return this.#queuedBytes;
   }
 
   writeHead(): void {}
+  /** Returns false, which tells the sender to wait for "drain". */
   write = (): boolean => false;
   end = (): string => (this.outcome = "whole");
   destroy = (): string => (this.outcome = "cut");
 }
 
-function save(options: Parameters<typeof handOut>[0] & { idleMs: number }, response: ServerResponse) {
-  return sendSaved(response, options.idleMs, (take) => handOut(options, take).then(() => null));
+interface SaveCase {
+  readonly chunks: readonly Buffer[];
+  readonly idleMs: number;
+  /** Called whenever the node asks the store for a chunk. */
+  readonly onRead?: (number: number) => void;
+}
+
+/** Streams a snapshot that consists of `chunks` to the response, without a bandwidth limit. */
+function sendSnapshot(response: Http2Response | ServerResponse, { chunks, idleMs, onRead }: SaveCase) {
+  const reader = {
+    chunk: (number: number) => {
+      onRead?.(number);
+      return Promise.resolve(chunks[number] ?? null);
+    },
+    release: () => undefined,
+    close: () => Promise.resolve(),
+  } as unknown as SnapshotReader;
+  const bandwidth = { take: () => 0 } as unknown as Bandwidth;
+  const options = { about: {} as SnapshotAbout, reader, bandwidth };
+  return sendSaved(response as unknown as ServerResponse, idleMs, (take) =>
+    handOut(options, take).then(() => null),
+  );
+}
+
+function blockThread(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
 describe("sendSaved, which streams a snapshot to a client (C7)", () => {
-  it("continues over HTTP/2 while the client reads anything, and aborts if it reads nothing", async () => {
-    const reader = {
-      chunk: (number: number) => Promise.resolve(number === 0 ? Buffer.alloc(20) : null),
-      release: () => undefined,
-      close: () => Promise.resolve(),
-    } as unknown as SnapshotReader;
-    const bandwidth = { take: () => 0 } as unknown as Bandwidth;
-    const responses = [new WindowedResponse(1), new WindowedResponse(0)];
-    const options = { about: {} as SnapshotAbout, reader, bandwidth, idleMs: 4 };
-    for (const response of responses) await save(options, response as unknown as ServerResponse);
-    expect(responses.map(({ outcome }) => outcome)).to.deep.equal(["whole", "cut"]);
+  it("continues over HTTP/2 while the client reads anything", async () => {
+    const response = new Http2Response({ bytesReadPerCheck: 1 });
+    await sendSnapshot(response, { chunks: [SMALL_CHUNK], idleMs: 4 });
+    expect(response.outcome).to.equal("whole");
+  });
+
+  it("aborts over HTTP/2 if the client reads nothing", async () => {
+    const response = new Http2Response({ bytesReadPerCheck: 0 });
+    await sendSnapshot(response, { chunks: [SMALL_CHUNK], idleMs: 4 });
+    expect(response.outcome).to.equal("cut");
   });
 
   it("reads nothing for a client that has reset its stream before the first piece", async () => {
-    let chunks = 0;
-    const reader = {
-      chunk: () => Promise.resolve((chunks += 1) > 3 ? null : Buffer.alloc(20)),
-      release: () => undefined,
-      close: () => Promise.resolve(),
-    } as unknown as SnapshotReader;
-    const bandwidth = { take: () => 0 } as unknown as Bandwidth;
-    const response = Object.assign(new WindowedResponse(1), { destroyed: true, write: () => true });
-    await save(
-      { about: {} as SnapshotAbout, reader, bandwidth, idleMs: 4 },
-      response as unknown as ServerResponse,
-    );
-    expect(chunks).to.equal(0);
+    const response = new Http2Response({ bytesReadPerCheck: 1 });
+    Object.assign(response, { destroyed: true, write: () => true });
+    const chunks = [SMALL_CHUNK, SMALL_CHUNK, SMALL_CHUNK];
+    const reads: number[] = [];
+    await sendSnapshot(response, { chunks, idleMs: 4, onRead: (number) => void reads.push(number) });
+    expect(reads).to.deep.equal([]);
   });
 
   it("does not abort because the node itself was blocked for longer than the idle timeout", async () => {
-    const reader = {
-      chunk: (number: number) => {
-        // This runs once the chunk is written and the node waits.
-        if (number === 0)
-          setImmediate(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, IDLE_MS + 50));
-        return Promise.resolve(number === 0 ? CHUNK : null);
-      },
-      release: () => undefined,
-      close: () => Promise.resolve(),
-    } as unknown as SnapshotReader;
-    const bandwidth = { take: () => 0 } as unknown as Bandwidth;
-    const options = { about: {} as SnapshotAbout, reader, bandwidth, idleMs: IDLE_MS };
-    const server = createServer((_, response) => void save(options, response)).listen(0, "127.0.0.1");
+    const idleMs = 800;
+    const onRead = (number: number): void => {
+      // The immediate runs once the chunk is written and the node waits.
+      if (number === 0) setImmediate(() => blockThread(idleMs + 50));
+    };
+    const server = createServer((_, response) => {
+      void sendSnapshot(response, { chunks: [HUGE_CHUNK], idleMs, onRead });
+    }).listen(0, "127.0.0.1");
     try {
       await once(server, "listening");
       const { port } = server.address() as AddressInfo;
       const [response] = (await once(get({ host: "127.0.0.1", port }), "response")) as [IncomingMessage];
       let bytes = 0;
       for await (const part of response) bytes += (part as Buffer).length;
-      expect(bytes).to.be.above(CHUNK.length);
+      expect(bytes).to.be.above(HUGE_CHUNK.length);
     } finally {
       server.closeAllConnections();
       server.close();

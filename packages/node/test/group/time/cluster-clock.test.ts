@@ -7,17 +7,15 @@ import { LeaderCalendar } from "../../../dist/group/time/leader-calendar.js";
 const START_MS = 1_800_000_000_000;
 const YEAR_MS = 365 * 86_400_000;
 
-/**
- * The `ClusterClock` of leader "a" in simulated time. Each letter of `voters` is a member, and responses take 10 ms.
- * `errors` says by how many milliseconds each wall clock is off. Members in `older` run a version without clock
- * requests.
- */
+/** The `ClusterClock` of leader "a" in simulated time. Each letter of `voters` is a member. Responses take 10 ms. */
 class Members {
   nowMs = 5_000;
   /** How long the leader's machine was suspended. Its monotonic clock does not count that time. */
   suspendedMs = 0;
-  readonly errors: Record<string, number> = {};
+  /** How far each member's wall clock is ahead of the true time. */
+  readonly wallErrorMs: Record<string, number> = {};
   readonly down = new Set<string>();
+  /** The members that run a version without clock requests. */
   readonly older = new Set<string>();
   readonly asked = new Set<string>();
   readonly warnings: string[] = [];
@@ -34,7 +32,10 @@ class Members {
       group: 1 as GroupId,
       self: "a" as ServerId,
       configuration: () => configuration as unknown as Configuration,
-      logFormatOf: (name) => (this.down.has(name) ? null : CALENDAR_FORMAT - Number(this.older.has(name))),
+      logFormatOf: (name) => {
+        if (this.down.has(name)) return null;
+        return this.older.has(name) ? CALENDAR_FORMAT - 1 : CALENDAR_FORMAT;
+      },
       nameOf: (name) => name,
       send: (name, { sentMs }) => {
         const wallMs = this.wallMs(name);
@@ -49,23 +50,23 @@ class Members {
   }
 
   wallMs(name: string): number {
-    return START_MS + this.nowMs + (this.errors[name] ?? 0);
+    return START_MS + this.nowMs + (this.wallErrorMs[name] ?? 0);
   }
 
   /** Lets time pass, and returns the largest error of the cluster's time during that period. */
-  pass(ms: number): number {
-    let worstMs = 0;
+  advanceMs(ms: number): { worstErrorMs: number } {
+    let worstErrorMs = 0;
     for (const endMs = this.nowMs + ms; this.nowMs < endMs;) {
       this.nowMs += 10;
       for (const answer of this.#answers.splice(0)) answer();
       this.clock.tick(this.nowMs - this.suspendedMs);
-      if (this.clock.isSettled) worstMs = Math.max(worstMs, Math.abs(this.errorMs()));
+      if (this.clock.isSettled) worstErrorMs = Math.max(worstErrorMs, Math.abs(this.clusterErrorMs()));
     }
-    return worstMs;
+    return { worstErrorMs };
   }
 
   /** Returns the cluster's time minus the true time. */
-  errorMs(notBeforeMs = 0): number {
+  clusterErrorMs(notBeforeMs = 0): number {
     return this.clock.nowMs(notBeforeMs) - START_MS - this.nowMs;
   }
 
@@ -75,25 +76,32 @@ class Members {
 }
 
 describe("ClusterClock (F11)", () => {
+  /** Sets one clock wrong and then right again. The cluster's time must stay within a response's 10 ms. */
+  function expectIgnoredWithAlarm(members: Members, name: string, errorMs: number): void {
+    members.wallErrorMs[name] = errorMs;
+    expect(members.advanceMs(3_000).worstErrorMs).to.be.at.most(10);
+    expect(members.isAgreed).to.equal(true);
+    const direction = errorMs > 0 ? "ahead of" : "behind";
+    expect(members.clock.alarm).to.match(
+      new RegExp(`^the clock of ${name} is .* ${direction} the cluster's time$`),
+    );
+    expect(members.warnings).to.have.length(1);
+
+    members.wallErrorMs[name] = 0;
+    expect(members.advanceMs(3_000).worstErrorMs).to.be.at.most(10);
+    expect(members.clock.alarm).to.equal(null);
+  }
+
   for (const errorMs of [YEAR_MS, -YEAR_MS, 3_600_000, -5_000]) {
     for (const name of ["a", "b"]) {
-      it(`ignores the clock of ${name} if it is off by ${errorMs} ms, and names it in an alarm`, () => {
-        for (const fromStart of [true, false]) {
-          const members = new Members("abc");
-          if (!fromStart) members.pass(2_500);
-          members.errors[name] = errorMs;
-          expect(members.pass(3_000)).to.be.at.most(10);
-          expect(members.isAgreed).to.equal(true);
-          expect(members.clock.alarm).to.match(
-            new RegExp(
-              `^the clock of ${name} is .* ${errorMs > 0 ? "ahead of" : "behind"} the cluster's time$`,
-            ),
-          );
-          expect(members.warnings).to.have.length(1);
-          members.errors[name] = 0;
-          expect(members.pass(3_000)).to.be.at.most(10);
-          expect(members.clock.alarm).to.equal(null);
-        }
+      it(`ignores and names the clock of ${name} if it is off by ${errorMs} ms from the start`, () => {
+        expectIgnoredWithAlarm(new Members("abc"), name, errorMs);
+      });
+
+      it(`ignores and names the clock of ${name} if it jumps by ${errorMs} ms later`, () => {
+        const members = new Members("abc");
+        members.advanceMs(2_500);
+        expectIgnoredWithAlarm(members, name, errorMs);
       });
     }
   }
@@ -101,60 +109,68 @@ describe("ClusterClock (F11)", () => {
   it("is unsettled after a jump of the leader's clock, until the others have responded", () => {
     const members = new Members("abc");
     expect(members.clock.isSettled).to.equal(false);
-    members.pass(100);
+    members.advanceMs(100);
     expect(members.clock.isSettled).to.equal(true);
-    Object.assign(members.errors, { a: YEAR_MS, b: YEAR_MS, c: YEAR_MS });
+    Object.assign(members.wallErrorMs, { a: YEAR_MS, b: YEAR_MS, c: YEAR_MS });
     expect(members.clock.isSettled).to.equal(false);
-    members.pass(20);
+    members.advanceMs(20);
     expect(members.clock.isSettled).to.equal(true);
-    expect(members.errorMs()).to.equal(YEAR_MS);
+    expect(members.clusterErrorMs()).to.equal(YEAR_MS);
   });
 
-  it("does not follow two voters of five, learners, or one half of a joint configuration", () => {
-    for (const [members, agreed] of [
-      [new Members("abcde"), true],
-      [new Members("acd", { learners: "bxy" }), true],
-      [new Members("abc", { outgoing: "acd" }), false],
-    ] as const) {
-      Object.assign(members.errors, { a: YEAR_MS, b: YEAR_MS, x: YEAR_MS, y: YEAR_MS });
-      members.pass(3_000);
-      expect(members.isAgreed).to.equal(agreed);
-      if (agreed) expect(members.errorMs()).to.be.within(-10, 0);
-    }
+  it("does not follow two wrong voters of five", () => {
+    const members = new Members("abcde");
+    Object.assign(members.wallErrorMs, { a: YEAR_MS, b: YEAR_MS });
+    members.advanceMs(3_000);
+    expect(members.isAgreed).to.equal(true);
+    expect(members.clusterErrorMs()).to.be.within(-10, 0);
   });
 
-  it("extrapolates the last agreed time while no majority agrees, and raises an alarm", () => {
-    for (const spoil of [
-      (members: Members) => members.down.add("b"),
-      (members: Members) => (members.errors["b"] = -YEAR_MS),
-    ]) {
+  it("does not follow learners that share the leader's error", () => {
+    const members = new Members("acd", { learners: "bxy" });
+    Object.assign(members.wallErrorMs, { a: YEAR_MS, b: YEAR_MS, x: YEAR_MS, y: YEAR_MS });
+    members.advanceMs(3_000);
+    expect(members.isAgreed).to.equal(true);
+    expect(members.clusterErrorMs()).to.be.within(-10, 0);
+  });
+
+  it("does not follow a majority of only one half of a joint configuration", () => {
+    const members = new Members("abc", { outgoing: "acd" });
+    Object.assign(members.wallErrorMs, { a: YEAR_MS, b: YEAR_MS });
+    members.advanceMs(3_000);
+    expect(members.isAgreed).to.equal(false);
+  });
+
+  for (const fault of ["down", "a year behind"])
+    it(`extrapolates the last agreed time and raises an alarm if a is a year ahead and b is ${fault}`, () => {
       const members = new Members("abc");
-      members.pass(1_500);
-      spoil(members);
-      members.errors["a"] = YEAR_MS;
-      expect(members.pass(4_000)).to.equal(0);
+      members.advanceMs(1_500);
+      members.wallErrorMs["a"] = YEAR_MS;
+      if (fault === "down") members.down.add("b");
+      else members.wallErrorMs["b"] = -YEAR_MS;
+      expect(members.advanceMs(4_000).worstErrorMs).to.equal(0);
       expect(members.isAgreed).to.equal(false);
       expect(members.clock.alarm)
         .to.include("the clock of a is 365 days ahead")
         .and.include("no majority agrees");
-    }
-  });
+    });
 
   it("uses the earliest clock that is not before the log's time, if no majority ever agreed", () => {
     for (const errors of [{ a: YEAR_MS }, { a: -YEAR_MS }, { b: YEAR_MS }, { b: -YEAR_MS }]) {
       const members = new Members("abc");
       members.down.add("c");
-      Object.assign(members.errors, errors);
-      while (!members.clock.isSettled) members.pass(10);
+      Object.assign(members.wallErrorMs, errors);
+      while (!members.clock.isSettled) members.advanceMs(10);
       expect([members.clock.isSettled, members.isAgreed]).to.deep.equal([true, false]);
-      expect(members.errorMs(START_MS - 86_400_000), JSON.stringify(errors)).to.be.within(-10, 0);
+      const logTimeMs = START_MS - 86_400_000;
+      expect(members.clusterErrorMs(logTimeMs), JSON.stringify(errors)).to.be.within(-10, 0);
     }
   });
 
   it("ignores a response that took longer than a round", () => {
     const members = new Members("abc");
     members.down.add("b").add("c");
-    members.pass(10);
+    members.advanceMs(10);
     const sentMs = members.nowMs;
     members.nowMs += 1_500;
     members.clock.answered("b" as ServerId, sentMs, members.wallMs("b"));
@@ -164,29 +180,74 @@ describe("ClusterClock (F11)", () => {
   it("uses the leader's clock if the other voters are too old to be asked", () => {
     const members = new Members("abc");
     members.older.add("b").add("c");
-    expect(members.pass(3_000)).to.equal(0);
+    expect(members.advanceMs(3_000).worstErrorMs).to.equal(0);
     expect([members.isAgreed, members.asked.size]).to.deep.equal([true, 0]);
   });
 
   it("does not fall back on the leader's clock for an older voter if a newer one contradicts it", () => {
     const members = new Members("abcde");
     members.older.add("e");
-    members.errors["a"] = YEAR_MS;
-    members.pass(6 * 60_000);
+    members.wallErrorMs["a"] = YEAR_MS;
+    members.advanceMs(6 * 60_000);
     members.down.add("d");
-    expect(members.pass(3_000)).to.be.at.most(10);
+    expect(members.advanceMs(3_000).worstErrorMs).to.be.at.most(10);
     expect(members.isAgreed).to.equal(false);
   });
 
   it("never guesses a time before the log's, even if all known clocks are earlier", () => {
     const members = new Members("abc");
-    members.errors["a"] = -YEAR_MS;
+    members.wallErrorMs["a"] = -YEAR_MS;
     members.down.add("b").add("c");
-    members.pass(3_000);
+    members.advanceMs(3_000);
     expect(members.clock.nowMs(START_MS)).to.equal(START_MS);
   });
 
-  it("gives a follower's LeaderCalendar no agreed time, so that it deletes nothing by age", () => {
+  it("stays agreed through one round without answers, but not through two", () => {
+    const members = new Members("abc");
+    members.advanceMs(500);
+    members.down.add("b").add("c");
+    members.advanceMs(2_000);
+    expect([members.isAgreed, members.warnings]).to.deep.equal([true, []]);
+    members.advanceMs(1_000);
+    expect(members.isAgreed).to.equal(false);
+  });
+
+  describe("in a cluster of one", () => {
+    it("follows a jump of the clock only after five minutes without another jump", () => {
+      const members = new Members("a");
+      members.advanceMs(1_000);
+      members.wallErrorMs["a"] = YEAR_MS;
+      expect(members.advanceMs(4 * 60_000).worstErrorMs).to.equal(0);
+      members.wallErrorMs["a"] = 2 * YEAR_MS;
+      expect(members.advanceMs(5 * 60_000 - 1_000).worstErrorMs).to.equal(0);
+      expect(members.isAgreed).to.equal(false);
+      members.advanceMs(3_000);
+      expect([members.isAgreed, members.clusterErrorMs()]).to.deep.equal([true, 2 * YEAR_MS]);
+    });
+
+    it("agrees again at once when the clock jumps back", () => {
+      const members = new Members("a");
+      members.advanceMs(1_000);
+      members.wallErrorMs["a"] = -YEAR_MS;
+      expect(members.advanceMs(3_000).worstErrorMs).to.equal(0);
+      members.wallErrorMs["a"] = 0;
+      members.advanceMs(10);
+      expect(members.isAgreed).to.equal(true);
+    });
+
+    it("does not take a suspension of the machine for a jump", () => {
+      const members = new Members("a");
+      members.advanceMs(1_000);
+      members.nowMs += 8 * 3_600_000;
+      members.suspendedMs = 8 * 3_600_000;
+      expect(members.advanceMs(10).worstErrorMs).to.equal(0);
+      expect(members.isAgreed).to.equal(true);
+    });
+  });
+});
+
+describe("LeaderCalendar (F11)", () => {
+  it("gives a follower no agreed time, so that it deletes nothing by age", () => {
     const calendar = new LeaderCalendar({ machine: () => null, wallMs: () => START_MS } as never);
     expect([calendar.agreedMs(), calendar.nowMs()]).to.deep.equal([null, START_MS]);
   });
@@ -200,48 +261,5 @@ describe("ClusterClock (F11)", () => {
     } as never);
     calendar.began();
     expect(calendar.nowMs()).to.equal(START_MS);
-  });
-
-  it("stays agreed through one round without answers, but not through two", () => {
-    const members = new Members("abc");
-    members.pass(500);
-    members.down.add("b").add("c");
-    members.pass(2_000);
-    expect([members.isAgreed, members.warnings]).to.deep.equal([true, []]);
-    members.pass(1_000);
-    expect(members.isAgreed).to.equal(false);
-  });
-
-  describe("in a cluster of one", () => {
-    it("follows a jump of the clock only after five minutes without another jump", () => {
-      const members = new Members("a");
-      members.pass(1_000);
-      members.errors["a"] = YEAR_MS;
-      expect(members.pass(4 * 60_000)).to.equal(0);
-      members.errors["a"] = 2 * YEAR_MS;
-      expect(members.pass(5 * 60_000 - 1_000)).to.equal(0);
-      expect(members.isAgreed).to.equal(false);
-      members.pass(3_000);
-      expect([members.isAgreed, members.errorMs()]).to.deep.equal([true, 2 * YEAR_MS]);
-    });
-
-    it("agrees again at once when the clock jumps back", () => {
-      const members = new Members("a");
-      members.pass(1_000);
-      members.errors["a"] = -YEAR_MS;
-      expect(members.pass(3_000)).to.equal(0);
-      members.errors["a"] = 0;
-      members.pass(10);
-      expect(members.isAgreed).to.equal(true);
-    });
-
-    it("does not take a suspension of the machine for a jump", () => {
-      const members = new Members("a");
-      members.pass(1_000);
-      members.nowMs += 8 * 3_600_000;
-      members.suspendedMs = 8 * 3_600_000;
-      expect(members.pass(10)).to.equal(0);
-      expect(members.isAgreed).to.equal(true);
-    });
   });
 });

@@ -1,8 +1,7 @@
 // `ArrivingWrites` collects writes into batches. A write may wait up to 3 ms for the leader's busy disk. It may also
 // "linger" for clients that were just answered, since they are likely to write again.
 //
-// `writing` and `synced` mark the start and the end of a write to the disk. After a batch, `nowMs += 4` followed by
-// `taken()` means that the batch was answered within 4 ms.
+// `writing` and `synced` mark the start and the end of a write to the disk.
 import { NO_SESSION } from "@raftkv/fsm";
 import { expect } from "chai";
 import { until } from "@raftkv/kit";
@@ -10,220 +9,229 @@ import { ArrivingWrites } from "../../../dist/group/writes/arriving-writes.js";
 import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
 
 const WAIT_MS_MAX = 5;
+const DISK_WAIT_MS = 3;
+/** The time in which a batch is answered. Direct writes linger for half of it, and forwarded ones for all of it. */
+const BATCH_MS = 4;
+const MIB = 1024 * 1024;
 
-describe("ArrivingWrites", () => {
-  let nowMs = 0;
-  let refused = 0;
-  let woken = 0;
-  const write = {
-    refused: () => (refused += 1),
-    expiresAtMs: Infinity,
-    bytes: 100,
-    envelope: NO_SESSION,
-  } as unknown as LogProposal;
+/** Drives an `ArrivingWrites` as a leader does, in simulated time. */
+class Leader {
+  nowMs = 100;
+  refusedWrites = 0;
+  requestedTurns = 0;
+  readonly writes = new ArrivingWrites(
+    WAIT_MS_MAX,
+    () => (this.requestedTurns += 1),
+    () => this.nowMs,
+  );
 
-  /**
-   * `taken` runs one turn, and returns the size of the proposed batch, or null if there is none. Its argument is the
-   * number of earlier writes that are still unanswered.
-   */
-  function arriving(): { target: ArrivingWrites; taken: (unanswered?: number) => number | null } {
-    nowMs = 100;
-    refused = 0;
-    woken = 0;
-    const target = new ArrivingWrites(
-      WAIT_MS_MAX,
-      () => (woken += 1),
-      () => nowMs,
-    );
-    return { target, taken: (unanswered = 0) => target.take(unanswered)?.length ?? null };
+  /** Adds `count` writes, which are small and have no deadline unless `fields` says otherwise. */
+  receive(count: number, fields: object = {}): void {
+    const refused = () => (this.refusedWrites += 1);
+    const write = { refused, expiresAtMs: Infinity, bytes: 100, envelope: NO_SESSION, ...fields };
+    for (let i = 0; i < count; i++) this.writes.add({ ...write } as unknown as LogProposal);
   }
 
+  /** Runs a turn, and returns the size of the proposed batch, or null. `unanswered` counts the writes in flight. */
+  propose({ unanswered = 0 } = {}): number | null {
+    return this.writes.take(unanswered)?.length ?? null;
+  }
+
+  /** Lets `BATCH_MS` pass, and runs a turn that finds all earlier writes answered and proposes nothing. */
+  answerBatch(): void {
+    this.nowMs += BATCH_MS;
+    expect(this.propose()).to.equal(null);
+  }
+}
+
+describe("ArrivingWrites", () => {
   it("proposes writes at once while the disk is idle", () => {
-    const { target, taken } = arriving();
-    expect(taken()).to.equal(null);
-    target.add(write);
-    target.add(write);
-    expect(taken()).to.equal(2);
-    expect(taken()).to.equal(null);
+    const leader = new Leader();
+    expect(leader.propose()).to.equal(null);
+    leader.receive(2);
+    expect(leader.propose()).to.equal(2);
+    expect(leader.propose()).to.equal(null);
   });
 
   it("proposes at most 128 MiB in a turn, or one larger write alone", () => {
-    const { target, taken } = arriving();
-    const large = { ...write, bytes: 100 * 1024 * 1024 };
-    for (let i = 0; i < 3; i += 1) target.add({ ...large });
-    target.add({ ...large, bytes: 300 * 1024 * 1024 });
-    for (let i = 0; i < 4; i += 1) {
-      expect(taken()).to.equal(1);
-      expect(woken, "another turn follows where something is left").to.equal(Math.min(i + 1, 3));
+    const leader = new Leader();
+    leader.receive(3, { bytes: 100 * MIB });
+    leader.receive(1, { bytes: 300 * MIB });
+    for (const turn of [1, 2, 3]) {
+      expect(leader.propose()).to.equal(1);
+      expect(leader.requestedTurns, "each turn that leaves a write requests another").to.equal(turn);
     }
-    expect(taken()).to.equal(null);
+    expect(leader.propose()).to.equal(1);
+    expect(leader.requestedTurns).to.equal(3);
+    expect(leader.propose()).to.equal(null);
   });
 
   it("keeps a write that is added while an expired one is being refused (C2)", () => {
-    const { target, taken } = arriving();
-    const large = { ...write, bytes: 100 * 1024 * 1024 };
-    const late = { ...write, expiresAtMs: nowMs, refused: () => target.add({ ...write }) };
-    for (const each of [late, { ...large }, { ...large }]) target.add(each);
-    expect(taken()).to.equal(1);
-    expect(taken()).to.equal(2);
-    expect(taken()).to.equal(null);
+    const leader = new Leader();
+    leader.receive(1, { expiresAtMs: leader.nowMs, refused: () => leader.receive(1) });
+    leader.receive(2, { bytes: 100 * MIB });
+    expect(leader.propose(), "the first large write").to.equal(1);
+    expect(leader.propose(), "the second large write and the added one").to.equal(2);
+    expect(leader.propose()).to.equal(null);
   });
 
   it("collects writes until the disk has synced all earlier ones", () => {
-    const { target, taken } = arriving();
-    target.writing();
-    target.writing();
-    target.add(write);
-    expect(taken()).to.equal(null);
-    target.synced();
-    target.add(write);
-    expect(taken()).to.equal(null);
-    target.synced();
-    expect(taken()).to.equal(2);
+    const leader = new Leader();
+    leader.writes.writing();
+    leader.writes.writing();
+    leader.receive(1);
+    expect(leader.propose()).to.equal(null);
+    leader.writes.synced();
+    leader.receive(1);
+    expect(leader.propose()).to.equal(null);
+    leader.writes.synced();
+    expect(leader.propose()).to.equal(2);
   });
 
   it("waits at most 3 ms for the disk, since the followers can commit without it (thesis §10.2.1)", () => {
-    const { target, taken } = arriving();
-    target.writing();
-    target.add(write);
-    expect(taken()).to.equal(null);
-    nowMs += 3;
-    expect(taken()).to.equal(1);
-    // The next batch waits its own 3 ms.
-    target.writing();
-    target.add(write);
-    expect(taken()).to.equal(null);
-    nowMs += 3;
-    expect(taken()).to.equal(1);
+    const leader = new Leader();
+    for (const batch of ["the first batch", "the next batch, which waits anew"]) {
+      leader.writes.writing();
+      leader.receive(1);
+      expect(leader.propose(), batch).to.equal(null);
+      leader.nowMs += DISK_WAIT_MS;
+      expect(leader.propose(), batch).to.equal(1);
+    }
   });
 
   it("lingers for the other clients of the last batch, and requests a turn when the wait ends", async () => {
-    const { target, taken } = arriving();
-    for (let i = 0; i < 16; i++) target.add(write);
-    expect(taken()).to.equal(16);
-    expect(taken(16)).to.equal(null);
-    nowMs += 4;
-    expect(taken()).to.equal(null);
-    target.add(write);
-    expect(taken()).to.equal(null);
-    await until("somebody asks for a turn", () => woken > 0);
-    nowMs += 2;
-    target.add(write);
-    expect(taken()).to.equal(2);
+    const leader = new Leader();
+    leader.receive(16);
+    expect(leader.propose()).to.equal(16);
+    expect(leader.propose({ unanswered: 16 })).to.equal(null);
+    leader.answerBatch();
+    leader.receive(1);
+    expect(leader.propose()).to.equal(null);
+    await until("a turn is requested", () => leader.requestedTurns > 0);
+    leader.nowMs += BATCH_MS / 2;
+    leader.receive(1);
+    expect(leader.propose()).to.equal(2);
   });
 
-  // Each row has a title, the sessions of the last batch, the session that writes next, and the result of `taken`.
-  for (const [title, before, now, expected] of [
-    ["does not linger if one pipelining session is the only writer", [7], 7, 1],
-    ["lingers if a pipelining session shared the last batch with another", [7, 8], 7, null],
-    ["lingers if the last batch came from another pipelining session", [7], 8, null],
-  ] as const) {
-    it(title, () => {
-      const { target, taken } = arriving();
-      const batchOf = (session: number) => ({
-        ...write,
-        envelope: { ...NO_SESSION, session, predecessor: 1 },
-      });
-      for (let i = 0; i < 8; i++) for (const session of before) target.add(batchOf(session));
-      expect(taken()).to.equal(8 * before.length);
-      nowMs += 4;
-      expect(taken()).to.equal(null);
-      target.add(batchOf(now));
-      expect(taken()).to.equal(expected);
-      target.abandon();
+  describe("with sessions that pipeline their writes", () => {
+    const inSession = (session: number) => ({ envelope: { ...NO_SESSION, session, predecessor: 1 } });
+
+    /** Answers a batch with eight writes of each of these sessions. Returns what is proposed once `next` writes. */
+    function proposedAfter({ lastBatch, next }: { lastBatch: number[]; next: number }): number | null {
+      const leader = new Leader();
+      for (let i = 0; i < 8; i++) for (const session of lastBatch) leader.receive(1, inSession(session));
+      expect(leader.propose()).to.equal(8 * lastBatch.length);
+      leader.answerBatch();
+      leader.receive(1, inSession(next));
+      const proposed = leader.propose();
+      leader.writes.abandon();
+      return proposed;
+    }
+
+    it("does not linger if one pipelining session is the only writer", () => {
+      expect(proposedAfter({ lastBatch: [7], next: 7 })).to.equal(1);
     });
-  }
+
+    it("lingers if a pipelining session shared the last batch with another", () => {
+      expect(proposedAfter({ lastBatch: [7, 8], next: 7 })).to.equal(null);
+    });
+
+    it("lingers if the last batch came from another pipelining session", () => {
+      expect(proposedAfter({ lastBatch: [7], next: 8 })).to.equal(null);
+    });
+  });
 
   describe("with writes that other members forward", () => {
-    const passedOn = { ...write, isPassedOn: true };
-    // Proposes a batch of this many forwarded writes, and then adds one more write.
-    function behind(writes: number): ReturnType<typeof arriving> {
-      const made = arriving();
-      for (let i = 0; i < writes; i++) made.target.add(passedOn);
-      expect(made.taken()).to.equal(writes);
-      made.target.add(passedOn);
-      return made;
+    const FORWARDED = { isPassedOn: true };
+
+    /** Returns a leader that has proposed this many forwarded writes, and has then received one more. */
+    function withWriteBehindBatchOf(size: number): Leader {
+      const leader = new Leader();
+      leader.receive(size, FORWARDED);
+      expect(leader.propose()).to.equal(size);
+      leader.receive(1, FORWARDED);
+      return leader;
     }
 
     it("waits a limited time for a large forwarded batch to be answered", () => {
-      const { taken } = behind(16);
-      expect(taken(16)).to.equal(null);
-      nowMs += WAIT_MS_MAX - 1;
-      expect(taken(16)).to.equal(null);
-      nowMs += 1;
-      expect(taken(16)).to.equal(1);
+      const leader = withWriteBehindBatchOf(16);
+      expect(leader.propose({ unanswered: 16 })).to.equal(null);
+      leader.nowMs += WAIT_MS_MAX - 1;
+      expect(leader.propose({ unanswered: 16 })).to.equal(null);
+      leader.nowMs += 1;
+      expect(leader.propose({ unanswered: 16 })).to.equal(1);
     });
 
     it("does not wait for a batch of fewer than eight", () => {
-      expect(behind(7).taken(7)).to.equal(1);
+      expect(withWriteBehindBatchOf(7).propose({ unanswered: 7 })).to.equal(1);
     });
 
     it("stops waiting when a write arrives directly from a client", () => {
-      const { target, taken } = behind(16);
-      target.add(write);
-      expect(taken(16)).to.equal(2);
+      const leader = withWriteBehindBatchOf(16);
+      leader.receive(1);
+      expect(leader.propose({ unanswered: 16 })).to.equal(2);
     });
 
     it("lingers for a full batch latency, even if fewer clients return each time", () => {
-      const { target, taken } = behind(64);
-      for (const writes of [50, 40, 32, 25, 20, 16]) {
-        nowMs += 4;
-        expect(taken()).to.equal(null);
-        nowMs += 3;
-        expect(taken()).to.equal(null);
-        nowMs += 1;
-        for (let i = 1; i < writes; i++) target.add(passedOn);
-        expect(taken()).to.equal(writes);
-        target.add(passedOn);
+      const leader = withWriteBehindBatchOf(64);
+      for (const returning of [50, 40, 32, 25, 20, 16]) {
+        leader.answerBatch();
+        leader.nowMs += BATCH_MS - 1;
+        expect(leader.propose()).to.equal(null);
+        leader.nowMs += 1;
+        // One write is already waiting.
+        leader.receive(returning - 1, FORWARDED);
+        expect(leader.propose()).to.equal(returning);
+        leader.receive(1, FORWARDED);
       }
     });
   });
 
   it("requests a turn when the wait for the disk ends", async () => {
-    const { target, taken } = arriving();
-    target.writing();
-    target.add(write);
-    expect(taken()).to.equal(null);
-    await until("somebody asks for a turn", () => woken > 0);
+    const leader = new Leader();
+    leader.writes.writing();
+    leader.receive(1);
+    expect(leader.propose()).to.equal(null);
+    await until("a turn is requested", () => leader.requestedTurns > 0);
   });
 
   it("refuses a write whose deadline has passed, instead of proposing it (C1)", () => {
-    const { target, taken } = arriving();
-    target.writing();
-    target.add({ ...write, expiresAtMs: nowMs + 1 });
-    target.add(write);
-    expect(taken()).to.equal(null);
-    nowMs += 3;
-    expect(taken()).to.equal(1);
-    expect(refused).to.equal(1);
-    target.add({ ...write, expiresAtMs: nowMs });
-    target.synced();
-    expect(taken()).to.equal(null);
-    expect(refused).to.equal(2);
+    const leader = new Leader();
+    leader.writes.writing();
+    leader.receive(1, { expiresAtMs: leader.nowMs + 1 });
+    leader.receive(1);
+    expect(leader.propose()).to.equal(null);
+    leader.nowMs += DISK_WAIT_MS;
+    expect(leader.propose()).to.equal(1);
+    expect(leader.refusedWrites).to.equal(1);
+
+    leader.receive(1, { expiresAtMs: leader.nowMs });
+    leader.writes.synced();
+    expect(leader.propose()).to.equal(null);
+    expect(leader.refusedWrites).to.equal(2);
   });
 
   it("refuses lingering writes when the node stops (C4)", () => {
-    const { target, taken } = arriving();
-    for (let i = 0; i < 16; i++) target.add(write);
-    expect(taken()).to.equal(16);
-    nowMs += 4;
-    expect(taken()).to.equal(null);
-    target.add(write);
-    expect(taken()).to.equal(null);
-    target.abandon();
-    expect(refused).to.equal(1);
-    nowMs += 10;
-    expect(taken()).to.equal(null);
-    expect(woken).to.equal(0);
+    const leader = new Leader();
+    leader.receive(16);
+    expect(leader.propose()).to.equal(16);
+    leader.answerBatch();
+    leader.receive(1);
+    expect(leader.propose()).to.equal(null);
+    leader.writes.abandon();
+    expect(leader.refusedWrites).to.equal(1);
+    leader.nowMs += 10;
+    expect(leader.propose()).to.equal(null);
+    expect(leader.requestedTurns).to.equal(0);
   });
 
   it("refuses writes that wait for the disk when the node stops (C4)", () => {
-    const { target, taken } = arriving();
-    target.writing();
-    target.add(write);
-    target.abandon();
-    expect(refused).to.equal(1);
-    nowMs += 10;
-    expect(taken()).to.equal(null);
+    const leader = new Leader();
+    leader.writes.writing();
+    leader.receive(1);
+    leader.writes.abandon();
+    expect(leader.refusedWrites).to.equal(1);
+    leader.nowMs += 10;
+    expect(leader.propose()).to.equal(null);
   });
 });

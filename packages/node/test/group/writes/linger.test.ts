@@ -8,12 +8,16 @@ const MAX_MS = 5;
 const TOOK_MS = 4;
 const WAIT_MS = TOOK_MS / 2;
 
-/** Drives a `Linger` in simulated time. Writes `arrive`, `leave` as a proposed batch, and are then `answered`. */
+/** Drives a `Linger` in simulated time. Writes arrive, are proposed as a batch, and are then answered. */
 class Clients {
-  readonly linger = new Linger(MAX_MS);
+  readonly linger: Linger;
   nowMs = 1_000;
   arrived = 0;
   unanswered = 0;
+
+  constructor({ maxMs = MAX_MS } = {}) {
+    this.linger = new Linger(maxMs);
+  }
 
   /** Returns how much longer the arrived writes should wait. */
   waitMs(): number {
@@ -26,7 +30,8 @@ class Clients {
     return this.waitMs();
   }
 
-  leave(): number {
+  /** Proposes the arrived writes, and returns their number. */
+  propose(): number {
     const left = this.arrived;
     this.linger.leave(left, this.nowMs);
     this.unanswered += left;
@@ -34,164 +39,168 @@ class Clients {
     return left;
   }
 
-  answered(writes = this.unanswered, tookMs = TOOK_MS): void {
-    this.nowMs += tookMs;
+  proposeAtOnce(writes: number): void {
+    this.arrive(writes);
+    this.propose();
+  }
+
+  answer({ writes = this.unanswered, afterMs = TOOK_MS }: { writes?: number; afterMs?: number } = {}): void {
+    this.nowMs += afterMs;
     this.unanswered -= writes;
+    // `Linger` learns of replies only when it is asked for a wait.
     this.waitMs();
   }
 
-  /** Returns the state just after a batch of `count` writes was answered. */
-  static who(count: number): Clients {
+  static justAnswered(count: number): Clients {
     const clients = new Clients();
-    clients.arrive(count);
-    clients.leave();
-    clients.answered();
+    clients.proposeAtOnce(count);
+    clients.answer();
     return clients;
   }
 
   /** Takes `coming` writes through their wait, proposal and replies. No other write arrives meanwhile. */
-  batch(coming: number): { readonly writes: number; readonly waitedMs: number } {
+  runBatch(coming: number): { readonly writes: number; readonly waitedMs: number } {
     const beganMs = this.nowMs;
     const waitMs = this.arrive(coming);
     this.nowMs += waitMs;
     expect(this.waitMs(), "the wait is over").to.equal(0);
     const waitedMs = this.nowMs - beganMs;
-    const writes = this.leave();
-    this.answered();
+    const writes = this.propose();
+    this.answer();
     return { writes, waitedMs };
   }
+}
+
+/**
+ * Alternates batches: `answered` clients are answered together, and only `returning` of them write again. Returns the
+ * numbers of the batches after which the returning ones had to wait.
+ */
+function batchesWithWait(run: { batches: number; answered: number; returning: number }): number[] {
+  const clients = new Clients();
+  const numbers: number[] = [];
+  for (let number = 0; number < run.batches; number += 2) {
+    clients.proposeAtOnce(run.answered);
+    clients.answer();
+    if (clients.runBatch(run.returning).waitedMs > 0) numbers.push(number);
+    clients.nowMs += MAX_MS;
+  }
+  return numbers;
 }
 
 describe("Linger", () => {
   it("never makes a single client wait", () => {
     const clients = new Clients();
-    for (let i = 0; i < 200; i++) expect(clients.batch(1)).to.deep.equal({ writes: 1, waitedMs: 0 });
+    for (let i = 0; i < 200; i++) expect(clients.runBatch(1)).to.deep.equal({ writes: 1, waitedMs: 0 });
   });
 
   it("waits until 90% of the clients that were answered together have written again", () => {
-    const clients = Clients.who(64);
+    const clients = Clients.justAnswered(64);
     expect(clients.arrive(1)).to.equal(WAIT_MS);
     clients.nowMs += 1;
+    // 90% of 64 is 57.6, so 1 + 56 writes are too few, and one more is enough.
     expect(clients.arrive(56)).to.equal(WAIT_MS - 1);
     expect(clients.arrive(1)).to.equal(0);
-    clients.leave();
-    // The next batch waits only for the clients that missed the previous one.
+    clients.propose();
+    // The next batch waits only for the 64 - 58 = 6 clients that missed the previous one.
     expect(clients.arrive(5)).to.be.above(0);
     expect(clients.arrive(1)).to.equal(0);
   });
 
   it("does not wait for a client whose write is still in flight", () => {
-    const clients = Clients.who(2);
+    const clients = Clients.justAnswered(2);
     clients.arrive(1);
     clients.nowMs += TOOK_MS;
-    clients.leave();
+    clients.propose();
+    // From here on the two clients alternate: each writes while the other's write is in flight.
     for (let i = 0; i < 100; i++) {
       clients.nowMs += 2;
       expect(clients.arrive(1)).to.equal(0);
-      clients.leave();
-      clients.answered(1, 2);
+      clients.propose();
+      clients.answer({ writes: 1, afterMs: 2 });
     }
   });
 
   it("expects the clients of two batches that were answered in quick succession", () => {
     const clients = new Clients();
-    clients.arrive(10);
-    clients.leave();
-    clients.arrive(10);
-    clients.leave();
-    clients.answered(10);
-    clients.answered(10, 1);
+    clients.proposeAtOnce(10);
+    clients.proposeAtOnce(10);
+    clients.answer({ writes: 10 });
+    clients.answer({ writes: 10, afterMs: 1 });
+    // 90% of 10 + 10 is 18.
     expect(clients.arrive(17)).to.equal(WAIT_MS - 1);
     expect(clients.arrive(1)).to.equal(0);
   });
 
   it("waits until half a batch's latency after the replies, and at most maxMs", () => {
-    const clients = Clients.who(64);
+    const clients = Clients.justAnswered(64);
     clients.nowMs += 1;
-    expect(clients.batch(40)).to.deep.equal({ writes: 40, waitedMs: WAIT_MS - 1 });
-    clients.arrive(64);
-    clients.leave();
-    clients.answered(64, 30);
-    expect(clients.batch(40)).to.deep.equal({ writes: 40, waitedMs: MAX_MS });
+    expect(clients.runBatch(40)).to.deep.equal({ writes: 40, waitedMs: WAIT_MS - 1 });
+
+    // Half of this batch's latency is 15 ms, which exceeds the limit.
+    clients.proposeAtOnce(64);
+    clients.answer({ writes: 64, afterMs: 30 });
+    expect(clients.runBatch(40)).to.deep.equal({ writes: 40, waitedMs: MAX_MS });
+
+    // A write that comes after the limit does not wait.
     clients.nowMs += MAX_MS;
-    expect(clients.batch(1)).to.deep.equal({ writes: 1, waitedMs: 0 });
+    expect(clients.runBatch(1)).to.deep.equal({ writes: 1, waitedMs: 0 });
   });
 
   it("does not extend a wait when more writes are answered at its end", () => {
     const clients = new Clients();
-    clients.arrive(10);
-    clients.leave();
-    clients.arrive(10);
-    clients.leave();
-    clients.answered(10);
+    clients.proposeAtOnce(10);
+    clients.proposeAtOnce(10);
+    clients.answer({ writes: 10 });
     expect(clients.arrive(1)).to.equal(WAIT_MS);
-    clients.answered(10, WAIT_MS);
+    clients.answer({ writes: 10, afterMs: WAIT_MS });
     expect(clients.waitMs()).to.equal(0);
   });
 
   it("does not wait if the wait would be shorter than a timer's 1 ms", () => {
     const clients = new Clients();
-    clients.arrive(64);
-    clients.leave();
-    clients.answered(64, 1.9);
+    clients.proposeAtOnce(64);
+    clients.answer({ writes: 64, afterMs: 1.9 });
     expect(clients.arrive(1)).to.equal(0);
   });
 
   it("stops waiting for 64 batches if the expected writes do not come, and then doubles that pause", () => {
-    const clients = new Clients();
-    const waits: number[] = [];
-    for (let batches = 0; batches < 600; batches += 2) {
-      // Twenty are answered together, and two come back.
-      clients.arrive(20);
-      clients.leave();
-      clients.answered();
-      if (clients.batch(2).waitedMs > 0) waits.push(batches);
-      clients.nowMs += MAX_MS;
-    }
-    expect(waits.map((at, index) => at - (waits[index - 1] ?? at))).to.deep.equal([0, 2, 66, 130, 258]);
+    const waits = batchesWithWait({ batches: 600, answered: 20, returning: 2 });
+    // Two vain waits cause the first pause, and one more causes each further pause.
+    const batchesBetween = waits.slice(1).map((number, at) => number - (waits[at] ?? 0));
+    expect(batchesBetween).to.deep.equal([2, 2 + 64, 2 + 128, 2 + 256]);
   });
 
   it("also stops waiting if only three quarters of the expected writes come", () => {
-    const clients = new Clients();
-    let waits = 0;
-    for (let batches = 0; batches < 64; batches += 2) {
-      clients.arrive(16);
-      clients.leave();
-      clients.answered();
-      if (clients.batch(12).waitedMs > 0) waits += 1;
-      clients.nowMs += MAX_MS;
-    }
-    expect(waits).to.equal(2);
+    expect(batchesWithWait({ batches: 64, answered: 16, returning: 12 })).to.have.length(2);
   });
 
+  // The fast client writes as soon as it is answered, and the slow one 3 ms after it is answered.
   it("hardly delays a fast client that shares batches with a slower one", () => {
     const clients = new Clients();
-    const SLOWER_MS = 3;
-    let waitedMs = 0;
-    let slowDueMs = 0;
+    let totalWaitMs = 0;
+    let slowWritesAtMs = 0;
     for (let batches = 0; batches < 1_000; batches += 1) {
-      const beganMs = clients.nowMs;
+      const fastWroteAtMs = clients.nowMs;
       let waitMs = clients.arrive(1);
-      if (slowDueMs <= beganMs + waitMs) {
-        clients.nowMs = Math.max(beganMs, slowDueMs);
+      const doesSlowJoin = slowWritesAtMs <= fastWroteAtMs + waitMs;
+      if (doesSlowJoin) {
+        clients.nowMs = Math.max(fastWroteAtMs, slowWritesAtMs);
         waitMs = clients.arrive(1);
-        slowDueMs = Infinity;
       }
       clients.nowMs += waitMs;
-      waitedMs += clients.nowMs - beganMs;
-      const both = clients.leave() === 2;
-      clients.answered();
-      if (both) slowDueMs = clients.nowMs + SLOWER_MS;
+      totalWaitMs += clients.nowMs - fastWroteAtMs;
+      clients.propose();
+      clients.answer();
+      if (doesSlowJoin) slowWritesAtMs = clients.nowMs + 3;
     }
-    expect(waitedMs / 1_000, "milliseconds of each of its writes").to.be.below(0.2);
+    expect(totalWaitMs / 1_000, "the fast client's mean wait").to.be.below(0.2);
   });
 
   it("never waits if maxMs is 0", () => {
-    const linger = new Linger(0);
-    linger.waitMs(64, 0, 0);
-    linger.leave(64, 0);
-    linger.waitMs(0, 64, 0);
-    linger.waitMs(0, 0, 4);
-    expect(linger.waitMs(1, 0, 4)).to.equal(0);
+    const clients = new Clients({ maxMs: 0 });
+    clients.proposeAtOnce(64);
+    clients.waitMs();
+    clients.answer();
+    expect(clients.arrive(1)).to.equal(0);
   });
 });
