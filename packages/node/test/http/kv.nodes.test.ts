@@ -50,42 +50,42 @@ describe("/kv", () => {
     expect(await ask(`GET ${path}`)).to.deep.include({ status: 200, etag, bytes: value });
     expect(await ask(`HEAD ${path}`)).to.include({ status: 200, etag, text: "" });
     expect(JSON.stringify(await client.history(key))).to.contain('"client":"http"');
-    for (const status of [200, 404]) expect(await ask(`DELETE ${path}`)).to.include({ status });
+    expect(await ask(`DELETE ${path}`)).to.include({ status: 200 });
+    expect(await ask(`DELETE ${path}`)).to.include({ status: 404 });
     expect(await ask(`GET ${path}`)).to.include({ status: 404 });
   });
 
-  // The columns are If-Match, If-None-Match, the status of a GET, and those of a PUT of a present and an absent key. R
-  // stands for the present key's revision.
-  for (const [match, noneMatch, get, present, absent] of [
-    ['"R"', null, 200, 200, 412],
-    ["R", null, 200, 200, 412],
-    ['"1", "R"', null, 200, 200, 412],
-    ['"0"', null, 412, 412, 412],
-    ['W/"R"', null, 412, 412, 412],
-    ["*", null, 200, 200, 412],
-    ["", null, 400, 400, 400],
-    [null, "*", 304, 412, 201],
-    [null, '"*"', 400, 400, 400],
-    [null, '"1", W/"R"', 304, 412, 200],
-    [null, '"other"', 200, 200, 200],
-    ['"R"', '"R"', 304, 412, 412],
-    ["*", '"1"', 200, 200, 412],
-  ] as const)
+  // A row has If-Match and If-None-Match, where R stands for the present key's revision, and the expected statuses.
+  for (const { match, noneMatch, get, putPresent, putAbsent } of [
+    { match: '"R"', noneMatch: null, get: 200, putPresent: 200, putAbsent: 412 },
+    { match: "R", noneMatch: null, get: 200, putPresent: 200, putAbsent: 412 },
+    { match: '"1", "R"', noneMatch: null, get: 200, putPresent: 200, putAbsent: 412 },
+    { match: '"0"', noneMatch: null, get: 412, putPresent: 412, putAbsent: 412 },
+    { match: 'W/"R"', noneMatch: null, get: 412, putPresent: 412, putAbsent: 412 },
+    { match: "*", noneMatch: null, get: 200, putPresent: 200, putAbsent: 412 },
+    { match: "", noneMatch: null, get: 400, putPresent: 400, putAbsent: 400 },
+    { match: null, noneMatch: "*", get: 304, putPresent: 412, putAbsent: 201 },
+    { match: null, noneMatch: '"*"', get: 400, putPresent: 400, putAbsent: 400 },
+    { match: null, noneMatch: '"1", W/"R"', get: 304, putPresent: 412, putAbsent: 200 },
+    { match: null, noneMatch: '"other"', get: 200, putPresent: 200, putAbsent: 200 },
+    { match: '"R"', noneMatch: '"R"', get: 304, putPresent: 412, putAbsent: 412 },
+    { match: "*", noneMatch: '"1"', get: 200, putPresent: 200, putAbsent: 412 },
+  ])
     it(`obeys If-Match ${match} with If-None-Match ${noneMatch}`, async () => {
       await client.delete("absent");
       const { revision } = await client.put("present", "old");
-      const given = Object.entries({ "if-match": match, "if-none-match": noneMatch }).filter(
-        ([, tags]) => tags !== null,
-      );
-      const headers = Object.fromEntries(
-        given.map(([name, tags]) => [name, String(tags).replace("R", String(revision))]),
-      );
+      const headers: Record<string, string> = {};
+      if (match !== null) headers["if-match"] = match.replace("R", String(revision));
+      if (noneMatch !== null) headers["if-none-match"] = noneMatch.replace("R", String(revision));
+
       expect(await ask("GET /kv/present", "", headers)).to.include({ status: get });
-      if (present !== 200)
-        expect(await ask("DELETE /kv/present", "", headers)).to.include({ status: present });
-      for (const [key, status] of Object.entries({ present, absent })) {
+      // A DELETE is refused just as a PUT is.
+      if (putPresent !== 200)
+        expect(await ask("DELETE /kv/present", "", headers)).to.include({ status: putPresent });
+      for (const [key, status] of Object.entries({ present: putPresent, absent: putAbsent })) {
         expect(await ask(`PUT /kv/${key}`, "new", headers), key).to.include({ status });
-        expect((await client.get(key))?.text() === "new", key).to.equal(status < 300);
+        const isWritten = (await client.get(key))?.text() === "new";
+        expect(isWritten, key).to.equal(status < 300);
       }
     });
 
@@ -101,10 +101,15 @@ describe("/kv", () => {
       await client.put(key, "v");
     await client.put(Buffer.from("list/\xff", "latin1"), Buffer.of(255));
     const pages = [];
-    for (let next = "/kv/list/?prefix&limit=2"; next !== null; await client.delete("list/ü")) {
-      const page = JSON.parse((await ask(`GET ${next}`)).text);
-      pages.push(page.entries.map((entry: Record<string, string>) => entry["key"] ?? entry["valueBase64"]));
-      ({ next } = page);
+    let next: string | null = "/kv/list/?prefix&limit=2";
+    while (next !== null) {
+      const { text }: { text: string } = await ask(`GET ${next}`);
+      const page = JSON.parse(text) as { entries: Record<string, string>[]; next: string | null };
+      // The last entry is not UTF-8, so it has no `key`, and its value of 255 comes in Base64.
+      pages.push(page.entries.map((entry) => entry["key"] ?? entry["valueBase64"]));
+      next = page.next;
+      // The second page must still show this key.
+      await client.delete("list/ü");
     }
     expect(pages).to.deep.equal([["list/a", "list/b &+"], ["list/b &+\0", "list/ü"], ["/w=="]]);
     expect((await ask("GET /kv/?prefix")).text).to.contain('"list0"');
@@ -134,6 +139,7 @@ describe("/kv", () => {
   });
 
   it("stores no body that is cut off or stalls, and closes its connection (C7)", async () => {
+    // `end` cuts the body off after four of its nine bytes, and `write` leaves it stalled there.
     for (const how of ["end", "write"] as const) {
       const socket = connect(address())
         .on("error", () => undefined)
@@ -146,22 +152,22 @@ describe("/kv", () => {
 
   it("closes the connection without a status or a write if garbage follows the body (C1)", async () => {
     const socket = connect(address());
+    // "üü" has four bytes, two more than announced.
     socket.write("PUT /kv/short HTTP/1.1\r\nhost: a\r\ncontent-length: 2\r\n\r\nüü");
-    expect([await socket.toArray().catch(() => []), await client.get("short")]).to.deep.equal([[], null]);
+    expect(await socket.toArray().catch(() => [])).to.deep.equal([]);
+    expect(await client.get("short")).to.equal(null);
   });
 
   it("runs pipelined requests in order", async () => {
     const socket = connect(address());
-    socket.write(
-      "PUT /kv/piped HTTP/1.1\r\nhost: a\r\ncontent-length: 3\r\n\r\nnewGET /kv/piped HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n",
-    );
+    const put = "PUT /kv/piped HTTP/1.1\r\nhost: a\r\ncontent-length: 3\r\n\r\nnew";
+    const get = "GET /kv/piped HTTP/1.1\r\nhost: a\r\nconnection: close\r\n\r\n";
+    socket.write(put + get);
     expect((await socket.toArray()).join("")).to.match(/\r\nnew$/);
   });
 
   it("does not shadow an embedding program's pages under /kv", async () => {
-    expect([(await ask("GET /kv/own-page")).text, (await ask("GET /kv/page")).text]).to.deep.equal([
-      "own",
-      "page",
-    ]);
+    expect((await ask("GET /kv/own-page")).text).to.equal("own");
+    expect((await ask("GET /kv/page")).text).to.equal("page");
   });
 });

@@ -7,13 +7,19 @@ import { NOT_CURRENT, NO_LOGIN, WRONG_TICKET } from "../../dist/auth/refusals.js
 import { AuthService } from "../../dist/native/auth-service.js";
 
 // `AuthService` serves logins and changes of users. A login's "proof" is a password, a ticket from an earlier login, or
-// the connection's present identity. The fake authority checks proofs: `isAhead` means that a ticket is newer than its
-// users, `isConfirmed` that a leader has confirmed those, and `isVoid` that the connection's login is no longer valid.
+// the connection's present identity.
 
 const PASSWORD = { kind: "password", name: "bob" };
+const DEADLINE_MS = 10;
 
-/** Returns the service of a leader whose authority accepts no proof, unless the arguments say otherwise. */
-function serving(ofAuthority = {}, ofGroup = {}) {
+/** Overrides for the fake authority, which checks proofs and permissions, and for the fake Raft group. */
+interface Overrides {
+  readonly authority?: object;
+  readonly group?: object;
+}
+
+/** Returns the service of a leader whose authority accepts no proof. `events` records what the client is told. */
+function setUp(overrides: Overrides = {}) {
   const events: unknown[] = [];
   const requester = {
     login: new Login("", 0),
@@ -31,7 +37,7 @@ function serving(ofAuthority = {}, ofGroup = {}) {
     isAhead: () => false,
     isVoid: () => true,
     resultOf: () => ({ ticket: null }),
-    ...ofAuthority,
+    ...overrides.authority,
   };
   const group = {
     leads: true,
@@ -42,7 +48,7 @@ function serving(ofAuthority = {}, ofGroup = {}) {
       events.push("read");
       read.granted();
     },
-    ...ofGroup,
+    ...overrides.group,
   };
   const service = new AuthService({
     authority,
@@ -50,7 +56,7 @@ function serving(ofAuthority = {}, ofGroup = {}) {
     onFailed: (error: unknown) => events.push(error),
   } as never);
   const logIn = (proof: object) => {
-    service.login({ proof, deadlineMs: 10 } as never, requester as never);
+    service.login({ proof, deadlineMs: DEADLINE_MS } as never, requester as never);
     return nextTurn();
   };
   return { events, logIn, requester, service };
@@ -60,14 +66,15 @@ describe("AuthService", () => {
   const clock = stoppedClock();
 
   it("serves one login at a time on a connection", async () => {
-    const { events, logIn } = serving();
+    const { events, logIn } = setUp();
+    // The second of two concurrent logins is refused at once, before the first has been checked.
     await Promise.all([logIn(PASSWORD), logIn(PASSWORD)]);
     await logIn(PASSWORD);
     expect(events).to.deep.equal(["OVERLOADED", "WRONG", "WRONG"]);
   });
 
   it("keeps a certificate's user after a failed login only if that user was named (A5)", async () => {
-    const { logIn, requester } = serving();
+    const { logIn, requester } = setUp();
     // This login comes from a certificate for "ann". A `proof` of 0 is anonymous.
     requester.login = new Login("", 0, "ann");
     await logIn(PASSWORD);
@@ -76,35 +83,42 @@ describe("AuthService", () => {
     expect(requester.login.proof).to.equal("ann");
   });
 
-  it("refuses an invalid proof while authentication is on, but only temporarily if the node may lag", async () => {
-    for (const [kind, authority, event] of [
-      ["ticket", {}, WRONG_TICKET.code],
-      ["ticket", { enabled: false }, "answered"],
-      ["ticket", { ofTicket: () => new Login("", 5) }, "answered"],
-      ["ticket", { isAhead: () => true }, NOT_CURRENT.code],
-      ["ticket", { isAhead: () => true, isConfirmed: true }, WRONG_TICKET.code],
-      ["connection", {}, NO_LOGIN.code],
-      ["connection", { enabled: false }, "answered"],
-      ["connection", { isVoid: () => false }, "answered"],
-    ] as const) {
-      const { events, logIn } = serving(authority);
-      await logIn({ kind });
-      expect(events).to.deep.equal([event]);
-    }
+  async function eventsOfLogin(kind: "ticket" | "connection", authority: object = {}): Promise<unknown[]> {
+    const { events, logIn } = setUp({ authority });
+    await logIn({ kind });
+    return events;
+  }
+
+  it("refuses an invalid ticket while authentication is on", async () => {
+    expect(await eventsOfLogin("ticket")).to.deep.equal([WRONG_TICKET.code]);
+    expect(await eventsOfLogin("ticket", { enabled: false })).to.deep.equal(["answered"]);
+    expect(await eventsOfLogin("ticket", { ofTicket: () => new Login("", 5) })).to.deep.equal(["answered"]);
+  });
+
+  it("refuses a ticket that is newer than the node's users only temporarily, until a leader confirms them", async () => {
+    const ticketIsNewer = { isAhead: () => true };
+    expect(await eventsOfLogin("ticket", ticketIsNewer)).to.deep.equal([NOT_CURRENT.code]);
+    const usersAreConfirmed = { ...ticketIsNewer, isConfirmed: true };
+    expect(await eventsOfLogin("ticket", usersAreConfirmed)).to.deep.equal([WRONG_TICKET.code]);
+  });
+
+  it("refuses a connection whose login has become void while authentication is on", async () => {
+    expect(await eventsOfLogin("connection")).to.deep.equal([NO_LOGIN.code]);
+    expect(await eventsOfLogin("connection", { enabled: false })).to.deep.equal(["answered"]);
+    expect(await eventsOfLogin("connection", { isVoid: () => false })).to.deep.equal(["answered"]);
   });
 
   it("wants a password checked until the deadline passes or the client leaves", async () => {
-    for (const [waitMs, closed, outcome] of [
-      [10, false, "CHECKED"],
-      [11, false, "SKIPPED"],
-      [0, true, "SKIPPED"],
-    ] as const) {
-      const { events, logIn, requester } = serving({
-        ofPassword(_login: Login, _name: string, _password: Buffer, isWanted: () => boolean) {
-          clock.nowMs += waitMs;
-          return { code: isWanted() ? "CHECKED" : "SKIPPED" };
-        },
-      });
+    for (const { waitMs, closed, outcome } of [
+      { waitMs: DEADLINE_MS, closed: false, outcome: "CHECKED" },
+      { waitMs: DEADLINE_MS + 1, closed: false, outcome: "SKIPPED" },
+      { waitMs: 0, closed: true, outcome: "SKIPPED" },
+    ]) {
+      const ofPassword = (_login: Login, _name: string, _password: Buffer, isWanted: () => boolean) => {
+        clock.nowMs += waitMs;
+        return { code: isWanted() ? "CHECKED" : "SKIPPED" };
+      };
+      const { events, logIn, requester } = setUp({ authority: { ofPassword } });
       requester.closed = closed;
       await logIn(PASSWORD);
       expect(events).to.deep.equal([outcome]);
@@ -112,25 +126,40 @@ describe("AuthService", () => {
   });
 
   it("changes no users on a follower", () => {
-    const { events, requester, service } = serving({}, { leads: false });
+    const { events, requester, service } = setUp({ group: { leads: false } });
     service.change({} as never, requester as never, () => events.push("proposed"));
     expect(events).to.deep.equal(["NOT_LEADER"]);
   });
+});
 
-  it("authorizes a request about members only as a leader with current permissions", () => {
-    const guarded = (group: object, authority = {}, op: Op = Op.memberChange) => {
-      const { events, requester, service } = serving(authority, group);
-      service.guard({ op } as never, requester as never, () => events.push("served"));
-      return events;
-    };
-    expect(guarded({})).to.deep.equal(["DENIED"]);
-    expect(guarded({}, { authorize: () => null })).to.deep.equal(["served"]);
-    expect(guarded({}, {}, Op.memberList)).to.deep.equal(["served"]);
-    expect(guarded({ leads: false })).to.deep.equal(["NOT_LEADER"]);
-    expect(guarded({ leads: false }, { users: () => ({ enabled: false }) })).to.deep.equal(["served"]);
+describe("AuthService.guard, for requests about the cluster", () => {
+  stoppedClock();
+
+  function eventsOf(op: Op, overrides: Overrides = {}): unknown[] {
+    const { events, requester, service } = setUp(overrides);
+    service.guard({ op } as never, requester as never, () => events.push("served"));
+    return events;
+  }
+
+  it("needs a permission for changing the members, but not for listing them", () => {
+    expect(eventsOf(Op.memberChange)).to.deep.equal(["DENIED"]);
+    expect(eventsOf(Op.memberChange, { authority: { authorize: () => null } })).to.deep.equal(["served"]);
+    expect(eventsOf(Op.memberList)).to.deep.equal(["served"]);
+  });
+
+  it("refuses a change on a follower, unless authentication is off", () => {
+    const group = { leads: false };
+    expect(eventsOf(Op.memberChange, { group })).to.deep.equal(["NOT_LEADER"]);
+    const authority = { users: () => ({ enabled: false }) };
+    expect(eventsOf(Op.memberChange, { group, authority })).to.deep.equal(["served"]);
+  });
+
+  it("confirms a new leader's permissions with a read before it judges a change", () => {
     // The store has applied only entries of term 1, so a leader of term 2 may have outdated permissions.
-    expect(guarded({ term: 2 })).to.deep.equal(["read", "DENIED"]);
-    expect(guarded({ term: 2 }, {}, Op.leaderLeasesShow)).to.deep.equal(["DENIED"]);
-    expect(guarded({ term: 2, hasData: false })[0]).to.be.oneOf(["NOT_LEADER", "UNAVAILABLE"]);
+    const group = { term: 2 };
+    expect(eventsOf(Op.memberChange, { group })).to.deep.equal(["read", "DENIED"]);
+    expect(eventsOf(Op.leaderLeasesShow, { group })).to.deep.equal(["DENIED"]);
+    const [refusal] = eventsOf(Op.memberChange, { group: { ...group, hasData: false } });
+    expect(refusal).to.be.oneOf(["NOT_LEADER", "UNAVAILABLE"]);
   });
 });

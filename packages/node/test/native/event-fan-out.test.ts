@@ -1,5 +1,5 @@
 // `EventFanOut` packs the events for one connection's watches into frames, and `Outbox` orders those frames among the
-// replies. The last argument of `add` and `events` says whether more events of the same revision follow.
+// replies.
 import {
   EncodedEvent,
   Op,
@@ -15,6 +15,9 @@ import { EventFanOut } from "../../dist/native/event-fan-out.js";
 import { seededRandom } from "../support/random.js";
 
 const FRAME_BYTES = 1_000;
+// These say whether more events of the same revision follow.
+const REVISION_ENDS = false;
+const REVISION_CONTINUES = true;
 
 function event(modRevision: number, valueBytes = 1): EncodedEvent {
   const [key, value] = [Buffer.from("k"), Buffer.alloc(valueBytes)];
@@ -39,39 +42,65 @@ function decoded(frames: readonly Buffer[]): EventsFrame[] {
   });
 }
 
-describe("EventFanOut (F6)", () => {
-  let fanOut: EventFanOut;
-  beforeEach(() => {
-    fanOut = new EventFanOut(FRAME_BYTES);
-    fanOut.isShared = true;
-  });
+/** `isShared` lets one frame carry the events of several watches. */
+function fanOutOf({ isShared }: { isShared: boolean }): EventFanOut {
+  const fanOut = new EventFanOut(FRAME_BYTES);
+  fanOut.isShared = isShared;
+  return fanOut;
+}
 
+/** The revisions of each watch's events, in order, by watch id. */
+type RevisionsByWatch = Record<number, number[]>;
+
+function record(revisions: RevisionsByWatch, watchId: number, events: readonly { modRevision: number }[]): void {
+  (revisions[watchId] ??= []).push(...events.map(({ modRevision }) => modRevision));
+}
+
+/** Gives six watches random runs of the same six events, each in ascending order, and returns what each got. */
+function addRandomRuns(fanOut: EventFanOut, below: (limit: number) => number): RevisionsByWatch {
+  const events = Array.from({ length: 6 }, (_, at) => event(at + 1, 1 + below(300)));
+  const added: RevisionsByWatch = {};
+  for (let step = 0; step < 40; step += 1) {
+    const watchId = 1 + below(6);
+    const lastRevision = added[watchId]?.at(-1) ?? 0;
+    const [skipped, length] = [below(2), 1 + below(3)];
+    const run = events.filter(({ modRevision }) => modRevision > lastRevision + skipped).slice(0, length);
+    if (run.length === 0) continue;
+    fanOut.add(watchId, run, REVISION_ENDS);
+    record(added, watchId, run);
+  }
+  return added;
+}
+
+describe("EventFanOut (F6)", () => {
   it("shares one frame among the watches that get identical events", () => {
+    const fanOut = fanOutOf({ isShared: true });
     const [a, b] = [event(1), event(2)];
-    for (const watchId of [1, 2, 3]) fanOut.add(watchId, [a, b], false);
-    fanOut.add(4, [a], false);
-    fanOut.add(5, [a], false);
-    fanOut.add(6, [a], true);
-    expect(decoded(fanOut.take()).map((frame) => [frame.watchIds, frame.revision])).to.deep.equal([
-      [[1, 2, 3], 2],
-      [[4, 5], 1],
-      [[6], 1],
+    for (const watchId of [1, 2, 3]) fanOut.add(watchId, [a, b], REVISION_ENDS);
+    fanOut.add(4, [a], REVISION_ENDS);
+    fanOut.add(5, [a], REVISION_ENDS);
+    fanOut.add(6, [a], REVISION_CONTINUES);
+    expect(decoded(fanOut.take()).map(({ watchIds, revision }) => ({ watchIds, revision }))).to.deep.equal([
+      { watchIds: [1, 2, 3], revision: 2 },
+      { watchIds: [4, 5], revision: 1 },
+      { watchIds: [6], revision: 1 },
     ]);
     expect(fanOut.isEmpty).to.equal(true);
     expect(fanOut.bytes).to.equal(0);
   });
 
   it("sends a frame per watch to a client of protocol version 1, which cannot read shared frames", () => {
-    fanOut.isShared = false;
+    const fanOut = fanOutOf({ isShared: false });
     const a = event(1);
-    fanOut.add(1, [a], false);
-    fanOut.add(2, [a], false);
+    fanOut.add(1, [a], REVISION_ENDS);
+    fanOut.add(2, [a], REVISION_ENDS);
     expect(decoded(fanOut.take()).map(({ watchIds }) => watchIds)).to.deep.equal([[1], [2]]);
   });
 
   it("keeps within the frame limit, however many watches share an event (C7)", () => {
+    const fanOut = fanOutOf({ isShared: true });
     const large = event(1, 500);
-    for (let watchId = 1; watchId <= 300; watchId += 1) fanOut.add(watchId * 1_000_000, [large], false);
+    for (let watchId = 1; watchId <= 300; watchId += 1) fanOut.add(watchId * 1_000_000, [large], REVISION_ENDS);
     const frames = fanOut.take();
     for (const frame of frames) expect(frame.length).to.be.at.most(FRAME_BYTES);
     expect(frames.length).to.be.below(10);
@@ -81,39 +110,32 @@ describe("EventFanOut (F6)", () => {
 
   it("keeps each watch's events in order, with random overlaps between the watches", () => {
     const { below, replay } = seededRandom();
+    const fanOut = fanOutOf({ isShared: true });
     for (let round = 0; round < 200; round += 1) {
-      const events = Array.from({ length: 6 }, (_, at) => event(at + 1, 1 + below(300)));
-      const next = new Map<number, number>();
-      const wanted = new Map<number, number[]>();
-      for (let step = 0; step < 40; step += 1) {
-        const watchId = 1 + below(6);
-        const from = (next.get(watchId) ?? 0) + below(2);
-        const piece = events.slice(from, from + 1 + below(3));
-        if (piece.length === 0) continue;
-        next.set(watchId, from + piece.length);
-        fanOut.add(watchId, piece, false);
-        wanted.set(watchId, [...(wanted.get(watchId) ?? []), ...piece.map(({ modRevision }) => modRevision)]);
-      }
-      const got = new Map<number, number[]>();
-      for (const { watchIds, events: came } of decoded(fanOut.take()))
-        for (const watchId of watchIds)
-          got.set(watchId, [...(got.get(watchId) ?? []), ...came.map(({ modRevision }) => modRevision)]);
-      expect(Object.fromEntries(got), `${replay} round ${round}`).to.deep.equal(Object.fromEntries(wanted));
+      const added = addRandomRuns(fanOut, below);
+      const received: RevisionsByWatch = {};
+      for (const { watchIds, events } of decoded(fanOut.take()))
+        for (const watchId of watchIds) record(received, watchId, events);
+      expect(received, `${replay} round ${round}`).to.deep.equal(added);
     }
   });
+});
 
-  it("is flushed before a later progress mark, which promises that no older event follows", () => {
+describe("Outbox, with events (F6)", () => {
+  /** Takes the frames without their WebSocket headers, which have two bytes at this size. */
+  const takePayloads = (outbox: Outbox): Buffer[] => outbox.take().frames.map((frame) => frame.subarray(2));
+
+  it("flushes events before a later progress mark, which promises that no older event follows", () => {
     const outbox = new Outbox(FRAME_BYTES);
     outbox.shareEvents();
-    outbox.events(1, [event(7)], false);
-    outbox.events(2, [event(8)], false);
+    outbox.events(1, [event(7)], REVISION_ENDS);
+    outbox.events(2, [event(8)], REVISION_ENDS);
     outbox.frame(encodeWatchProgress(1, 8));
-    // The outbox's frames begin with a WebSocket header, which has two bytes at this size.
-    const revisions = decoded(outbox.take().frames.map((frame) => frame.subarray(2)));
-    expect(revisions.map(({ events, revision }) => [events.length, revision])).to.deep.equal([
-      [1, 7],
-      [1, 8],
-      [0, 8],
+    const frames = decoded(takePayloads(outbox));
+    expect(frames.map(({ events, revision }) => ({ events: events.length, revision }))).to.deep.equal([
+      { events: 1, revision: 7 },
+      { events: 1, revision: 8 },
+      { events: 0, revision: 8 },
     ]);
   });
 
@@ -121,14 +143,13 @@ describe("EventFanOut (F6)", () => {
     const outbox = new Outbox(FRAME_BYTES);
     outbox.shareEvents();
     outbox.reply(watchCancelReply(1), 0);
-    outbox.events(2, [event(1)], false);
-    outbox.events(3, [event(1)], false);
+    outbox.events(2, [event(1)], REVISION_ENDS);
+    outbox.events(3, [event(1)], REVISION_ENDS);
     outbox.reply(watchCancelReply(2), 0);
     expect(outbox.isEmpty).to.equal(false);
-    const { frames } = outbox.take();
-    const kinds = frames.map((frame) => decodeNodeFrame(frame.subarray(2)));
-    expect(kinds.map(({ kind }) => kind)).to.deep.equal(["replies", "events", "events", "replies"]);
-    expect(kinds[3]).to.have.nested.property("replies[0].op", Op.watchCancel);
+    const frames = takePayloads(outbox).map((payload) => decodeNodeFrame(payload));
+    expect(frames.map(({ kind }) => kind)).to.deep.equal(["replies", "events", "events", "replies"]);
+    expect(frames[3]).to.have.nested.property("replies[0].op", Op.watchCancel);
     expect(outbox.isEmpty).to.equal(true);
   });
 });

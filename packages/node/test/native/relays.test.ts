@@ -1,5 +1,5 @@
 // A relay copies a client's connection to another member, called the upstream: a WebSocket to the leader, or a request
-// for an HTTP "page" to the member that `pageOf` names. `look` runs the periodic check for timeouts.
+// for an HTTP "page" to a named member.
 import { EventEmitter } from "node:events";
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
@@ -45,7 +45,7 @@ class FakeSocket extends EventEmitter {
 }
 
 /** Returns the relays of the node "own", which can reach only the member "other". */
-function relaying(leader: string | null = "other") {
+function relaying({ leader = "other" }: { leader?: string | null } = {}) {
   const upstreams: FakeSocket[] = [];
   const monitored = new Set<{ look(nowMs: number, wasAsleep: boolean, silenceMs: number): void }>();
   const address = {
@@ -68,36 +68,37 @@ function relaying(leader: string | null = "other") {
     leader: () => (leader === null ? null : { name: leader }),
     laneTo: (member: string) => (member === "other" ? lane : null),
   } as never);
-  const connect = ({ key = "key", pageOf = "" } = {}) => {
+  /** A new client opens a WebSocket to the leader, and has already sent "head " behind its request. */
+  const connect = ({ key = "key" } = {}) => {
     const client = new FakeSocket();
-    const isTaken =
-      pageOf === ""
-        ? relays.take(
-            { headers: { "sec-websocket-key": key } } as never,
-            client as never,
-            Buffer.from("head "),
-          )
-        : relays.takePage(pageOf, client as never);
+    const request = { headers: { "sec-websocket-key": key } };
+    const isTaken = relays.take(request as never, client as never, Buffer.from("head "));
     return { client, isTaken, upstream: upstreams.at(-1) as FakeSocket };
   };
-  const look = (nowMs: number, wasAsleep = false) => {
-    for (const relay of monitored) relay.look(nowMs, wasAsleep, SILENCE_MS);
+  const askPageOf = (member: string) => {
+    const client = new FakeSocket();
+    const isTaken = relays.takePage(member, client as never);
+    return { client, isTaken, upstream: upstreams.at(-1) as FakeSocket };
   };
-  return { address, connect, look, relays, upstreams };
+  const checkTimeoutsAt = (nowMs: number, { wasStalled = false } = {}) => {
+    for (const relay of monitored) relay.look(nowMs, wasStalled, SILENCE_MS);
+  };
+  return { address, askPageOf, checkTimeoutsAt, connect, relays, upstreams };
 }
 
 describe("Relays (C13)", () => {
   stoppedClock();
 
-  it("does not relay to itself, and tells a client why it cannot relay to another member", () => {
-    expect([relaying("own").connect().isTaken, relaying().connect({ pageOf: "own" }).isTaken]).to.deep.equal([
-      false,
-      false,
-    ]);
-    expect(relaying(null).connect().client.sent).to.include("no leader");
-    expect(relaying("far").connect().client.sent).to.include("does not reach the leader far");
+  it("does not relay to itself", () => {
+    expect(relaying({ leader: "own" }).connect().isTaken).to.equal(false);
+    expect(relaying().askPageOf("own").isTaken).to.equal(false);
+  });
+
+  it("tells a client why it cannot relay to another member", () => {
+    expect(relaying({ leader: null }).connect().client.sent).to.include("no leader");
+    expect(relaying({ leader: "far" }).connect().client.sent).to.include("does not reach the leader far");
     expect(relaying().connect({ key: "" }).client.sent).to.include("400");
-    expect(relaying().connect({ pageOf: "far" }).client.sent).to.include("no such member");
+    expect(relaying().askPageOf("far").client.sent).to.include("no such member");
   });
 
   it("needs room for both sockets (C7)", () => {
@@ -110,25 +111,29 @@ describe("Relays (C13)", () => {
   });
 
   it("dials the leader for 16 clients at a time, and for pages apart from those", () => {
-    const { connect, upstreams } = relaying();
+    const { askPageOf, connect, upstreams } = relaying();
     for (let count = 0; count < 20; count += 1) connect();
     expect(upstreams).to.have.length(16);
     upstreams[0]?.receive(UPGRADED);
     expect(upstreams).to.have.length(17);
-    connect({ pageOf: "other" });
+    askPageOf("other");
     expect(upstreams).to.have.length(18);
   });
 
-  it("passes a client's bytes on only after an upgrade", () => {
-    for (const [answer, passed] of [
-      [UPGRADED, "head more"],
-      ["HTTP/1.1 403", ""],
-    ] as const) {
-      const { client, upstream } = relaying().connect();
-      upstream.receive(answer);
-      client.receive("more");
-      expect([client.sent, upstream.sent, upstream.destroyed]).to.deep.equal([answer, passed, passed === ""]);
-    }
+  it("passes a client's bytes on after an upgrade", () => {
+    const { client, upstream } = relaying().connect();
+    upstream.receive(UPGRADED);
+    client.receive("more");
+    expect(client.sent).to.equal(UPGRADED);
+    expect(upstream).to.include({ sent: "head more", destroyed: false });
+  });
+
+  it("passes a refused upgrade back, and none of the client's bytes on", () => {
+    const { client, upstream } = relaying().connect();
+    upstream.receive("HTTP/1.1 403");
+    client.receive("more");
+    expect(client.sent).to.equal("HTTP/1.1 403");
+    expect(upstream).to.include({ sent: "", destroyed: true });
   });
 
   it("stops reading while the other socket is full, and writes nothing to an ended one", () => {
@@ -164,43 +169,43 @@ describe("Relays (C13)", () => {
   });
 
   it("refuses a client once if the handshake is late, and ignores a later answer", () => {
-    for (const pageOf of ["", "other"]) {
-      const { connect, look } = relaying();
-      const { client, upstream } = connect({ pageOf });
-      look(HANDSHAKE_MS - 1);
+    for (const isPage of [false, true]) {
+      const { askPageOf, checkTimeoutsAt, connect } = relaying();
+      const { client, upstream } = isPage ? askPageOf("other") : connect();
+      checkTimeoutsAt(HANDSHAKE_MS - 1);
       expect(client.sent).to.equal("");
-      look(HANDSHAKE_MS);
+      checkTimeoutsAt(HANDSHAKE_MS);
       const refusal = client.sent;
       expect(refusal).to.include("502");
-      look(HANDSHAKE_MS + 1);
+      checkTimeoutsAt(HANDSHAKE_MS + 1);
       upstream.receive(UPGRADED);
       expect(client.sent).to.equal(refusal);
     }
   });
 
   it("refuses only those that wait for the leader when it changes", () => {
-    const { connect, relays } = relaying();
+    const { askPageOf, connect, relays } = relaying();
     connect().upstream.receive(UPGRADED);
-    const waiting = [connect(), connect({ pageOf: "other" })];
+    const waiting = [connect(), askPageOf("other")];
     relays.leaderChanged();
     expect(waiting.map(({ client }) => client.sent.includes("502"))).to.deep.equal([true, false]);
   });
 
   it("drops a silent relay, unless this process was stalled or a page is being computed", () => {
-    for (const [pageOf, unsent, wasAsleep, isDropped] of [
-      ["", 0, false, true],
-      ["", 0, true, false],
-      ["other", 0, false, false],
-      ["other", 1, false, true],
-    ] as const) {
-      const { connect, look } = relaying();
-      const { client, upstream } = connect({ pageOf });
+    for (const { isPage, unsentBytes, wasStalled, isDropped } of [
+      { isPage: false, unsentBytes: 0, wasStalled: false, isDropped: true },
+      { isPage: false, unsentBytes: 0, wasStalled: true, isDropped: false },
+      { isPage: true, unsentBytes: 0, wasStalled: false, isDropped: false },
+      { isPage: true, unsentBytes: 1, wasStalled: false, isDropped: true },
+    ]) {
+      const { askPageOf, checkTimeoutsAt, connect } = relaying();
+      const { client, upstream } = isPage ? askPageOf("other") : connect();
       upstream.receive(UPGRADED);
-      client.writableLength = unsent;
-      look(500);
-      look(499 + SILENCE_MS);
+      client.writableLength = unsentBytes;
+      checkTimeoutsAt(500);
+      checkTimeoutsAt(500 + SILENCE_MS - 1);
       expect(client).to.include({ destroyed: false, sent: UPGRADED });
-      look(500 + SILENCE_MS, wasAsleep);
+      checkTimeoutsAt(500 + SILENCE_MS, { wasStalled });
       expect(client.destroyed).to.equal(isDropped);
     }
   });

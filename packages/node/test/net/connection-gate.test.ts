@@ -6,13 +6,16 @@ import { ConnectionGate } from "../../dist/net/connection-gate.js";
 // `ConnectionGate` limits HTTP requests, and connections that are "waiting": neither admitted as a client nor being
 // served. `look(nowMs)` is its periodic check.
 
+const UNREAD_MS = 100;
+const NO_STATUS = 0;
+
 class FakeSocket extends EventEmitter {
   destroyed = false;
   writable = true;
   writableLength = 0;
 
-  /** The HTTP status that was written, or 0. */
-  status = 0;
+  /** The HTTP status that was written. */
+  status = NO_STATUS;
 
   write(text: string): void {
     this.status = Number(text.split(" ")[1]);
@@ -32,7 +35,7 @@ class FakeSocket extends EventEmitter {
  * Returns a gate with room for two waiting connections and one "page", which is a request for one of the node's own
  * HTTP endpoints. A request for "/call" is a "call", which belongs to a protocol.
  */
-function guarded(change: object = {}) {
+function setUp(options: object = {}) {
   const server = new EventEmitter();
   const served: string[] = [];
   const serve = ({ url }: { url: string }) => served.push(url);
@@ -40,12 +43,12 @@ function guarded(change: object = {}) {
     who: "clients",
     waitingMax: 2,
     requestsMax: 1,
-    unreadMs: 100,
+    unreadMs: UNREAD_MS,
     lines: { warn() {} },
     onTurnedAway() {},
     onRequest: serve,
     onUpgrade: serve,
-    ...change,
+    ...options,
   } as never);
   const entrance = {
     admit: () => true,
@@ -57,6 +60,7 @@ function guarded(change: object = {}) {
     server.emit("connection", socket);
     return socket;
   };
+  /** Delivers a request. It stays unanswered until the test emits "close" on the returned response. */
   const request = (socket: FakeSocket, url: string, fields: object = {}) => {
     const response = Object.assign(new EventEmitter(), {
       end() {},
@@ -75,12 +79,12 @@ describe("ConnectionGate", () => {
   stoppedClock();
 
   it("evicts the oldest waiting connection, and tells it why only if it is a writable client (C7)", () => {
-    for (const [who, writable, status] of [
-      ["clients", true, 503],
-      ["clients", false, 0],
-      ["members", true, 0],
-    ] as const) {
-      const { connect } = guarded({ who });
+    for (const { who, writable, status } of [
+      { who: "clients", writable: true, status: 503 },
+      { who: "clients", writable: false, status: NO_STATUS },
+      { who: "members", writable: true, status: NO_STATUS },
+    ]) {
+      const { connect } = setUp({ who });
       const oldest = Object.assign(connect(), { writable });
       connect();
       expect(oldest.destroyed).to.equal(false);
@@ -90,15 +94,16 @@ describe("ConnectionGate", () => {
   });
 
   it("sends no HTTP to an upgraded connection that it evicts", () => {
-    const { gate } = guarded({ waitingMax: 0 });
+    const { gate } = setUp({ waitingMax: 0 });
     const socket = new FakeSocket();
     gate.adopt(socket as never);
-    expect(socket).to.include({ destroyed: true, status: 0 });
+    expect(socket).to.include({ destroyed: true, status: NO_STATUS });
   });
 
   it("limits pages except liveness probes, and frees the places of a closed connection", () => {
-    const { connect, request, served } = guarded();
+    const { connect, request, served } = setUp();
     const socket = connect();
+    // The first request takes the only place. The probes /livez and /health are served beyond the limit.
     for (const url of ["/health", "/refused", "/livez", "/health"]) request(socket, url);
     expect(socket.status).to.equal(503);
     socket.destroy();
@@ -107,7 +112,7 @@ describe("ConnectionGate", () => {
   });
 
   it("counts a connection as waiting again after its last page", () => {
-    const { connect, gate, request } = guarded();
+    const { connect, gate, request } = setUp();
     const socket = connect();
     const [first, second] = [request(socket, "/health"), request(socket, "/health")];
     first.emit("close");
@@ -117,7 +122,7 @@ describe("ConnectionGate", () => {
   });
 
   it("cuts a connection at its 17th unanswered request", () => {
-    const { connect, request, served } = guarded();
+    const { connect, request, served } = setUp();
     const socket = connect();
     request(socket, "/call").emit("close");
     for (let i = 0; i < 17; i += 1) request(socket, "/call");
@@ -125,56 +130,56 @@ describe("ConnectionGate", () => {
   });
 
   it("refuses a call with 1,000 headers, or beyond the client limit", () => {
-    for (const [headers, hasRoom, status] of [
-      [999, true, 0],
-      [1_000, true, 431],
-      [0, false, 503],
-    ] as const) {
-      const { connect, entrance, request } = guarded();
+    for (const { headers, hasRoom, status } of [
+      { headers: 999, hasRoom: true, status: NO_STATUS },
+      { headers: 1_000, hasRoom: true, status: 431 },
+      { headers: 0, hasRoom: false, status: 503 },
+    ]) {
+      const { connect, entrance, request } = setUp();
       entrance.admit = () => hasRoom;
       const socket = connect();
+      // `rawHeaders` has a name and a value for each header.
       request(socket, "/call", { rawHeaders: { length: 2 * headers } });
       expect(socket.status).to.equal(status);
     }
   });
 
   it("cuts a connection whose response has been unread for the whole limit", () => {
-    const { connect, gate, request } = guarded();
+    const { connect, gate, request } = setUp();
     const socket = connect();
     request(socket, "/health");
     gate.look(500);
     socket.writableLength = 1;
-    gate.look(599);
+    gate.look(500 + UNREAD_MS - 1);
     expect(socket.destroyed).to.equal(false);
-    gate.look(600);
+    gate.look(500 + UNREAD_MS);
     expect(socket.destroyed).to.equal(true);
   });
 
   it("upgrades only a live connection without a body or an origin", () => {
-    for (const [headers, destroyed, status, upgrades] of [
-      [{}, false, 0, 1],
-      [{}, true, 0, 0],
-      [{ origin: "null" }, false, 403, 0],
-      [{ "content-length": "1" }, false, 400, 0],
-    ] as const) {
-      const { connect, served, server } = guarded();
+    function upgrade({ headers = {}, destroyed = false }) {
+      const { connect, served, server } = setUp();
       const socket = Object.assign(connect(), { destroyed });
       server.emit("upgrade", { socket, headers }, socket);
-      expect([socket.status, served.length]).to.deep.equal([status, upgrades]);
+      return { upgrades: served.length, status: socket.status };
     }
+    expect(upgrade({})).to.deep.equal({ upgrades: 1, status: NO_STATUS });
+    expect(upgrade({ destroyed: true })).to.deep.equal({ upgrades: 0, status: NO_STATUS });
+    expect(upgrade({ headers: { origin: "null" } })).to.deep.equal({ upgrades: 0, status: 403 });
+    expect(upgrade({ headers: { "content-length": "1" } })).to.deep.equal({ upgrades: 0, status: 400 });
   });
 
   it("answers a client's error, unless the answer could be taken for that of a complete call (C1)", () => {
-    for (const [code, call, status, destroyed] of [
-      ["ERR_HTTP_REQUEST_TIMEOUT", "none", 408, false],
-      ["ERR_HTTP_REQUEST_TIMEOUT", "arriving", 0, false],
-      ["ECONNRESET", "none", 0, true],
-      ["HPE_INVALID_EOF_STATE", "none", 400, false],
-      ["HPE_INVALID_EOF_STATE", "arriving", 0, true],
-      ["HPE_HEADER_OVERFLOW", "arriving", 431, false],
-      ["HPE_HEADER_OVERFLOW", "complete", 0, true],
-    ] as const) {
-      const { connect, request, server } = guarded();
+    for (const { code, call, status, destroyed } of [
+      { code: "ERR_HTTP_REQUEST_TIMEOUT", call: "none", status: 408, destroyed: false },
+      { code: "ERR_HTTP_REQUEST_TIMEOUT", call: "arriving", status: NO_STATUS, destroyed: false },
+      { code: "ECONNRESET", call: "none", status: NO_STATUS, destroyed: true },
+      { code: "HPE_INVALID_EOF_STATE", call: "none", status: 400, destroyed: false },
+      { code: "HPE_INVALID_EOF_STATE", call: "arriving", status: NO_STATUS, destroyed: true },
+      { code: "HPE_HEADER_OVERFLOW", call: "arriving", status: 431, destroyed: false },
+      { code: "HPE_HEADER_OVERFLOW", call: "complete", status: NO_STATUS, destroyed: true },
+    ]) {
+      const { connect, request, server } = setUp();
       const socket = connect();
       if (call !== "none") request(socket, "/call", { complete: call === "complete" });
       server.emit("clientError", Object.assign(new Error(code), { code }), socket);
@@ -184,7 +189,7 @@ describe("ConnectionGate", () => {
 
   it("tells the operator whether a client was too slow or sent invalid HTTP", () => {
     const causes: string[] = [];
-    const { connect, server } = guarded({ lines: { warn: (cause: string) => causes.push(cause) } });
+    const { connect, server } = setUp({ lines: { warn: (cause: string) => causes.push(cause) } });
     for (const code of ["ERR_HTTP_REQUEST_TIMEOUT", "HPE_INVALID_METHOD"])
       server.emit("clientError", Object.assign(new Error(code), { code }), connect());
     expect(causes).to.deep.equal(["it sent no request in time", "it sent invalid HTTP"]);

@@ -1,5 +1,8 @@
 // The "founders" are the initial members. They exchange server ids in a numbered round, and start a new round if one
 // appears with another id. A "twin" is a second empty node with n2's name, which the others cannot dial.
+//
+// `simulate` hands a test a running cluster of n1, n2 and n3, and the status of its leader. `probe` returns an HTTP
+// status followed by the body.
 import { byTier, codeOf, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -10,6 +13,38 @@ const OPTIONS = { settings: AUTO };
 
 async function clusterIds(cluster: SimulatedCluster): Promise<(string | null)[]> {
   return (await cluster.statuses()).map(({ clusterId }) => clusterId);
+}
+
+async function expectOneClusterOfVoters(cluster: SimulatedCluster, what?: string): Promise<void> {
+  await allVote(cluster);
+  expect(new Set(await clusterIds(cluster)).size, what).to.equal(1);
+}
+
+/** A node records each step of forming in its node.json. */
+const recordOf = (cluster: SimulatedCluster, name: string): string => cluster.read(name, "node.json") ?? "";
+
+/** Forming is over when all nodes have opened their logs. */
+const isFormed = (cluster: SimulatedCluster): boolean =>
+  cluster.names.every((name) => /"begun": ?true/.test(recordOf(cluster, name)));
+
+/** Waits until the nodes together have taken `steps` steps of forming, or have finished. */
+async function awaitFormingSteps(cluster: SimulatedCluster, steps: number): Promise<void> {
+  const records = (): string => cluster.names.map((name) => recordOf(cluster, name)).join();
+  for (let step = 0; step < steps && !isFormed(cluster); step += 1) {
+    const before = records();
+    await until("a node takes a step", () => records() !== before, { everyMs: 1 });
+  }
+}
+
+function wipeAllAndPlanTwin(cluster: SimulatedCluster): void {
+  const { initialCluster } = cluster.settings.get("n2") ?? {};
+  for (const name of cluster.names) cluster.wipe(name);
+  cluster.plan("twin", { name: "n2", initialCluster, advertisePeer: cluster.peer("n2") });
+}
+
+/** Takes the twin out of `cluster.names`. It keeps running, but it is not expected to vote. */
+function ignoreTwin(cluster: SimulatedCluster): void {
+  cluster.machines.delete("twin");
 }
 
 describe("forming a cluster with --auto (R31)", () => {
@@ -68,19 +103,24 @@ describe("forming a cluster with --auto (R31)", () => {
 
   it("forms none with --cluster-id when all are wiped, until that setting is removed", () =>
     simulate(OPTIONS, async (cluster, { clusterId }) => {
-      for (const name of cluster.names) cluster.configure(name, { clusterId: clusterId ?? "" });
+      const setClusterIdOn = (...names: string[]): void => {
+        for (const name of cluster.names)
+          cluster.configure(name, { clusterId: names.includes(name) ? (clusterId ?? "") : undefined });
+      };
+      // The setting does not keep a single wiped node from being replaced.
+      setClusterIdOn(...cluster.names);
       restartEmpty(cluster, "n1");
       await allVote(cluster);
-      // One node with the setting is enough.
-      for (const name of ["n2", "n3"]) cluster.configure(name, { clusterId: undefined });
-      for (const last of ["n1", "n2"]) {
-        cluster.configure(last, { clusterId: clusterId ?? "" });
-        cluster.configure("n3", { clusterId: last === "n1" ? undefined : (clusterId ?? "") });
+
+      // One node with the setting is enough to prevent a new cluster.
+      for (const names of [["n1"], cluster.names]) {
+        setClusterIdOn(...names);
         restartEmpty(cluster, ...cluster.names);
         await pause(AMPLE_MS);
         expect(await clusterIds(cluster)).to.deep.equal([null, null, null]);
         expect(await probe(cluster, "n2", "/ready")).to.match(/^503 .*restore a backup/);
       }
+
       for (const name of cluster.names) cluster.kill(name);
       for (const name of cluster.names) cluster.configure(name, { clusterId: undefined });
       expect((await cluster.start()).clusterId).to.not.equal(clusterId);
@@ -119,69 +159,57 @@ describe("forming a cluster with --auto (R31)", () => {
     simulate(OPTIONS, async (cluster) => {
       const { world } = cluster;
       const stride = byTier(4, 1);
-      // A step is a new version of some node.json. Forming is over when all three have opened their logs.
-      const records = (): string[] => cluster.names.map((name) => cluster.read(name, "node.json") ?? "");
-      const isOver = (): boolean => records().every((record) => /"begun": ?true/.test(record));
-      for (let steps = 1 + world.random.below(stride), wasOver = false; !wasOver; steps += stride) {
-        const from = world.lines.length;
+      // Each attempt wipes a node later than the one before, and the last does so after forming has finished.
+      for (let steps = 1 + world.random.below(stride); ; steps += stride) {
+        const firstLine = world.lines.length;
         restartEmpty(cluster, ...cluster.names);
-        for (let step = 0; step < steps && !isOver(); step += 1) {
-          const before = records().join();
-          await until("a node takes a step", () => records().join() !== before, { everyMs: 1 });
-        }
-        wasOver = isOver();
-        const victim = world.random.pick(cluster.names);
-        restartEmpty(cluster, victim);
-        await allVote(cluster);
-        expect(new Set(await clusterIds(cluster)).size, `after ${steps} steps`).to.equal(1);
-        const lines = world.lines.slice(from).map(({ text }) => text);
-        const terms = lines.flatMap((text) => /^info: leader in term (\d+),/.exec(text)?.[1] ?? []);
-        expect(terms, "a term has one leader").to.deep.equal([...new Set(terms)]);
+        await awaitFormingSteps(cluster, steps);
+        const wasFormed = isFormed(cluster);
+        restartEmpty(cluster, world.random.pick(cluster.names));
+
+        await expectOneClusterOfVoters(cluster, `after ${steps} steps`);
+        const lines = world.lines.slice(firstLine).map(({ text }) => text);
+        const termsWon = lines.flatMap((text) => /^info: leader in term (\d+),/.exec(text)?.[1] ?? []);
+        expect(termsWon, "a term has one leader").to.deep.equal([...new Set(termsWon)]);
+        if (wasFormed) break;
       }
     }));
 
   it("ends with one cluster of the nodes at the listed addresses, if two empty nodes have one name", () =>
     simulate(OPTIONS, async (cluster) => {
       const { random } = cluster.world;
-      const founders = cluster.names;
-      const { initialCluster } = cluster.settings.get("n2") ?? {};
-      for (const name of founders) cluster.wipe(name);
-      cluster.plan("twin", { name: "n2", initialCluster, advertisePeer: cluster.peer("n2") });
+      wipeAllAndPlanTwin(cluster);
       for (const name of random.shuffled(cluster.names)) {
         cluster.launch(name);
         await pause(random.magnitude(1, 1_000));
       }
-      // The twin keeps running, but it is not expected to vote.
-      cluster.machines.delete("twin");
-      await allVote(cluster);
-      expect(new Set(await clusterIds(cluster)).size).to.equal(1);
+      ignoreTwin(cluster);
+      await expectOneClusterOfVoters(cluster);
     }));
 
   it("forms only one cluster if a founder's twin tries to complete an abandoned attempt", () =>
     simulate(OPTIONS, async (cluster) => {
-      const { initialCluster } = cluster.settings.get("n2") ?? {};
-      const part = (one: string, other: string) => [cluster.cut(one, other), cluster.cut(other, one)];
-      const has = (name: string, pattern: RegExp) => () =>
-        pattern.test(cluster.read(name, "node.json") ?? "");
-      for (const name of cluster.names) cluster.wipe(name);
-      cluster.plan("twin", { name: "n2", initialCluster, advertisePeer: cluster.peer("n2") });
+      const separate = (one: string, other: string) => [cluster.cut(one, other), cluster.cut(other, one)];
+      wipeAllAndPlanTwin(cluster);
       // An empty node first waits in case an existing cluster dials it. The twin starts first, so its wait ends first.
       cluster.launch("twin");
       await pause(1_000);
       for (const name of ["n1", "n3"]) cluster.launch(name);
       await pause(700);
-      // n1 now meets the real n2 and abandons the round, while n3 is cut off from both. The twin then gets n3 back
-      // first, which is its chance to complete the old round.
-      const [fromTwin, fromN2] = [part("twin", "n3"), [...part("n2", "n3"), ...part("twin", "n1")]];
+
+      // n1 meets the real n2 and abandons the round, while n3 hears from neither n2 nor the twin.
+      const mendsOfTwinAndN3 = separate("twin", "n3");
+      const otherMends = [...separate("n2", "n3"), ...separate("twin", "n1")];
       cluster.launch("n2");
-      await until("n1 has moved on", has("n1", /"round": ?1/));
+      await until("n1 has moved on", () => /"round": ?1/.test(recordOf(cluster, "n1")));
       await pause(1_000);
-      for (const mend of fromTwin) mend();
+
+      // The twin gets n3 back first, which is its chance to complete the old round.
+      for (const mend of mendsOfTwinAndN3) mend();
       await pause(AMPLE_MS);
-      for (const mend of fromN2) mend();
-      cluster.machines.delete("twin");
-      await allVote(cluster);
-      expect(new Set(await clusterIds(cluster)).size).to.equal(1);
+      for (const mend of otherMends) mend();
+      ignoreTwin(cluster);
+      await expectOneClusterOfVoters(cluster);
     }));
 
   it("starts over if a founder is wiped while the others wait for a third", () =>
@@ -191,7 +219,6 @@ describe("forming a cluster with --auto (R31)", () => {
       await until("n1 knows n2", async () => (await cluster.status("n1")).members[1]?.serverId !== null);
       restartEmpty(cluster, "n2");
       cluster.launch("n3");
-      await allVote(cluster);
-      expect(new Set(await clusterIds(cluster)).size).to.equal(1);
+      await expectOneClusterOfVoters(cluster);
     }));
 });

@@ -16,10 +16,12 @@ async function clusterIds(cluster: SimulatedCluster): Promise<(string | null)[]>
   return (await cluster.statuses()).map(({ clusterId }) => clusterId);
 }
 
+/** Returns a value for --initial-cluster. */
 function listOf(cluster: SimulatedCluster, ...names: string[]): string {
   return names.map((name) => `${name}=${cluster.peer(name)}`).join();
 }
 
+/** Returns the members that a node reports as belonging to another cluster, separated by commas. */
 async function foreignTo(cluster: SimulatedCluster, name: string): Promise<string> {
   return ((await cluster.status(name)).foreignMembers ?? []).map((member) => member.name).join();
 }
@@ -155,38 +157,43 @@ describe("a listed member of another cluster (R33)", () => {
     }));
 });
 
-// /reached passes once a node and every live voter have reached each other. `name` is the node that is probed, and
-// `apart` the voter that is cut off from it. `down` is killed to show that a dead voter does not count.
+// /reached passes once a node and every live voter have reached each other.
 describe("the probe /reached", () => {
   const passes = (cluster: SimulatedCluster, name: string, path: string) =>
     until(`${name} passes ${path}`, async () => (await cluster.page(name, path)).status === 200, SLOWLY);
 
-  for (const [title, inward, outward] of [
-    ["cannot dial the member", true, false],
-    ["cannot be dialled", false, true],
-    ["has no connection to the member at all", true, true],
-  ] as const) {
+  /** Cuts connections between the probed member and a live voter, and returns the functions that heal them. */
+  type Cut = (cluster: SimulatedCluster, member: string, voter: string) => (() => void)[];
+  const CUTS: Record<string, Cut> = {
+    "cannot dial the member": (cluster, member, voter) => [cluster.cut(voter, member, "control")],
+    "cannot be dialled": (cluster, member, voter) => [cluster.cut(member, voter, "control")],
+    "has no connection to the member at all": (cluster, member, voter) => [
+      cluster.cut(voter, member, "control"),
+      cluster.cut(member, voter, "control"),
+      cluster.cut(voter, member),
+      cluster.cut(member, voter),
+    ],
+  };
+
+  for (const [title, cut] of Object.entries(CUTS)) {
     it(`fails while a live voter ${title}, and stays passed afterwards`, () =>
       simulate({ nodes: 5, settings: AUTO }, async (cluster, leader) => {
-        const [, apart = "", down = "", name = ""] = cluster.others(leader.name);
-        cluster.kill(down);
-        await cluster.stop(name);
-        const cuts = [
-          ...(inward ? [cluster.cut(apart, name, "control")] : []),
-          ...(outward ? [cluster.cut(name, apart, "control")] : []),
-        ];
-        if (inward && outward) cuts.push(cluster.cut(apart, name), cluster.cut(name, apart));
-        cluster.launch(name);
-        await passes(cluster, name, "/voting");
+        const [, voter = "", deadVoter = "", member = ""] = cluster.others(leader.name);
+        // A dead voter must not keep the probe from passing.
+        cluster.kill(deadVoter);
+        await cluster.stop(member);
+        const heals = cut(cluster, member, voter);
+        cluster.launch(member);
+        await passes(cluster, member, "/voting");
         await pause(AMPLE_MS);
-        expect(await probe(cluster, name, "/reached")).to.match(
-          new RegExp(`^503 .*member and ${apart} have not`),
-        );
-        for (const heal of cuts) heal();
-        await passes(cluster, name, "/reached");
-        cluster.cut(apart, name);
+        expect(await probe(cluster, member, "/reached")).to.match(new RegExp(`^503 .*member and ${voter} have not`));
+
+        for (const heal of heals) heal();
+        await passes(cluster, member, "/reached");
+
+        cluster.cut(voter, member);
         await pause(AMPLE_MS);
-        expect(await probe(cluster, name, "/reached")).to.match(/^200 /);
+        expect(await probe(cluster, member, "/reached")).to.match(/^200 /);
       }));
   }
 });

@@ -17,14 +17,18 @@ interface Given {
   readonly vitals?: object;
 }
 
-/**
- * Runs leader "a" for two seconds, with the room that each follower has reported (null for no report). Returns [the
- * level that the leader admits, the member to which it would hand over or null].
- */
-async function verdictOn(
-  reported: Readonly<Record<string, Room | null>>,
-  given: Given = {},
-): Promise<unknown[]> {
+interface Verdict {
+  readonly admits: Room;
+  readonly handsOverTo: string | null;
+}
+
+/** The verdict of a leader that keeps leading. */
+const admitting = (room: Room): Verdict => ({ admits: room, handsOverTo: null });
+
+const FOLLOWER_HEADROOM_BYTES = 300;
+
+/** Runs leader "a" for two seconds, with the room that each follower has reported (null for no report). */
+async function verdictOn(reported: Readonly<Record<string, Room | null>>, given: Given = {}): Promise<Verdict> {
   const ids = Object.keys(reported);
   const rooms = Object.entries(reported).filter(([, room]) => room !== null);
   const status = {
@@ -37,7 +41,7 @@ async function verdictOn(
   const space = new ClusterSpace({
     disk: { room: given.own ?? writes, neededBytes: 80, thresholds: { writes: 80, deletes: 64 } },
     peers: {
-      rooms: new Map(rooms.map(([id, room]) => [id, { room, headroomBytes: room === writes ? 300 : -1 }])),
+      rooms: new Map(rooms.map(([id, room]) => [id, { room, headroomBytes: room === writes ? FOLLOWER_HEADROOM_BYTES : -1 }])),
       reaches: (id: string) => id !== "a",
       reportRoom: () => undefined,
     },
@@ -50,48 +54,46 @@ async function verdictOn(
     space.tick(nowMs, group, NaN);
     await Promise.resolve();
   }
-  return [space.room, space.betterLeader(group)];
+  return { admits: space.room, handsOverTo: space.betterLeader(group) };
 }
 
 describe("ClusterSpace (W14)", () => {
   it("admits what the majority with the most room can store, not counting a lagging member", async () => {
     const rooms = { b: writes, c: upkeep, d: writes, e: deletes };
-    expect(await verdictOn(rooms)).to.deep.equal([writes, null]);
-    expect(await verdictOn(rooms, { lagging: "d" })).to.deep.equal([deletes, null]);
+    expect(await verdictOn(rooms)).to.deep.equal(admitting(writes));
+    expect(await verdictOn(rooms, { lagging: "d" })).to.deep.equal(admitting(deletes));
   });
 
   it("needs both majorities of a joint configuration, and no learner", async () => {
-    const [rooms, voters] = [{ b: writes, c: upkeep, d: upkeep }, ["a", "b", "c"]];
-    expect(await verdictOn(rooms, { configuration: { voters } })).to.deep.equal([writes, null]);
+    const rooms = { b: writes, c: upkeep, d: upkeep };
+    const voters = ["a", "b", "c"];
+    expect(await verdictOn(rooms, { configuration: { voters } })).to.deep.equal(admitting(writes));
     const configuration = { voters, outgoing: ["a", "c", "d"] };
-    expect(await verdictOn(rooms, { configuration })).to.deep.equal([upkeep, null]);
+    expect(await verdictOn(rooms, { configuration })).to.deep.equal(admitting(upkeep));
   });
 
   // A written byte may be on disk three times at once, so 100 bytes use up a follower's headroom of 300.
   it("counts the writes that have not reached the followers", async () => {
     const rooms = { b: writes, c: writes };
-    expect(await verdictOn(rooms, { inflightBytes: 100 })).to.deep.equal([writes, null]);
-    expect(await verdictOn(rooms, { inflightBytes: 101 })).to.deep.equal([deletes, null]);
+    expect(await verdictOn(rooms, { inflightBytes: 100 })).to.deep.equal(admitting(writes));
+    expect(await verdictOn(rooms, { inflightBytes: 101 })).to.deep.equal(admitting(deletes));
   });
 
   // Writes need 80 free bytes plus a segment of 16. Deletes need 72, halfway between the thresholds 80 and 64.
   it("asks members of earlier releases, and stops a segment before their disks are full", async () => {
-    const at = (diskFreeBytes: number) =>
-      verdictOn(
-        { b: null, c: null },
-        { vitals: { isDiskLow: true, status: { diskFreeBytes, diskFull: diskFreeBytes < 80 } } },
-      );
-    expect([await at(96), await at(95), await at(71), await at(63)]).to.deep.equal([
-      [writes, null],
-      [deletes, null],
-      [upkeep, null],
-      [upkeep, null],
-    ]);
+    const verdictWithFree = (diskFreeBytes: number) => {
+      const vitals = { isDiskLow: true, status: { diskFreeBytes, diskFull: diskFreeBytes < 80 } };
+      return verdictOn({ b: null, c: null }, { vitals });
+    };
+    expect(await verdictWithFree(80 + 16)).to.deep.equal(admitting(writes));
+    expect(await verdictWithFree(80 + 15)).to.deep.equal(admitting(deletes));
+    expect(await verdictWithFree(72 - 1)).to.deep.equal(admitting(upkeep));
+    expect(await verdictWithFree(64 - 1)).to.deep.equal(admitting(upkeep));
   });
 
   it("hands over only to a member with data, and only if a majority has more room", async () => {
     const given = { own: deletes, configuration: { witnesses: ["b"] } };
-    expect(await verdictOn({ b: writes, c: writes }, given)).to.deep.equal([deletes, "c"]);
-    expect(await verdictOn({ b: deletes, c: writes }, given)).to.deep.equal([deletes, null]);
+    expect(await verdictOn({ b: writes, c: writes }, given)).to.deep.equal({ admits: deletes, handsOverTo: "c" });
+    expect(await verdictOn({ b: deletes, c: writes }, given)).to.deep.equal(admitting(deletes));
   });
 });

@@ -13,7 +13,7 @@ import { standIn } from "../support/stand-in.js";
 // `reads` without running them. `window` is the client's share of the node, and "failed" is counted in the traffic
 // statistics.
 
-/** Connects the user ann. `done` returns what the node's parts and the client have seen since its last call. */
+/** Connects the user ann. `takeActions` returns what the node's parts and the client have seen since its last call. */
 function connect({ isServing = true, hasRoom = true } = {}) {
   const actions: string[] = [];
   const note = (action: string) => () => void actions.push(action);
@@ -67,7 +67,7 @@ function connect({ isServing = true, hasRoom = true } = {}) {
     reads,
     window,
     writes,
-    done: () => actions.splice(0).join(", "),
+    takeActions: () => actions.splice(0).join(", "),
     write: (key = "k") =>
       connection.write(put(key), 0, { done() {}, refused: ({ code }) => actions.push(code) }),
     read: (fields = {}) => connection.query<null>(standIn({ linearizable: true, ...fields })),
@@ -81,56 +81,65 @@ function connect({ isServing = true, hasRoom = true } = {}) {
 
 describe("Connection", () => {
   it("starts requests only when the client's share has room (C5)", () => {
-    const { ask, client, done, read, reads, window, write, writes } = connect({ hasRoom: false });
+    const { ask, client, takeActions, read, reads, window, write, writes } = connect({ hasRoom: false });
     for (const request of [write, read, ask]) request();
-    expect([writes.length, reads.length, done()]).to.deep.equal([0, 0, ""]);
+    expect(writes).to.have.length(0);
+    expect(reads).to.have.length(0);
+    expect(takeActions()).to.equal("");
     window.hasRoom = true;
     client.share.resume();
-    expect([writes.length, reads.length, done()]).to.deep.equal([1, 1, "forward"]);
+    expect(writes).to.have.length(1);
+    expect(reads).to.have.length(1);
+    expect(takeActions()).to.equal("forward");
   });
 
   it("takes no requests once it is closed", () => {
-    const { ask, connection, done, read, reads, watch, write, writes } = connect();
+    const { ask, connection, takeActions, read, reads, watch, write, writes } = connect();
     connection.close();
     connection.close();
     for (const request of [write, read, ask]) request();
-    expect([writes.length, reads.length, done()]).to.deep.equal([0, 0, "disconnected"]);
+    expect(writes).to.have.length(0);
+    expect(reads).to.have.length(0);
+    expect(takeActions()).to.equal("disconnected");
     expect(watch()).to.include({ code: "UNAVAILABLE" });
   });
 
   it("does not forward a write whose client left while it waited for the budget", () => {
-    const { connection, done, write, writes } = connect();
+    const { connection, takeActions, write, writes } = connect();
     write();
     connection.close();
     writes[0]?.proceed();
-    expect(done()).to.equal("disconnected, failed, UNAVAILABLE");
+    expect(takeActions()).to.equal("disconnected, failed, UNAVAILABLE");
   });
 
   it("refuses a write beyond the limits", () => {
-    const { done, write } = connect();
+    const { takeActions, write } = connect();
     write("too long");
-    expect(done()).to.equal("failed, TOO_LARGE");
+    expect(takeActions()).to.equal("failed, TOO_LARGE");
   });
 
   it("refuses the leader's calls while the node does not serve", () => {
-    const { ask, audited, done, write } = connect({ isServing: false });
+    const { ask, audited, takeActions, write } = connect({ isServing: false });
     for (const request of [write, ask]) {
       request();
-      expect([done(), audited.pop()]).to.deep.equal(["failed, UNAVAILABLE", "refused"]);
+      expect(takeActions()).to.equal("failed, UNAVAILABLE");
+      expect(audited.pop()).to.equal("refused");
     }
   });
 
   it("makes a serializable read wait for the acknowledged writes (C10)", () => {
-    const { done, read, reads } = connect();
+    const { takeActions, read, reads } = connect();
     read({ linearizable: false });
-    expect([reads.length, done()]).to.deep.equal([0, "await own writes"]);
+    expect(reads).to.have.length(0);
+    expect(takeActions()).to.equal("await own writes");
   });
 
   it("keeps a read for root unless it names what it needs (A2)", () => {
     const { read, reads } = connect();
     read();
     read({ needs: "login" });
-    expect(reads.map((one) => one.denial(twoUsers())?.code)).to.deep.equal(["PERMISSION_DENIED", undefined]);
+    const denialsForAnn = reads.map((one) => one.denial(twoUsers())?.code);
+    expect(denialsForAnn).to.deep.equal(["PERMISSION_DENIED", undefined]);
   });
 
   it("limits the watches of all its groups together (C7)", () => {
@@ -140,17 +149,32 @@ describe("Connection", () => {
     expect(watch()).to.include({ code: "TOO_LARGE", limit: 1 });
   });
 
-  for (const [result, field, lines] of [
-    [{ authRevision: 2 }, "authRevision", ["changed"]],
-    [{ code: "OUTCOME_UNKNOWN", facts: {} }, "message", ["perhaps changed"]],
-    [{ code: "OVERLOADED", facts: {} }, "message", []],
-  ] as const)
-    it(`audits a change of users as ${lines[0] ?? "nothing"} after ${JSON.stringify(result)}`, async () => {
+  describe("changeAuth", () => {
+    /** Changes the users with a write whose result in the log is `result`. */
+    async function changeWithResult(result: object) {
       const { audited, connection, writes } = connect();
-      const outcome = connection.changeAuth(standIn({}));
+      const changing = connection.changeAuth(standIn({}));
       await nextTurn();
       writes[0]?.succeed(standIn(result));
-      expect(await outcome).to.have.property(field);
-      expect(audited).to.deep.equal(lines);
+      return { audited, outcome: await changing };
+    }
+
+    it("audits a change that was applied", async () => {
+      const { audited, outcome } = await changeWithResult({ authRevision: 2 });
+      expect(outcome).to.have.property("authRevision");
+      expect(audited).to.deep.equal(["changed"]);
     });
+
+    it("audits a change with an unknown outcome as uncertain", async () => {
+      const { audited, outcome } = await changeWithResult({ code: "OUTCOME_UNKNOWN", facts: {} });
+      expect(outcome).to.have.property("message");
+      expect(audited).to.deep.equal(["perhaps changed"]);
+    });
+
+    it("does not audit a change that was refused for overload", async () => {
+      const { audited, outcome } = await changeWithResult({ code: "OVERLOADED", facts: {} });
+      expect(outcome).to.have.property("message");
+      expect(audited).to.deep.equal([]);
+    });
+  });
 });

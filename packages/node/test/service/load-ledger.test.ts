@@ -1,10 +1,11 @@
-// The ledger counts requests by author: a client's user, name and address. Each connection has a `Meter`, and
-// `request(true)` counts a write.
+// The ledger counts requests by author: a client's user, name and address. Each connection has a `Meter`.
 import { expect } from "chai";
 import { Login } from "../../dist/auth/login.js";
 import { LoadLedger, Meter } from "../../dist/service/vitals/load-ledger.js";
 
 const LOGIN = new Login("10.0.0.7", 0);
+const [WRITE, READ] = [true, false];
+const REQUEST_BYTES = 10;
 
 describe("LoadLedger", () => {
   const meterOf = (ledger: LoadLedger, name: string): Meter => new Meter(ledger, `10.0.0.7 ${name}`);
@@ -13,9 +14,14 @@ describe("LoadLedger", () => {
 
   it("looks a connection's author up once for many requests, and adds up the author's connections", () => {
     let lookups = 0;
-    const ledger = new LoadLedger("n1", () => ((lookups += 1), null));
-    for (const meter of [meterOf(ledger, "shop"), meterOf(ledger, "shop")])
-      for (let at = 0; at < 100; at++) meter.of(LOGIN).request(at < 30, 10);
+    const ledger = new LoadLedger("n1", () => {
+      lookups += 1;
+      return null;
+    });
+    for (const meter of [meterOf(ledger, "shop"), meterOf(ledger, "shop")]) {
+      for (let at = 0; at < 30; at++) meter.of(LOGIN).request(WRITE, REQUEST_BYTES);
+      for (let at = 0; at < 70; at++) meter.of(LOGIN).request(READ, REQUEST_BYTES);
+    }
     expect(lookups).to.equal(2);
     expect(ledger.list()).to.deep.equal([
       {
@@ -23,9 +29,9 @@ describe("LoadLedger", () => {
         user: null,
         name: "shop",
         address: "10.0.0.7",
-        reads: 140,
-        writes: 60,
-        bytesIn: 2_000,
+        reads: 2 * 70,
+        writes: 2 * 30,
+        bytesIn: 2 * 100 * REQUEST_BYTES,
         bytesOut: 0,
       },
     ]);
@@ -34,18 +40,23 @@ describe("LoadLedger", () => {
   it("counts authors beyond 1,000 under the name null, until idle authors are evicted", () => {
     const ledger = new LoadLedger("n1", () => null);
     const [busy, late] = [meterOf(ledger, "busy"), meterOf(ledger, "late")];
-    busy.of(LOGIN).request(true);
-    for (let at = 0; at < 1_004; at++) meterOf(ledger, `job ${at}`).of(LOGIN).request(true);
-    expect([ledger.list().length, writesOf(ledger, null)]).to.deep.equal([1_001, 5]);
+    const writeOn = (meter: Meter) => meter.of(LOGIN).request(WRITE);
+
+    // "busy" and 999 jobs fill the ledger, which leaves five jobs for the entry without a name.
+    writeOn(busy);
+    for (let at = 0; at < 999 + 5; at++) writeOn(meterOf(ledger, `job ${at}`));
+    expect(ledger.list()).to.have.length(1_000 + 1);
+    expect(writesOf(ledger, null)).to.equal(5);
+
+    // The idle jobs are evicted in the seventh round, so "late" has no entry for its first six writes.
     for (let round = 1; round <= 8; round++) {
       ledger.tick(round * 10_000);
-      for (const meter of [busy, late]) meter.of(LOGIN).request(true);
+      writeOn(busy);
+      writeOn(late);
     }
-    expect(["busy", "late", null, "job 0"].map((name) => writesOf(ledger, name))).to.deep.equal([
-      9,
-      2,
-      11,
-      undefined,
-    ]);
+    expect(writesOf(ledger, "busy")).to.equal(1 + 8);
+    expect(writesOf(ledger, null)).to.equal(5 + 6);
+    expect(writesOf(ledger, "late")).to.equal(8 - 6);
+    expect(writesOf(ledger, "job 0")).to.equal(undefined);
   });
 });

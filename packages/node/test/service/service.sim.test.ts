@@ -1,6 +1,6 @@
 // `Service` is the interface through which protocols such as etcd's API use a node, and `asProtocol` calls it inside
 // one member. A "lane" is a connection between members: "forward" takes a follower's writes to the leader, and "bulk"
-// carries log entries. The last argument of `versionOf` makes the read linearizable.
+// carries log entries.
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -12,6 +12,7 @@ import { asProtocol } from "../support/simulated.js";
 import { toyProtocol } from "../support/toy-protocol.js";
 
 const KEYS = Array.from({ length: 20 }, (_, at) => `key/${at}`);
+const LINEARIZABLE = true;
 
 const forwardSockets = ({ world }: SimulatedCluster) =>
   [...world.network.sockets].filter(({ lane }) => lane === "forward");
@@ -24,7 +25,7 @@ const writeAll = (cluster: SimulatedCluster, name: string, keys: readonly string
 /** Checks that each key was written exactly once. */
 async function expectOnce(cluster: SimulatedCluster, name: string, keys: readonly string[]): Promise<void> {
   const versions = await asProtocol(cluster, name, (connection) =>
-    Promise.all(keys.map((key) => versionOf(connection, key, true))),
+    Promise.all(keys.map((key) => versionOf(connection, key, LINEARIZABLE))),
   );
   expect(versions).to.deep.equal(keys.map(() => 1));
 }
@@ -85,7 +86,8 @@ describe("Service, while members lag or fail", () => {
           for (let at = 0; at < 6; at += 1) {
             const revision = revisionOf(await write(connection, put(`${name}/${at}`)));
             expect(service.revision).to.be.at.least(revision);
-            expect(await versionOf(connection, `${name}/${at}`, at % 2 === 0), `${name}/${at}`).to.equal(1);
+            const isLinearizable = at % 2 === 0;
+            expect(await versionOf(connection, `${name}/${at}`, isLinearizable), `${name}/${at}`).to.equal(1);
           }
         });
       }
@@ -120,10 +122,14 @@ describe("Service, while members lag or fail", () => {
         const request = leaderTransferRequest(1, 0, cluster.others(leader)[0] ?? "");
         const transfer = askLeader(connection, request).finally(() => (isOver = true));
         const writes: Promise<unknown>[] = [];
-        for (let isLast = false; !isLast; await pause(1)) {
-          isLast = isOver;
-          writes.push(write(connection, put(`key/${keys.length}`)));
-          keys.push(`key/${keys.length}`);
+        // There is one write each millisecond, and the last one starts after the transfer has ended.
+        for (;;) {
+          const isLast = isOver;
+          const key = `key/${keys.length}`;
+          writes.push(write(connection, put(key)));
+          keys.push(key);
+          await pause(1);
+          if (isLast) break;
         }
         expect(await transfer).to.include({ op: Op.leaderTransfer });
         await Promise.all(writes);

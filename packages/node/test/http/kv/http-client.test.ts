@@ -1,8 +1,10 @@
-// `HttpClient` is the node's state for one connection to /kv. `look(nowMs, wasStalled, silenceMs)` is its periodic
-// check.
+// `HttpClient` is the node's state for one connection to /kv. Its `latest` is the last request over HTTP/1.1, and
+// `requests` counts the open ones.
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
 import { HttpClient } from "../../../dist/http/kv/http-client.js";
+
+const SILENCE_MS = 100;
 
 /** Returns a client whose account has room for 10 bytes. */
 function connected() {
@@ -37,7 +39,8 @@ function connected() {
     account as never,
     undefined,
   );
-  return { account, client, socket };
+  const checkSilenceAt = (nowMs: number, { wasStalled = false } = {}) => client.look(nowMs, wasStalled, SILENCE_MS);
+  return { account, checkSilenceAt, client, socket };
 }
 
 describe("HttpClient", () => {
@@ -46,11 +49,9 @@ describe("HttpClient", () => {
   it("charges the values that fit, and gives each back once (C7)", () => {
     const { account, client } = connected();
     const value = Buffer.alloc(6);
-    expect([value, Buffer.alloc(5), Buffer.alloc(4)].map((one) => client.keep(one))).to.deep.equal([
-      null,
-      "full",
-      null,
-    ]);
+    expect(client.keep(value)).to.equal(null);
+    expect(client.keep(Buffer.alloc(5))).to.equal("full");
+    expect(client.keep(Buffer.alloc(4))).to.equal(null);
     client.release(value);
     client.release(value);
     expect(account.used).to.equal(4);
@@ -67,39 +68,49 @@ describe("HttpClient", () => {
   });
 
   it("drops a silent client only if it has a reply to read or a request to finish", () => {
-    for (const unsent of [0, 1])
-      for (const complete of [true, false]) {
-        const { client, socket } = connected();
-        socket.writableLength = unsent;
-        client.latest = { request: { complete } } as never;
-        client.look(99, false, 100);
-        expect(socket.destroyed).to.equal(false);
-        client.look(100, false, 100);
-        expect(socket.destroyed).to.equal(unsent > 0 || !complete);
-      }
+    for (const { unsentBytes, isRequestComplete, isDropped } of [
+      { unsentBytes: 0, isRequestComplete: true, isDropped: false },
+      { unsentBytes: 0, isRequestComplete: false, isDropped: true },
+      { unsentBytes: 1, isRequestComplete: true, isDropped: true },
+      { unsentBytes: 1, isRequestComplete: false, isDropped: true },
+    ]) {
+      const { checkSilenceAt, client, socket } = connected();
+      socket.writableLength = unsentBytes;
+      client.latest = { request: { complete: isRequestComplete } } as never;
+      checkSilenceAt(SILENCE_MS - 1);
+      expect(socket.destroyed).to.equal(false);
+      checkSilenceAt(SILENCE_MS);
+      expect(socket.destroyed).to.equal(isDropped);
+    }
   });
 
   it("counts the silence anew when bytes move or this process was stalled", () => {
     for (const event of ["bytesRead", "bytesWritten", "stall"] as const) {
-      const { client, socket } = connected();
+      const { checkSilenceAt, socket } = connected();
       socket.writableLength = 1;
-      client.look(0, false, 100);
+      checkSilenceAt(0);
       if (event !== "stall") socket[event] += 1;
-      client.look(100, event === "stall", 100);
-      client.look(199, false, 100);
+      checkSilenceAt(SILENCE_MS, { wasStalled: event === "stall" });
+      checkSilenceAt(2 * SILENCE_MS - 1);
       expect(socket.destroyed, event).to.equal(false);
-      client.look(200, false, 100);
+      checkSilenceAt(2 * SILENCE_MS);
       expect(socket.destroyed, event).to.equal(true);
     }
   });
 
   it("closes only an idle HTTP/1.1 connection when the node goes away", () => {
-    for (const latest of [null, {}])
-      for (const requests of [0, 1]) {
-        const { client, socket } = connected();
-        Object.assign(client, { latest, requests });
-        client.goAway();
-        expect([client.isClosing, socket.isEnding]).to.deep.equal([true, latest !== null && requests === 0]);
-      }
+    for (const { isHttp1, requests, isEnding } of [
+      { isHttp1: true, requests: 0, isEnding: true },
+      { isHttp1: true, requests: 1, isEnding: false },
+      { isHttp1: false, requests: 0, isEnding: false },
+      { isHttp1: false, requests: 1, isEnding: false },
+    ]) {
+      const { client, socket } = connected();
+      client.latest = isHttp1 ? ({} as never) : null;
+      client.requests = requests;
+      client.goAway();
+      expect(client.isClosing).to.equal(true);
+      expect(socket.isEnding).to.equal(isEnding);
+    }
   });
 });

@@ -1,142 +1,75 @@
+// `Forwarder` sends a member's calls to the leader, and resends them until they are answered or expire. The test plays
+// the leader: `answer` gives the result of an applied entry, and `refuse` turns a call down before it enters the log.
+// `wayLost` reports that the "lane", the connection to the leader, broke.
 import { stoppedClock } from "@raftkv/kit";
 import { expect } from "chai";
-import { nextTurn } from "@raftkv/protocol/timers";
 import { MEMBER_USER } from "@raftkv/fsm";
-import { Op, REPLY_ERROR, decodeForwardCalls } from "@raftkv/protocol";
-import type { PackedFrame } from "@raftkv/protocol";
-import type { LogProposal } from "../../../dist/group/writes/log-proposal.js";
-import { RequestCall, WriteCall } from "../../../dist/service/forward/call.js";
-import type { Call } from "../../../dist/service/forward/call.js";
-import { Forwarder } from "../../../dist/service/forward/forwarder.js";
-import { put } from "../../support/service-calls.js";
+import { Op } from "@raftkv/protocol";
+import { ANSWER_INDEX, EXPIRES_AT_MS, ForwardingMember, SESSION_OPEN_CALL } from "../../support/forwarding-member.js";
 import { standIn } from "../../support/stand-in.js";
 
-// `Forwarder` sends a member's calls to the leader, and resends them until they are answered or expire. The test plays
-// the leader with `answer` and `refuse`. A "lane" is the connection to the leader, and `wayLost` reports that it broke.
-// A "light" client has only few and small requests in progress.
-
+/** The result of an entry that the state machine has refused. */
 const refused = (code: string, facts = {}) => ({ kind: "refused", code, facts });
-/** The first call that a forwarder sends for a write opens its session. */
-const OPENING = { id: 1 };
-
-/** A follower of n1 that has applied index 5. Its calls expire at 100 ms, and the leader answers them at index 6. */
-class Member {
-  readonly outcomes: string[] = [];
-  readonly frames: ReturnType<typeof decodeForwardCalls>[] = [];
-  readonly proposals: LogProposal[] = [];
-  readonly caller = { closed: false, permitted() {}, ended() {} };
-  readonly group = { leads: false, hasData: true, appliedIndex: 5, leader: {}, willRead() {} };
-  readonly lane = { isOpen: true, takes: true };
-  readonly forwarder = new Forwarder(
-    standIn({
-      serving: () => ({ group: this.group }),
-      admission: { admit: (proposal: LogProposal) => this.proposals.push(proposal) },
-      laneTo: () => ({
-        open: () => this.lane.isOpen,
-        send: (frame: PackedFrame) => this.lane.takes && this.frames.push(decodeForwardCalls(frame)) > 0,
-      }),
-    }),
-  );
-  readonly #note = ({ code, kind }: { code?: string; kind?: string }) =>
-    this.outcomes.push(code ?? kind ?? "reply");
-
-  constructor() {
-    this.elect(1);
-  }
-
-  elect(term: number): void {
-    this.forwarder.leaderChanged({ name: "n1", address: "", term });
-  }
-
-  write({ command = put("k"), isLight = false, user = 0 } = {}): WriteCall {
-    const answer = { done: this.#note, refused: this.#note };
-    const call = new WriteCall(command, { caller: this.caller, user, expiresAtMs: 100, answer });
-    this.forwarder.add(call, isLight);
-    return call;
-  }
-
-  async request(op: number): Promise<Call> {
-    const call = new RequestCall(
-      standIn([1, op, 0]),
-      standIn({ caller: this.caller, expiresAtMs: 100, onReply: this.#note }),
-    );
-    this.forwarder.add(call, false);
-    await this.sent();
-    return call;
-  }
-
-  /** Sends a put in session 7. */
-  async firstWrite(): Promise<WriteCall> {
-    const call = this.write();
-    await this.sent();
-    this.answer(OPENING, { kind: "sessionOpen", session: 7 });
-    await this.sent();
-    return call;
-  }
-
-  /** Returns the frames sent since the last call. */
-  async sent() {
-    await nextTurn();
-    await nextTurn();
-    return this.frames.splice(0);
-  }
-
-  answer({ id }: Pick<Call, "id">, result: object): void {
-    this.forwarder.result(id, standIn(result), 6);
-  }
-
-  refuse({ id }: Pick<Call, "id">, code: string): void {
-    this.forwarder.reply(standIn({ op: REPLY_ERROR, requestId: id, code, message: "" }));
-  }
-
-  get outcome(): string {
-    return this.outcomes.join() || (this.forwarder.isResting ? "a retry" : "nothing");
-  }
-}
 
 describe("Forwarder's outcomes (C1, C10)", () => {
   const clock = stoppedClock();
-  let member: Member;
-  beforeEach(() => void (member = new Member()));
 
-  // Each row has a title, the leader's answer, and two outcomes: if the write was sent once, and if an earlier copy was
-  // lost and may have been applied. An object is the result of an applied entry, and a string is the code of a refusal.
-  for (const [what, answer, ofFirst, ofSecond] of [
-    ["a result that was not kept", { kind: "notKept" }, "OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"],
-    ["a login that the log rejects", refused("UNAUTHENTICATED"), "UNAUTHENTICATED", "OUTCOME_UNKNOWN"],
-    ["a missing lease", refused("LEASE_NOT_FOUND"), "LEASE_NOT_FOUND", "LEASE_NOT_FOUND"],
-    ["a full table", refused("OVERLOADED"), "OVERLOADED", "a retry"],
-    ["too many kept results", refused("OVERLOADED", { allResultsMax: 1 }), "a retry", "a retry"],
-    ["a login that the leader rejects", "UNAUTHENTICATED", "UNAUTHENTICATED", "OUTCOME_UNKNOWN"],
-    ["a full disk", "NO_SPACE", "NO_SPACE", "a retry"],
-    ["an unavailable leader", "UNAVAILABLE", "a retry", "a retry"],
-  ] as const)
-    for (const wasLost of [false, true]) {
-      const outcome = wasLost ? ofSecond : ofFirst;
-      it(`turns ${what} into ${outcome}${wasLost ? " after a lost copy" : ""}`, async () => {
-        const call = await member.firstWrite();
-        if (wasLost) member.forwarder.wayLost("n1");
-        await member.sent();
-        if (typeof answer === "string") member.refuse(call, answer);
-        else member.answer(call, answer);
-        expect(member.outcome).to.equal(outcome);
-      });
-    }
+  // A write has the outcome `ifSentOnce`, or `afterLostCopy` if an earlier copy was lost and may have been applied.
+  const ANSWERS = [
+    { what: "a result that was not kept", result: { kind: "notKept" }, ifSentOnce: "OUTCOME_UNKNOWN", afterLostCopy: "OUTCOME_UNKNOWN" },
+    { what: "a login that the log rejects", result: refused("UNAUTHENTICATED"), ifSentOnce: "UNAUTHENTICATED", afterLostCopy: "OUTCOME_UNKNOWN" },
+    { what: "a missing lease", result: refused("LEASE_NOT_FOUND"), ifSentOnce: "LEASE_NOT_FOUND", afterLostCopy: "LEASE_NOT_FOUND" },
+    { what: "a full table", result: refused("OVERLOADED"), ifSentOnce: "OVERLOADED", afterLostCopy: "a retry" },
+    { what: "too many kept results", result: refused("OVERLOADED", { allResultsMax: 1 }), ifSentOnce: "a retry", afterLostCopy: "a retry" },
+  ];
+  for (const { what, result, ifSentOnce, afterLostCopy } of ANSWERS) {
+    it(`turns ${what} into ${ifSentOnce}`, async () => {
+      const member = new ForwardingMember();
+      member.answer(await member.sendFirstWrite(), result);
+      expect(member.outcome).to.equal(ifSentOnce);
+    });
 
-  for (const [op, code, outcome] of [
-    ["memberChange", "NOT_LEADER", "a retry"],
-    ["memberChange", "UNAVAILABLE", "UNAVAILABLE"],
-    ["memberList", "UNAVAILABLE", "a retry"],
-    ["memberList", "OUTCOME_UNKNOWN", "OUTCOME_UNKNOWN"],
+    it(`turns ${what} into ${afterLostCopy} after a lost copy`, async () => {
+      const member = new ForwardingMember();
+      member.answer(await member.sendFirstWriteTwice(), result);
+      expect(member.outcome).to.equal(afterLostCopy);
+    });
+  }
+
+  for (const { code, ifSentOnce, afterLostCopy } of [
+    { code: "UNAUTHENTICATED", ifSentOnce: "UNAUTHENTICATED", afterLostCopy: "OUTCOME_UNKNOWN" },
+    { code: "NO_SPACE", ifSentOnce: "NO_SPACE", afterLostCopy: "a retry" },
+    { code: "UNAVAILABLE", ifSentOnce: "a retry", afterLostCopy: "a retry" },
+  ]) {
+    it(`turns the leader's ${code} for a write into ${ifSentOnce}`, async () => {
+      const member = new ForwardingMember();
+      member.refuse(await member.sendFirstWrite(), code);
+      expect(member.outcome).to.equal(ifSentOnce);
+    });
+
+    it(`turns the leader's ${code} for a write into ${afterLostCopy} after a lost copy`, async () => {
+      const member = new ForwardingMember();
+      member.refuse(await member.sendFirstWriteTwice(), code);
+      expect(member.outcome).to.equal(afterLostCopy);
+    });
+  }
+
+  for (const { op, code, outcome } of [
+    { op: "memberChange", code: "NOT_LEADER", outcome: "a retry" },
+    { op: "memberChange", code: "UNAVAILABLE", outcome: "UNAVAILABLE" },
+    { op: "memberList", code: "UNAVAILABLE", outcome: "a retry" },
+    { op: "memberList", code: "OUTCOME_UNKNOWN", outcome: "OUTCOME_UNKNOWN" },
   ] as const)
     it(`turns ${code} for a ${op} into ${outcome}`, async () => {
-      member.refuse(await member.request(Op[op]), code);
+      const member = new ForwardingMember();
+      member.refuse(await member.sendRequest(Op[op]), code);
       expect(member.outcome).to.equal(outcome);
     });
 
   it("fails a call whose answer has the wrong form, and ignores later answers", async () => {
-    const write = await member.firstWrite();
-    const request = await member.request(Op.memberList);
+    const member = new ForwardingMember();
+    const write = await member.sendFirstWrite();
+    const request = await member.sendRequest(Op.memberList);
     for (let round = 0; round < 2; round += 1) {
       member.answer(request, { kind: "put" });
       member.forwarder.reply(standIn({ op: Op.memberList, requestId: write.id }));
@@ -146,111 +79,134 @@ describe("Forwarder's outcomes (C1, C10)", () => {
 
   for (const kind of ["put", "txn", "delete", "leaseKeepAlive"])
     it(`acknowledges a ${kind} before it is applied here`, async () => {
-      member.answer(await member.firstWrite(), { kind, revision: 3 });
+      const member = new ForwardingMember();
+      member.answer(await member.sendFirstWrite(), { kind, revision: 3 });
       expect([member.outcome, member.forwarder.answered.revision]).to.deep.equal([kind, 3]);
     });
 
-  for (const [when, end, outcome] of [
-    ["it is applied", () => (member.group.appliedIndex = 6), "leaseGrant"],
-    ["the node stops", () => member.forwarder.stop(), "leaseGrant"],
-    ["its deadline", () => member.forwarder.tick(100), "OUTCOME_UNKNOWN"],
-  ] as const)
-    it(`holds a granted lease back until ${when}`, async () => {
-      member.answer(await member.firstWrite(), { kind: "leaseGrant" });
+  describe("a granted lease", () => {
+    async function holdingGrantBack(): Promise<ForwardingMember> {
+      const member = new ForwardingMember();
+      member.answer(await member.sendFirstWrite(), { kind: "leaseGrant" });
       expect(member.outcome).to.equal("nothing");
-      end();
+      return member;
+    }
+
+    it("is held back until it is applied", async () => {
+      const member = await holdingGrantBack();
+      member.group.appliedIndex = ANSWER_INDEX;
       member.forwarder.tick(1);
-      expect(member.outcome).to.equal(outcome);
+      expect(member.outcome).to.equal("leaseGrant");
     });
 
-  for (const [when, happen] of [
-    ["the node has stopped", () => member.forwarder.stop()],
-    ["its client has gone", () => (member.caller.closed = true)],
-    ["its deadline has come", () => (clock.nowMs = 100)],
-  ] as const)
+    it("is held back until the node stops", async () => {
+      const member = await holdingGrantBack();
+      member.forwarder.stop();
+      member.forwarder.tick(1);
+      expect(member.outcome).to.equal("leaseGrant");
+    });
+
+    it("is held back until its deadline", async () => {
+      const member = await holdingGrantBack();
+      member.forwarder.tick(EXPIRES_AT_MS);
+      member.forwarder.tick(1);
+      expect(member.outcome).to.equal("OUTCOME_UNKNOWN");
+    });
+  });
+
+  for (const [when, happen] of Object.entries<(member: ForwardingMember) => unknown>({
+    "the node has stopped": (member) => member.forwarder.stop(),
+    "its client has gone": (member) => (member.caller.closed = true),
+    "its deadline has come": () => (clock.nowMs = EXPIRES_AT_MS),
+  }))
     it(`does not send a write once ${when}`, async () => {
-      happen();
-      member.write();
-      expect(await member.sent()).to.deep.equal([]);
+      const member = new ForwardingMember();
+      happen(member);
+      member.addWrite();
+      expect(await member.takeSentFrames()).to.deep.equal([]);
       expect(member.outcome).to.equal("UNAVAILABLE");
     });
 
   it("resends nothing while the term and the leader's connection last", async () => {
-    await member.firstWrite();
+    const member = new ForwardingMember();
+    await member.sendFirstWrite();
     member.forwarder.leaderChanged(null);
     member.elect(1);
     member.forwarder.wayLost("n2");
-    expect(await member.sent()).to.deep.equal([]);
+    expect(await member.takeSentFrames()).to.deep.equal([]);
   });
 
   it("keeps its new session when it hears again that the old one has expired", async () => {
-    const [first, second] = [await member.firstWrite(), member.write()];
-    await member.sent();
+    const member = new ForwardingMember();
+    const [first, second] = [await member.sendFirstWrite(), member.addWrite()];
+    await member.takeSentFrames();
     member.answer(first, refused("SESSION_EXPIRED"));
-    await member.sent();
-    member.answer({ id: second.id + 1 }, { kind: "sessionOpen", session: 8 });
+    await member.takeSentFrames();
+    const secondSessionOpenCall = { id: second.id + 1 };
+    member.answer(secondSessionOpenCall, { kind: "sessionOpen", session: 8 });
     member.answer(second, refused("SESSION_EXPIRED"));
-    await member.sent();
+    await member.takeSentFrames();
     expect(second).to.include({ session: 8, number: 2 });
   });
 
   it("opens one session at a time, and fails only the writes that need it", async () => {
-    member.write();
-    await member.sent();
-    member.write();
-    expect(await member.sent()).to.deep.equal([]);
-    member.write({ command: { kind: "leaseKeepAlive", leases: [1] } });
-    member.refuse(OPENING, "NO_SPACE");
+    const member = new ForwardingMember();
+    member.addWrite();
+    await member.takeSentFrames();
+    member.addWrite();
+    expect(await member.takeSentFrames()).to.deep.equal([]);
+    member.addWrite({ command: { kind: "leaseKeepAlive", leases: [1] } });
+    member.refuse(SESSION_OPEN_CALL, "NO_SPACE");
     expect(member.outcomes).to.deep.equal(["NO_SPACE", "NO_SPACE"]);
-    expect(await member.sent()).to.have.length(1);
+    expect(await member.takeSentFrames()).to.have.length(1);
   });
 
   for (const ability of ["isOpen", "takes"] as const)
     it(`keeps a call until the lane ${ability === "takes" ? "takes it" : "is open"}`, async () => {
+      const member = new ForwardingMember();
       member.lane[ability] = false;
-      await member.request(Op.memberList);
+      await member.sendRequest(Op.memberList);
       expect(member.forwarder).to.include({ underWay: 0, isResting: true });
       member.lane[ability] = true;
       member.forwarder.tick(1);
-      expect(await member.sent()).to.have.length(1);
+      expect(await member.takeSentFrames()).to.have.length(1);
     });
 
   it("ends a frame at 1 MiB", async () => {
-    await member.firstWrite();
-    member.write().commandBytes = 1024 * 1024;
-    member.write();
-    member.write();
-    expect(await member.sent()).to.have.length(2);
+    const member = new ForwardingMember();
+    await member.sendFirstWrite();
+    member.addWrite().commandBytes = 1024 * 1024;
+    member.addWrite();
+    member.addWrite();
+    expect(await member.takeSentFrames()).to.have.length(2);
   });
 
+  // A light client has only few and small requests in progress.
   it("reports light clients only along with their calls", async () => {
-    await member.firstWrite();
+    const member = new ForwardingMember();
+    await member.sendFirstWrite();
     for (const isLight of [true, false]) {
-      member.write({ isLight });
-      expect((await member.sent())[0]).to.include({ hasLightClients: isLight });
+      member.addWrite({ isLight });
+      expect((await member.takeSentFrames())[0]).to.include({ hasLightClients: isLight });
     }
   });
 
-  for (const [user, owner] of [
-    [0, 0],
-    [5, MEMBER_USER],
-  ] as const)
+  for (const { user, owner } of [
+    { user: 0, owner: 0 },
+    { user: 5, owner: MEMBER_USER },
+  ])
     it(`serves user ${user} at once as the leader, in a session of user ${owner} (A5)`, async () => {
+      const member = new ForwardingMember();
       member.group.leads = true;
-      member.write({ user });
-      await member.sent();
-      member.answer(OPENING, { kind: "sessionOpen", session: 7 });
-      await member.sent();
-      member.write({ user });
-      const places = member.proposals.map(({ envelope }) => [
-        envelope.user,
-        envelope.session,
-        envelope.number,
-      ]);
-      expect(places).to.deep.equal([
-        [owner, 0, 0],
-        [user, 7, 1],
-        [user, 7, 2],
-      ]);
+      member.addWrite({ user });
+      await member.takeSentFrames();
+      member.answer(SESSION_OPEN_CALL, { kind: "sessionOpen", session: 7 });
+      await member.takeSentFrames();
+      member.addWrite({ user });
+      const envelopes = member.proposals.map(({ envelope }) => envelope);
+      expect(envelopes).to.have.length(3);
+      expect(envelopes[0], "it opens the session").to.include({ user: owner, session: 0, number: 0 });
+      expect(envelopes[1]).to.include({ user, session: 7, number: 1 });
+      expect(envelopes[2]).to.include({ user, session: 7, number: 2 });
     });
 });

@@ -1,8 +1,5 @@
 // While other clients are active, `RequestThrottle` lets the heavy senders start only one "slice" of 64 requests at a
 // time, and pauses between slices.
-//
-// The arguments are `throttle.began(bytes, weight)` and `window.began(bytes, arrivedMs, weight)`, and `ended` takes a
-// number of requests. A `window` counts the requests of one connection.
 import { expect } from "chai";
 import type { ServerResponse } from "node:http";
 import { until } from "@raftkv/kit";
@@ -13,11 +10,15 @@ import { HttpThrottle } from "../../../dist/net/http-throttle.js";
 /** A client counts as active for 100 ms after a request. With this request time it stays active for the whole test. */
 const ALWAYS = Infinity;
 
-/** A heavy sender. It starts requests of 100 bytes whenever the throttle is open, up to `max` in total. */
+const SLICE = 64;
+const REQUEST_BYTES = 100;
+/** An ordinary request counts as one of a slice. */
+const WEIGHT = 1;
+
+/** A heavy sender. It starts requests whenever the throttle is open, up to `max` in total. */
 class Sender {
   begun = 0;
   readonly #throttle: RequestThrottle;
-
   readonly #max: number;
 
   constructor(throttle: RequestThrottle, max = 1_000) {
@@ -28,7 +29,7 @@ class Sender {
   resume(): void {
     while (this.#throttle.isOpen && this.begun < this.#max) {
       this.begun += 1;
-      this.#throttle.began(100, 1);
+      this.#throttle.began(REQUEST_BYTES, WEIGHT);
     }
     this.#throttle.wait(this);
   }
@@ -55,9 +56,10 @@ describe("RequestThrottle (C5, C7)", () => {
     const throttle = new RequestThrottle();
     const slow = new Sender(throttle);
     const quick = new Sender(throttle, 10_000);
-    const there = setInterval(() => throttle.otherClientActive(other, performance.now()), 10);
+    const keepOtherActive = setInterval(() => throttle.otherClientActive(other, performance.now()), 10);
     try {
       throttle.otherClientActive(other, performance.now());
+      // The slow sender starts a slice that is never answered.
       slow.resume();
       throttle.leave(slow);
       throttle.wait(quick);
@@ -65,14 +67,14 @@ describe("RequestThrottle (C5, C7)", () => {
       // If each slice waited for its timeout of half a second, this wait would fail.
       let answered = 0;
       await until("sixty more slices", () => {
-        if (quick.begun >= answered + 64) {
-          answered += 64;
-          throttle.ended(64);
+        if (quick.begun >= answered + SLICE) {
+          answered += SLICE;
+          throttle.ended(SLICE);
         }
-        return answered === 60 * 64;
+        return answered === 60 * SLICE;
       });
     } finally {
-      clearInterval(there);
+      clearInterval(keepOtherActive);
     }
   });
 
@@ -82,13 +84,13 @@ describe("RequestThrottle (C5, C7)", () => {
     throttle.otherClientActive(other, ALWAYS);
     one.resume();
     two.resume();
-    expect([one.begun, two.begun]).to.deep.equal([64, 0]);
-    throttle.ended(64);
+    expect([one.begun, two.begun]).to.deep.equal([SLICE, 0]);
+    throttle.ended(SLICE);
     expect(two.begun, "it pauses first").to.equal(0);
-    await until("the next slice", () => one.begun + two.begun > 64);
+    await until("the next slice", () => one.begun + two.begun > SLICE);
     // The other client stays active, so the slices would continue for many seconds after the test.
     for (const sender of [one, two]) throttle.leave(sender);
-    expect(one.begun + two.begun).to.equal(128);
+    expect(one.begun + two.begun).to.equal(2 * SLICE);
   });
 
   it("gives each of three senders a slice before any gets a second one", async () => {
@@ -97,16 +99,18 @@ describe("RequestThrottle (C5, C7)", () => {
     const begun = (): number[] => senders.map((sender) => sender.begun);
     throttle.otherClientActive(other, ALWAYS);
     for (const sender of senders) throttle.wait(sender);
-    throttle.began(100, 64);
+    // One heavy request fills the first slice, and its answer lets the next slice start.
+    throttle.began(REQUEST_BYTES, SLICE * WEIGHT);
     throttle.ended(1);
     let answered = 0;
     try {
       await until("three slices", () => {
         const all = begun().reduce((sum, count) => sum + count);
         throttle.ended(all - answered);
-        return (answered = all) >= 3 * 64;
+        answered = all;
+        return all >= 3 * SLICE;
       });
-      expect(Math.min(...begun())).to.be.at.least(64);
+      expect(Math.min(...begun())).to.be.at.least(SLICE);
     } finally {
       for (const sender of senders) throttle.leave(sender);
     }
@@ -119,7 +123,7 @@ describe("RequestThrottle (C5, C7)", () => {
     sender.resume();
     await until("a slice beyond the first", () => {
       throttle.otherClientActive(other, performance.now());
-      return sender.begun > 64;
+      return sender.begun > SLICE;
     });
     await until("all of it", () => sender.begun === 1_000);
   });
@@ -127,24 +131,31 @@ describe("RequestThrottle (C5, C7)", () => {
   it("counts bytes too, so that one large request fills a slice", () => {
     const throttle = new RequestThrottle();
     throttle.otherClientActive(other, ALWAYS);
-    throttle.began(1024 * 1024, 1);
+    throttle.began(1024 * 1024, WEIGHT);
     expect(throttle.isOpen).to.equal(false);
   });
+});
 
+// A window counts the requests of one connection. `ended` takes a number of answered requests.
+describe("a RequestScheduler's window, under the throttle (C5, C7)", () => {
   it("does not take a heavy sender's own first requests for another client's", () => {
     const scheduler = new RequestScheduler({ requests: 100, bytes: 1e9 });
     const window = scheduler.window();
     const owner = { resume: () => undefined };
-    for (let i = 0; i < 100; i += 1) window.began(100, performance.now(), 1);
+    for (let i = 0; i < 100; i += 1) window.began(REQUEST_BYTES, performance.now(), WEIGHT);
     expect(window.hasRoom).to.equal(false);
     window.waitForThrottle(owner);
     expect(scheduler.throttle.hasOtherClients).to.equal(false);
+
     const modest = scheduler.window();
-    modest.began(100, ALWAYS, 1);
+    modest.began(REQUEST_BYTES, ALWAYS, WEIGHT);
     expect(scheduler.throttle.hasOtherClients).to.equal(true);
+
+    // With another client active, the heavy sender gets one slice at a time.
     window.ended(100);
-    for (let i = 0; i < 64 && window.hasRoom; i += 1) window.began(100, performance.now(), 1);
+    for (let i = 0; i < SLICE && window.hasRoom; i += 1) window.began(REQUEST_BYTES, performance.now(), WEIGHT);
     expect(window.hasRoom, "its slice is used up").to.equal(false);
+
     window.close(owner);
     const calm = scheduler.window();
     expect(calm.hasRoom).to.equal(true);
@@ -153,14 +164,16 @@ describe("RequestThrottle (C5, C7)", () => {
   it("stops throttling a client once all its requests are answered", () => {
     const scheduler = new RequestScheduler({ requests: 1_000, bytes: 1e9 });
     const window = scheduler.window();
-    for (let i = 0; i < 1_000; i += 1) window.began(100, performance.now(), 1);
+    for (let i = 0; i < 1_000; i += 1) window.began(REQUEST_BYTES, performance.now(), WEIGHT);
     window.waitForThrottle({ resume: () => undefined });
     window.ended(1_000);
     window.noMore();
-    scheduler.window().began(100, performance.now(), 1);
-    for (let i = 0; i < 65; i += 1) {
+
+    // Another client is active, and yet the first may start more than a slice.
+    scheduler.window().began(REQUEST_BYTES, performance.now(), WEIGHT);
+    for (let i = 0; i < SLICE + 1; i += 1) {
       expect(window.hasRoom).to.equal(true);
-      window.began(100, performance.now(), 1);
+      window.began(REQUEST_BYTES, performance.now(), WEIGHT);
     }
   });
 });

@@ -7,35 +7,41 @@ import { Watcher } from "../../../dist/service/watch/watcher.js";
 import { standIn } from "../../support/stand-in.js";
 
 // `CatchingUp` replays history to watchers that are behind. A replay ends as "live" if the watcher has caught up, as
-// "full" if its client has more than 10 unsent bytes, or as "compacted". `takesFloor` lets a watcher start at the
-// floor.
+// "full" if its client has too many unsent bytes, or as "compacted". `takesFloor` lets a watcher start at the floor.
 
 const KEY = Buffer.from("k");
+const UNSENT_BYTES_MAX = 10;
 
-/** Builds a store with revisions 3 to 6, of which 6 is not published. Revision 3 is its compaction floor. */
-function node(error: Error | null = null) {
+// The store has one put at each revision. Revision 3 is its compaction floor, and 6 is not published.
+const REVISIONS = [3, 4, 5, 6];
+const FLOOR = 3;
+const PUBLISHED_REVISION = 5;
+
+async function storedChanges(from: number, { fromFloor }: { fromFloor: boolean }) {
+  const lowestReadable = fromFloor ? FLOOR : FLOOR + 1;
+  if (from < lowestReadable) throw new CompactedError(from, FLOOR);
+  const revisions = REVISIONS.filter((revision) => revision >= from);
+  return { changes: revisions.map((revision) => ({ kind: "put", key: KEY, revision, sub: 0 })), nextRevision: 7 };
+}
+
+/** With `readError`, every read of the store fails. */
+function setUp({ readError }: { readError?: Error } = {}) {
   const failures: unknown[] = [];
   const seenBy = new Map<Watcher, unknown[]>();
-  async function changes(from: number, { fromFloor }: { fromFloor: boolean }) {
-    if (error !== null) throw error;
-    if (from < (fromFloor ? 3 : 4)) throw new CompactedError(from, 3);
-    const revisions = [3, 4, 5, 6].filter((revision) => revision >= from);
-    return {
-      changes: revisions.map((revision) => ({ kind: "put", key: KEY, revision, sub: 0 })),
-      nextRevision: 7,
-    };
-  }
-  const note = (end: string) => (watcher: Watcher) => seenBy.get(watcher)?.push(end);
+  const changes = readError === undefined ? storedChanges : () => Promise.reject(readError);
+  const noteEnd = (end: string) => (watcher: Watcher) => seenBy.get(watcher)?.push(end);
   const catchingUp = new CatchingUp({
     store: () => standIn({ changes }),
-    publishedRevision: () => 5,
-    onCaughtUp: note("live"),
-    onFull: note("full"),
-    onCompacted: note("compacted"),
+    publishedRevision: () => PUBLISHED_REVISION,
+    onCaughtUp: noteEnd("live"),
+    onFull: noteEnd("full"),
+    onCompacted: noteEnd("compacted"),
     onDelivered() {},
     onFailed: (failure) => failures.push(failure),
   });
-  function watch(
+
+  /** Adds a watcher whose events are just the revisions of the changes. */
+  function watchFrom(
     fromRevision: number,
     { takesFloor = false, unsentBytes = 0, noPut = false, onEvents = () => {} } = {},
   ) {
@@ -53,68 +59,77 @@ function node(error: Error | null = null) {
       standIn({ fromRevision, noPut, range: { start: KEY, end: null } }),
       { unsentBytes },
       standIn(form),
-      10,
+      UNSENT_BYTES_MAX,
     );
     seenBy.set(watcher, seen);
     catchingUp.add(watcher);
     return watcher;
   }
-  // Returns, for each watcher, the revisions that it received and how its replay ended.
+
+  /** Returns, for each watcher in the order of creation, the revisions that it received and how its replay ended. */
   async function replay(): Promise<string[]> {
     catchingUp.start();
     for (let turn = 0; turn < 10; turn += 1) await nextTurn();
     return [...seenBy.values()].map((seen) => seen.join(" "));
   }
-  return { catchingUp, failures, replay, watch };
+  return { catchingUp, failures, replay, watchFrom };
 }
 
 describe("CatchingUp's replay (F6)", () => {
   it("replays the published changes that each watcher wants and can take (C8)", async () => {
-    const { replay, watch } = node();
-    watch(5);
-    watch(4);
-    watch(4, { noPut: true });
-    watch(4, { unsentBytes: 11 });
+    const { replay, watchFrom } = setUp();
+    watchFrom(5);
+    watchFrom(4);
+    watchFrom(4, { noPut: true });
+    watchFrom(4, { unsentBytes: UNSENT_BYTES_MAX + 1 });
     expect(await replay()).to.deep.equal(["5 live", "4 5 live", "live", "full"]);
   });
 
-  it("gives the floor's changes only to a watcher that may start there", async () => {
-    for (const order of [
-      [true, false],
-      [false, true],
-    ]) {
-      const { replay, watch } = node();
-      for (const takesFloor of order) watch(3, { takesFloor });
-      expect(await replay()).to.deep.equal(
-        order.map((takesFloor) => (takesFloor ? "3 4 5 live" : "compacted")),
-      );
-    }
+  it("gives the floor's changes to a watcher that may start there, but not to the next one", async () => {
+    const { replay, watchFrom } = setUp();
+    watchFrom(FLOOR, { takesFloor: true });
+    watchFrom(FLOOR, { takesFloor: false });
+    expect(await replay()).to.deep.equal(["3 4 5 live", "compacted"]);
+  });
+
+  it("gives the floor's changes to a watcher that may start there, although the first one may not", async () => {
+    const { replay, watchFrom } = setUp();
+    watchFrom(FLOOR, { takesFloor: false });
+    watchFrom(FLOOR, { takesFloor: true });
+    expect(await replay()).to.deep.equal(["compacted", "3 4 5 live"]);
   });
 
   it("ends a watcher at the floor if an older version has discarded that revision", async () => {
-    const { replay, watch } = node(new CompactedError(3, 3));
-    watch(3, { takesFloor: true });
+    const { replay, watchFrom } = setUp({ readError: new CompactedError(FLOOR, FLOOR) });
+    watchFrom(FLOOR, { takesFloor: true });
     expect(await replay()).to.deep.equal(["compacted"]);
   });
 
   it("sends nothing to a watcher that is removed in the middle of a chunk", async () => {
-    const { catchingUp, replay, watch } = node();
-    const later = watch(5);
+    const { catchingUp, replay, watchFrom } = setUp();
+    const later = watchFrom(5);
+    // Removing it and adding it again puts it behind the other watcher.
     catchingUp.remove(later);
-    watch(4, { onEvents: () => catchingUp.remove(later) });
+    watchFrom(4, { onEvents: () => catchingUp.remove(later) });
     catchingUp.add(later);
     expect(await replay()).to.deep.equal(["", "4 5 live"]);
   });
 
-  for (const [error, isFatal] of [
-    [new StoreClosedError(), false],
-    [new StoreFailedError("disk"), false],
-    [new TypeError("bug"), true],
-  ] as const)
-    it(`${isFatal ? "fails" : "waits for the next store"} after a ${error.name}`, async () => {
-      const { catchingUp, failures, replay, watch } = node(error);
-      watch(4);
+  for (const readError of [new StoreClosedError(), new StoreFailedError("disk")])
+    it(`waits for the next store after a ${readError.name}`, async () => {
+      const { catchingUp, failures, replay, watchFrom } = setUp({ readError });
+      watchFrom(4);
       await replay();
-      expect([failures, catchingUp.size]).to.deep.equal([isFatal ? [error] : [], 1]);
+      expect(failures).to.deep.equal([]);
+      expect(catchingUp.size).to.equal(1);
     });
+
+  it("fails after a TypeError", async () => {
+    const readError = new TypeError("bug");
+    const { catchingUp, failures, replay, watchFrom } = setUp({ readError });
+    watchFrom(4);
+    await replay();
+    expect(failures).to.deep.equal([readError]);
+    expect(catchingUp.size).to.equal(1);
+  });
 });
