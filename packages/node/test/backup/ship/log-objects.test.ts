@@ -25,7 +25,7 @@ describe("the log objects of a backup", () => {
     }
   });
 
-  const bodyOfEntryWith = (bytes: number): Buffer => Buffer.alloc(bytes - frameSize(0));
+  const bodyOfEntryWith = (bytes: number) => Buffer.alloc(bytes - frameSize(0));
 
   it("end when they are full", async () => {
     const twoHalves = encodedEntries(1, 2, bodyOfEntryWith(OBJECT_BYTES / 2));
