@@ -1,9 +1,24 @@
 import { PermanentError } from "@raftkv/client";
-import type { RaftKvError } from "@raftkv/client";
+import type { Job, Queue, RaftKvError } from "@raftkv/client";
 import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, abortOf, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
+
+/** Removes a job whose handler hangs. Returns the ids of the jobs that begin, and the reports, up to a minute later. */
+async function removeHungJob(jobs: Queue, { timeLimitMs }: { timeLimitMs?: number }): Promise<string[]> {
+  for (const id of ["hangs", "next"]) await jobs.add(null, { id });
+  const seen: string[] = [];
+  const handler = ({ id }: Job) => {
+    seen.push(id);
+    return id === "hangs" ? forEver() : null;
+  };
+  jobs.work(handler, { timeLimitMs, onError: (error) => seen.push((error as Error).message.split(":")[0] ?? "") });
+  await until("the first job runs", () => seen.length === 1, LONG);
+  await jobs.remove("hangs");
+  await pause(60_000);
+  return seen;
+}
 
 describe("a queue's Worker, ending an attempt (C18)", () => {
   itLong(
@@ -50,23 +65,20 @@ describe("a queue's Worker, ending an attempt (C18)", () => {
     }),
   );
 
-  for (const timeLimitMs of [undefined, 3_600_000])
-    it(
-      `${timeLimitMs === undefined ? "reports" : "with a time limit, abandons"} the hung handler of a removed job`,
-      onOneNode(async ({ jobs }) => {
-        for (const id of ["hangs", "next"]) await jobs.add(null, { id });
-        const seen: string[] = [];
-        jobs.work(({ id }) => (seen.push(id), id === "hangs" ? forEver() : null), {
-          timeLimitMs,
-          onError: (error) => seen.push((error as Error).message.split(":")[0] ?? ""),
-        });
-        await until("the first job runs", () => seen.length === 1, LONG);
-        await jobs.remove("hangs");
-        await pause(60_000);
-        const stuck = "the job hangs was removed, but its handler has not returned and keeps its place";
-        expect(seen).to.deep.equal(["hangs", timeLimitMs === undefined ? stuck : "next"]);
-      }),
-    );
+  it(
+    "reports the hung handler of a removed job",
+    onOneNode(async ({ jobs }) => {
+      const report = "the job hangs was removed, but its handler has not returned and keeps its place";
+      expect(await removeHungJob(jobs, {})).to.deep.equal(["hangs", report]);
+    }),
+  );
+
+  it(
+    "with a time limit, abandons the hung handler of a removed job",
+    onOneNode(async ({ jobs }) => {
+      expect(await removeHungJob(jobs, { timeLimitMs: 3_600_000 })).to.deep.equal(["hangs", "next"]);
+    }),
+  );
 
   it(
     "marks a job dead at once for a PermanentError, even one from another copy of the library",
@@ -95,10 +107,10 @@ describe("a queue's Worker, ending an attempt (C18)", () => {
       await reaches(jobs, { delayed: 1 });
       expect(await jobs.get(id)).to.include({ state: "delayed", failures: 0, error: null });
       await reaches(jobs);
-      expect(runs.map(({ attempt, refusal }) => `${attempt} ${String(refusal)}`)).to.deep.equal(
-        Array(3).fill("1 INVALID_ARGUMENT"),
-      );
-      expect((runs[2]?.atMs ?? 0) - (runs[0]?.atMs ?? 0)).to.be.within(9_990, 11_000);
+      expect(runs).to.have.length(3);
+      for (const run of runs) expect(run).to.include({ attempt: 1, refusal: "INVALID_ARGUMENT" });
+      const twoPostponementsMs = (runs[2]?.atMs ?? 0) - (runs[0]?.atMs ?? 0);
+      expect(twoPostponementsMs).to.be.within(9_990, 11_000);
       expect((await client.get("count"))?.text()).to.equal("1");
     }),
   );
@@ -126,7 +138,8 @@ describe("a queue's Worker, ending an attempt (C18)", () => {
         "stops 0",
         "last 0",
       ]);
-      expect([reasons, await client.count({ prefix: "done/" })]).to.deep.equal([["CLOSED"], 1]);
+      expect(await client.count({ prefix: "done/" })).to.equal(1);
+      expect(reasons).to.deep.equal(["CLOSED"]);
       expect((await storedKeys(client)).filter((key) => key.startsWith("claim"))).to.deep.equal([]);
     }),
   );
@@ -171,9 +184,12 @@ describe("a queue's Worker, ending an attempt (C18)", () => {
       own.queue("jobs").work(() => own.close(), { ttlSeconds: 1 });
       await pause(5_000);
       let polls = 0;
-      jobs.work(({ data, postpone }) => (data === "polls" ? ((polls += 1), postpone(1_000)) : forEver()), {
-        concurrency: 2,
-      });
+      const handler = ({ data, postpone }: Job) => {
+        if (data !== "polls") return forEver();
+        polls += 1;
+        return postpone(1_000);
+      };
+      jobs.work(handler, { concurrency: 2 });
       await until("the job has polled", () => polls > 0, LONG);
       await jobs.add("hangs");
       await pause(10_000);
@@ -184,18 +200,21 @@ describe("a queue's Worker, ending an attempt (C18)", () => {
   it(
     "lets a handler enqueue its own id, whether the data is large or small",
     onOneNode(async ({ client, jobs }) => {
-      const lengths = [2_000, 3_000, 1, 2, 4_000];
       await jobs.add("x".repeat(5_000));
+      const nextLengths = [2_000, 3_000, 1, 2, 4_000];
       const seen: number[] = [];
       const ids = new Set<string>();
       const worker = jobs.work(({ data, id }, tx) => {
-        const next = lengths[seen.push(String(data).length) - 1];
+        seen.push(String(data).length);
         ids.add(id);
+        const next = nextLengths.shift();
         if (next !== undefined) tx.enqueue(jobs.job("x".repeat(next), { id, delayMs: 100 }));
       });
       await reaches(jobs);
       await worker.close();
-      expect([seen, ids.size, await storedKeys(client)]).to.deep.equal([[5_000, ...lengths], 1, []]);
+      expect(seen).to.deep.equal([5_000, 2_000, 3_000, 1, 2, 4_000]);
+      expect(ids.size).to.equal(1);
+      expect(await storedKeys(client)).to.deep.equal([]);
     }),
   );
 
@@ -205,6 +224,7 @@ describe("a queue's Worker, ending an attempt (C18)", () => {
       const refused = Object.assign(new Error("no route"), { code: "EHOSTUNREACH" });
       const cause = new AggregateError([new Error("connect ECONNREFUSED ::1:80"), refused], "");
       const error = new Error("fetch failed", { cause });
+      // The causes form a cycle.
       Object.assign(refused, { cause: error });
       await jobs.add(1, { id: "a", attempts: 1 });
       const worker = jobs.work(() => Promise.reject(error), QUIET);

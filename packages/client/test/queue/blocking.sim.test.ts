@@ -1,5 +1,5 @@
 import { put } from "@raftkv/client";
-import type { Client } from "@raftkv/client";
+import type { Client, Job, Stm } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
@@ -28,7 +28,8 @@ function blocking(test: (scene: Scene) => Promise<void>): () => Promise<void> {
     simulate({ nodes: 3 }, async (cluster) => {
       const random = cluster.world.random.fork();
       const block = (ttlSeconds: number): void => {
-        cluster.driver.nowMs += ttlSeconds * random.between(random.pick([1, 400]), 490);
+        const leastMsPerSecond = random.pick([1, 400]);
+        cluster.driver.nowMs += ttlSeconds * random.between(leastMsPerSecond, 490);
       };
       await test({ client: await cluster.connect(), block, random });
     });
@@ -60,31 +61,29 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
     it(
       `runs each job once if its handler blocks ${moment} (C15)`,
       blocking(async ({ block, client, random }) => {
-        const [jobs, ttlSeconds] = [client.queue("jobs"), random.pick([2, 4])];
+        const jobs = client.queue("jobs");
+        const ttlSeconds = random.pick([2, 4]);
         await Promise.all(Array.from({ length: JOBS }, (_, at) => jobs.add(at)));
-        const [runs, codes] = [[] as unknown[], [] as unknown[]];
         const call = random.pick(CALLS);
+        const runs: unknown[] = [];
+        async function handler({ data }: Job, tx: Stm): Promise<void> {
+          runs.push(data);
+          if (moment === "after a read") await tx.get("read");
+          if (moment === "after the client's own call") await call(client);
+          if (moment === "after a timer") await pause(10);
+          block(ttlSeconds);
+          tx.put(`done/${Number(data)}`, "");
+        }
+        const codes: unknown[] = [];
+        const onError = (error: unknown) => codes.push((error as { code?: unknown }).code);
         const workers = Array.from({ length: random.pick([1, 1, 3]) }, () =>
-          jobs.work(
-            async ({ data }, tx) => {
-              runs.push(data);
-              if (moment === "after a read") await tx.get("read");
-              if (moment === "after the client's own call") await call(client);
-              if (moment === "after a timer") await pause(10);
-              block(ttlSeconds);
-              tx.put(`done/${Number(data)}`, "");
-            },
-            {
-              concurrency: random.pick([2, 8, 16]),
-              ttlSeconds,
-              onError: (error) => codes.push((error as { code?: unknown }).code),
-            },
-          ),
+          jobs.work(handler, { concurrency: random.pick([2, 8, 16]), ttlSeconds, onError }),
         );
         await until("every job has begun", () => new Set(runs).size === JOBS, PATIENT);
         await Promise.all(workers.map((worker) => worker.close()));
         expect(codes).to.not.include("LEASE_NOT_FOUND");
-        expect([runs.length, await client.count({ prefix: "done/" })]).to.deep.equal([JOBS, JOBS]);
+        expect(runs).to.have.length(JOBS);
+        expect(await client.count({ prefix: "done/" })).to.equal(JOBS);
       }),
     );
 
@@ -106,7 +105,8 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
     "keeps a lock while many callers, resumed in order by one frame of replies, block one after another",
     blocking(async ({ block, client }) => {
       const lock = await client.lock("lock", { ttlSeconds: 2 });
-      const [callers, order] = [Array.from({ length: JOBS }, (_, at) => at), [] as number[]];
+      const callers = Array.from({ length: JOBS }, (_, at) => at);
+      const order: number[] = [];
       const call = async (at: number): Promise<void> => {
         await client.put("seen", "");
         order.push(at);
@@ -114,7 +114,8 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
       };
       await Promise.all(callers.map(call));
       await pause(100);
-      expect([lock.signal.aborted, order]).to.deep.equal([false, callers]);
+      expect(lock.signal.aborted).to.equal(false);
+      expect(order).to.deep.equal(callers);
     }),
   );
 
@@ -122,20 +123,20 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
     "does not return a lock whose caller aborted between the reply's arrival and its delivery",
     blocking(async ({ client }) => {
       await client.lock("other", { ttlSeconds: 60 });
+      async function abortAfter(calls: number, giveUp: AbortController): Promise<void> {
+        for (let at = 0; at < calls; at += 1) await (at < 2 ? client.put("k", "") : client.get("k"));
+        giveUp.abort();
+      }
       // Each round aborts one reply later, so one round aborts just before the lock's last reply is delivered.
-      for (let reads = 1; reads <= 4; reads += 1) {
+      for (let calls = 1; calls <= 4; calls += 1) {
         const giveUp = new AbortController();
-        const reading = (async () => {
-          for (let at = 0; at < reads; at += 1) await (at < 2 ? client.put("k", "") : client.get("k"));
-          giveUp.abort();
-        })();
-        const asked = client.lock("lock", { signal: giveUp.signal });
-        const [lock, isLate] = await asked.then(
-          (held) => [held, giveUp.signal.aborted] as const,
-          () => [null, false] as const,
+        const aborting = abortAfter(calls, giveUp);
+        const { lock, cameAfterAbort } = await client.lock("lock", { signal: giveUp.signal }).then(
+          (held) => ({ lock: held, cameAfterAbort: giveUp.signal.aborted }),
+          () => ({ lock: null, cameAfterAbort: false }),
         );
-        await Promise.all([reading, lock?.release()]);
-        expect(isLate, `after ${reads} calls`).to.equal(false);
+        await Promise.all([aborting, lock?.release()]);
+        expect(cameAfterAbort, `after ${calls} calls`).to.equal(false);
       }
     }),
   );
@@ -145,6 +146,7 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
     blocking(async ({ client }) => {
       await client.lock("lock", { ttlSeconds: 60 });
       const order: string[] = [];
+      // Both puts are answered in one frame. The first caller closes the client before the second has been resumed.
       const first = client.put("k", "").then(() => {
         const closed = client.close();
         client.put("k", "").catch(() => order.push("refused"));
@@ -166,6 +168,7 @@ describe("code that blocks the event loop for less than half of a lease's TTL ke
         async ({ seq }, tx) => {
           block(3);
           if (seq < 19) return;
+          // The position names the consumer's lease as its worker. `leaseStatus` throws if that lease has ended.
           const { worker } = JSON.parse((await tx.get("position"))?.text() ?? "") as { worker: number };
           await client.leaseStatus(worker);
           workers.add(worker);

@@ -5,7 +5,7 @@ import { itLong, until } from "@raftkv/kit";
 import { pause, simulate } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { QUIET, all, onOneNode, reaches } from "./scene.js";
+import { QUIET, all, forEver, onOneNode, reaches } from "./scene.js";
 
 const HEALTHY_JOBS = 1_000;
 const PATIENT = { limitMs: 3_000_000, everyMs: 5_000 };
@@ -34,25 +34,37 @@ function onlyDeadAreLeft(jobs: Queue): Promise<unknown> {
   return until("only dead jobs are left", isSettled, PATIENT);
 }
 
+/** Returns a list to which the worker adds the data of each job that it begins. */
+function startWorkerWhoseFirstJobHangs(jobs: Queue): unknown[] {
+  const runs: unknown[] = [];
+  const handler = ({ data }: Job) => {
+    runs.push(data);
+    return runs.length === 1 ? forEver() : undefined;
+  };
+  jobs.work(handler, { concurrency: 4 });
+  return runs;
+}
+
 describe("a job that crashes its workers (C15)", () => {
-  for (const [programs, workers] of [
-    [1, 1],
-    [3, 1],
-    [1, 2],
-  ] as const)
+  for (const { programs, workers } of [
+    { programs: 1, workers: 1 },
+    { programs: 3, workers: 1 },
+    { programs: 1, workers: 2 },
+  ])
     itLong(`is the only one of 1,001 to die, with ${programs} × ${workers} workers`, () =>
       simulate({ nodes: 1 }, async (cluster) => {
         const random = cluster.world.random.fork();
         const client = await cluster.connect();
         const jobs = client.queue("jobs");
-        const [poison, crashAfterMs] = [random.below(HEALTHY_JOBS), random.pick([0, 50, 1_000])];
+        const poisonAt = random.below(HEALTHY_JOBS);
+        const crashAfterMs = random.pick([0, 50, 1_000]);
         const options = { attempts: random.pick([3, 3, 4, 5]), backoffMs: random.pick([0, 0, 1_000]) };
         // A healthy job's data is its duration. The poison job's neighbours run long, so that its crashes hit them.
         const durationMsOf = (at: number): number =>
-          Math.abs(at - poison) < 8 ? random.pick([2_000, 10_000, 45_000]) : random.pick([0, 20, 2_000]);
+          Math.abs(at - poisonAt) < 8 ? random.pick([2_000, 10_000, 45_000]) : random.pick([0, 20, 2_000]);
         await Promise.all(
           Array.from({ length: HEALTHY_JOBS + 1 }, (_, at) =>
-            jobs.add(at === poison ? "poison" : durationMsOf(at), options),
+            jobs.add(at === poisonAt ? "poison" : durationMsOf(at), options),
           ),
         );
         const concurrency = random.pick([16, 64]);
@@ -94,8 +106,7 @@ describe("a job that crashes its workers (C15)", () => {
       await Promise.all(Array.from({ length: 600 }, (_, at) => client.put(suspect(at), LAST_ATTEMPT)));
       await jobs.add("would die with the suspect", { attempts: 1 });
       await jobs.add("later");
-      const runs: unknown[] = [];
-      jobs.work(({ data }) => runs.push(data) > 1 || new Promise(() => {}), { concurrency: 4 });
+      const runs = startWorkerWhoseFirstJobHangs(jobs);
       await until("the later job has run", () => runs.length > 1, PATIENT);
       await pause(120_000);
       expect(runs).to.deep.equal(["suspect", "later"]);
@@ -107,8 +118,7 @@ describe("a job that crashes its workers (C15)", () => {
     "does not block a worker for ever that cannot run it alone because another handler never returns",
     onOneNode(async ({ client, jobs }) => {
       await jobs.add("hangs");
-      const runs: unknown[] = [];
-      jobs.work(({ data }) => runs.push(data) > 1 || new Promise(() => {}), { concurrency: 4 });
+      const runs = startWorkerWhoseFirstJobHangs(jobs);
       await reaches(jobs, { active: 1 });
       await client.put(suspect(0), LAST_ATTEMPT);
       await jobs.add("later");

@@ -1,11 +1,51 @@
-import type { RaftKvError } from "@raftkv/client";
+import type { Client, RaftKvError } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { addBalancer, pause, simulate } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { LONG, QUIET, abortOf, all, onOneNode, reaches, storedKeys } from "./scene.js";
+import { LONG, QUIET, abortOf, all, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
 
 // `reaches` waits until the queue has the given counts, and no other jobs. A job's "entry" is its key under `due/`. A
 // live worker has a key under `claimer/`, and lists the entries that it takes, with their revisions, under `claim/`.
+
+/** Returns the key of an entry that is due at time 0. Such entries sort by `digit`. */
+function dueAtOnce(digit: string): string {
+  return `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${digit.repeat(16)}`;
+}
+
+/** Holds back the next commit of a transaction, by any client, until `act` has finished. */
+function beforeNextCommit(client: Client, act: () => Promise<void>): void {
+  const txns = Object.getPrototypeOf(client.txn()) as { commit: (...args: unknown[]) => Promise<unknown> };
+  const { commit } = txns;
+  txns.commit = async function (...args) {
+    txns.commit = commit;
+    await act();
+    return commit.apply(this, args);
+  };
+}
+
+/** Holds back the result of the client's next `getRange` until `act` has finished. */
+function afterNextGetRange(client: Client, act: () => Promise<void>): void {
+  const getRange = client.getRange.bind(client);
+  client.getRange = (async (...args: Parameters<typeof getRange>) => {
+    client.getRange = getRange;
+    const page = await getRange(...args);
+    await act();
+    return page;
+  }) as typeof getRange;
+}
+
+/** Returns a list to which each watch is added that the client starts. */
+function recordWatches(client: Client): { readonly endReason: unknown }[] {
+  const watches: { readonly endReason: unknown }[] = [];
+  const watch = client.watch.bind(client);
+  client.watch = ((...args: Parameters<typeof watch>) => {
+    const started = watch(...args);
+    watches.push(started);
+    return started;
+  }) as typeof watch;
+  return watches;
+}
+
 describe("a work queue under faults (C15)", () => {
   it(
     "backs off and marks a job dead although maxStreams leaves no room for the queue's time stream",
@@ -20,9 +60,8 @@ describe("a work queue under faults (C15)", () => {
         const runs: string[] = [];
         jobs.work(
           async ({ attempt, data }) => {
-            runs.push(
-              `${String(data)} ${attempt} ${cluster.world.nowMs - startMs < 3_000 ? "early" : "late"}`,
-            );
+            const when = cluster.world.nowMs - startMs < 3_000 ? "early" : "late";
+            runs.push(`${String(data)} ${attempt} ${when}`);
             if (data === "fails") throw new Error("no");
             await pause(1_000);
           },
@@ -46,19 +85,10 @@ describe("a work queue under faults (C15)", () => {
         await jobs.add(data, { attempts: 2, backoffMs: 0 });
         // A stored job is a JSON header, a newline and the data. Three are written directly: one with a damaged header,
         // one that is all garbage, and a valid one that fills the value.
-        await client.put(
-          `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"0".repeat(16)}`,
-          '[oops\n"kept"',
-        );
-        await client.put(
-          `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"1".repeat(16)}`,
-          "?".repeat(1_024),
-        );
+        await client.put(dueAtOnce("0"), '[oops\n"kept"');
+        await client.put(dueAtOnce("1"), "?".repeat(1_024));
         const full = "y".repeat(999);
-        await client.put(
-          `queues/jobs/v1/due/${"0".repeat(15)}-${"0".repeat(12)}-${"2".repeat(16)}`,
-          `[null,0,3,0,null,null]\n"${full}"`,
-        );
+        await client.put(dueAtOnce("2"), `[null,0,3,0,null,null]\n"${full}"`);
         jobs.work(() => Promise.reject(new Error("no")), QUIET);
         await reaches(jobs, { dead: 4 });
         const dead = await all(jobs.dead());
@@ -127,16 +157,13 @@ describe("a work queue under faults (C15)", () => {
       const own = await cluster.connect();
       let runs = 0;
       own.queue("jobs").work(() => {
-        if ((runs += 1) > 1) return;
-        // The next transaction is the end of the job, which is held back until the same entry exists again.
-        const txns = Object.getPrototypeOf(own.txn()) as { commit: (...args: unknown[]) => Promise<unknown> };
-        const { commit } = txns;
-        txns.commit = async function (...args) {
-          txns.commit = commit;
+        runs += 1;
+        if (runs > 1) return;
+        // The next transaction is the end of the job.
+        beforeNextCommit(own, async () => {
           await jobs.remove(job.id);
           await client.txn().then(job).commit();
-          return commit.apply(this, args);
-        };
+        });
       });
       await until("the job runs again", () => runs === 2, LONG);
       await reaches(jobs);
@@ -149,7 +176,10 @@ describe("a work queue under faults (C15)", () => {
       const root = "queues/jobs/v1/";
       for (const id of ["held", "returned", "later"]) await jobs.add(0, { id });
       const runs: string[] = [];
-      jobs.work(({ attempt, id }) => new Promise(() => runs.push(`${id} ${attempt}`)));
+      jobs.work(({ attempt, id }) => {
+        runs.push(`${id} ${attempt}`);
+        return forEver();
+      });
       await reaches(jobs, { active: 1, waiting: 2 });
       // A made-up worker claims "held", which is already taken, and "returned". Revoking its lease stands for its
       // death.
@@ -180,13 +210,8 @@ describe("a work queue under faults (C15)", () => {
       cluster.configure("n1", { advertiseClient });
       await restart();
       const own = await cluster.connect({ endpoints: [advertiseClient] });
-      const [events, watch] = [[] as string[], own.watch.bind(own)];
-      let first: { readonly endReason: unknown } | undefined;
-      own.watch = ((...args: Parameters<typeof watch>) => {
-        const started = watch(...args);
-        first ??= started;
-        return started;
-      }) as typeof watch;
+      const watches = recordWatches(own);
+      const events: string[] = [];
       await jobs.add(0, { id: "removed" });
       own.queue("jobs").work(
         async ({ id, signal }) => {
@@ -197,6 +222,7 @@ describe("a work queue under faults (C15)", () => {
         { ttlSeconds: 600, ...QUIET },
       );
       await until("the handler runs", () => events.length === 1);
+
       isOpen = false;
       await restart();
       await jobs.remove("removed");
@@ -204,7 +230,8 @@ describe("a work queue under faults (C15)", () => {
       await client.compact((await client.put("k", "")).revision);
       isOpen = true;
       await reaches(jobs);
-      expect([first?.endReason, ...events]).to.deep.equal(["failed", "removed", "KEY_NOT_FOUND", "added"]);
+      expect(watches[0]?.endReason).to.equal("failed");
+      expect(events).to.deep.equal(["removed", "KEY_NOT_FOUND", "added"]);
     }),
   );
 
@@ -219,14 +246,10 @@ describe("a work queue under faults (C15)", () => {
       }, QUIET);
       await reaches(jobs, { active: 1 });
       const own = await cluster.connect();
-      const getRange = own.getRange.bind(own);
-      own.getRange = (async (...args: Parameters<typeof getRange>) => {
-        own.getRange = getRange;
-        const page = await getRange(...args);
+      afterNextGetRange(own, async () => {
         hasRead = true;
         await reaches(jobs, { delayed: 1 });
-        return page;
-      }) as typeof getRange;
+      });
       expect(await own.queue("jobs").purge("all")).to.equal(1);
       await worker.close();
       expect(await storedKeys(client)).to.deep.equal([]);
@@ -242,7 +265,8 @@ describe("a work queue under faults (C15)", () => {
         async ({ attempt }, tx) => {
           await tx.get("read");
           tx.put("written", "");
-          if (attempts.push(attempt) > 1) return;
+          attempts.push(attempt);
+          if (attempts.length > 1) return;
           await client.put("read", "");
           await pause(61_000);
         },

@@ -1,9 +1,15 @@
 import { connect } from "@raftkv/client";
 import type { Job } from "@raftkv/client";
-import { until } from "@raftkv/kit";
+import { failure, until } from "@raftkv/kit";
 import { expect } from "chai";
 import { realCluster } from "../support/real-cluster.js";
 import { warningsOf } from "../support/warnings.js";
+
+/** Asserts that there is one warning for each pattern, in the same order. */
+function expectMatching(warnings: readonly string[], patterns: readonly RegExp[]): void {
+  expect(warnings).to.have.length(patterns.length);
+  for (const [at, pattern] of patterns.entries()) expect(warnings[at]).to.match(pattern);
+}
 
 describe("a queue that is used in a way that cannot work", () => {
   const real = realCluster({ nodes: 1 });
@@ -17,37 +23,41 @@ describe("a queue that is used in a way that cannot work", () => {
       for (const data of [1, 2]) await jobs.add(jobs.job(data));
     });
     const own = warnings.filter((text) => text.startsWith("in the queue jobs"));
-    expect(own.map((text) => /generator|result of job/.exec(text)?.[0])).to.deep.equal([
-      "generator",
-      "result of job",
-    ]);
+    expectMatching(own, [/generator/, /result of job/]);
   });
 
-  it("warns once of another dialect's cron expression, and of postpone() without return", async () => {
-    const jobs = real.client.queue("doubts");
-    const foreign = ["0 12 * * ? *", "0 12 ? * 2 *", "0 0 12 ? * 2-6"];
+  it("warns once of each cron expression of another dialect", async () => {
+    const jobs = real.client.queue("dialects");
+    const ofAws = ["0 12 * * ? *", "0 12 ? * 2 *"];
+    const ofQuartz = ["0 0 12 ? * 2-6"];
+    const unambiguous = ["0 0 12 * * ?", "0 0 12 ? * MON#2", "0 12 * * 1"];
     const warnings = await warningsOf(async () => {
-      for (const cron of [...foreign, ...foreign, "0 0 12 * * ?", "0 0 12 ? * MON#2", "0 12 * * 1"])
+      for (const cron of [...ofAws, ...ofQuartz, ...ofAws, ...ofQuartz, ...unambiguous])
         await jobs.schedule("a", { cron });
       await jobs.unschedule("a");
-      await jobs.add(null);
-      for (const isReturned of [true, false]) {
-        let runs = 0;
-        const worker = jobs.work(async (job) => {
-          runs += 1;
-          if (isReturned) return job.postpone(0);
-          job.postpone(0);
-        });
-        await until("the job has run twice", () => runs > 1);
-        await worker.close();
-      }
     });
-    expect(warnings.map((text) => /AWS|Quartz|postpone/.exec(text)?.[0])).to.deep.equal([
-      "AWS",
-      "AWS",
-      "Quartz",
-      "postpone",
-    ]);
+    expectMatching(warnings, [/AWS/, /AWS/, /Quartz/]);
+  });
+
+  it("warns once of postpone() without return", async () => {
+    const jobs = real.client.queue("postponed");
+    async function runTwice(handler: (job: Job) => unknown): Promise<void> {
+      let runs = 0;
+      const worker = jobs.work(async (job) => {
+        runs += 1;
+        return handler(job);
+      });
+      await until("the job has run twice", () => runs > 1);
+      await worker.close();
+    }
+    const warnings = await warningsOf(async () => {
+      await jobs.add(null);
+      await runTwice((job) => job.postpone(0));
+      await runTwice((job) => {
+        job.postpone(0);
+      });
+    });
+    expectMatching(warnings, [/postpone/]);
   });
 
   it("only warns of mistakes in options that are newer than 0.3.0, which older programs may pass", async () => {
@@ -60,42 +70,44 @@ describe("a queue that is used in a way that cannot work", () => {
       await worker.close("SIGTERM" as never);
     });
     expect(warnings).to.include("in the queue lenient, a worker runs without any rate limit");
-    const subjects = warnings
-      .filter((text) => !text.startsWith("in the"))
-      .map((text) => /"(\w+)":|because (\S+)/.exec(text)?.slice(1).join(""));
-    expect(subjects).to.deep.equal([
-      "keepms",
-      "priority",
-      "timeLimit",
-      "timeLimitMs",
-      "rate.max",
-      "signal",
-      "graceMs",
+    const ofOptions = warnings.filter((text) => !text.startsWith("in the"));
+    expectMatching(ofOptions, [
+      /"keepms":/,
+      /because priority /,
+      /"timeLimit":/,
+      /because timeLimitMs /,
+      /because rate\.max /,
+      /"signal":/,
+      /because graceMs /,
     ]);
     expect(await jobs.get("a")).to.include({ state: "waiting", priority: "normal" });
   });
 
-  it("suggests the option that was meant: id for ID, and timeLimitMs for timeout", () => {
-    expect(() => real.client.queue("jobs").job(1, { ID: "a" } as never)).to.throw('did you mean "id"?');
-    const adding = real.client.queue("jobs").add(1, { timeout: 5 } as never);
-    return adding.then(String, String).then((text) => expect(text).to.include('"timeLimitMs" of work()'));
+  it("suggests the option that was meant: id for ID, and timeLimitMs for timeout", async () => {
+    const jobs = real.client.queue("jobs");
+    expect(() => jobs.job(1, { ID: "a" } as never)).to.throw('did you mean "id"?');
+    const { message } = await failure(jobs.add(1, { timeout: 5 } as never));
+    expect(message).to.include('"timeLimitMs" of work()');
   });
 
-  it("warns of limits that would be ignored, and refuses a late postpone() and an ambiguous time zone", async () => {
+  it("warns of limits that would be ignored, and refuses postpone() after the handler has returned", async () => {
     const jobs = real.client.queue("limits");
     await jobs.add(1);
-    let handler = (_job: Job): void => {};
-    const begun = new Promise<Job>((resolve) => void (handler = resolve));
+    const handled: Job[] = [];
     const warnings = await warningsOf(async () => {
-      const worker = jobs.work(handler, { timeoutMs: 500 } as never);
-      await begun;
+      const worker = jobs.work((job) => void handled.push(job), { timeoutMs: 500 } as never);
+      await until("the job has run", () => handled.length > 0);
       await worker.close(500 as never);
     });
     expect(warnings.join()).to.contain('ignores "timeoutMs"').and.contain("close(500) waits");
-    const job = await begun;
-    expect(() => job.postpone(1)).to.throw("an await may be missing");
-    for (const timeZone of ["BST", "Europe/Olso"])
-      expect(await jobs.schedule("s", { cron: "@daily", timeZone }).catch(String)).to.contain("an IANA name");
+    expect(() => handled[0]?.postpone(1)).to.throw("an await may be missing");
+  });
+
+  it("refuses an ambiguous or misspelled time zone", async () => {
+    for (const timeZone of ["BST", "Europe/Olso"]) {
+      const { message } = await failure(real.client.queue("zones").schedule("s", { cron: "@daily", timeZone }));
+      expect(message).to.contain("an IANA name");
+    }
   });
 
   it("warns of work() on a closed client", async () => {

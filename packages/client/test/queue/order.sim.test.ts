@@ -10,6 +10,16 @@ const ROOT = "queues/jobs/v1/";
 /** A worker of 0.3.0 takes the entries whose keys match this, and recovers the claims under `claim/`. */
 const PLAIN_ENTRY = /^due\/\d{15}-[0-9a-z]{12}-[0-9a-f]{16}$/;
 
+/** Returns the highest number of these times that fall into one second of the clock. */
+function mostInOneSecond(timesMs: readonly number[]): number {
+  const counts = new Map<number, number>();
+  for (const ms of timesMs) {
+    const second = Math.floor(ms / 1_000);
+    counts.set(second, (counts.get(second) ?? 0) + 1);
+  }
+  return Math.max(...counts.values());
+}
+
 describe("the priorities of a queue (C17)", () => {
   it(
     "run the jobs of one priority in order, and lower ones only when no higher one is due",
@@ -28,8 +38,7 @@ describe("the priorities of a queue (C17)", () => {
         return pause(100);
       }, QUIET);
       await reaches(jobs);
-      const order = "high 1,high 2,high 1,normal 1,kept 1,normal 2,kept 2,low 1,low 2,high later";
-      expect(seen.join()).to.equal(order);
+      expect(seen).to.deep.equal(["high 1", "high 2", "high 1", "normal 1", "kept 1", "normal 2", "kept 2", "low 1", "low 2", "high later"]);
     }),
   );
 
@@ -87,7 +96,8 @@ describe("the priorities of a queue (C17)", () => {
     "outlast the death of a worker, as keepMs does",
     onOneNode(async ({ cluster, jobs }) => {
       await jobs.add(0, { id: "a", priority: "low", keepMs: 60_000, backoffMs: 0 });
-      for (const _ of [1, 2]) {
+      // Two workers in turn die while they run the job: closing a client stands for that.
+      for (let deaths = 0; deaths < 2; deaths += 1) {
         const own = await cluster.connect();
         own.queue("jobs").work(() => own.close(), { ttlSeconds: 1 });
         await pause(5_000);
@@ -104,17 +114,25 @@ describe("Queue.pause (C18)", () => {
     "lets running jobs end, begins none in any worker, and ends with resume",
     onOneNode(async ({ cluster, jobs }) => {
       const seen: unknown[] = [];
-      const work = async () =>
-        (await cluster.connect()).queue("jobs").work(({ data }) => (seen.push(data), pause(2_000)));
+      async function startWorker(): Promise<void> {
+        (await cluster.connect()).queue("jobs").work(({ data }) => {
+          seen.push(data);
+          return pause(2_000);
+        });
+      }
       await jobs.add(1);
-      await work();
+      await startWorker();
       await until("the first job runs", () => seen.length === 1, LONG);
-      for (const _ of [1, 2]) await jobs.pause();
+      // Repeating `pause` or `resume` changes nothing.
+      await jobs.pause();
+      await jobs.pause();
       await jobs.add(2, { priority: "high" });
-      await work();
+      await startWorker();
       await pause(30_000);
-      expect([seen, await jobs.status()]).to.containSubset([[1], { waiting: 1, active: 0, paused: true }]);
-      for (const _ of [1, 2]) await jobs.resume();
+      expect(await jobs.status()).to.include({ waiting: 1, active: 0, paused: true });
+      expect(seen).to.deep.equal([1]);
+      await jobs.resume();
+      await jobs.resume();
       await reaches(jobs);
       expect(seen).to.deep.equal([1, 2]);
     }),
@@ -135,10 +153,9 @@ describe("Queue.pause (C18)", () => {
       const { revision } = await pausing;
       await pause(5_000);
       const { entries } = await client.getRange({ prefix: `${ROOT}due/` });
-      expect([attempts, entries.map(({ modRevision }) => modRevision > revision)]).to.deep.equal([
-        [],
-        [true],
-      ]);
+      expect(attempts).to.deep.equal([]);
+      expect(entries).to.have.length(1);
+      expect(entries[0]?.modRevision, "the job was written back").to.be.above(revision);
       await jobs.resume();
       await reaches(jobs);
       expect(attempts).to.deep.equal([1]);
@@ -174,9 +191,12 @@ describe("the rate limit of a queue (C20)", () => {
       await fill(client, 3_200);
       // A start belongs to the window of its worker's reading, which lags by a few milliseconds at most.
       const starts: number[] = [];
-      const note = (): number => starts.push(cluster.driver.machine.wallMs(cluster.world.nowMs));
+      const handler = () => {
+        starts.push(cluster.driver.machine.wallMs(cluster.world.nowMs));
+        return pause(20);
+      };
       for (let at = 0; at < 3; at += 1)
-        (await cluster.connect()).queue("jobs").work(() => (note(), pause(20)), {
+        (await cluster.connect()).queue("jobs").work(handler, {
           concurrency: 8,
           rate: { max: 50, perMs: 1_000 },
           ...QUIET,
@@ -184,10 +204,8 @@ describe("the rate limit of a queue (C20)", () => {
       await pause(10_000 + cluster.world.random.below(400));
       cluster.kill(leader.name);
       await pause(50_000);
-      const perWindow = new Map<number, number>();
-      for (const window of starts.map((ms) => Math.floor(ms / 1_000)))
-        perWindow.set(window, (perWindow.get(window) ?? 0) + 1);
-      expect(Math.max(...perWindow.values())).to.equal(50);
+      expect(mostInOneSecond(starts)).to.equal(50);
+      // The workers have run for 10 + 50 s and a fraction, which is about 61 windows.
       expect(starts.length / 61).to.be.at.least(45);
     }),
   );
@@ -196,9 +214,9 @@ describe("the rate limit of a queue (C20)", () => {
     "does not add permits that an outage has delayed to those of a later window",
     onOneNode(async ({ client, cluster, jobs }) => {
       await fill(client, 40);
-      const windows: number[] = [];
+      const starts: number[] = [];
       const wallMs = (): number => cluster.driver.machine.wallMs(cluster.world.nowMs);
-      jobs.work(() => windows.push(Math.floor(wallMs() / 1_000)), {
+      jobs.work(() => starts.push(wallMs()), {
         // A worker with a higher concurrency would ask again at once, and so replace the late permits.
         concurrency: 5,
         rate: { max: 5, perMs: 1_000 },
@@ -210,9 +228,7 @@ describe("the rate limit of a queue (C20)", () => {
       await pause(1_600);
       release();
       await reaches(jobs);
-      expect(Math.max(...windows.map((window) => windows.filter((one) => one === window).length))).to.equal(
-        5,
-      );
+      expect(mostInOneSecond(starts)).to.equal(5);
     }),
   );
 
@@ -222,10 +238,12 @@ describe("the rate limit of a queue (C20)", () => {
       await fill(client, 50);
       cluster.world.network.latencyMs = 30;
       const rewritten: string[] = [];
-      void (async () => {
+      async function watchEntries(): Promise<void> {
         for await (const { key, kind } of client.watch({ prefix: `${ROOT}due/` }))
           if (kind === "put") rewritten.push(key);
-      })().catch(() => {});
+      }
+      // The watch fails when the client is closed.
+      watchEntries().catch(() => {});
       let begun = 0;
       for (let at = 0; at < 2; at += 1)
         (await cluster.connect()).queue("jobs").work(() => (begun += 1), { rate: { max: 1, perMs: 100 } });

@@ -5,7 +5,7 @@ import { itLong, until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import type { SimulatedCluster } from "@raftkv/kit/sim";
 import { expect } from "chai";
-import { LONG, NONE, QUIET, all, onOneNode, reaches, storedKeys } from "./scene.js";
+import { LONG, NONE, QUIET, abortOf, all, codeOf, forEver, onOneNode, reaches, storedKeys } from "./scene.js";
 
 const HOUR_MS = 3_600_000;
 const NUMBERS: Schema<number> = {
@@ -15,20 +15,10 @@ const NUMBERS: Schema<number> = {
   },
 };
 
-async function codeOf(act: () => unknown): Promise<string> {
-  try {
-    await act();
-    return "none";
-  } catch (error) {
-    return (error as RaftKvError).code;
-  }
-}
-
 const textOf = async (client: Client, key: string): Promise<string | undefined> =>
   (await client.get(key))?.text();
 const writesOf = (cluster: SimulatedCluster): Promise<number> =>
   cluster.metric("n1", "raftkv_proposals_total");
-const never = (): Promise<void> => new Promise(() => {});
 
 /** Adds `count` jobs, whose data are the numbers from 0, in transactions of 100. */
 async function fill(client: Client, jobs: Queue, count: number): Promise<void> {
@@ -57,16 +47,18 @@ describe("a work queue (C15)", () => {
         expect(results[1]).to.include({ succeeded: false });
         await client.stm((tx) => {
           tx.put("stm", "1");
-          for (const [at, id] of ["a/ü", "b", "b"].entries()) tx.enqueue(jobs.job(at, { id }));
+          tx.enqueue(jobs.job("fourth", { id: "a/ü" }));
+          tx.enqueue(jobs.job("first", { id: "b" }));
+          tx.enqueue(jobs.job("second", { id: "b" }));
         });
         expect([await textOf(client, "txn"), await textOf(client, "stm")]).to.deep.equal(["1", "1"]);
         const seen: unknown[] = [];
-        const worker = jobs.work(({ data, id }) => seen.push([id, data]));
+        const worker = jobs.work(({ data, id }) => seen.push({ id, data }));
         await reaches(jobs);
         await worker.close();
         expect(seen).to.deep.equal([
-          ["a/ü", "first"],
-          ["b", 1],
+          { id: "a/ü", data: "first" },
+          { id: "b", data: "first" },
         ]);
         expect(await storedKeys(client)).to.deep.equal([]);
       }),
@@ -77,21 +69,26 @@ describe("a work queue (C15)", () => {
         `recognizes a job of ${data.length} bytes by its generated id, whether it is waiting, delayed or dead`,
         onOneNode(async ({ client, jobs }) => {
           const job = jobs.job(data, { attempts: 2, backoffMs: 1_000 });
-          const add = async (): Promise<boolean[]> => {
+          /** Commits the job, and then tries to add another with its id. */
+          async function addTwice() {
             const [result] = (await client.txn().then(job).commit()).results;
-            return [result?.kind === "txn" && result.succeeded, (await jobs.add(0, { id: job.id })).added];
-          };
-          expect(await add()).to.deep.equal([true, false]);
-          expect([await jobs.remove(job.id), await storedKeys(client)]).to.deep.equal([true, []]);
-          expect(await add()).to.deep.equal([true, false]);
-          const seen: unknown[] = [];
-          const worker = jobs.work(({ data: given, id }) => {
-            if (seen.push([id, given]) < 3) throw new Error("no");
-          }, QUIET);
-          for (const state of ["delayed", "dead"]) {
-            await reaches(jobs, { [state]: 1 });
-            expect(await add(), state).to.deep.equal([false, false]);
+            const second = await jobs.add(0, { id: job.id });
+            return { first: result?.kind === "txn" && result.succeeded, second: second.added };
           }
+          expect(await addTwice()).to.deep.equal({ first: true, second: false });
+          expect(await jobs.remove(job.id)).to.equal(true);
+          expect(await storedKeys(client)).to.deep.equal([]);
+          expect(await addTwice()).to.deep.equal({ first: true, second: false });
+
+          const seen: unknown[] = [];
+          const worker = jobs.work((running) => {
+            seen.push([running.id, running.data]);
+            if (seen.length <= 2) throw new Error("no");
+          }, QUIET);
+          await reaches(jobs, { delayed: 1 });
+          expect(await addTwice(), "delayed").to.deep.equal({ first: false, second: false });
+          await reaches(jobs, { dead: 1 });
+          expect(await addTwice(), "dead").to.deep.equal({ first: false, second: false });
           expect((await all(jobs.dead()))[0]).to.include({ id: job.id, data });
           await jobs.retry(job.id);
           await reaches(jobs);
@@ -107,14 +104,14 @@ describe("a work queue (C15)", () => {
         for (const act of [
           () => client.queue("a/b"),
           () => client.queue(""),
-          ...["", "a\n", "x".repeat(257)].map((id) => () => jobs.add(1, { id })),
-          ...[
-            { delayMs: -1 },
-            { delayMs: NaN },
-            { attempts: 0 },
-            { backoffMs: Infinity },
-            { atempts: 2 },
-          ].map((options) => () => jobs.job(1, options)),
+          () => jobs.add(1, { id: "" }),
+          () => jobs.add(1, { id: "a\n" }),
+          () => jobs.add(1, { id: "x".repeat(257) }),
+          () => jobs.job(1, { delayMs: -1 }),
+          () => jobs.job(1, { delayMs: NaN }),
+          () => jobs.job(1, { attempts: 0 }),
+          () => jobs.job(1, { backoffMs: Infinity }),
+          () => jobs.job(1, { atempts: 2 } as never),
           () => jobs.work(() => {}, { concurrency: 0 }),
           () => jobs.work("handler" as never),
           () => jobs.purge(undefined as never),
@@ -148,11 +145,13 @@ describe("a work queue (C15)", () => {
           expect(await jobs.counts()).to.deep.equal({ ...NONE, waiting: 1, delayed: 2 });
           const starts: string[] = [];
           jobs.work(({ id }) => {
-            starts.push(`${id} ${Math.floor((cluster.world.nowMs - startMs) / 1000)}`);
+            const seconds = Math.floor((cluster.world.nowMs - startMs) / 1000);
+            starts.push(`${id} at ${seconds} s`);
             if (id === "failing") throw new Error("no");
           }, QUIET);
           await reaches(jobs, { dead: 1 });
-          expect(starts).to.deep.equal(["failing 0", "warm 2", "failing 3", "cold 4", "failing 9"]);
+          // The backoff of 3 s doubles, so the third attempt starts at 3 + 6 s.
+          expect(starts).to.deep.equal(["failing at 0 s", "warm at 2 s", "failing at 3 s", "cold at 4 s", "failing at 9 s"]);
         }),
       );
     }
@@ -184,17 +183,19 @@ describe("a work queue (C15)", () => {
         await fill(client, jobs, 700);
         const before = await writesOf(cluster);
         const seen: unknown[] = [];
-        let [running, most] = [0, 0];
+        let running = 0;
+        let mostRunning = 0;
         const handler = async ({ data }: Job): Promise<void> => {
           seen.push(data);
-          most = Math.max(most, (running += 1));
+          running += 1;
+          mostRunning = Math.max(mostRunning, running);
           await pause(1);
           running -= 1;
         };
         jobs.work(handler, { concurrency: 200 });
         await reaches(jobs);
         expect(seen).to.deep.equal(Array.from({ length: 700 }, (_, at) => at));
-        expect(most).to.be.within(100, 200);
+        expect(mostRunning).to.be.within(100, 200);
         expect((await writesOf(cluster)) - before).to.be.below(70);
       }),
     );
@@ -208,8 +209,9 @@ describe("a work queue (C15)", () => {
         for (const one of clients) one.queue("jobs").work((_, tx) => tx.increment("done"));
         await reaches(jobs);
         expect(await textOf(client, "done")).to.equal("300");
-        // The workers need 64 writes for sessions, leases, their own keys and the time. The other writes are per job.
-        expect(((await writesOf(cluster)) - before - 64) / 300).to.be.below(1.6);
+        // Each worker needs four writes: for its session, its lease, its own key and the time.
+        const writesForJobs = (await writesOf(cluster)) - before - 16 * 4;
+        expect(writesForJobs / 300).to.be.below(1.6);
       }),
     );
 
@@ -226,7 +228,8 @@ describe("a work queue (C15)", () => {
           { concurrency: 10 },
         );
         await reaches(jobs);
-        expect([await textOf(client, "sum"), ...attempts]).to.deep.equal(["30", 1]);
+        expect(await textOf(client, "sum")).to.equal("30");
+        expect([...attempts]).to.deep.equal([1]);
       }),
     );
 
@@ -236,7 +239,8 @@ describe("a work queue (C15)", () => {
         await fill(client, jobs, 2);
         jobs.work(
           async ({ data }, tx) => {
-            if ((await tx.get(`on-call/${1 - Number(data)}`)) === null) tx.put(`on-call/${Number(data)}`, "");
+            const [own, other] = data === 0 ? ["on-call/0", "on-call/1"] : ["on-call/1", "on-call/0"];
+            if ((await tx.get(other)) === null) tx.put(own, "");
           },
           { concurrency: 2 },
         );
@@ -264,7 +268,8 @@ describe("a work queue (C15)", () => {
           await reaches(jobs, { dead: 3 });
           const errors = (await all(jobs.dead())).map(({ error, id }) => `${id} ${error.split(":")[0]}`);
           expect(errors).to.deep.equal(["j3 NOT_A_NUMBER", "j4 TOO_LARGE", "j5 INVALID_ARGUMENT"]);
-          expect(await client.count({ prefix: "done/" })).to.equal(10);
+          // Of the twelve jobs three are dead, and j6 has added one more.
+          expect(await client.count({ prefix: "done/" })).to.equal(12 - 3 + 1);
         },
         { maxTxnOperations: 32 },
       ),
@@ -276,24 +281,24 @@ describe("a work queue (C15)", () => {
         async ({ jobs }) => {
           const loop: Record<string, unknown> = {};
           loop["self"] = loop;
-          const thrown = [new Error("x".repeat(5e6)), "a text", null, { status: 503 }, loop];
-          const options = { attempts: 2, backoffMs: 0 };
-          for (const at of thrown.keys())
-            await jobs.add(at === 0 ? "x".repeat(3_900) : at, { id: `${at}`, ...options });
-          const reports: unknown[] = [];
-          jobs.work(({ id }) => Promise.reject(thrown[Number(id)]), {
-            onError: (_, job) => reports.push(job?.isDead),
+          const cases = [
+            { data: "x".repeat(3_900), thrown: new Error("x".repeat(5e6)), stored: `${"x".repeat(2_000)}…` },
+            { data: 1, thrown: "a text", stored: "a text" },
+            { data: 2, thrown: null, stored: "null" },
+            { data: 3, thrown: { status: 503 }, stored: '{"status":503}' },
+            { data: 4, thrown: loop, stored: "the handler threw a value that cannot be printed" },
+          ];
+          for (const [at, { data }] of cases.entries())
+            await jobs.add(data, { id: `${at}`, attempts: 2, backoffMs: 0 });
+          const reportedAsDead: unknown[] = [];
+          jobs.work(({ id }) => Promise.reject(cases[Number(id)]?.thrown), {
+            onError: (_, job) => reportedAsDead.push(job?.isDead),
           });
           await reaches(jobs, { dead: 5 });
-          const errors = (await all(jobs.dead())).map(({ error }) => error.replace(/x{2000}/, "X"));
-          expect(errors).to.deep.equal([
-            "X…",
-            "a text",
-            "null",
-            '{"status":503}',
-            "the handler threw a value that cannot be printed",
-          ]);
-          expect(reports).to.have.members([...Array(5).fill(false), ...Array(5).fill(true)]);
+          const errors = (await all(jobs.dead())).map(({ error }) => error);
+          expect(errors).to.deep.equal(cases.map(({ stored }) => stored));
+          // Each job is reported after both of its attempts, and is dead after the second.
+          expect(reportedAsDead).to.have.members(cases.flatMap(() => [false, true]));
         },
         { maxValueBytes: 4_096 },
       ),
@@ -303,11 +308,13 @@ describe("a work queue (C15)", () => {
       "never see data that fails the schema, nor keys that are not jobs",
       onOneNode(async ({ client, jobs }) => {
         const root = "queues/jobs/v1/";
+        // Three jobs are unfit: one has a damaged entry, one has lost its large data, and one fails the schema.
         const garbage = await jobs.add(1);
         await client.put(`${root}due/${garbage.id}`, "\xff");
         await jobs.add("x".repeat(2_000), { id: "gone", attempts: 1 });
         await client.delete(`${root}payload/gone`);
         await jobs.add("wrong", { id: "wrong", attempts: 1 });
+        // These two keys are neither jobs nor claims.
         await client.put(`${root}due/zzz`, "");
         await client.put(`${root}claim/nobody`, "\xff");
         const seen: string[] = [];
@@ -329,18 +336,20 @@ describe("a work queue (C15)", () => {
       onOneNode(async ({ cluster, jobs }) => {
         await jobs.add("poison", { id: "p", attempts: 3, backoffMs: 0 });
         const attempts: number[] = [];
-        const start = async (): Promise<void> => {
+        const startWorker = async (): Promise<void> => {
           const own = await cluster.connect();
           own.queue("jobs").work(
             async ({ attempt }) => {
-              if (attempts.push(attempt) === 1) throw new Error("out of paper");
+              attempts.push(attempt);
+              if (attempts.length === 1) throw new Error("out of paper");
+              // Closing its client stands for the worker's death.
               await own.close();
-              await start();
+              await startWorker();
             },
             { ttlSeconds: 1, ...QUIET },
           );
         };
-        await start();
+        await startWorker();
         await reaches(jobs, { dead: 1 });
         const [dead] = await all(jobs.dead());
         expect(attempts).to.deep.equal([1, 2, 3]);
@@ -354,23 +363,23 @@ describe("a work queue (C15)", () => {
       onOneNode(async ({ client, cluster, jobs }) => {
         await jobs.add(0);
         const codes: string[] = [];
-        let lost: { leaseMs: number; atMs: number } | null = null;
+        let lost: { leaseEndMs: number; abortedAtMs: number } | null = null;
         jobs.work(
           async ({ attempt, signal }, tx) => {
             tx.append("effects", [{ body: `attempt ${attempt}` }]);
             if (attempt > 1) return;
             const [lease] = await client.leases();
-            const leaseMs = cluster.world.nowMs + (lease?.remainingMs ?? 0);
+            const leaseEndMs = cluster.world.nowMs + (lease?.remainingMs ?? 0);
             const mend = cluster.cut("driver", "n1");
-            await new Promise((resolve) => signal.addEventListener("abort", resolve));
-            lost = { leaseMs, atMs: cluster.world.nowMs };
+            await abortOf(signal);
+            lost = { leaseEndMs, abortedAtMs: cluster.world.nowMs };
             await pause(1_000);
             mend();
           },
           { ttlSeconds: 3, onError: (error) => codes.push((error as RaftKvError).code) },
         );
-        const { atMs, leaseMs } = await until("the signal aborts", () => lost, LONG);
-        expect(atMs).to.be.below(leaseMs);
+        const { abortedAtMs, leaseEndMs } = await until("the signal aborts", () => lost, LONG);
+        expect(abortedAtMs).to.be.below(leaseEndMs);
         await reaches(jobs);
         expect((await all(client.stream("effects").read())).map((record) => record.text())).to.deep.equal([
           "attempt 2",
@@ -383,24 +392,23 @@ describe("a work queue (C15)", () => {
       "recognize a claim and a completion whose replies were lost",
       onOneNode(async ({ client, cluster, jobs }) => {
         await fill(client, jobs, 2);
-        const [runs, codes] = [[] as string[], new Set<string>()];
+        const runs: string[] = [];
+        const codes = new Set<string>();
         const hasty = await cluster.connect({ timeoutMs: 400 });
         hasty.queue("jobs").work(
           ({ attempt, data }, tx) => {
             tx.increment("done");
-            // The end of the first job and the claim of the second are sent together.
-            if (runs.push(`job ${Number(data)}, attempt ${attempt}`) > 1) return;
+            runs.push(`job ${Number(data)}, attempt ${attempt}`);
+            if (runs.length > 1) return;
+            // The end of the first job and the claim of the second are sent together, so this cut loses both replies.
             const mend = cluster.cut("n1", "driver");
             void pause(1_500).then(mend);
           },
           { ttlSeconds: 600, onError: (error) => codes.add((error as RaftKvError).code) },
         );
         await reaches(jobs);
-        expect([...runs, await textOf(client, "done")]).to.deep.equal([
-          "job 0, attempt 1",
-          "job 1, attempt 1",
-          "2",
-        ]);
+        expect(await textOf(client, "done")).to.equal("2");
+        expect(runs).to.deep.equal(["job 0, attempt 1", "job 1, attempt 1"]);
         expect([...codes]).to.include("OUTCOME_UNKNOWN");
       }),
     );
@@ -433,7 +441,8 @@ describe("a work queue (C15)", () => {
         });
         await reaches(jobs, { active: 2, waiting: 3 });
         await worker[Symbol.asyncDispose]();
-        expect([await textOf(client, "done"), await client.leases()]).to.deep.equal(["2", []]);
+        expect(await textOf(client, "done")).to.equal("2");
+        expect(await client.leases()).to.deep.equal([]);
         expect(await jobs.counts()).to.deep.equal({ ...NONE, waiting: 3 });
         await jobs.work(() => {}).close();
       }),
@@ -447,7 +456,7 @@ describe("a work queue (C15)", () => {
         let code = "";
         const worker = jobs.work(
           async ({ signal }) => {
-            await new Promise((resolve) => signal.addEventListener("abort", resolve));
+            await abortOf(signal);
             ({ code } = signal.reason as RaftKvError);
           },
           { onError: (error) => errors.push(error) },
@@ -455,7 +464,8 @@ describe("a work queue (C15)", () => {
         await reaches(jobs, { active: 1 });
         await client.close();
         await worker.close();
-        expect([code, errors]).to.deep.equal(["CLOSED", []]);
+        expect(code).to.equal("CLOSED");
+        expect(errors).to.deep.equal([]);
       }),
     );
 
@@ -473,9 +483,9 @@ describe("a work queue (C15)", () => {
           await client.auth.grant(name, name);
         }
         await client.auth.enable({ force: true });
-        const as = async (user: string) =>
+        const queueAs = async (user: string) =>
           (await cluster.connect({ user, password: "secret" })).queue("jobs");
-        const [ann, bob] = [await as("ann"), await as("bob")];
+        const [ann, bob] = [await queueAs("ann"), await queueAs("bob")];
         await ann.add(0);
         const codes = new Set<string>();
         const denied = bob.work(() => {}, { onError: (error) => codes.add((error as RaftKvError).code) });
@@ -495,25 +505,24 @@ describe("a work queue (C15)", () => {
         await jobs.add(0, { id: "j", attempts: 1 });
         const runs: string[] = [];
         jobs.work(async ({ attempt, signal }, tx) => {
-          if (runs.push(`attempt ${attempt}`) === 1) throw new Error("no");
-          await new Promise((resolve) => signal.addEventListener("abort", resolve));
+          runs.push(`attempt ${attempt}`);
+          if (runs.length === 1) throw new Error("no");
+          await abortOf(signal);
           tx.put("effect", "");
           runs.push("aborted");
         }, QUIET);
         await reaches(jobs, { dead: 1 });
-        expect([
-          (await jobs.add(0, { id: "j" })).added,
-          await jobs.retry("j"),
-          await jobs.retry("j"),
-        ]).to.deep.equal([false, true, false]);
+        expect(await jobs.add(0, { id: "j" })).to.include({ added: false });
+        expect(await jobs.retry("j")).to.equal(true);
+        expect(await jobs.retry("j")).to.equal(false);
+
         await reaches(jobs, { active: 1 });
-        expect([await jobs.remove("j"), await jobs.remove("j")]).to.deep.equal([true, false]);
+        expect(await jobs.remove("j")).to.equal(true);
+        expect(await jobs.remove("j")).to.equal(false);
         await until("the handler is told", () => runs.length === 3);
         await reaches(jobs);
-        expect([runs, await client.get("effect")]).to.deep.equal([
-          ["attempt 1", "attempt 1", "aborted"],
-          null,
-        ]);
+        expect(await client.get("effect")).to.equal(null);
+        expect(runs).to.deep.equal(["attempt 1", "attempt 1", "aborted"]);
       }),
     );
 
@@ -530,10 +539,11 @@ describe("a work queue (C15)", () => {
         const own = await cluster.connect();
         own
           .queue("jobs")
-          .work(({ data }) => (data === "dies" ? Promise.reject(new Error("no")) : never()), QUIET);
+          .work(({ data }) => (data === "dies" ? Promise.reject(new Error("no")) : forEver()), QUIET);
         await reaches(jobs, { waiting: 299, delayed: 1, active: 1, dead: 1 });
         expect((await all(client.queues())).toSorted()).to.deep.equal(["jobs", "jobs-2"]);
-        expect([await jobs.purge("dead"), await jobs.purge("all")]).to.deep.equal([1, 301]);
+        expect(await jobs.purge("dead")).to.equal(1);
+        expect(await jobs.purge("all")).to.equal(299 + 1 + 1);
         await own.close();
         await until("no key is left", async () => (await client.count({ prefix: "queues/jobs/v1/" })) === 0);
         expect(await all(client.namespace("app/").queues())).to.deep.equal(["hidden"]);

@@ -1,58 +1,74 @@
-import type { Queue } from "@raftkv/client";
+import type { Client, Queue, Stm } from "@raftkv/client";
 import { itLong, until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
 import { LONG, QUIET, onOneNode, reaches, storedKeys } from "./scene.js";
+
+// `reaches` waits until the queue has the given counts, and no other jobs. `promote` ends a job's delay. An `stm` is an
+// optimistic transaction, whose function runs again after a conflict.
 
 const MONTH_MS = 30 * 86_400_000;
 
 const fill = (jobs: Queue, count: number) =>
   Promise.all(Array.from({ length: count }, () => jobs.add(null, { attempts: 1 })));
 
-// `reaches` waits until the queue has the given counts, and no other jobs. `promote` ends a job's delay. An `stm` is an
-// optimistic transaction, whose function runs again after a conflict.
+/**
+ * Starts an stm that takes 5 s to set "usage" to 10, and returns once a job's handler has asked to increment that key.
+ * The stm makes itself conflict twice. It is then urgent: the client's other transactions on the key give way to it.
+ */
+async function runJobBesideUrgentStm(client: Client, jobs: Queue) {
+  const runs = { ofHandler: 0, ofStm: 0 };
+  async function setUsageSlowly(tx: Stm): Promise<void> {
+    await tx.get("usage");
+    runs.ofStm += 1;
+    if (runs.ofStm <= 2) await client.put("usage", "0");
+    await pause(5_000);
+    tx.put("usage", "10");
+  }
+  const urgent = client.stm(setUsageSlowly, { timeoutMs: 600_000 });
+  await until("the stm has lost twice", () => runs.ofStm === 3, LONG);
+  await fill(jobs, 1);
+  const worker = jobs.work(async (_, tx) => {
+    await tx.get("setting");
+    runs.ofHandler += 1;
+    tx.increment("usage");
+  });
+  await until("the handler has run", () => runs.ofHandler > 0, LONG);
+  return { runs, urgent, worker };
+}
+
 describe("a job's handler (C21)", () => {
-  for (const isClosed of [false, true])
-    it(
-      `runs once beside an urgent stm, which ${isClosed ? "does not delay close()" : "commits first"}`,
-      onOneNode(async ({ client, jobs }) => {
-        let [stmRuns, runs] = [0, 0];
-        // This transaction makes itself conflict twice. It is then urgent: the client's other transactions on the key
-        // give way to it.
-        const urgent = client.stm(
-          async (tx) => {
-            await tx.get("usage");
-            if ((stmRuns += 1) < 3) await client.put("usage", "0");
-            await pause(5_000);
-            tx.put("usage", "10");
-          },
-          { timeoutMs: 600_000 },
-        );
-        await until("the stm has lost twice", () => stmRuns === 3, LONG);
-        await fill(jobs, 1);
-        const worker = jobs.work(async (_, tx) => {
-          await tx.get("setting");
-          runs += 1;
-          tx.increment("usage");
-        });
-        await until("the handler has run", () => runs > 0, LONG);
-        await (isClosed ? worker.close({ graceMs: 0 }) : reaches(jobs));
-        expect([runs, stmRuns, (await client.get("usage"))?.text()]).to.deep.equal([
-          1,
-          3,
-          isClosed ? "1" : "11",
-        ]);
-        await urgent;
-      }),
-    );
+  it(
+    "runs once beside an urgent stm, which commits first",
+    onOneNode(async ({ client, jobs }) => {
+      const { runs, urgent } = await runJobBesideUrgentStm(client, jobs);
+      await reaches(jobs);
+      expect(runs).to.deep.equal({ ofHandler: 1, ofStm: 3 });
+      expect((await client.get("usage"))?.text()).to.equal("11");
+      await urgent;
+    }),
+  );
+
+  it(
+    "runs once beside an urgent stm, which does not delay close()",
+    onOneNode(async ({ client, jobs }) => {
+      const { runs, urgent, worker } = await runJobBesideUrgentStm(client, jobs);
+      await worker.close({ graceMs: 0 });
+      expect(runs).to.deep.equal({ ofHandler: 1, ofStm: 3 });
+      expect((await client.get("usage"))?.text()).to.equal("1");
+      await urgent;
+    }),
+  );
 
   it(
     "runs once if promote() is called around the job's due time",
     onOneNode(async ({ client, cluster, jobs }) => {
       const runs: string[] = [];
-      (await cluster.connect())
-        .queue("jobs")
-        .work(({ id }) => (runs.push(id), pause(2_000)), { concurrency: 100 });
+      const handler = ({ id }: { id: string }) => {
+        runs.push(id);
+        return pause(2_000);
+      };
+      (await cluster.connect()).queue("jobs").work(handler, { concurrency: 100 });
       await jobs.add(null, { id: "far", delayMs: MONTH_MS });
       await pause(1_000);
       cluster.world.network.latencyMs = 30;
@@ -61,6 +77,7 @@ describe("a job's handler (C21)", () => {
       const promoted = await Promise.all(["far", ...ids].map((id) => jobs.promote(id)));
       await reaches(jobs);
       expect(runs).to.have.members(["far", ...ids]);
+      // "far" was still delayed, and "0" never was.
       expect(promoted.slice(0, 2)).to.deep.equal([true, false]);
       expect((await storedKeys(client)).filter((key) => key.startsWith("delay/"))).to.deep.equal([]);
     }),
@@ -119,9 +136,14 @@ describe("a rate limit with a very long window (C20)", () => {
     onOneNode(async ({ cluster, jobs }) => {
       let runs = 0;
       const perMs = 100 * MONTH_MS;
-      // Each round starts four workers and adds 16 jobs. Even rounds close the workers, and odd rounds close their
-      // clients, which stands for a crash.
-      for (const [at, max] of [50, 50, 50, 50, 70].entries()) {
+      // Each round starts four workers, and adds 16 jobs. Closing the workers' clients stands for a crash.
+      for (const { max, runsSoFar, ending } of [
+        { max: 50, runsSoFar: 16, ending: "close" },
+        { max: 50, runsSoFar: 32, ending: "crash" },
+        { max: 50, runsSoFar: 48, ending: "close" },
+        { max: 50, runsSoFar: 50, ending: "crash" },
+        { max: 70, runsSoFar: 70, ending: "close" },
+      ]) {
         const clients = await Promise.all([1, 2, 3, 4].map(() => cluster.connect()));
         const options = { concurrency: 16, ttlSeconds: 2, rate: { max, perMs } };
         const workers = clients.map((one) => one.queue("jobs").work(() => (runs += 1), options));
@@ -129,10 +151,10 @@ describe("a rate limit with a very long window (C20)", () => {
         await fill(jobs, 16);
         await pause(15_000);
         const { heldByRate, waiting } = await jobs.status();
-        expect(runs).to.equal(Math.min(max, 16 * (at + 1)));
+        expect(runs).to.equal(runsSoFar);
         const untilMs = Math.ceil(cluster.driver.machine.wallMs(cluster.world.nowMs) / perMs) * perMs;
         expect(heldByRate).to.deep.equal(waiting === 0 ? undefined : { max, perMs, untilMs });
-        await Promise.all((at % 2 === 0 ? workers : clients).map((one) => one.close()));
+        await Promise.all((ending === "close" ? workers : clients).map((one) => one.close()));
       }
     }),
   );

@@ -5,6 +5,7 @@ import { expect } from "chai";
 import { LONG, QUIET, all, codeOf, onOneNode } from "./scene.js";
 
 const EVERY_10_S = "*/10 * * * * *";
+const ON_LEAP_DAYS = "0 0 29 2 *";
 
 interface Run {
   readonly atMs: number;
@@ -13,7 +14,8 @@ interface Run {
 }
 
 /** Starts a worker, and returns the list to which it adds each run. */
-function record(jobs: Queue, runs: Run[] = []): Run[] {
+function startRecordingWorker(jobs: Queue): Run[] {
+  const runs: Run[] = [];
   jobs.work(
     ({ data, missed, scheduledAtMs }) => runs.push({ atMs: scheduledAtMs ?? NaN, missed, data }),
     QUIET,
@@ -23,8 +25,10 @@ function record(jobs: Queue, runs: Run[] = []): Run[] {
 
 /** Expects that each time from the first run on has either run or been counted as missed. */
 function expectGapless(runs: readonly Run[]): void {
-  const after = runs.map(({ atMs, missed }) => atMs + (1 + missed) * 10_000);
-  expect(runs.slice(1).map(({ atMs }) => atMs)).to.deep.equal(after.slice(0, -1));
+  for (const [at, { atMs, missed }] of runs.entries()) {
+    const next = runs[at + 1];
+    if (next !== undefined) expect(next.atMs).to.equal(atMs + (1 + missed) * 10_000);
+  }
 }
 
 describe("a schedule (C19)", () => {
@@ -44,7 +48,8 @@ describe("a schedule (C19)", () => {
       await until("ten have run", async () => (await client.count({ prefix: "ran/" })) >= 10, LONG);
       const { entries } = await client.getRange({ prefix: "ran/" });
       expect(entries.map((kv) => kv.text())).to.deep.equal(entries.map(() => "1"));
-      expectGapless(entries.map(({ key }) => ({ atMs: Number(key.slice(4)), missed: 0, data: null })));
+      const timesMs = entries.map(({ key }) => Number(key.slice("ran/".length)));
+      expectGapless(timesMs.map((atMs) => ({ atMs, missed: 0, data: null })));
       expect(earlyMs).to.be.at.most(5);
     }),
   );
@@ -54,15 +59,18 @@ describe("a schedule (C19)", () => {
     onOneNode(async ({ jobs }) => {
       await jobs.schedule("tick", { cron: EVERY_10_S, data: "x".repeat(2_000) });
       await pause(300_000);
-      const runs = record(jobs);
+      const runs = startRecordingWorker(jobs);
       await until("two have run", () => runs.length === 2, LONG);
       await jobs.pause();
       await pause(55_000);
       await jobs.resume();
       await until("four have run", () => runs.length === 4, LONG);
       expectGapless(runs);
-      expect(runs[0]?.missed).to.be.within(29, 30);
-      expect([runs[2]?.missed, runs[3]?.missed, runs[3]?.data]).to.deep.equal([4, 0, "x".repeat(2_000)]);
+      // Of the 30 or 31 times in the downtime, and of the 5 in the pause, one runs and the others are missed.
+      const [afterDowntime, , afterPause, onTime] = runs;
+      expect(afterDowntime?.missed).to.be.within(29, 30);
+      expect(afterPause?.missed).to.equal(4);
+      expect(onTime).to.include({ missed: 0, data: "x".repeat(2_000) });
     }),
   );
 
@@ -76,34 +84,37 @@ describe("a schedule (C19)", () => {
       const { revision } = await client.getRange({ prefix: "queues/" });
       expect(await jobs.schedule("tick", declared)).to.equal(false);
       expect((await client.getRange({ prefix: "queues/" })).revision).to.equal(revision);
-      expect(
-        await jobs.schedule("tick", { cron: "0 0 29 2 *", timeZone: "Asia/Tokyo", data: "new" }),
-      ).to.equal(true);
-      const runs = record(jobs);
+
+      const changed = { cron: ON_LEAP_DAYS, timeZone: "Asia/Tokyo", data: "new" };
+      expect(await jobs.schedule("tick", changed)).to.equal(true);
+      const runs = startRecordingWorker(jobs);
       await pause(60_000);
-      expect(runs.map(({ atMs, data }) => [atMs, data])).to.deep.equal([[first?.nextAtMs, "new"]]);
-      const [{ nextAtMs, ...second } = { nextAtMs: 0 }] = await all(jobs.schedules());
-      expect(second).to.deep.equal({ name: "tick", cron: "0 0 29 2 *", timeZone: "Asia/Tokyo", data: "new" });
-      expect(new Date(nextAtMs ?? 0).toISOString()).to.match(/-02-28T15:00:00/);
+      expect(runs).to.have.length(1);
+      expect(runs[0]).to.include({ atMs: first?.nextAtMs, data: "new" });
+      const [second] = await all(jobs.schedules());
+      const nextAtMs = second?.nextAtMs ?? 0;
+      expect(second).to.deep.equal({ name: "tick", ...changed, nextAtMs });
+      // Tokyo's midnight is at 15:00 UTC on the day before.
+      expect(new Date(nextAtMs).toISOString()).to.match(/-02-28T15:00:00/);
     }),
   );
 
   it(
     "counts missed times by the cron expression that was in force when they passed",
     onOneNode(async ({ cluster, jobs }) => {
+      // The test begins halfway between two scheduled times.
       await pause(15_000 - (cluster.driver.machine.wallMs(cluster.world.nowMs) % 10_000));
-      const never = "0 0 29 2 *";
-      // Each row is in force for `ms`. Three scheduled times pass, then none, then two: one runs, and four are missed.
-      for (const [cron, data, ms] of [
-        [EVERY_10_S, 1, 30_000],
-        [never, 1, 50_000],
-        [EVERY_10_S, 1, 10_000],
-        [EVERY_10_S, 2, 10_000],
-      ] as const) {
+      // Three scheduled times pass, then none, then two: one runs, and four are missed.
+      for (const { cron, data, inForceMs } of [
+        { cron: EVERY_10_S, data: 1, inForceMs: 30_000 },
+        { cron: ON_LEAP_DAYS, data: 1, inForceMs: 50_000 },
+        { cron: EVERY_10_S, data: 1, inForceMs: 10_000 },
+        { cron: EVERY_10_S, data: 2, inForceMs: 10_000 },
+      ]) {
         await jobs.schedule("tick", { cron, data });
-        await pause(ms);
+        await pause(inForceMs);
       }
-      const runs = record(jobs);
+      const runs = startRecordingWorker(jobs);
       await until("two have run", () => runs.length === 2, LONG);
       expect(runs.map(({ missed }) => missed)).to.deep.equal([4, 0]);
     }),
@@ -115,18 +126,22 @@ describe("a schedule (C19)", () => {
       const declare = (data: number) =>
         jobs.schedule("slow", { cron: EVERY_10_S, overlap: false, attempts: 2, data });
       await declare(0);
-      const [runs, steps]: [Run[], string[]] = [[], []];
+      const runs: Run[] = [];
+      const steps: string[] = [];
       for (let at = 0; at < 2; at += 1)
         jobs.work(async ({ attempt, data, id, missed, schedule, scheduledAtMs }) => {
           if (attempt === 1) runs.push({ atMs: scheduledAtMs ?? NaN, missed, data });
-          steps.push(`${schedule} ${attempt}`);
+          steps.push(`${schedule} attempt ${attempt}`);
+          // The schedule changes while its job runs, and the job outlasts two scheduled times.
           await declare(runs.length);
           await pause(25_000);
           steps.push(`${(await jobs.get(id))?.schedule} ends`);
           if (data === 0) throw new Error("the first job dies");
         }, QUIET);
       await until("three have begun", () => runs.length === 3, LONG);
-      expect(steps.join()).to.equal("slow 1,slow ends,slow 2,slow ends,slow 1,slow ends,slow 1");
+      const firstJob = ["slow attempt 1", "slow ends", "slow attempt 2", "slow ends"];
+      const secondJob = ["slow attempt 1", "slow ends"];
+      expect(steps).to.deep.equal([...firstJob, ...secondJob, "slow attempt 1"]);
       expectGapless(runs);
       expect((await all(jobs.schedules()))[0]).to.include({ overlap: false });
     }),
@@ -136,7 +151,8 @@ describe("a schedule (C19)", () => {
     "ends with unschedule(), and is not blocked by another schedule that is damaged",
     onOneNode(async ({ client, jobs }) => {
       await client.put("queues/jobs/v1/cron/damaged", "?");
-      const [runs, reports]: [unknown[], string[]] = [[], []];
+      const runs: unknown[] = [];
+      const reports: string[] = [];
       jobs.work(({ data }) => runs.push(data), {
         onError: (error) => reports.push((error as Error).message),
       });
@@ -161,13 +177,11 @@ describe("a schedule (C19)", () => {
         { cron: "* * * *" },
         { cron: "0 0 30 2 *" },
         { cron: "2099-01-01T00:00:00" },
-        ...[
-          { timeZone: "Mars/Olympus" },
-          { tz: "Europe/Oslo" },
-          { priority: 5 },
-          { keepMs: -1 },
-          { id: "a" },
-        ].map((more) => ({ cron: "@daily", ...more })),
+        { cron: "@daily", timeZone: "Mars/Olympus" },
+        { cron: "@daily", tz: "Europe/Oslo" },
+        { cron: "@daily", priority: 5 },
+        { cron: "@daily", keepMs: -1 },
+        { cron: "@daily", id: "a" },
       ];
       for (const options of bad)
         expect(await codeOf(() => jobs.schedule("a", options as never)), JSON.stringify(options)).to.equal(

@@ -1,5 +1,5 @@
 import { queueMetrics } from "@raftkv/client";
-import type { JobState, Queue } from "@raftkv/client";
+import type { Client, JobState, Queue } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { pause } from "@raftkv/kit/sim";
 import { expect } from "chai";
@@ -8,24 +8,29 @@ import { LONG, QUIET, all, codeOf, forEver, onOneNode, reaches, storedKeys } fro
 // `reaches` waits until the queue has the given counts, where an omitted count is 0. `pause` passes simulated time.
 
 const HOUR_MS = 3_600_000;
-const idsOf = async (jobs: Queue, state: JobState): Promise<string[]> =>
-  (await all(jobs.list({ state }))).map(({ id }) => id);
+const STATES: readonly JobState[] = ["waiting", "delayed", "active", "dead", "done"];
+
+async function idsByState(jobs: Queue): Promise<Record<string, string[]>> {
+  const idsIn = async (state: JobState) => (await all(jobs.list({ state }))).map(({ id }) => id);
+  return Object.fromEntries(await Promise.all(STATES.map(async (state) => [state, await idsIn(state)] as const)));
+}
+
+/** Adds the job "held" before the client has read the cluster's time, so an expiring key implements its delay. */
+async function addHeldJob(client: Client, jobs: Queue): Promise<void> {
+  const job = jobs.job("held", { id: "held", delayMs: HOUR_MS });
+  await client.txn().then(job).commit();
+}
 
 describe("inspecting and managing a Queue", () => {
   it(
     "shows the jobs of every state, by their ids and in lists",
     onOneNode(async ({ client, cluster, jobs }) => {
-      const wallMs = (): number => cluster.driver.machine.wallMs(cluster.world.nowMs);
-      // This job is made before the client has read the cluster's time, so an expiring key implements its delay.
-      await client
-        .txn()
-        .then(jobs.job("held", { id: "held", delayMs: HOUR_MS }))
-        .commit();
+      await addHeldJob(client, jobs);
       await jobs.add("done", { id: "done", keepMs: HOUR_MS });
       await jobs.add("dead", { id: "dead", attempts: 1 });
       await jobs.add("active", { id: "active" });
       await jobs.add("later", { id: "later", delayMs: HOUR_MS, priority: "low" });
-      const startMs = wallMs();
+      const startMs = cluster.driver.machine.wallMs(cluster.world.nowMs);
       jobs.work((job) => {
         if (job.data === "dead") throw new Error("no");
         if (job.data === "done") return { sent: 2 };
@@ -33,13 +38,19 @@ describe("inspecting and managing a Queue", () => {
         return forEver();
       }, QUIET);
       await reaches(jobs, { active: 1, delayed: 2, dead: 1 });
+      // The worker runs one job at a time, so these two wait behind "active".
       const { id: plain } = await jobs.add("x".repeat(2_000));
       await jobs.add("urgent", { id: "urgent", priority: "high" });
       await pause(20_000);
-      const lists = await Promise.all(
-        (["waiting", "delayed", "active", "dead", "done"] as const).map((state) => idsOf(jobs, state)),
-      );
-      expect(lists).to.deep.equal([["urgent", plain], ["held", "later"], ["active"], ["dead"], ["done"]]);
+
+      expect(await idsByState(jobs)).to.deep.equal({
+        waiting: ["urgent", plain],
+        delayed: ["held", "later"],
+        active: ["active"],
+        dead: ["dead"],
+        done: ["done"],
+      });
+
       const active = await jobs.get("active");
       expect(active).to.include({
         state: "active",
@@ -56,6 +67,7 @@ describe("inspecting and managing a Queue", () => {
       for (const id of ["held", "later"])
         expect((await jobs.get(id))?.dueAtMs).to.be.closeTo(startMs + HOUR_MS, 2_000);
       expect(await jobs.get("nobody")).to.equal(null);
+
       const { oldestWaitingMs, ...status } = await jobs.status();
       const counts = { waiting: 2, delayed: 2, active: 1, dead: 1, done: 1 };
       expect(status).to.deep.equal({ ...counts, paused: false, workers: 1, outdatedWorkers: 0 });
@@ -66,7 +78,11 @@ describe("inspecting and managing a Queue", () => {
   it(
     "keeps a result for keepMs, frees the id at once, and leaves no progress behind",
     onOneNode(async ({ client, jobs }) => {
-      const worker = jobs.work(async ({ data, progress }) => (progress("begun"), await pause(100), data));
+      const worker = jobs.work(async ({ data, progress }) => {
+        progress("begun");
+        await pause(100);
+        return data;
+      });
       for (const data of [1, 2]) {
         expect(await jobs.add(data, { id: "a", keepMs: 10_000 })).to.include({ added: true });
         await reaches(jobs);
@@ -74,14 +90,13 @@ describe("inspecting and managing a Queue", () => {
       }
       await pause(12_000);
       expect((await storedKeys(client)).filter((key) => !key.startsWith("claim"))).to.deep.equal([]);
+
       for (const id of ["b", "c", "d"]) await jobs.add(0, { id, keepMs: HOUR_MS });
       await reaches(jobs);
       await worker.close();
-      expect([await jobs.remove("b"), await jobs.remove("b"), await jobs.purge("done")]).to.deep.equal([
-        true,
-        false,
-        2,
-      ]);
+      expect(await jobs.remove("b")).to.equal(true);
+      expect(await jobs.remove("b")).to.equal(false);
+      expect(await jobs.purge("done")).to.equal(2);
     }),
   );
 
@@ -96,13 +111,12 @@ describe("inspecting and managing a Queue", () => {
         });
         await reaches(jobs);
         const done = await all(jobs.list({ state: "done" }));
-        expect(done.map(({ failures, result }) => [failures, result])).to.deep.equal([
-          [0, undefined],
-          [0, undefined],
+        expect(done).to.have.length(2);
+        for (const { failures, result } of done) expect({ failures, result }).to.deep.equal({ failures: 0, result: undefined });
+        expect(reports).to.deep.equal([
+          "the result of the job large is not kept",
+          "the result of the job map is not kept",
         ]);
-        expect(reports).to.deep.equal(
-          ["large", "map"].map((id) => `the result of the job ${id} is not kept`),
-        );
       },
       { maxValueBytes: 4_096 },
     ),
@@ -119,32 +133,31 @@ describe("inspecting and managing a Queue", () => {
       await reaches(jobs, { dead: 300 });
       await client.put("queues/jobs/v1/dead/damaged", "\n?");
       expect(await jobs.retryAll()).to.equal(300);
+      // The worker fails all 300 again, and the damaged one has stayed.
       await reaches(jobs, { dead: 301 });
       await worker.close();
       expect(await jobs.retryAll()).to.equal(300);
       const waiting = await all(jobs.list({ state: "waiting" }));
-      expect(waiting.map(({ priority }) => priority)).to.deep.equal(
-        priorities.toReversed().flatMap((one) => Array<string>(100).fill(one)),
-      );
+      const expected = ["high", "normal", "low"].flatMap((priority) => Array<string>(100).fill(priority));
+      expect(waiting.map(({ priority }) => priority)).to.deep.equal(expected);
     }),
   );
 
   it(
     "promotes a delayed job, and no other",
     onOneNode(async ({ client, jobs }) => {
-      await client
-        .txn()
-        .then(jobs.job("held", { id: "held", delayMs: HOUR_MS }))
-        .commit();
+      await addHeldJob(client, jobs);
       const { id } = await jobs.add("later", { delayMs: HOUR_MS });
-      const answers = [];
-      for (const one of ["held", id, id, "nobody"]) answers.push(await jobs.promote(one));
-      expect(answers).to.deep.equal([true, true, false, false]);
+      expect(await jobs.promote("held")).to.equal(true);
+      expect(await jobs.promote(id)).to.equal(true);
+      expect(await jobs.promote(id)).to.equal(false);
+      expect(await jobs.promote("nobody")).to.equal(false);
       const seen: string[] = [];
       const worker = jobs.work((job) => seen.push(job.id));
       await until("both have run", () => seen.length === 2, LONG);
       await worker.close();
-      expect([seen, await storedKeys(client)]).to.deep.equal([["held", id], []]);
+      expect(await storedKeys(client)).to.deep.equal([]);
+      expect(seen).to.deep.equal(["held", id]);
     }),
   );
 

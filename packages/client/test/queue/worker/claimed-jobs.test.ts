@@ -8,88 +8,104 @@ import { ClaimedJobs } from "../../../dist/queue/worker/claimed-jobs.js";
 // `ClaimedJobs` tracks one worker's claims. `claim` writes one, while `claimed`, `changed` and `delayed` pass on what
 // the worker's watch has seen. `deleteSpent` deletes the claims that are no longer needed.
 
-const entryNamed = (name: string) => ({ name, revision: 5, version: `${name} 5`, value: new Uint8Array() });
+const REVISION = 5;
+
+function entryNamed(name: string) {
+  return { name, revision: REVISION, version: `${name} ${REVISION}`, value: new Uint8Array() };
+}
+
 const ENTRY = entryNamed(entryName(1, 1, "0".repeat(16)));
-const OWN = { key: "claim/own/1", epoch: "own", versions: [ENTRY.version] };
-const RIVAL = { ...OWN, key: "claim/rival/1", epoch: "rival" };
+const OWN_CLAIM = { key: "claim/own/1", epoch: "own", versions: [ENTRY.version] };
+const RIVAL_CLAIM = { key: "claim/rival/1", epoch: "rival", versions: [ENTRY.version] };
+
+/** Returns the `ClaimedJobs` of the worker "own". `events` records its writes, and what became of its entries. */
+function setUp() {
+  const events: string[] = [];
+  let refusal: Error | null = null;
+  const batcher = {
+    async commit({ operation }: { operation: { op: { kind: string; key: Uint8Array } } }) {
+      if (refusal !== null) throw refusal;
+      const { key, kind } = operation.op;
+      events.push(kind === "put" ? `put ${Buffer.from(key).toString()}` : kind);
+    },
+  };
+  function onWon(_entry: unknown, isHeldBack: boolean) {
+    events.push(isHeldBack ? "held back" : "won");
+    return { entryGone: () => events.push("gone") } as never;
+  }
+  const context = { layout: { claim: "claim/", claimed: "claimed/" }, clock: { shownMs: 0 } };
+  const jobs = new ClaimedJobs(context as never, "own", batcher as never, onWon);
+  return {
+    jobs,
+    events,
+    claim: (...entries: (typeof ENTRY)[]) => jobs.claim(entries, () => false),
+    refuseWritesWith: (error: Error) => void (refusal = error),
+  };
+}
 
 describe("ClaimedJobs", () => {
-  let jobs: ClaimedJobs;
-  // The key of each written claim, "delete" for each deleted one, and what became of the entry.
-  let events: string[];
-  let refusal: Error | null;
-  const claim = (entries = [ENTRY]) => jobs.claim(entries, () => false);
-  beforeEach(() => {
-    [events, refusal] = [[], null];
-    const commit = async ({
-      operation: { op },
-    }: {
-      operation: { op: { kind: string; key: Uint8Array } };
-    }) => {
-      if (refusal !== null) throw refusal;
-      events.push(op.kind === "put" ? Buffer.from(op.key).toString() : op.kind);
-    };
-    jobs = new ClaimedJobs(
-      { layout: { claim: "claim/", claimed: "claimed/" }, clock: { shownMs: 0 } } as never,
-      "own",
-      { commit } as never,
-      (_, isHeldBack) => {
-        events.push(isHeldBack ? "held back" : "won");
-        return { entryGone: () => events.push("gone") } as never;
-      },
-    );
-  });
-
   it("claims an entry once, and reserved ones apart from plain ones (C17)", async () => {
+    const { claim, events, jobs } = setUp();
     // A "+" reserves an entry for workers newer than 0.3.0. Claims on such entries go under "claimed/".
-    await claim([ENTRY, entryNamed(`${ENTRY.name}+`)]);
-    await claim();
-    expect([events, jobs.undecided]).to.deep.equal([["claimed/own/1", "claim/own/2"], 2]);
+    await claim(ENTRY, entryNamed(`${ENTRY.name}+`));
+    await claim(ENTRY);
+    expect(events).to.deep.equal(["put claimed/own/1", "put claim/own/2"]);
+    expect(jobs.undecided).to.equal(2);
   });
 
   it("wins with the first claim on the entry's version, and holds it until a later change", async () => {
-    await claim();
-    for (const seen of [{ ...RIVAL, versions: [`${ENTRY.name} 4`] }, OWN, RIVAL]) jobs.claimed(seen);
-    jobs.changed(ENTRY.name, 5);
+    const { claim, events, jobs } = setUp();
+    await claim(ENTRY);
+    jobs.claimed({ ...RIVAL_CLAIM, versions: [`${ENTRY.name} ${REVISION - 1}`] });
+    jobs.claimed(OWN_CLAIM);
+    jobs.claimed(RIVAL_CLAIM);
+    jobs.changed(ENTRY.name, REVISION);
     await jobs.deleteSpent();
-    expect([jobs.has(ENTRY), jobs.isEmpty, jobs.undecided]).to.deep.equal([true, false, 0]);
-    jobs.changed(ENTRY.name, 6);
+    expect(jobs.has(ENTRY)).to.equal(true);
+    expect(jobs).to.include({ isEmpty: false, undecided: 0 });
+
+    jobs.changed(ENTRY.name, REVISION + 1);
     await jobs.deleteSpent();
-    expect([events, jobs.isEmpty]).to.deep.equal([[OWN.key, "won", "gone", "delete"], true]);
+    expect(events).to.deep.equal(["put claim/own/1", "won", "gone", "delete"]);
+    expect(jobs.isEmpty).to.equal(true);
   });
 
   it("loses to an earlier claim, and deletes its own again if a late copy arrives", async () => {
-    await claim();
+    const { claim, events, jobs } = setUp();
+    await claim(ENTRY);
     // `spread(2)` is the number of jobs among which the worker picks two. After a loss, it is at least 64.
     expect(jobs.contention.spread(2)).to.equal(2);
-    for (const seen of [RIVAL, OWN]) {
-      jobs.claimed(seen);
-      await jobs.deleteSpent();
-    }
-    expect([events, jobs.undecided, jobs.contention.spread(2)]).to.deep.equal([
-      [OWN.key, "delete", "delete"],
-      0,
-      64,
-    ]);
+    jobs.claimed(RIVAL_CLAIM);
+    await jobs.deleteSpent();
+    jobs.claimed(OWN_CLAIM);
+    await jobs.deleteSpent();
+    expect(events).to.deep.equal(["put claim/own/1", "delete", "delete"]);
+    expect(jobs.undecided).to.equal(0);
+    expect(jobs.contention.spread(2)).to.equal(64);
   });
 
-  for (const [revision, outcome] of [
-    [5, "won"],
-    [6, "held back"],
-  ] as const)
-    it(`reports an entry of revision 5 as ${outcome} after a delay at revision ${revision} (C21)`, async () => {
-      await claim();
-      jobs.delayed(ENTRY.name, revision);
-      jobs.claimed(OWN);
-      expect(events).to.deep.equal([OWN.key, outcome]);
+  for (const { delayedAt, outcome } of [
+    { delayedAt: REVISION, outcome: "won" },
+    { delayedAt: REVISION + 1, outcome: "held back" },
+  ])
+    it(`reports an entry of revision ${REVISION} as ${outcome} after a delay at revision ${delayedAt} (C21)`, async () => {
+      const { claim, events, jobs } = setUp();
+      await claim(ENTRY);
+      jobs.delayed(ENTRY.name, delayedAt);
+      jobs.claimed(OWN_CLAIM);
+      expect(events).to.deep.equal(["put claim/own/1", outcome]);
     });
 
   it("gives up only the entries of a claim that met an outage, and passes a refusal on", async () => {
-    await claim();
-    refusal = new RaftKvError("UNAVAILABLE", "");
-    await claim([entryNamed("other")]);
-    expect([jobs.entries(), jobs.undecided]).to.deep.equal([[ENTRY], 1]);
-    refusal = new RaftKvError("PERMISSION_DENIED", "");
-    expect(await failure(claim([entryNamed("other")]))).to.equal(refusal);
+    const { claim, jobs, refuseWritesWith } = setUp();
+    await claim(ENTRY);
+    refuseWritesWith(new RaftKvError("UNAVAILABLE", ""));
+    await claim(entryNamed("other"));
+    expect(jobs.entries()).to.deep.equal([ENTRY]);
+    expect(jobs.undecided).to.equal(1);
+
+    const denied = new RaftKvError("PERMISSION_DENIED", "");
+    refuseWritesWith(denied);
+    expect(await failure(claim(entryNamed("other")))).to.equal(denied);
   });
 });

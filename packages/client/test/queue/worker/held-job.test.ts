@@ -9,14 +9,23 @@ import { HeldJob } from "../../../dist/queue/worker/held-job.js";
 // it to the dead jobs, and `recover` records an attempt whose worker crashed. A job's "entry" is its key under `due`,
 // and large data lies apart under `payload`. `failed` counts the earlier failures, of three allowed attempts.
 
+const HOUR_MS = 3_600_000;
 const LAYOUT = new Layout("q");
 const COMMITTED = { kind: "txn", succeeded: true, results: [] };
 // The answer if the entry has changed since it was claimed.
 const GONE = { ...COMMITTED, succeeded: false };
 const TOO_LARGE = new RaftKvError("TOO_LARGE", "");
 
-/** Holds the job "id". Its transactions get the answers in turn, and then succeed. A new entry is named after its delay. */
-function holding(fields = {}, answers: object[] = [], valueBytes = 10_000) {
+interface Options {
+  /** The fields of the stored job that differ from those of a new one. */
+  readonly stored?: object;
+  /** The answers to the first transactions. Later ones succeed. */
+  readonly answers?: object[];
+  readonly valueBytes?: number;
+}
+
+/** Holds the job "id" in the entry "entry", and records the keys that its transactions put. */
+function holdJob({ stored = {}, answers = [], valueBytes = 10_000 }: Options = {}) {
   const written = new Map<string, Uint8Array>();
   const reports: unknown[] = [];
   const commit = async ({ operation }: { operation: { op: { then: TxnOp[] } } }) => {
@@ -26,6 +35,7 @@ function holding(fields = {}, answers: object[] = [], valueBytes = 10_000) {
       if (op.kind === "put") written.set(Buffer.from(op.key).toString(), op.value);
     return answer;
   };
+  // With `String`, a new entry is named after its delay: a job that waits for 100 ms lies at `${LAYOUT.due}100`.
   const clock = { refresh: async () => {}, nameAfter: String, nameAt: String, earliestMs: 7, shownMs: 7 };
   const context = {
     clock,
@@ -47,7 +57,7 @@ function holding(fields = {}, answers: object[] = [], valueBytes = 10_000) {
     error: null,
     diedAtMs: null,
     data: Buffer.from("1"),
-    ...fields,
+    ...stored,
   });
   const job = new HeldJob(epoch as never, { name: "entry", revision: 5, version: "entry 5", value });
   return { clock, job, reports, written, storedAt: (key: string) => decodeJob(written.get(key) ?? NO_DATA) };
@@ -55,13 +65,13 @@ function holding(fields = {}, answers: object[] = [], valueBytes = 10_000) {
 
 describe("HeldJob (C15)", () => {
   it("doubles the backoff up to an hour, unless it was longer to begin with", async () => {
-    for (const [failed, backoffMs, delayMs] of [
-      [0, 100, 100],
-      [2, 100, 400],
-      [20, 100, 3_600_000],
-      [1, 4e6, 4e6],
-    ] as const) {
-      const { job, storedAt } = holding({ failed, backoffMs });
+    for (const { failed, backoffMs, delayMs } of [
+      { failed: 0, backoffMs: 100, delayMs: 100 },
+      { failed: 2, backoffMs: 100, delayMs: 100 * 2 * 2 },
+      { failed: 20, backoffMs: 100, delayMs: HOUR_MS },
+      { failed: 1, backoffMs: HOUR_MS + 400_000, delayMs: HOUR_MS + 400_000 },
+    ]) {
+      const { job, storedAt } = holdJob({ stored: { failed, backoffMs } });
       await job.fail("broken");
       expect(storedAt(`${LAYOUT.due}${delayMs}`)).to.include({ id: "id", failed: failed + 1, crashes: 0 });
     }
@@ -69,69 +79,67 @@ describe("HeldJob (C15)", () => {
 
   it("delays a job with an expiring key if the cluster's time is refused", async () => {
     for (const delayMs of [0, 1_000]) {
-      const { clock, job, written } = holding();
+      const { clock, job, written } = holdJob();
       clock.refresh = () => Promise.reject(TOO_LARGE);
       await job.postpone(delayMs);
-      expect([written.has(`${LAYOUT.due}0`), written.has(`${LAYOUT.delay}0`)]).to.deep.equal([
-        true,
-        delayMs > 0,
-      ]);
+      expect(written.has(`${LAYOUT.due}0`)).to.equal(true);
+      expect(written.has(`${LAYOUT.delay}0`)).to.equal(delayMs > 0);
     }
   });
 
   it("writes no expiring key for a delay if it knows the cluster's time", async () => {
-    const { job, written } = holding();
+    const { job, written } = holdJob();
     await job.postpone(1_000);
     expect(written).to.have.all.keys(`${LAYOUT.due}1000`, `${LAYOUT.job}id`);
   });
 
   it("keeps a job's place after its first crash, and buries it after the last", async () => {
-    for (const [failed, key] of [
-      [0, `${LAYOUT.due}entry`],
-      [1, `${LAYOUT.due}0`],
-      [2, `${LAYOUT.dead}id`],
-    ] as const) {
-      const { job, reports, storedAt } = holding({ failed, backoffMs: 0 });
+    for (const { failed, key, reportCount } of [
+      { failed: 0, key: `${LAYOUT.due}entry`, reportCount: 0 },
+      { failed: 1, key: `${LAYOUT.due}0`, reportCount: 0 },
+      { failed: 2, key: `${LAYOUT.dead}id`, reportCount: 1 },
+    ]) {
+      const { job, reports, storedAt } = holdJob({ stored: { failed, backoffMs: 0 } });
       await job.recover();
-      expect([storedAt(key).failed, reports.length]).to.deep.equal([failed + 1, failed === 2 ? 1 : 0]);
+      expect(storedAt(key).failed).to.equal(failed + 1);
+      expect(reports).to.have.length(reportCount);
     }
   });
 
   it("does not report a job that another worker has buried", async () => {
-    const { job, reports } = holding({ failed: 2 }, [GONE]);
+    const { job, reports } = holdJob({ stored: { failed: 2 }, answers: [GONE] });
     await job.recover();
     expect(reports).to.deep.equal([]);
   });
 
   it("moves the data apart and then drops the error, but only if the job is too large", async () => {
-    for (const refusals of [0, 1, 2]) {
-      const { job, storedAt, written } = holding(
-        {},
-        Array.from({ length: refusals }, () => TOO_LARGE),
-      );
+    async function buryWith(answers: object[]) {
+      const { job, storedAt, written } = holdJob({ answers });
       await job.bury("broken");
-      expect([written.has(`${LAYOUT.payload}id`), storedAt(`${LAYOUT.dead}id`).error === null]).to.deep.equal(
-        [refusals > 0, refusals > 1],
-      );
+      const hasError = storedAt(`${LAYOUT.dead}id`).error !== null;
+      return { isDataApart: written.has(`${LAYOUT.payload}id`), hasError };
     }
-    expect(await codeOf(holding({}, [new RaftKvError("PERMISSION_DENIED", "")]).job.bury(""))).to.equal(
-      "PERMISSION_DENIED",
-    );
+    expect(await buryWith([])).to.deep.equal({ isDataApart: false, hasError: true });
+    expect(await buryWith([TOO_LARGE])).to.deep.equal({ isDataApart: true, hasError: true });
+    expect(await buryWith([TOO_LARGE, TOO_LARGE])).to.deep.equal({ isDataApart: true, hasError: false });
+    const denied = new RaftKvError("PERMISSION_DENIED", "");
+    expect(await codeOf(buryWith([denied]))).to.equal("PERMISSION_DENIED");
   });
 
   it("trusts a payload that it read alone only if the entry has outlasted the read", async () => {
-    expect(await holding({}, [TOO_LARGE]).job.readPayload()).to.equal("payload");
-    expect(await holding({}, [TOO_LARGE, GONE]).job.readPayload()).to.equal(null);
+    // The payload is too large for a transaction's answer, so a second transaction checks the entry after the read.
+    expect(await holdJob({ answers: [TOO_LARGE] }).job.readPayload()).to.equal("payload");
+    expect(await holdJob({ answers: [TOO_LARGE, GONE] }).job.readPayload()).to.equal(null);
   });
 
   it("keeps a result that just fits, and finishes without one that does not", async () => {
-    const finish = async (valueBytes: number) => {
-      const { job, written } = holding({ extras: { keepMs: 1_000 } }, [], valueBytes);
+    const storedResult = async (valueBytes: number) => {
+      const { job, written } = holdJob({ stored: { extras: { keepMs: 1_000 } }, valueBytes });
       expect(await job.finish({} as never, { compares: [], operations: [] }, "result")).to.equal("committed");
       return written.get(`${LAYOUT.result}id`) ?? NO_DATA;
     };
-    const { length } = await finish(10_000);
-    expect(decodeJob(await finish(length)).extras?.result).to.equal("result");
-    expect(decodeJob(await finish(length - 1)).extras?.result).to.equal(undefined);
+    const neededBytes = (await storedResult(10_000)).length;
+    expect(decodeJob(await storedResult(neededBytes)).extras?.result).to.equal("result");
+    expect(decodeJob(await storedResult(neededBytes - 1)).extras?.result).to.equal(undefined);
   });
 });
