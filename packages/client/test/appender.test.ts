@@ -1,38 +1,56 @@
 import { until } from "@raftkv/kit";
 import { Op } from "@raftkv/protocol";
-import type { TxnRequest } from "@raftkv/protocol";
+import type { TxnRequest, WireReply } from "@raftkv/protocol";
 import { put } from "@raftkv/client";
 import { expect } from "chai";
 import { fakeCluster } from "./support/fake-cluster.js";
 import type { FakeCluster } from "./support/fake-cluster.js";
 import { refusal } from "./support/fake-node.js";
-import type { Script } from "./support/fake-node.js";
+import type { FakeState } from "./support/fake-state.js";
 import { cleanUp, failure, surfacing } from "./support/help.js";
 
 const isTxn = (request: { readonly op: number }): request is TxnRequest => request.op === Op.txn;
 
-/** Makes the leader apply transactions but withhold their replies until `release`. `held` counts those replies. */
-function withholdReplies({ state, leader }: FakeCluster): {
-  held: () => number;
-  release: (count?: number) => void;
-} {
+/** Makes the leader apply transactions but withhold their replies. `held` counts these, and `release` sends them. */
+function withholdReplies({ state, leader }: FakeCluster): { held: () => number; release: () => void } {
   const serve = state.script();
-  let held: (() => void)[] = [];
-  const script: Script = (request, node, origin) => {
+  const withheld: (() => void)[] = [];
+  leader.script = (request, node, origin) => {
     const reply = serve(request, node, origin);
     if (!isTxn(request) || reply === null) return reply;
-    held.push(() => node.sendReplies([reply]));
+    withheld.push(() => node.sendReplies([reply]));
     return null;
   };
-  leader.script = script;
   return {
-    held: () => held.length,
-    release: (count = held.length) => {
-      const now = held.slice(0, count);
-      held = held.slice(count);
-      for (const answer of now) answer();
+    held: () => withheld.length,
+    release() {
+      for (const send of withheld.splice(0)) send();
     },
   };
+}
+
+/** Makes the leader answer its `nth` transaction, counted from 1, with `refuse`. It serves all other requests. */
+function refuseNthTxn({ state, leader }: FakeCluster, nth: number, refuse: (request: TxnRequest) => WireReply): void {
+  const serve = state.script();
+  let txns = 0;
+  leader.script = (request, node, origin) => {
+    if (!isTxn(request)) return serve(request, node, origin);
+    txns += 1;
+    return txns === nth ? refuse(request) : serve(request, node, origin);
+  };
+}
+
+/** Returns the values that the cluster has put under `key`, oldest first. */
+function valuesOf(state: FakeState, key: string): string[] {
+  return state.history
+    .filter((event) => Buffer.from(event.key).toString() === key)
+    .map((event) => (event.kind === "put" ? Buffer.from(event.value).toString() : ""));
+}
+
+/** Returns the error code of each append, or "done" for one that succeeds. */
+async function outcomesOf(appends: Promise<unknown>[]): Promise<string[]> {
+  const settled = await Promise.allSettled(appends);
+  return settled.map((one) => (one.status === "fulfilled" ? "done" : (one.reason as { code: string }).code));
 }
 
 describe("Appender", () => {
@@ -51,7 +69,7 @@ describe("Appender", () => {
     }
     await appender.flush();
     expect(reported).to.deep.equal(Array.from({ length: 50 }, (_, i) => i + 1));
-    expect(state.history.filter(({ key }) => key.length === 1).length).to.equal(50);
+    expect(valuesOf(state, "a")).to.have.length(50);
     await appender.close();
   });
 
@@ -67,16 +85,16 @@ describe("Appender", () => {
     }
   });
 
-  for (const [given, size] of [
-    [undefined, 2],
-    [0, 1],
-    [-5, 1],
-    [1, 1],
-    [3.9, 3],
-    [16, 16],
-    [99, 16],
-    [Number.NaN, 1],
-  ] as const) {
+  for (const { given, size } of [
+    { given: undefined, size: 2 },
+    { given: 0, size: 1 },
+    { given: -5, size: 1 },
+    { given: 1, size: 1 },
+    { given: 3.9, size: 3 },
+    { given: 16, size: 16 },
+    { given: 99, size: 16 },
+    { given: Number.NaN, size: 1 },
+  ]) {
     it(`keeps ${size} batches in flight with pipelineSize ${given}`, async () => {
       const cluster = await fakeCluster();
       const client = await cluster.connect();
@@ -87,8 +105,9 @@ describe("Appender", () => {
       await until("the pipeline is full", () => hold.held() === size);
       await client.get("k"); // Any further batch would arrive during this round trip.
       expect(hold.held()).to.equal(size);
-      for (let left = size + 3; left > 0;) {
-        left -= hold.held();
+      let unanswered = appended.length;
+      while (unanswered > 0) {
+        unanswered -= hold.held();
         hold.release();
         await client.get("k"); // The next batches arrive during this round trip.
       }
@@ -157,15 +176,10 @@ describe("Appender", () => {
     const hold = withholdReplies(cluster);
     const first = appender.append([put("a", "1")]);
     await until("it is under way", () => hold.held() === 1);
-    const waiting = [failure(appender.append([put("b", "1")]), "CLOSED")];
-    waiting.push(
-      failure(
-        appender.append([put("c", "1")], () => {}),
-        "CLOSED",
-      ),
-    );
+    const plain = appender.append([put("b", "1")]);
+    const withCallback = appender.append([put("c", "1")], () => {});
     const closing = appender.close();
-    await Promise.all(waiting);
+    await Promise.all([failure(plain, "CLOSED"), failure(withCallback, "CLOSED")]);
     hold.release();
     await first;
     await closing;
@@ -269,12 +283,8 @@ describe("Appender", () => {
     };
     await Promise.all(["a", "b", "c", "d", "e"].map(caller));
     await appender.flush();
-    for (const name of ["a", "b", "c", "d", "e"]) {
-      const values = state.history
-        .filter(({ key }) => Buffer.from(key).toString() === name)
-        .map((event) => (event.kind === "put" ? Buffer.from(event.value).toString() : ""));
-      expect(values).to.deep.equal(Array.from({ length: 20 }, (_, i) => String(i)));
-    }
+    for (const name of ["a", "b", "c", "d", "e"])
+      expect(valuesOf(state, name)).to.deep.equal(Array.from({ length: 20 }, (_, i) => String(i)));
   });
 
   it("fails an append that a slow callback blocks with TIMEOUT, unsent, and stays usable", async () => {
@@ -325,37 +335,22 @@ describe("Appender", () => {
     const client = await cluster.connect();
     const appender = client.appender({ pipelineSize: 8 });
     const revisions: number[] = [];
-    let cuts = 0;
+    const electNode = (at: number): void => state.lead(nodes[at]!, ...nodes.toSpliced(at, 1));
     for (let i = 0; i < 200; i += 1) {
       await appender.append([put("k", String(i))], (result) => revisions.push(result!.revision));
-      if (i % 40 === 20) {
-        cuts += 1;
-        state.leader!.cut();
-      }
-      if (i % 80 === 60) state.lead(nodes[(i + 1) % 3]!, ...nodes.filter((_, n) => n !== (i + 1) % 3));
+      if ([20, 60, 100, 140, 180].includes(i)) state.leader!.cut();
+      if (i === 60) electNode(1);
+      if (i === 140) electNode(0);
     }
     await appender.flush();
-    expect(cuts).to.equal(5);
     expect(revisions).to.deep.equal(Array.from({ length: 200 }, (_, i) => i + 1));
-    const values = state.history.map((event) =>
-      event.kind === "put" ? Buffer.from(event.value).toString() : "",
-    );
-    expect(values).to.deep.equal(Array.from({ length: 200 }, (_, i) => String(i)));
+    expect(valuesOf(state, "k")).to.deep.equal(Array.from({ length: 200 }, (_, i) => String(i)));
   });
 
   it("keeps the order when the first batch is refused with OVERLOADED and retried", async () => {
     const cluster = await fakeCluster();
-    const { state, leader } = cluster;
     const client = await cluster.connect();
-    const serve = state.script();
-    let overloaded = 1;
-    leader.script = (request, node, origin) => {
-      if (isTxn(request) && overloaded > 0) {
-        overloaded -= 1;
-        return refusal(request, "OVERLOADED", { retryAfterMs: 20 });
-      }
-      return serve(request, node, origin);
-    };
+    refuseNthTxn(cluster, 1, (request) => refusal(request, "OVERLOADED", { retryAfterMs: 20 }));
     const appender = client.appender({ pipelineSize: 4 });
     const results = await Promise.all(
       Array.from({ length: 8 }, (_, i) => appender.append([put("k", String(i))])),
@@ -365,25 +360,11 @@ describe("Appender", () => {
 
   it("applies no later batch once one has failed (F3)", async () => {
     const cluster = await fakeCluster();
-    const { state, leader } = cluster;
+    const { state } = cluster;
     const client = await cluster.connect();
-    const serve = state.script();
-    let left = 2;
-    leader.script = (request, node, origin) => {
-      if (isTxn(request) && left === 0) {
-        left -= 1;
-        return refusal(request, "WRONG_ROUTE", { retryable: false });
-      }
-      if (isTxn(request)) left -= 1;
-      return serve(request, node, origin);
-    };
+    refuseNthTxn(cluster, 3, (request) => refusal(request, "WRONG_ROUTE", { retryable: false }));
     const appender = client.appender({ pipelineSize: 4 });
-    const settled = await Promise.allSettled(
-      Array.from({ length: 10 }, (_, i) => appender.append([put("k", String(i))])),
-    );
-    const codes = settled.map((one) =>
-      one.status === "fulfilled" ? "done" : (one.reason as { code: string }).code,
-    );
+    const codes = await outcomesOf(Array.from({ length: 10 }, (_, i) => appender.append([put("k", String(i))])));
     expect(codes).to.deep.equal(["done", "done", "WRONG_ROUTE", ...Array<string>(7).fill("CLOSED")]);
     expect(state.revision).to.equal(2);
     const error = await failure(appender.append([put("k", "late")]), "CLOSED");
@@ -403,19 +384,16 @@ describe("Appender", () => {
     await until("it is under way", () => hold.held() === 1);
     hold.release();
     await first;
+
+    // In its next term, the leader expires the session just before it serves a batch.
     state.lead(cluster.leader);
     const serve = state.script();
     cluster.leader.script = (request, node, origin) => {
       if (isTxn(request)) state.expireSessions();
       return serve(request, node, origin);
     };
-    const settled = await Promise.allSettled([
-      appender.append([put("k", "1")]),
-      appender.append([put("k", "2")]),
-    ]);
-    expect(
-      settled.map((one) => (one.status === "rejected" ? (one.reason as { code: string }).code : "")),
-    ).to.deep.equal(["SESSION_EXPIRED", "SESSION_EXPIRED"]);
+    const codes = await outcomesOf([appender.append([put("k", "1")]), appender.append([put("k", "2")])]);
+    expect(codes).to.deep.equal(["SESSION_EXPIRED", "SESSION_EXPIRED"]);
     expect(state.revision).to.equal(1);
   });
 

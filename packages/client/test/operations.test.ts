@@ -1,4 +1,5 @@
 import { Txn, compare, del, get, put, txn } from "@raftkv/client";
+import type { Client } from "@raftkv/client";
 import { until } from "@raftkv/kit";
 import { DEFAULT_LIMITS, Op } from "@raftkv/protocol";
 import { expect } from "chai";
@@ -8,28 +9,36 @@ import { FakeState } from "./support/fake-state.js";
 import { cleanUp, connected, failure, surfacing, withEnoughTime } from "./support/help.js";
 import { hidePauses } from "./support/steady-clock.js";
 
-describe("ranges", () => {
+const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
+
+async function newClient(): Promise<Client> {
+  const { connect } = await fakeCluster();
+  return connect();
+}
+
+function keysOf<K>({ entries }: { readonly entries: readonly { readonly key: K }[] }): K[] {
+  return entries.map(({ key }) => key);
+}
+
+describe("a client's ranges", () => {
   afterEach(cleanUp);
 
   it("return each key as it was put, whether or not the page has non-ASCII keys", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     const plain = Array.from({ length: 30 }, (_, i) => `plain/${10 + i}`);
-    const others = ["ключ", "🔑", "é"];
-    for (const key of [...plain, ...others]) await client.put(key, key);
-    for (const [range, keys] of [
-      [{ prefix: "plain/" }, plain],
-      [{ prefix: "" }, [...plain, "é", "ключ", "🔑"]],
-    ] as const) {
-      const { entries } = await client.getRange(range);
-      expect(entries.map(({ key }) => key)).to.deep.equal(keys);
-      expect(entries.map((entry) => entry.text())).to.deep.equal(keys);
+    for (const key of [...plain, "ключ", "🔑", "é"]) await client.put(key, key);
+    for (const { prefix, keys } of [
+      { prefix: "plain/", keys: plain },
+      { prefix: "", keys: [...plain, "é", "ключ", "🔑"] },
+    ]) {
+      const found = await client.getRange({ prefix });
+      expect(keysOf(found)).to.deep.equal(keys);
+      expect(found.entries.map((entry) => entry.text())).to.deep.equal(keys);
     }
   });
 
   it("continue with the next page after a key of the maximum length", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     const longest = "a".repeat(DEFAULT_LIMITS.keyBytes);
     for (const key of [longest, "b"]) await client.put(key, "v");
     const { entries } = await client.getRange({ prefix: "" }, { pageSize: 1 });
@@ -49,17 +58,15 @@ describe("ranges", () => {
     }
     const all = ["user/0", "user/1", "user/2", "user/3", "user/4", "user/5", "user/6", "user/7"];
     expect(keys.slice(0, 8)).to.deep.equal(all);
-    const pages = leader.requests.filter(({ op }) => op === Op.range);
-    expect(pages.map((page) => "revision" in page && page.revision)).to.deep.equal(
-      [0, 9, 9, 9].slice(0, pages.length),
-    );
+    // The first page asks for the latest revision, as 0. That is 9 after nine puts, and the later pages ask for it.
+    const revisions = leader.requests.flatMap((request) => (request.op === Op.range ? [request.revision] : []));
+    expect(revisions).to.deep.equal([0, 9, 9, 9].slice(0, revisions.length));
     const down = await client.getRange({ start: "user/", end: "user/8" }, { order: "descending" });
-    expect(down.entries.map(({ key }) => key)).to.deep.equal(all.toReversed());
+    expect(keysOf(down)).to.deep.equal(all.toReversed());
   });
 
   it("are read to their end even if the caller overwrites the buffers of the bounds meanwhile", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     for (let i = 0; i < 5; i += 1) await client.put(`k${i}`, "v");
     for (const order of ["ascending", "descending"] as const) {
       const range = { start: Buffer.from("k"), end: Buffer.from("l") };
@@ -73,16 +80,15 @@ describe("ranges", () => {
   });
 
   it("are yielded by rangePages() with each page's revision and more flag", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     for (let i = 0; i < 5; i += 1) await client.put(`k${i}`, "v");
     const pages: unknown[] = [];
-    for await (const { entries, more, revision } of client.rangePages({ prefix: "k" }, { pageSize: 2 }))
-      pages.push([revision, entries.map(({ key }) => key), more]);
+    for await (const page of client.rangePages({ prefix: "k" }, { pageSize: 2 }))
+      pages.push({ keys: keysOf(page), revision: page.revision, more: page.more });
     expect(pages).to.deep.equal([
-      [5, ["k0", "k1"], true],
-      [5, ["k2", "k3"], true],
-      [5, ["k4"], false],
+      { keys: ["k0", "k1"], revision: 5, more: true },
+      { keys: ["k2", "k3"], revision: 5, more: true },
+      { keys: ["k4"], revision: 5, more: false },
     ]);
   });
 
@@ -92,6 +98,7 @@ describe("ranges", () => {
     for (const key of ["k0", "k1"]) await client.put(key, "v");
     const serve = state.script();
     let tries = 0;
+    // Only the second page names a revision, so the first is served and the second is refused.
     leader.script = (request, node, origin) => {
       if (request.op !== Op.range || request.revision === 0) return serve(request, node, origin);
       tries += 1;
@@ -114,41 +121,39 @@ describe("ranges", () => {
     await read;
   });
 
-  it("support limit, keysOnly, count() and bounds given as bytes", async () => {
+  it("ask for no more keys than their limit, and for no values with keysOnly", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     for (let i = 0; i < 8; i += 1) await client.put(`k${i}`, "v");
     const few = await client.getRange({ prefix: "k" }, { limit: 5, keysOnly: true, pageSize: 2 });
-    expect(few.entries.map(({ key, value }) => [key, value.length])).to.deep.equal(
-      ["k0", "k1", "k2", "k3", "k4"].map((key) => [key, 0]),
-    );
+    expect(keysOf(few)).to.deep.equal(["k0", "k1", "k2", "k3", "k4"]);
+    for (const { value } of few.entries) expect(value).to.have.length(0);
     expect(few.more).to.equal(true);
-    const limits = leader.requests
-      .filter(({ op }) => op === Op.range)
-      .map((one) => "limit" in one && one.limit);
+    const limits = leader.requests.flatMap((request) => (request.op === Op.range ? [request.limit] : []));
     expect(limits).to.deep.equal([2, 2, 1]);
+  });
+
+  it("can be counted, and take bounds as bytes, but not in the wrong order", async () => {
+    const client = await newClient();
+    for (let i = 0; i < 8; i += 1) await client.put(`k${i}`, "v");
     expect(await client.count({ prefix: "k" })).to.equal(8);
-    const { entries } = await client.getRange({ start: Buffer.from("k6") });
-    expect(entries.map(({ key }) => key)).to.deep.equal(
-      ["k6", "k7"].map((key) => new TextEncoder().encode(key)),
-    );
+    const fromK6 = await client.getRange({ start: Buffer.from("k6") });
+    expect(keysOf(fromK6)).to.deep.equal([bytesOf("k6"), bytesOf("k7")]);
     await failure(client.getRange({ start: "b", end: "a" }), "INVALID_ARGUMENT");
   });
 
   it("are paged correctly over keys that are not UTF-8", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     for (let i = 0; i < 7; i += 1) await client.put(Buffer.from([0x61, 0xff, i]), "v");
     const { entries } = await client.getRange({ prefix: "a" });
     expect(entries.length).to.equal(7);
   });
 
   it("are deleted at one revision, and return the previous values if asked", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     for (const key of ["a", "b", "c"]) await client.put(key, key);
     const { revision, deleted, previous } = await client.delete({ start: "a", end: "c" }, { previous: true });
-    expect([revision, deleted]).to.deep.equal([4, 2]);
+    expect({ revision, deleted }).to.deep.equal({ revision: 4, deleted: 2 });
     expect(previous?.map((kv) => kv.text())).to.deep.equal(["a", "b"]);
     const replaced = await client.put("c", "new", { previous: true });
     expect(replaced.previous?.text()).to.equal("c");
@@ -160,17 +165,20 @@ describe("keys in results", () => {
   afterEach(cleanUp);
 
   it("are strings or bytes like the key that was passed, also in their static type", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     for (const key of ["a", "b"]) await client.put(key, "1");
     const replaced = await client.put("a", "2", { previous: true });
     const text: string | undefined = replaced.previous?.key;
+    expect(text).to.equal("a");
+
     const { previous = [] } = await client.delete({ prefix: Buffer.from("b") }, { previous: true });
     const bytes: readonly Uint8Array[] = previous.map(({ key }) => key);
+    expect(bytes).to.deep.equal([bytesOf("b")]);
+
     const { results } = await client.txn<string>().then(get("a")).commit();
     const [found] = results;
     const inTxn: string | undefined = found?.kind === "get" ? found.kv?.key : undefined;
-    expect([text, bytes, inTxn]).to.deep.equal(["a", [new TextEncoder().encode("b")], "a"]);
+    expect(inTxn).to.equal("a");
     // @ts-expect-error a transaction on strings takes no bytes, since its results would have them
     const mixed = client.txn<string>().then(get(Buffer.from("a")));
     expect(mixed).to.be.instanceOf(Txn);
@@ -181,34 +189,38 @@ describe("transactions", () => {
   afterEach(cleanUp);
 
   it("run one branch, and return the result of each operation", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     const attempt = client.txn().if(compare("k").version.equals(0)).then(put("k", "1")).else(get("k"));
     expect(await attempt.commit()).to.deep.equal({
       revision: 1,
       succeeded: true,
       results: [{ kind: "put", previous: null }],
     });
+
     const second = await attempt.commit();
-    expect([second.revision, second.succeeded]).to.deep.equal([1, false]);
+    expect(second).to.include({ revision: 1, succeeded: false });
     const [found] = second.results;
     expect(found?.kind === "get" && found.kv?.text()).to.equal("1");
-    const third = await client
+  });
+
+  it("return the results of puts, deletes and nested transactions in their order", async () => {
+    const client = await newClient();
+    await client.put("k", "1");
+    const { results } = await client
       .txn()
       .if(compare("k").value.equals("1"), compare("k").modRevision.lessThan(2))
       .then(put("k", "2", { previous: true }), del({ prefix: "nothing" }))
       .then(txn().then(get({ prefix: "" })))
       .commit();
-    const [replaced, deleted, nested] = third.results;
+    const [replaced, deleted, nested] = results;
     expect(replaced?.kind === "put" && replaced.previous?.text()).to.equal("1");
     expect(deleted).to.include({ kind: "delete", deleted: 0 });
     const inner = nested?.kind === "txn" ? nested.results[0] : null;
-    expect(inner?.kind === "get" && inner.entries.map(({ key }) => key)).to.deep.equal(["k"]);
+    expect(inner?.kind === "get" && keysOf(inner)).to.deep.equal(["k"]);
   });
 
   it("fail with INVALID_ARGUMENT, instead of hanging, if they are awaited without commit()", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     const wrong = Promise.resolve(client.txn().then(put("k", "v")));
     const error = await failure(wrong, "INVALID_ARGUMENT");
     expect(error.message).to.include("commit()");
@@ -218,33 +230,14 @@ describe("transactions", () => {
   it("are refused with TOO_LARGE before anything is sent if they exceed a limit (C7)", async () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
-    const many = Array.from({ length: 1025 }, (_, i) => put(`k${i}`, "v"));
-    expect(
-      (
-        await failure(
-          client
-            .txn()
-            .then(...many)
-            .commit(),
-          "TOO_LARGE",
-        )
-      ).limit,
-    ).to.equal(1024);
-    const large = Array.from({ length: 6 }, (_, i) => put(`k${i}`, "v".repeat(1_000_000)));
-    await failure(
-      client
-        .txn()
-        .then(...large)
-        .commit(),
-      "TOO_LARGE",
-    );
-    await failure(
-      client
-        .txn()
-        .then(put("k".repeat(70_000), "v"))
-        .commit(),
-      "TOO_LARGE",
-    );
+    const refusalOf = (operations: ReturnType<typeof put>[]) =>
+      failure(client.txn().then(...operations).commit(), "TOO_LARGE");
+    const tooMany = Array.from({ length: 1025 }, (_, i) => put(`k${i}`, "v"));
+    expect(await refusalOf(tooMany)).to.include({ limit: 1024 });
+    const sixMegabytes = Array.from({ length: 6 }, (_, i) => put(`k${i}`, "v".repeat(1_000_000)));
+    await refusalOf(sixMegabytes);
+    const longKey = "k".repeat(70_000);
+    await refusalOf([put(longKey, "v")]);
     expect(leader.requests).to.deep.equal([]);
   });
 });
@@ -267,13 +260,20 @@ describe("nested transactions", () => {
   });
 
   it("may be four levels deep, but not five", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     const three = txn().then(txn().then(txn().then(put("k", "v"))));
     expect(await client.txn().then(three).commit()).to.include({ revision: 1 });
     await failure(client.txn().then(txn().then(three)).commit(), "INVALID_ARGUMENT");
   });
 });
+
+/** Waits until keep-alives have named 20 leases in all, and returns how many each request named. */
+async function sizesOfKeepAlives(node: FakeNode): Promise<number[]> {
+  const sizes = (): number[] =>
+    node.requests.flatMap((request) => (request.op === Op.leaseKeepAlive ? [request.leases.length] : []));
+  await until("all were kept alive", () => sizes().reduce((sum, size) => sum + size, 0) >= 20);
+  return sizes();
+}
 
 describe("leases and locks", () => {
   beforeEach(hidePauses);
@@ -292,11 +292,13 @@ describe("leases and locks", () => {
     expect(lease.signal.aborted).to.equal(false);
     expect(await client.leaseStatus(lease.id)).to.deep.include({ lease: lease.id, ttlMs: 1_000 });
     expect(await client.leases()).to.deep.equal([{ lease: lease.id, ttlMs: 1_000, remainingMs: 1_000 }]);
+
     const attached = await client.attachLease(lease.id);
     expect(attached).to.include({ id: lease.id, ttlMs: 1_000 });
     attached.stop();
     const unknown = await failure(client.attachLease(999_999), "LEASE_NOT_FOUND");
     expect(unknown.lease).to.equal(999_999);
+
     await lease.revoke();
     expect(await client.get("k")).to.equal(null);
     expect(state.leases.size).to.equal(0);
@@ -347,10 +349,7 @@ describe("leases and locks", () => {
     const { leader, connect } = await fakeCluster();
     const client = await connect();
     await Promise.all(Array.from({ length: 20 }, () => client.lease({ ttlSeconds: 0.3 })));
-    const kept = (): number[] =>
-      leader.requests.flatMap((request) => (request.op === Op.leaseKeepAlive ? [request.leases.length] : []));
-    await until("all were kept alive", () => kept().reduce((sum, count) => sum + count, 0) >= 20);
-    expect(kept().length).to.be.below(10);
+    expect((await sizesOfKeepAlives(leader)).length).to.be.below(10);
   });
 
   it("more leases than the cluster takes in one request are kept alive in several", async () => {
@@ -358,10 +357,7 @@ describe("leases and locks", () => {
     new FakeState().lead(node);
     const client = await connected({ endpoints: [node.address] });
     await Promise.all(Array.from({ length: 20 }, () => client.lease({ ttlSeconds: 3 })));
-    const kept = (): number[] =>
-      node.requests.flatMap((request) => (request.op === Op.leaseKeepAlive ? [request.leases.length] : []));
-    await until("all were kept alive", () => kept().reduce((sum, count) => sum + count, 0) >= 20);
-    expect(Math.max(...kept())).to.be.at.most(8);
+    expect(Math.max(...(await sizesOfKeepAlives(node)))).to.be.at.most(8);
   });
 
   it("an onLost listener that throws does not keep another lease's listener from being called", async () => {
@@ -383,8 +379,7 @@ describe("leases and locks", () => {
   });
 
   it("closing the client loses no lease: its signal is aborted, and onLost is not called", async () => {
-    const { connect } = await fakeCluster();
-    const client = await connect();
+    const client = await newClient();
     const lost: string[] = [];
     const lease = await client.lease({ ttlSeconds: 10, onLost: ({ code }) => lost.push(code) });
     await client.close();
@@ -394,24 +389,23 @@ describe("leases and locks", () => {
 
   it("a lock passes to the next waiter, with a greater fencing token", async () => {
     const { connect } = await fakeCluster();
-    const clients = [await connect(), await connect(), await connect()];
-    const first = await clients[0]!.lock("job", { ttlSeconds: 1 });
-    const order: string[] = [];
-    const second = clients[1]!.lock("job").then((lock) => {
-      order.push("second");
-      return lock;
-    });
-    await until("it waits", async () => (await clients[0]!.count({ prefix: "job/" })) === 2);
-    const other = await clients[2]!.lock("job/other");
-    await failure(clients[2]!.lock("job", { timeoutMs: 50 }), "TIMEOUT");
-    expect(order).to.deep.equal([]);
+    const [holder, waiter, bystander] = [await connect(), await connect(), await connect()];
+    const first = await holder.lock("job", { ttlSeconds: 1 });
+    let hasPassed = false;
+    const waiting = waiter.lock("job").finally(() => (hasPassed = true));
+    await until("it waits", async () => (await holder.count({ prefix: "job/" })) === 2);
+    // A lock whose name merely begins with "job/" is a different lock.
+    const other = await bystander.lock("job/other");
+    await failure(bystander.lock("job", { timeoutMs: 50 }), "TIMEOUT");
+    expect(hasPassed).to.equal(false);
+
     await first.release();
-    const lock = await second;
-    expect(lock.token).to.be.greaterThan(first.token);
-    expect(lock.signal.aborted).to.equal(false);
-    await lock.release();
+    const second = await waiting;
+    expect(second.token).to.be.greaterThan(first.token);
+    expect(second.signal.aborted).to.equal(false);
+    await second.release();
     await other.release();
-    expect(await clients[0]!.count({ prefix: "" })).to.equal(0);
+    expect(await holder.count({ prefix: "" })).to.equal(0);
   });
 
   it("a lock() that times out rejects without waiting for a frozen cluster to remove its key", async () => {
@@ -419,16 +413,18 @@ describe("leases and locks", () => {
     // The client's timeout is longer than a test may take, so waiting for the cluster would fail the test.
     const client = await connect({ timeoutMs: 3_600_000 });
     await client.lock("seat");
-    const giveUp = async (timeoutMs: number): Promise<boolean> => {
-      let isOver = false;
-      const waiting = failure(client.lock("seat", { timeoutMs }), "TIMEOUT").finally(() => (isOver = true));
-      await until("it waits for its turn", () => isOver || state.watchers.length > 0);
-      const isInTime = !isOver;
-      if (isInTime) leader.freeze();
+    /** Freezes the leader while a `lock` waits for its turn. Returns false if the call timed out before that. */
+    async function timesOutWhileFrozen(timeoutMs: number): Promise<boolean> {
+      let hasTimedOut = false;
+      const waiting = failure(client.lock("seat", { timeoutMs }), "TIMEOUT").finally(() => (hasTimedOut = true));
+      await until("it waits for its turn", () => hasTimedOut || state.watchers.length > 0);
+      const isWaiting = !hasTimedOut;
+      if (isWaiting) leader.freeze();
       await waiting;
-      return isInTime;
-    };
-    expect(await withEnoughTime(500, giveUp, (isInTime) => isInTime)).to.equal(true);
+      return isWaiting;
+    }
+    // A busy machine may need more than 500 ms to get that far, so `withEnoughTime` doubles the timeout until it does.
+    expect(await withEnoughTime(500, timesOutWhileFrozen, (wasFrozen) => wasFrozen)).to.equal(true);
   });
 
   it("a lock aborts its signal when its lease is lost", async () => {
@@ -439,14 +435,19 @@ describe("leases and locks", () => {
     state.endLease(lease!);
     await until("it is known", () => lock.signal.aborted);
   });
+});
 
-  it("compact() and catalog() return the node's reply", async () => {
+describe("compact() and catalog()", () => {
+  afterEach(cleanUp);
+
+  it("return the node's reply", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
     for (let i = 0; i < 5; i += 1) await client.put("k", String(i));
     expect(await client.compact(3)).to.deep.equal({ floor: 3 });
     expect(state.floor).to.equal(3);
     const { version, routes } = await client.catalog();
-    expect([version, routes.length]).to.deep.equal([1, 1]);
+    expect(version).to.equal(1);
+    expect(routes).to.have.length(1);
   });
 });

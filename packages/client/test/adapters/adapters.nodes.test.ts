@@ -10,16 +10,17 @@ import type { RunCoordinator } from "node-cron";
 import { all, numbers, realCluster } from "../support/real-cluster.js";
 
 const HOUR_MS = 3_600_000;
+const MAX_RANGE_DELETE_KEYS = 50;
+const realNow = Date.now;
 
 /** Stops `Date.now` at the given time until the test ends. */
 function setClock(nowMs: number): void {
   Date.now = () => nowMs;
   closeWithTest({ close: async () => void (Date.now = realNow) });
 }
-const realNow = Date.now;
 
 describe("raftkv/adapters", () => {
-  const real = realCluster({ nodes: 1, settings: { maxRangeDeleteKeys: 50 } });
+  const real = realCluster({ nodes: 1, settings: { maxRangeDeleteKeys: MAX_RANGE_DELETE_KEYS } });
   // Each test has a key prefix of its own. A "copy" is one of several instances of a service that share the prefix.
   let prefix = "";
   let made = 0;
@@ -62,10 +63,13 @@ describe("raftkv/adapters", () => {
       store.init({ windowMs: HOUR_MS, limit: 2, ...options });
       return Object.assign(store, { hit: async (caller = "a") => (await store.increment(caller)).totalHits });
     }
+    /** Returns the stored count of each window and caller. */
     const counters = async () => (await entries()).map((kv) => Number(kv.text()));
 
     it("counts parallel hits of all copies together, whatever text names the caller", async () => {
-      const [one, other, caller] = [copy({ limit: 50 }), copy({ limit: 50 }), "\ud800\0".repeat(2_000)];
+      const [one, other] = [copy({ limit: 50 }), copy({ limit: 50 })];
+      // This long name has lone surrogates and zero bytes.
+      const caller = "\ud800\0".repeat(2_000);
       const hits = await Promise.all(numbers(0, 50).map((n) => (n % 2 ? one : other).hit(caller)));
       expect(hits).to.have.members(numbers(1, 51));
       expect(await one.get(caller)).to.deep.equal({ totalHits: 50, resetTime: new Date(START_MS + HOUR_MS) });
@@ -76,6 +80,7 @@ describe("raftkv/adapters", () => {
       const [early, late] = [copy(), copy()];
       setClock(START_MS + HOUR_MS - 1);
       await early.hit();
+      // The counter outlives its window by a minute.
       expect((await remainingMs())[0]).to.be.within(20_000, 60_002);
       setClock(START_MS + HOUR_MS);
       expect(await early.hit()).to.equal(1);
@@ -89,8 +94,10 @@ describe("raftkv/adapters", () => {
       const [one, other] = [copy({ skipFailedRequests: true }), copy()];
       await one.hit();
       await one.decrement("never-seen");
-      for (const _ of [1, 2]) await one.decrement("a");
+      await one.decrement("a");
+      await one.decrement("a");
       expect(await counters()).to.deep.equal([0]);
+
       await one.hit();
       setClock(START_MS + HOUR_MS);
       await other.hit();
@@ -101,6 +108,7 @@ describe("raftkv/adapters", () => {
     it("stops writing the hits of a caller that is over the limit, until another copy resets the caller", async () => {
       const store = copy();
       for (const expected of numbers(1, 20)) expect(await store.hit()).to.equal(expected);
+      // The third hit was the first over the limit of 2, and the last to be written.
       expect(await counters()).to.deep.equal([3]);
       await copy().resetKey("a");
       await until("the caller is let in", async () => (await store.hit()) === 1);
@@ -117,12 +125,14 @@ describe("raftkv/adapters", () => {
 
     it("remembers 10,000 blocked callers, and fails for others if the cluster is out of reach", async () => {
       const down = () => Promise.reject(new Error("no cluster"));
+      // This fake client reports a third hit for every caller, which is over the limit.
       const client = { txn: down, get: down, increment: async () => ({ value: 3 }) };
       const store = copy({}, client as never);
       for (const caller of numbers(0, 10_001)) await store.hit(String(caller));
       client.increment = down;
-      expect(await store.hit("1")).to.equal(4);
-      expect(await store.hit("0").catch(({ message }) => message)).to.equal("no cluster");
+      const [forgotten, remembered] = ["0", "1"];
+      expect(await store.hit(remembered)).to.equal(3 + 1);
+      expect(await store.hit(forgotten).catch(({ message }) => message)).to.equal("no cluster");
     });
   });
 
@@ -143,20 +153,24 @@ describe("raftkv/adapters", () => {
         cache("a", `${prefix}a/`),
       ];
       for (const keyv of [own, ...others]) await keyv.set("key", 1);
-      for (const hasStream of [false, true]) {
-        if (hasStream) await real.client.stream(`${prefix}@a/events`).append([{ body: "kept" }]);
+      async function expectSetListedAndCleared(): Promise<void> {
         await own.set("key", 1);
         expect(await contents(own)).to.deep.equal([["key", 1]]);
         await own.clear();
         expect(await contents(own)).to.deep.equal([]);
       }
+      await expectSetListedAndCleared();
+      // The keys of the namespace "a" begin with "@a/", so this stream lies among them.
+      const stream = real.client.stream(`${prefix}@a/events`);
+      await stream.append([{ body: "kept" }]);
+      await expectSetListedAndCleared();
       for (const keyv of others) expect(await keyv.get("key")).to.equal(1);
-      expect(await all(real.client.stream(`${prefix}@a/events`).read())).to.have.length(1);
+      expect(await all(stream.read())).to.have.length(1);
     });
 
     it("clears more keys than one deletion may remove", async () => {
       const keyv = cache("a");
-      await keyv.setMany(numbers(0, 51).map((n) => ({ key: String(n), value: n })));
+      await keyv.setMany(numbers(0, MAX_RANGE_DELETE_KEYS + 1).map((n) => ({ key: String(n), value: n })));
       await keyv.clear();
       expect(await entries()).to.deep.equal([]);
     });

@@ -10,141 +10,137 @@ import { LostTransactionError } from "../../dist/recipes/stm.js";
 import { Claim } from "../../dist/consumer/claim.js";
 
 // A `Consumer` handles a stream's records in batches, and commits each batch along with its new position, which is
-// stored in a key. With `follow`, it waits for new records at the stream's end. In the results, "01" is a batch of the
-// records 0 and 1, and "" is a transaction that handled none.
+// stored in a key. With `follow`, it waits for new records at the stream's end.
 
 const RECORDS = [0, 1, 2, 3].map((seq) => ({ seq, timestampMs: 0, headers: {}, body: Buffer.alloc(0) }));
-// Fakes the position's key. `next` is the next record to handle, and `worker` is the active copy's lease id, or 0.
-const keyAt = (next: number, worker = 0) => ({
-  createRevision: 0,
-  version: 1,
-  text: () =>
-    textOf({ next, timestampMs: null, digest: null, stream: 1, fromTimestampMs: null }, worker, null),
-});
 const errorOf = (code: RaftKvError["code"]) => new RaftKvError(code, code);
+
+/** Fakes the position's key. `next` is the next record to handle, and `worker` is the active copy's lease id, or 0. */
+function positionKey({ next, worker = 0 }: { next: number; worker?: number }) {
+  const position = { next, timestampMs: null, digest: null, stream: 1, fromTimestampMs: null };
+  return { createRevision: 0, version: 1, text: () => textOf(position, worker, null) };
+}
 
 interface Script {
   readonly follow?: boolean;
   readonly isClosed?: boolean;
   readonly handlerError?: Error;
-
   /** The errors of the first commits. */
   readonly commitErrors?: Error[];
-
   /** What the first transactions find in the position's key. */
   readonly found?: (object | null)[];
 }
 
-/** Consumes four records in memory. Returns the batches that it tried to commit, and then its error's message. */
-async function consume({
-  follow = false,
-  isClosed = false,
-  handlerError,
-  commitErrors = [],
-  found = [],
-}: Script) {
-  const steps: string[] = [];
-  let batch = "";
-  let key = keyAt(0);
-  let written = key;
-  const position = () => parsePosition(key);
+/** Replaces all that a consumer reads and writes by `RECORDS` and a position in memory. */
+function stubCluster({ commitErrors = [], found = [] }: Script, onCommit: () => void): void {
+  let committedKey = positionKey({ next: 0 });
+  let writtenKey = committedKey;
+  const position = () => parsePosition(committedKey);
+  const stream = { id: 1, next: RECORDS.length };
   mock.restoreAll();
   mock.method(Claim.prototype, "hold", async () => {});
-  mock.method(PositionKey.prototype, "settle", async () => ({
-    position: position(),
-    stream: { id: 1, next: 4 },
-  }));
+  mock.method(PositionKey.prototype, "settle", async () => ({ position: position(), stream }));
   mock.method(PositionKey.prototype, "read", async () => position());
   mock.method(StreamReading.prototype, "batches", () => [RECORDS.slice(position().next)]);
-  mock.method(Attempt.prototype, "get", async () => (found.length > 0 ? found.shift() : key));
-  mock.method(Attempt.prototype, "put", (_: unknown, text: string) => {
-    written = { ...key, version: key.version + 1, text: () => text };
+  // An `Attempt` is one transaction.
+  mock.method(Attempt.prototype, "get", async () => (found.length > 0 ? found.shift() : committedKey));
+  mock.method(Attempt.prototype, "put", (_key: unknown, text: string) => {
+    writtenKey = { ...committedKey, version: committedKey.version + 1, text: () => text };
   });
   mock.method(Attempt.prototype, "commit", async () => {
-    steps.push(batch);
-    batch = "";
+    onCommit();
     const error = commitErrors.shift();
     if (error !== undefined) throw error;
-    key = written;
+    committedKey = writtenKey;
     return true;
   });
-  const handler = ({ seq }: { seq: number }) => {
-    if (handlerError !== undefined) throw handlerError;
-    batch += seq;
-  };
-  const context = { stm: { client: {}, prefix: "" }, watches: {}, closed: { aborted: isClosed } };
-  const plan = { follow, signal: null, timeoutMs: 60_000, endSeq: Infinity };
-  await new Consumer({
-    context,
-    plan,
-    handler,
+}
+
+/** Consumes `RECORDS`. Returns the records of each batch that it tried to commit, and its error's message, or null. */
+async function consume(script: Script): Promise<{ batches: number[][]; error: string | null }> {
+  const { follow = false, isClosed = false, handlerError } = script;
+  const batches: number[][] = [];
+  const handled: number[] = [];
+  stubCluster(script, () => batches.push(handled.splice(0)));
+  const consumer = new Consumer({
+    context: { stm: { client: {}, prefix: "" }, watches: {}, closed: { aborted: isClosed } },
+    plan: { follow, signal: null, timeoutMs: 60_000, endSeq: Infinity },
+    handler({ seq }: { seq: number }) {
+      if (handlerError !== undefined) throw handlerError;
+      handled.push(seq);
+    },
     name: Buffer.from("s"),
     key: Buffer.from("k"),
     batchSize: 4,
     takeOverMs: 60_000,
-  } as never)
-    .run()
-    .catch((error: Error) => steps.push(error.message));
-  return steps;
+  } as never);
+  try {
+    await consumer.run();
+    return { batches, error: null };
+  } catch (error) {
+    return { batches, error: (error as Error).message };
+  }
 }
 
 describe("Consumer", () => {
   afterEach(() => mock.reset());
 
   it("handles nothing while the position is missing, has moved, or names another worker (C12)", async () => {
-    expect(await consume({ found: [null, keyAt(1), keyAt(0, 9)] })).to.deep.equal(["", "", "", "0123"]);
+    const found = [null, positionKey({ next: 1 }), positionKey({ next: 0, worker: 9 })];
+    expect(await consume({ found })).to.deep.equal({ batches: [[], [], [], [0, 1, 2, 3]], error: null });
   });
 
   it("halves a refused batch, and stops at a record that is refused alone", async () => {
-    const error = errorOf("TOO_LARGE");
-    expect(await consume({ commitErrors: [error] })).to.deep.equal(["0123", "01", "23"]);
-    expect(await consume({ follow: true, commitErrors: [error, error, error] })).to.deep.equal([
-      "0123",
-      "01",
-      "0",
-      "TOO_LARGE",
-    ]);
+    const tooLarge = errorOf("TOO_LARGE");
+    expect(await consume({ commitErrors: [tooLarge] })).to.deep.equal({
+      batches: [[0, 1, 2, 3], [0, 1], [2, 3]],
+      error: null,
+    });
+    expect(await consume({ follow: true, commitErrors: [tooLarge, tooLarge, tooLarge] })).to.deep.equal({
+      batches: [[0, 1, 2, 3], [0, 1], [0]],
+      error: "TOO_LARGE",
+    });
   });
 
   it("commits records singly after conflicts, and keeps trying only if it follows the stream", async () => {
     const lost = new LostTransactionError("TIMEOUT", "lost");
-    expect(await consume({ commitErrors: [lost, lost] })).to.deep.equal(["0123", "0", "lost"]);
-    expect(await consume({ follow: true, commitErrors: [lost, lost] })).to.deep.equal([
-      "0123",
-      "0",
-      "0",
-      "1",
-      "2",
-      "3",
-    ]);
+    expect(await consume({ commitErrors: [lost, lost] })).to.deep.equal({
+      batches: [[0, 1, 2, 3], [0]],
+      error: "lost",
+    });
+    expect(await consume({ follow: true, commitErrors: [lost, lost] })).to.deep.equal({
+      batches: [[0, 1, 2, 3], [0], [0], [1], [2], [3]],
+      error: null,
+    });
   });
 
   it("passes on an outage if it does not follow the stream", async () => {
-    for (const code of ["UNAVAILABLE", "OUTCOME_UNKNOWN"] as const)
-      expect(await consume({ commitErrors: [errorOf(code)] })).to.deep.equal(["0123", code]);
+    for (const code of ["UNAVAILABLE", "OUTCOME_UNKNOWN"] as const) {
+      const result = await consume({ commitErrors: [errorOf(code)] });
+      expect(result).to.deep.equal({ batches: [[0, 1, 2, 3]], error: code });
+    }
   });
 
   it("passes on an unexpected error even while it follows the stream", async () => {
-    expect(await consume({ follow: true, isClosed: true, commitErrors: [new Error("bug")] })).to.deep.equal([
-      "0123",
-      "bug",
-    ]);
+    const result = await consume({ follow: true, isClosed: true, commitErrors: [new Error("bug")] });
+    expect(result).to.deep.equal({ batches: [[0, 1, 2, 3]], error: "bug" });
   });
 
-  it("ends quietly only if it follows the stream, and the client's close may have caused the error", async () => {
-    for (const [follow, isClosed, handlerError, isQuiet] of [
-      [true, true, errorOf("CLOSED"), true],
-      [true, true, errorOf("OUTCOME_UNKNOWN"), true],
-      [true, true, errorOf("TOO_LARGE"), false],
-      [true, true, new Error("bug"), false],
-      [true, false, errorOf("CLOSED"), false],
-      [false, true, errorOf("CLOSED"), false],
-    ] as const)
-      expect(await consume({ follow, isClosed, handlerError })).to.deep.equal(
-        isQuiet ? [] : [handlerError.message],
-      );
-    expect(
-      await consume({ follow: true, isClosed: true, commitErrors: [errorOf("OUTCOME_UNKNOWN")] }),
-    ).to.deep.equal(["0123"]);
+  it("passes on its handler's error, unless it follows the stream and the client's close may be the cause", async () => {
+    for (const { error, ...script } of [
+      { follow: true, isClosed: true, handlerError: errorOf("CLOSED"), error: null },
+      { follow: true, isClosed: true, handlerError: errorOf("OUTCOME_UNKNOWN"), error: null },
+      { follow: true, isClosed: true, handlerError: errorOf("TOO_LARGE"), error: "TOO_LARGE" },
+      { follow: true, isClosed: true, handlerError: new Error("bug"), error: "bug" },
+      { follow: true, isClosed: false, handlerError: errorOf("CLOSED"), error: "CLOSED" },
+      { follow: false, isClosed: true, handlerError: errorOf("CLOSED"), error: "CLOSED" },
+    ])
+      expect(await consume(script)).to.deep.equal({ batches: [], error });
+  });
+
+  it("ends quietly if it follows the stream, and the client's close interrupts a commit", async () => {
+    const commitErrors = [errorOf("OUTCOME_UNKNOWN")];
+    const result = await consume({ follow: true, isClosed: true, commitErrors });
+    expect(result).to.deep.equal({ batches: [[0, 1, 2, 3]], error: null });
   });
 });

@@ -1,4 +1,4 @@
-import { codeOf } from "@raftkv/kit";
+import { closeWithTest, codeOf } from "@raftkv/kit";
 import { RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { PositionKey } from "../../dist/consumer/position-key.js";
@@ -10,112 +10,113 @@ import { StreamReading } from "../../dist/reading/reading.js";
 
 /** All records of this stream are trimmed, so a position has to be judged without them. */
 const STREAM = { id: 2, first: 5, next: 5, lastTimestampMs: 100 };
-const AT_FIRST = { next: 5, stream: 2, fromTimestampMs: 0 };
-// Encodes a position as a consumer wrote it to this very key, as opposed to a copy that an import made.
-const original = (fields: object) =>
-  textOf({ next: 3, timestampMs: null, digest: null, stream: null, fromTimestampMs: null, ...fields }, 0, {
-    createRevision: 1,
-    version: 1,
-  } as never);
+const AT_FIRST_RECORD = { next: STREAM.first, stream: STREAM.id, fromTimestampMs: 0 };
+const EARLIER_STREAM_ID = 1;
 
-// Settles a key that holds `text`, and returns the position that it holds afterwards.
-// A null `text` or `stream` does not exist. `from` is where a new consumer is asked to start.
-async function settled(
-  text: string | null,
-  stream: object | null,
-  from: object | null = null,
-  keyVersion = 2,
-) {
-  let [value, version] = [text, text === null ? 0 : keyVersion];
+/** Encodes a position as a consumer wrote it to this very key, as opposed to a copy that an import made. */
+function original(fields: object): string {
+  const position = { next: 3, timestampMs: null, digest: null, stream: null, fromTimestampMs: null };
+  return textOf({ ...position, ...fields }, 0, { createRevision: 1, version: 1 } as never);
+}
+
+/** Fakes a client that has no history and at most one key, which every transaction overwrites. */
+function clientWithKey(key: { text: string | null; version: number }) {
+  async function get(_key: unknown, { revision }: { revision?: number }) {
+    if (revision !== undefined) throw new RaftKvError("COMPACTED", "no history is kept");
+    const { text, version } = key;
+    return text === null ? null : { text: () => text, createRevision: 1, modRevision: version, version };
+  }
   const then = ({ op }: { op: { value: Uint8Array } }) => ({
     async commit() {
-      [value, version] = [Buffer.from(op.value).toString(), version + 1];
-      expect(version, "the number of writes").to.be.below(5);
+      key.text = Buffer.from(op.value).toString();
+      key.version += 1;
+      expect(key.version, "the number of writes").to.be.below(5);
       return { succeeded: true };
     },
   });
-  const client = {
-    async get(_: unknown, { revision }: { revision?: number }) {
-      if (revision !== undefined) throw new RaftKvError("COMPACTED", "no history is kept");
-      return value === null ? null : { text: () => value, createRevision: 1, modRevision: version, version };
-    },
-    txn: () => ({ if: () => ({ then }) }),
-  };
-  const context = {
-    stm: { client },
-    watches: {},
-    requests: { submit: async () => ({ revision: 1, chunk: 5, stream }) },
-  };
-  const key = new PositionKey(context as never, Buffer.from("s"), Buffer.from("k"), {
-    from,
-    id: null,
-    signal: null,
-    endSeq: Infinity,
-  } as never);
+  return { get, txn: () => ({ if: () => ({ then }) }) };
+}
+
+interface Scene {
+  /** The text in the position's key. Without it, the key does not exist. */
+  readonly stored?: string;
+  readonly keyVersion?: number;
+  /** Null if the stream does not exist. */
+  readonly stream?: object | null;
+  /** Where a new consumer is asked to start. */
+  readonly from?: object | null;
+}
+
+/** Calls `settle`, and returns the position that the key holds afterwards. */
+async function settle({ stored, keyVersion = 2, stream = STREAM, from = null }: Scene) {
+  const client = clientWithKey({ text: stored ?? null, version: stored === undefined ? 0 : keyVersion });
+  const requests = { submit: async () => ({ revision: 1, chunk: 5, stream }) };
+  const context = { stm: { client }, watches: {}, requests };
+  const plan = { from, id: null, signal: null, endSeq: Infinity };
+  const key = new PositionKey(context as never, Buffer.from("s"), Buffer.from("k"), plan as never);
   const isReady = (await key.settle()) !== null;
   return { ...(await key.read()), isReady };
 }
 
+/** Makes every read of a stream yield this record, until the test ends. */
+function stubReadsWith(record: object): void {
+  // The method is replaced by hand, because Node.js 20's `mock.method` does not restore one whose name is a symbol.
+  const realMethods = Object.getOwnPropertyDescriptors(StreamReading.prototype);
+  closeWithTest({ close: () => Object.defineProperties(StreamReading.prototype, realMethods) });
+  Reflect.set(StreamReading.prototype, Symbol.asyncIterator, async function* () {
+    yield record;
+  });
+}
+
 describe("PositionKey (C12)", () => {
   it("stores the starting position even before the stream exists", async () => {
-    for (const [by, next, fromTimestampMs] of [
-      ["seq", 7, null],
-      ["timestampMs", 0, 7],
-      ["last", 0, 0],
-    ] as const)
-      expect(await settled(null, null, { by, at: 7 })).to.include({ next, fromTimestampMs, isReady: false });
+    for (const { from, position } of [
+      { from: { by: "seq", at: 7 }, position: { next: 7, fromTimestampMs: null } },
+      { from: { by: "timestampMs", at: 7 }, position: { next: 0, fromTimestampMs: 7 } },
+      { from: { by: "last", at: 7 }, position: { next: 0, fromTimestampMs: 0 } },
+    ])
+      expect(await settle({ stream: null, from })).to.include({ ...position, isReady: false });
   });
 
-  it("keeps a start beyond the stream's end, and refuses a trimmed one", async () => {
-    expect(await settled(null, STREAM, { by: "seq", at: 6 })).to.include({
-      next: 6,
-      stream: 2,
-      isReady: true,
-    });
-    expect(await settled(null, STREAM, { by: "timestampMs", at: 200 })).to.include({
-      next: 5,
-      fromTimestampMs: 200,
-    });
-    expect(await codeOf(settled(null, STREAM, { by: "seq", at: 4 }))).to.equal("STREAM_TRIMMED");
+  it("keeps a start beyond the stream's end", async () => {
+    const bySeq = await settle({ from: { by: "seq", at: 6 } });
+    expect(bySeq).to.include({ next: 6, stream: STREAM.id, isReady: true });
+    const byTime = await settle({ from: { by: "timestampMs", at: 200 } });
+    expect(byTime).to.include({ next: STREAM.next, fromTimestampMs: 200 });
+  });
+
+  it("refuses a start that was trimmed", async () => {
+    expect(await codeOf(settle({ from: { by: "seq", at: STREAM.first - 1 } }))).to.equal("STREAM_TRIMMED");
   });
 
   it("starts at the first record if the start covers all records", async () => {
+    const withOneRecord = { ...STREAM, next: 6 };
     for (const from of [null, { by: "last", at: 1 }, { by: "timestampMs", at: 50 }])
-      expect(await settled(null, { ...STREAM, next: 6 }, from)).to.include(AT_FIRST);
+      expect(await settle({ stream: withOneRecord, from })).to.include(AT_FIRST_RECORD);
   });
 
   it("keeps a position that may belong to this stream", async () => {
-    for (const text of ["3", original({}), original({ stream: 2 }), '{"next":3,"stream":1}'])
-      expect(await settled(text, STREAM), text).to.include({ next: 3, stream: 2, isOriginal: true });
+    for (const stored of ["3", original({}), original({ stream: STREAM.id }), '{"next":3,"stream":1}'])
+      expect(await settle({ stored }), stored).to.include({ next: 3, stream: STREAM.id, isOriginal: true });
   });
 
   it("starts over in a stream that was created again", async () => {
-    for (const fields of [{}, { timestampMs: 99 }, { next: 9, timestampMs: 99 }])
-      expect(await settled(original({ stream: 1, ...fields }), STREAM)).to.include(AT_FIRST);
+    for (const fields of [{}, { timestampMs: 99 }, { next: 9, timestampMs: 99 }]) {
+      const stored = original({ stream: EARLIER_STREAM_ID, ...fields });
+      expect(await settle({ stored })).to.include(AT_FIRST_RECORD);
+    }
   });
 
   it("leaves a position alone while an import may still bring its records", async () => {
-    expect(await settled(original({ stream: 1, next: 6, timestampMs: 100 }), STREAM)).to.include({
-      next: 6,
-      stream: 1,
-      isReady: false,
-    });
+    const stored = original({ stream: EARLIER_STREAM_ID, next: 6, timestampMs: STREAM.lastTimestampMs });
+    expect(await settle({ stored })).to.include({ next: 6, stream: EARLIER_STREAM_ID, isReady: false });
   });
 
   it("keeps a position of release 0.2.0 that an import created, even after a compaction", async () => {
     // The import has lowered the timestamp of the last consumed record from 100 to 90.
-    // The method is replaced by hand, because Node.js 20's `mock.method` does not restore one whose name is a symbol.
-    const original = Object.getOwnPropertyDescriptors(StreamReading.prototype);
-    Reflect.set(StreamReading.prototype, Symbol.asyncIterator, async function* () {
-      yield { seq: 6, timestampMs: 90, headers: [], body: Buffer.from("x") };
-    });
-    try {
-      expect(await settled('{"next":7,"timestampMs":100}', { ...STREAM, next: 9 }, null, 1)).to.include({
-        next: 7,
-        stream: 2,
-      });
-    } finally {
-      Object.defineProperties(StreamReading.prototype, original);
-    }
+    const stored = '{"next":7,"timestampMs":100}';
+    stubReadsWith({ seq: 6, timestampMs: 90, headers: [], body: Buffer.from("x") });
+    const position = await settle({ stored, keyVersion: 1, stream: { ...STREAM, next: 9 } });
+    expect(position).to.include({ next: 7, stream: STREAM.id });
   });
 });

@@ -11,7 +11,9 @@ const text = (key: unknown): string => Buffer.from(key as Uint8Array).toString()
 
 describe("the client's history(), revisionAt(), undo() and undelete()", () => {
   const real = realCluster({ nodes: 1 });
+  // Each test has a namespace of its own, which `client` is confined to. Other clients must add the prefix themselves.
   let client: Client;
+  let prefix = "";
   let tests = 0;
 
   // The tests need changes with an author and an exact time, which a new cluster does not record at once.
@@ -24,15 +26,18 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
   );
 
   beforeEach(() => {
-    client = real.client.namespace(`${(tests += 1)}/`);
+    tests += 1;
+    prefix = `${tests}/`;
+    client = real.client.namespace(prefix);
   });
 
   const contents = async (): Promise<string[]> =>
     (await client.getRange(ALL)).entries.map((kv) => `${kv.key}=${kv.text()}`);
-  const fill = async (count: number, value = "v"): Promise<void> => {
+  /** Puts the keys k0, k1 and so on, in transactions of 500. */
+  const fill = async (count: number): Promise<void> => {
     for (let from = 0; from < count; from += 500) {
       const puts = Array.from({ length: Math.min(500, count - from) }, (_, at) =>
-        put(`k${from + at}`, value),
+        put(`k${from + at}`, "v"),
       );
       await client
         .txn()
@@ -55,26 +60,27 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
     const shop = await real.cluster.connect({ clientName: `shop ${"é".repeat(40)}` });
     const first = await client.put("a", "1");
     await client.put("b", "other");
-    const gone = await shop.delete(`${tests}/a`);
+    const gone = await shop.delete(`${prefix}a`);
     await shop.close();
     const again = await client.put("a", "2");
     const { entries, more, isComplete } = await client.history("a");
-    expect(entries.map(({ revision, puts, deletes, keys }) => [revision, puts, deletes, keys])).to.deep.equal(
-      [
-        [again.revision, 1, 0, ["a"]],
-        [gone.revision, 0, 1, ["a"]],
-        [first.revision, 1, 0, ["a"]],
-      ],
-    );
+    expect(entries.map(({ revision, puts, deletes, keys }) => ({ revision, puts, deletes, keys }))).to.deep.equal([
+      { revision: again.revision, puts: 1, deletes: 0, keys: ["a"] },
+      { revision: gone.revision, puts: 0, deletes: 1, keys: ["a"] },
+      { revision: first.revision, puts: 1, deletes: 0, keys: ["a"] },
+    ]);
     expect(entries[1]?.author).to.deep.equal({
       kind: "client",
       user: null,
+      // The name is cut to whole characters within 64 bytes: 5 + 29 * 2 = 63.
       client: `shop ${"é".repeat(29)}`,
       address: "127.0.0.1",
     });
-    expect([more, isComplete]).to.deep.equal([false, true]);
+    expect({ more, isComplete }).to.deep.equal({ more: false, isComplete: true });
+
     const page = await client.history("a", { limit: 1, toRevision: again.revision - 1 });
-    expect([page.entries[0]?.revision, page.more]).to.deep.equal([gone.revision, true]);
+    expect(page.entries[0]?.revision).to.equal(gone.revision);
+    expect(page.more).to.equal(true);
   });
 
   it("names expiry as an author, and does not undelete what has expired", async () => {
@@ -135,24 +141,28 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
   });
 
   itLong("counts and reverts a deletion that takes several pages and steps", async () => {
-    await fill(21_000);
+    const total = 21_000;
+    await fill(total);
     const { revision } = await client.delete(ALL);
     await client.put("k5", "new");
+    const stillDeleted = total - 1;
+
     const [newest, deletion] = (await client.history(ALL, { limit: 2 })).entries;
-    expect([newest?.keys, deletion?.deletes, deletion?.keys.length]).to.deep.equal([["k5"], 21_000, 10]);
-    expect(
-      (await client.history(ALL, { deleted: true })).entries.map(({ deletes }) => deletes),
-    ).to.deep.equal([20_999]);
+    expect(newest?.keys).to.deep.equal(["k5"]);
+    expect(deletion?.deletes).to.equal(total);
+    expect(deletion?.keys, "a sample of the keys").to.have.length(10);
+    const { entries } = await client.history(ALL, { deleted: true });
+    expect(entries.map(({ deletes }) => deletes)).to.deep.equal([stillDeleted]);
+
     const progress: UndoProgress[] = [];
     const result = await client.undo(revision, { partial: true, onProgress: (now) => progress.push(now) });
-    expect([result.restored, result.skipped.length, await client.count(ALL)]).to.deep.equal([
-      20_999, 1, 21_000,
-    ]);
-    expect(progress.at(-1)).to.deep.equal({ checked: 21_000, total: 20_999, done: 20_999 });
-    const again = await client.delete(ALL);
-    expect([again.deleted, (await client.undelete(ALL, { since: EPOCH })).restored]).to.deep.equal([
-      21_000, 21_000,
-    ]);
+    expect(result.restored).to.equal(stillDeleted);
+    expect(result.skipped).to.have.length(1);
+    expect(await client.count(ALL)).to.equal(total);
+    expect(progress.at(-1)).to.deep.equal({ checked: total, total: stillDeleted, done: stillDeleted });
+
+    expect(await client.delete(ALL)).to.include({ deleted: total });
+    expect(await client.undelete(ALL, { since: EPOCH })).to.include({ restored: total });
   });
 
   it("restores large values in steps that the cluster accepts", async () => {
@@ -164,12 +174,12 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
   it("undeletes only what the named author deleted in the named time", async () => {
     const ann = await real.cluster.connect({ clientName: "raftkv-cli ann@laptop" });
     await fill(4);
-    await ann.delete(`${tests}/k0`);
+    await ann.delete(`${prefix}k0`);
     const since = await timeBetweenChanges();
-    await ann.delete(`${tests}/k1`);
+    await ann.delete(`${prefix}k1`);
     await client.delete("k2");
     const last = await timeBetweenChanges();
-    await ann.delete(`${tests}/k3`);
+    await ann.delete(`${prefix}k3`);
     await ann.close();
     expect(await client.undelete(ALL, { since, until: last, by: "ann" })).to.include({ restored: 1 });
     expect(await contents()).to.deep.equal(["k1=v"]);
@@ -188,12 +198,10 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
     await client.put("k0", "changed placeholder");
     await client.put("k1", "junk");
     const other = await real.cluster.connect({ clientName: "other" });
-    await other.delete(`${tests}/k1`);
+    await other.delete(`${prefix}k1`);
     const { keys, skipped } = await client.undelete(ALL, { since, by: "raftkv-client", partial: true });
-    expect([keys, skipped.map(({ key, reason }) => `${key} ${reason}`)]).to.deep.equal([
-      ["k2"],
-      ["k0 changed", "k1 changed"],
-    ]);
+    expect(keys).to.deep.equal(["k2"]);
+    expect(skipped.map(({ key, reason }) => `${key} ${reason}`)).to.deep.equal(["k0 changed", "k1 changed"]);
   });
 
   it("refuses arguments that would revert more than was meant", async () => {
@@ -217,10 +225,8 @@ describe("the client's history(), revisionAt(), undo() and undelete()", () => {
     ]);
     expect(isComplete).to.equal(false);
     const older = (toRevision: number) => client.history("kept", { toRevision });
-    expect([
-      (await older(kept.revision)).entries.length,
-      (await older(kept.revision - 1)).entries.length,
-    ]).to.deep.equal([1, 0]);
+    expect((await older(kept.revision)).entries).to.have.length(1);
+    expect((await older(kept.revision - 1)).entries).to.have.length(0);
     await failure(client.undo(revision), "COMPACTED");
     await failure(client.undelete(ALL, { since }), "COMPACTED");
     await failure(client.revisionAt(since), "COMPACTED");

@@ -36,6 +36,11 @@ function dependentSignalsOf(signal: AbortSignal): number {
   return noted === undefined ? 0 : (Reflect.get(signal, noted) as ReadonlySet<unknown>).size;
 }
 
+/** Returns a copy of a reply that answers another request. The request's id is a reply's first field. */
+function withRequestId(reply: WireReply, requestId: number): WireReply {
+  return (reply as unknown as unknown[]).with(0, requestId) as unknown as WireReply;
+}
+
 describe("waiting for a lock", () => {
   afterEach(cleanUp);
 
@@ -151,19 +156,23 @@ describe("waiting for a lock", () => {
     const { leader, state, connect } = await fakeCluster();
     const client = await connect();
     const serve = state.script();
-    // A reply with an empty line is recorded, and replayed for the lock's first read. Its field 0 is the request id.
-    let [stale, joins]: [WireReply | null, number] = [null, 0];
-    leader.script = (request, node, origin) => (stale = serve(request, node, origin));
-    await client.getRange({ prefix: "job/" });
+    // The reply to a read of the empty line is recorded, and replayed for the lock's first read.
+    const staleReplies: WireReply[] = [];
     leader.script = (request, node, origin) => {
-      if (request.op === Op.txn) joins += 1;
-      if (request.op !== Op.range || stale === null) return serve(request, node, origin);
-      const reply = (stale as unknown as unknown[]).with(0, request.requestId) as unknown as WireReply;
-      stale = null;
+      const reply = serve(request, node, origin);
+      if (request.op === Op.range && reply !== null) staleReplies.push(reply);
       return reply;
     };
+    await client.getRange({ prefix: "job/" });
+    expect(staleReplies).to.have.length(1);
+    leader.script = (request, node, origin) => {
+      const stale = request.op === Op.range ? staleReplies.pop() : undefined;
+      return stale === undefined ? serve(request, node, origin) : withRequestId(stale, request.requestId);
+    };
     await client.lock("job");
-    expect([stale, joins]).to.deep.equal([null, 1]);
+    expect(staleReplies).to.deep.equal([]);
+    const joins = leader.requests.filter(({ op }) => op === Op.txn);
+    expect(joins).to.have.length(1);
   });
 
   it("leaves no listener on its signal, which may live as long as the process", async () => {
@@ -234,23 +243,11 @@ describe("a lock", () => {
   it("can be released after it was lost, so that a finally block does not hide the work's own error", async () => {
     const { state, connect } = await fakeCluster();
     const client = await connect();
-    const work = async (lock: Lock): Promise<never> => {
-      for (const lease of state.leases.keys()) state.endLease(lease);
-      await until("it is known", () => lock.signal.aborted);
-      throw new Error("of the work");
-    };
-    const lost = await client.lock("job", { ttlSeconds: 0.1 });
-    let own: unknown = null;
-    try {
-      try {
-        await work(lost);
-      } finally {
-        await lost.release();
-      }
-    } catch (error) {
-      own = error;
-    }
-    expect(own).to.include({ message: "of the work" });
+    const lock = await client.lock("job", { ttlSeconds: 0.1 });
+    for (const lease of state.leases.keys()) state.endLease(lease);
+    await until("it is known", () => lock.signal.aborted);
+    const work = Promise.reject(new Error("of the work")).finally(() => lock.release());
+    expect(await work.catch((error: unknown) => error)).to.include({ message: "of the work" });
   });
 
   it("is held by withLock() during the work, and released whether the work returns or throws", async () => {
@@ -269,7 +266,7 @@ describe("a lock", () => {
       client.withLock("job", work("a")),
       client.withLock("job", work("b")),
     ]);
-    expect(order[1]?.split(" ")[0], "one at a time").to.equal(order[0]?.split(" ")[0]);
+    expect(order.slice(0, 2).join(), "one at a time").to.be.oneOf(["a begins,a ends", "b begins,b ends"]);
     expect(a).to.have.nested.property("reason.message", "of a");
     expect(b).to.have.property("value", "b");
     expect(state.keys.size).to.equal(0);
@@ -287,17 +284,21 @@ describe("an election", () => {
     const first = await anna.campaign("anna");
     const second = bert.campaign("bert");
     expect((await bert.leader())?.text()).to.equal("anna");
+
     await anna.proclaim("anna, elsewhere");
     const leader = await bert.leader();
     expect(leader?.text()).to.equal("anna, elsewhere");
     expect([leader?.key, leader?.createRevision]).to.deep.equal([first.key, first.token]);
     await failure(anna.campaign("twice"), "INVALID_ARGUMENT");
+
     await anna.resign();
     const { signal, token } = await second;
     expect(token).to.be.greaterThan(first.token);
     expect(signal.aborted).to.equal(false);
     expect((await anna.leader())?.text()).to.equal("bert");
     await failure(anna.proclaim("late"), "LEASE_NOT_FOUND");
+
+    // Resigning a second time does no harm.
     await anna.resign();
     await bert.resign();
     await anna.campaign("anna again");

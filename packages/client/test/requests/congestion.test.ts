@@ -2,7 +2,7 @@ import { once } from "node:events";
 import type { AddressInfo, Socket } from "node:net";
 import { RaftKvError, connect, put } from "@raftkv/client";
 import type { Client, RequestOptions } from "@raftkv/client";
-import { PATIENCE_MS, until } from "@raftkv/kit";
+import { PATIENCE_MS, closeWithTest, until } from "@raftkv/kit";
 import { DEFAULT_LIMITS, Op, answerHello, decodeHello } from "@raftkv/protocol";
 import { expect } from "chai";
 import { WebSocketServer } from "ws";
@@ -123,36 +123,46 @@ describe("a client whose node floods it with pings and reads no pongs", () => {
   const PINGS = 200_000;
   const LAST = Buffer.from("last");
 
-  it("skips pongs instead of buffering them without limit (C7)", async () => {
-    const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
+  /** Connects a client to a bare WebSocket server that only answers the hello. Returns the server's end. */
+  async function nodeSocketOfNewClient(): Promise<WebSocket> {
+    const server = closeWithTest(new WebSocketServer({ host: "127.0.0.1", port: 0 }));
     await once(server, "listening");
     const identity = { clusterId: "c", nodeName: "n1", leader: null, limits: DEFAULT_LIMITS, members: [] };
-    let [answers, isOver] = [0, false];
     server.on("connection", (socket) => {
-      socket.on("pong", (data: Buffer) => {
-        if (data.equals(LAST)) isOver = true;
-        else answers += 1;
-      });
       socket.once("message", (data: Buffer) => socket.send(answerHello(decodeHello(data), identity).bytes));
     });
     const connected = once(server, "connection");
     const { port } = server.address() as AddressInfo;
-    const client = await connect({ endpoints: [`127.0.0.1:${port}`], silenceTimeoutMs: PATIENCE_MS });
+    closeWithTest(await connect({ endpoints: [`127.0.0.1:${port}`], silenceTimeoutMs: PATIENCE_MS }));
     const [socket] = (await connected) as [WebSocket];
-    const under = (socket as unknown as { readonly _socket: Socket })._socket;
-    socket.pause();
+    return socket;
+  }
+
+  /** Writes all pings to the TCP socket at once, and reads nothing meanwhile. */
+  async function floodWithPings(socket: WebSocket): Promise<void> {
     // A raw WebSocket ping frame: 0x89 is FIN with the ping opcode, and 125 is the largest payload.
     const ping = Buffer.alloc(2 + 125);
     ping.set([0x89, 125]);
-    await new Promise((resolve) => under.write(Buffer.alloc(PINGS * ping.length, ping), resolve));
+    const tcp = (socket as unknown as { readonly _socket: Socket })._socket;
+    socket.pause();
+    await new Promise((resolve) => tcp.write(Buffer.alloc(PINGS * ping.length, ping), resolve));
     socket.resume();
+  }
+
+  it("skips pongs instead of buffering them without limit (C7)", async () => {
+    const socket = await nodeSocketOfNewClient();
+    let pongs = 0;
+    let isLastAnswered = false;
+    socket.on("pong", (data: Buffer) => {
+      if (data.equals(LAST)) isLastAnswered = true;
+      else pongs += 1;
+    });
+    await floodWithPings(socket);
     // The pong for this ping follows all others, once the client's buffer has room for it.
     await until("the last ping is answered", () => {
-      if (!isOver) socket.ping(LAST);
-      return isOver;
+      if (!isLastAnswered) socket.ping(LAST);
+      return isLastAnswered;
     });
-    expect(answers).to.be.within(1, (PINGS * 3) / 4);
-    await client.close();
-    server.close();
+    expect(pongs).to.be.within(1, (PINGS * 3) / 4);
   });
 });

@@ -1,117 +1,121 @@
+import { closeWithTest } from "@raftkv/kit";
 import { Op, REPLY_ERROR, RaftKvError } from "@raftkv/protocol";
 import { expect } from "chai";
 import { Logins } from "../../dist/requests/logins.js";
 
 // `Logins` authenticates a client's connections, here as "ann". From cheapest to dearest, the proofs are the
-// connection's existing login, a ticket from an earlier login (here "issued"), and the password. The second argument of
-// `Logins.logIn` marks a renewal. A fake connection that has run out of replies acts as lost.
+// connection's existing login, a ticket from an earlier login, and the password.
 
-const ACCEPTED = { op: Op.login, enabled: true, user: "ann", ticket: "issued", ttlMs: 60_000 };
-const REFUSED = { op: REPLY_ERROR, code: "LOGIN_FAILED", message: "" };
+const ACCEPTED = { op: Op.login, enabled: true, user: "ann", ticket: "ticket", ttlMs: 60_000 };
 const NOBODY = { ...ACCEPTED, user: null, ticket: null };
+const REFUSED = { op: REPLY_ERROR, code: "LOGIN_FAILED", message: "" };
+const UNAVAILABLE = { ...REFUSED, code: "UNAVAILABLE" };
 
-/** Returns a connection that gives the replies in turn, and records the secret in each proof. */
-function answering(replies: object[], { version = 5, hasCertificate = false } = {}) {
+type LoginRequest = [id: number, op: number, deadlineMs: number, proof: [kind: number, ...unknown[]]];
+
+/** Returns a fake connection that gives the replies in turn, and is lost once they have run out. */
+function connectionAnswering(replies: object[], { version = 5, hasCertificate = false } = {}) {
   return {
     welcome: { version },
     hasCertificate,
     hasFailed: false,
+    /** The ticket or password of each proof, or "connection" for a proof without a secret. */
     proofs: [] as string[],
     fail() {
       this.hasFailed = true;
     },
-    async logIn(_: number, [, , , fields]: [number, number, number, Uint8Array[]]) {
-      this.proofs.push(fields.length === 1 ? "connection" : Buffer.from(fields.at(-1) ?? []).toString());
+    async logIn(_id: number, request: LoginRequest) {
+      const [, , , proof] = request;
+      const secret = proof.slice(1).at(-1) as Uint8Array | undefined;
+      this.proofs.push(secret === undefined ? "connection" : Buffer.from(secret).toString());
       return replies.shift() ?? null;
     },
   };
 }
 
+function newLogins({ hasTls = false, password = async () => Buffer.from("password") } = {}): Logins {
+  const owner = { hasTls, nextRequestId: () => 2, anyConnection: () => null };
+  const logins = new Logins({ user: "ann", password }, 60_000, owner);
+  closeWithTest({ close: async () => logins.close() });
+  return logins;
+}
+
 describe("Logins", () => {
-  const opened: Logins[] = [];
-  afterEach(() => {
-    for (const logins of opened.splice(0)) logins.close();
-  });
-
-  function newLogins(hasTls = false, password = async () => Buffer.from("password")): Logins {
-    const logins = new Logins({ user: "ann", password }, 60_000, {
-      hasTls,
-      nextRequestId: () => 2,
-      anyConnection: () => null,
-    });
-    opened.push(logins);
-    return logins;
-  }
-
   it("sends the password once for connections that log in together", async () => {
-    const [logins, one, other] = [newLogins(), answering([ACCEPTED]), answering([ACCEPTED])];
-    await Promise.all([one, one, other].map((connection) => logins.logIn(connection as never)));
-    expect([one.proofs, other.proofs, logins.ticket]).to.deep.equal([["password"], ["issued"], "issued"]);
+    const logins = newLogins();
+    const first = connectionAnswering([ACCEPTED]);
+    const second = connectionAnswering([ACCEPTED]);
+    await Promise.all([first, first, second].map((connection) => logins.logIn(connection as never)));
+    expect(first.proofs).to.deep.equal(["password"]);
+    expect(second.proofs).to.deep.equal(["ticket"]);
+    expect(logins.ticket).to.equal("ticket");
   });
 
   it("renews with the cheapest proof that the node accepts", async () => {
-    const [noTicket, noUsers, asBob] = [
-      { ...ACCEPTED, ticket: null },
-      { ...NOBODY, enabled: false },
-      { ...ACCEPTED, user: "bob", ticket: "bob's" },
-    ];
-    // Each row lists the node's replies. All but the last make the client try the next proof.
-    for (const replies of [
-      [ACCEPTED],
-      [noTicket, noTicket],
-      [noUsers, noUsers],
-      [asBob, asBob, ACCEPTED],
-      [REFUSED, REFUSED, ACCEPTED],
-      [{ ...REFUSED, code: "UNAVAILABLE" }],
-    ]) {
-      const [logins, connection] = [newLogins(), answering([...replies])];
-      await logins.logIn(answering([ACCEPTED]) as never);
-      expect(await logins.logIn(connection as never, true)).to.equal(null);
-      expect(connection.proofs).to.deep.equal(["connection", "issued", "password"].slice(0, replies.length));
+    /** Logs in, and then returns the proofs of a renewal that gets these replies. */
+    async function proofsOfRenewal(...replies: object[]): Promise<string[]> {
+      const logins = newLogins();
+      await logins.logIn(connectionAnswering([ACCEPTED]) as never);
+      const connection = connectionAnswering(replies);
+      const isRenewal = true;
+      expect(await logins.logIn(connection as never, isRenewal)).to.equal(null);
+      return connection.proofs;
     }
+    const noTicket = { ...ACCEPTED, ticket: null };
+    const noUsers = { ...NOBODY, enabled: false };
+    const asBob = { ...ACCEPTED, user: "bob", ticket: "bob's" };
+    const allThree = ["connection", "ticket", "password"];
+    expect(await proofsOfRenewal(ACCEPTED)).to.deep.equal(["connection"]);
+    expect(await proofsOfRenewal(UNAVAILABLE)).to.deep.equal(["connection"]);
+    expect(await proofsOfRenewal(noTicket, noTicket)).to.deep.equal(["connection", "ticket"]);
+    expect(await proofsOfRenewal(noUsers, noUsers)).to.deep.equal(["connection", "ticket"]);
+    expect(await proofsOfRenewal(asBob, asBob, ACCEPTED)).to.deep.equal(allThree);
+    expect(await proofsOfRenewal(REFUSED, REFUSED, ACCEPTED)).to.deep.equal(allThree);
   });
 
   it("withholds its ticket after a refusal, but not after a lost connection", async () => {
     const logins = newLogins();
-    for (const [replies, code, ticket] of [
-      [[ACCEPTED], undefined, "issued"],
-      [[], undefined, "issued"],
-      [[REFUSED, REFUSED], "LOGIN_FAILED", null],
-      [[ACCEPTED], undefined, "issued"],
-    ] as const)
-      expect([(await logins.logIn(answering([...replies]) as never))?.code, logins.ticket]).to.deep.equal([
-        code,
-        ticket,
-      ]);
+    async function logInWith(replies: object[]) {
+      const error = await logins.logIn(connectionAnswering(replies) as never);
+      return { code: error?.code ?? null, ticket: logins.ticket };
+    }
+    const lostConnection: object[] = [];
+    expect(await logInWith([ACCEPTED])).to.deep.equal({ code: null, ticket: "ticket" });
+    expect(await logInWith(lostConnection)).to.deep.equal({ code: null, ticket: "ticket" });
+    expect(await logInWith([REFUSED, REFUSED])).to.deep.equal({ code: "LOGIN_FAILED", ticket: null });
+    expect(await logInWith([ACCEPTED])).to.deep.equal({ code: null, ticket: "ticket" });
   });
 
   it("closes a connection on which an older node may take it for another user (A5)", async () => {
-    // The node refuses the password, and then says that the connection belongs to `user`. `version` is its protocol's.
-    for (const [hasTls, version, user, hasCertificate, closes] of [
-      [true, 4, "bob", true, true],
-      [true, 5, "bob", true, false],
-      [false, 4, "bob", true, false],
-      [true, 4, "ann", true, false],
-      [true, 4, null, true, true],
-      [true, 4, null, false, false],
-    ] as const) {
-      const connection = answering([REFUSED, { ...NOBODY, user }], { version, hasCertificate });
-      await newLogins(hasTls).logIn(connection as never);
-      expect(connection.hasFailed).to.equal(closes);
+    /** The node refuses ann's password, and then says that the connection belongs to `user`. */
+    async function isClosed(user: string | null, { version = 4, hasTls = true, hasCertificate = true } = {}) {
+      const connection = connectionAnswering([REFUSED, { ...NOBODY, user }], { version, hasCertificate });
+      await newLogins({ hasTls }).logIn(connection as never);
+      return connection.hasFailed;
     }
+    expect(await isClosed("bob")).to.equal(true);
+    expect(await isClosed("bob", { version: 5 })).to.equal(false);
+    expect(await isClosed("bob", { hasTls: false })).to.equal(false);
+    expect(await isClosed("ann")).to.equal(false);
+    expect(await isClosed(null)).to.equal(true);
+    expect(await isClosed(null, { hasCertificate: false })).to.equal(false);
   });
 
   it("sends an empty password until the node drops the certificate's user, if it has no password (A5)", async () => {
-    for (const hasTls of [true, false]) {
-      const logins = newLogins(hasTls, () => Promise.reject(new RaftKvError("LOGIN_FAILED", "")));
-      const connection = answering([{ ...REFUSED, code: "UNAVAILABLE" }, REFUSED]);
-      for (let round = 0; round < 3; round += 1) await logins.logIn(connection as never);
-      expect(connection.proofs).to.deep.equal(hasTls ? ["", ""] : []);
+    async function proofsOfThreeLogins({ hasTls }: { hasTls: boolean }): Promise<string[]> {
+      const password = () => Promise.reject(new RaftKvError("LOGIN_FAILED", ""));
+      const logins = newLogins({ hasTls, password });
+      // The refusal of the second login shows that the node has dropped the user.
+      const connection = connectionAnswering([UNAVAILABLE, REFUSED]);
+      for (let login = 0; login < 3; login += 1) await logins.logIn(connection as never);
+      return connection.proofs;
     }
+    expect(await proofsOfThreeLogins({ hasTls: true })).to.deep.equal(["", ""]);
+    expect(await proofsOfThreeLogins({ hasTls: false })).to.deep.equal([]);
   });
 
   it("closes a connection that answers with another operation", async () => {
-    const connection = answering([{ op: Op.put }]);
+    const connection = connectionAnswering([{ op: Op.put }]);
     await newLogins().logIn(connection as never);
     expect(connection.hasFailed).to.equal(true);
   });

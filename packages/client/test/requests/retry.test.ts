@@ -23,64 +23,57 @@ function reply(code: ErrorCode, retryAfterMs: number | null = null): ErrorReply 
   return { requestId: 1, op: 0, code, retryable, message: "m", retryAfterMs, ...none };
 }
 
+function verdictOn(code: ErrorCode, state: RetryState): string {
+  return afterRefusal(reply(code), state).kind;
+}
+
+/** The verdicts for the codes whose `retryable` flag does not decide alone. */
+const SPECIAL_VERDICTS: Partial<Record<ErrorCode, { write: string; read: string }>> = {
+  NOT_LEADER: { write: "reroute", read: "reroute" },
+  UNAVAILABLE: { write: "reroute", read: "reroute" },
+  OUTCOME_UNKNOWN: { write: "give up", read: "later" },
+  SESSION_EXPIRED: { write: "give up", read: "give up" },
+  OUT_OF_ORDER: { write: "give up", read: "give up" },
+};
+
 describe("afterRefusal and wantedWaitMs (C1)", () => {
   for (const code of Object.keys(ERRORS) as ErrorCode[]) {
     it(`decide whether a write without a session and a read are retried after ${code}`, () => {
-      const write = afterRefusal(reply(code), WRITE).kind;
-      const read = afterRefusal(reply(code), READ).kind;
-      if (code === "NOT_LEADER" || code === "UNAVAILABLE")
-        expect([write, read]).to.deep.equal(["reroute", "reroute"]);
-      else if (code === "OUTCOME_UNKNOWN") expect([write, read]).to.deep.equal(["give up", "later"]);
-      else if (code === "SESSION_EXPIRED" || code === "OUT_OF_ORDER")
-        expect([write, read]).to.deep.equal(["give up", "give up"]);
-      else if (ERRORS[code].retryable) expect([write, read]).to.deep.equal(["later", "later"]);
-      else expect([write, read]).to.deep.equal(["give up", "give up"]);
+      const byFlag = ERRORS[code].retryable ? "later" : "give up";
+      const expected = SPECIAL_VERDICTS[code] ?? { write: byFlag, read: byFlag };
+      expect({ write: verdictOn(code, WRITE), read: verdictOn(code, READ) }).to.deep.equal(expected);
     });
   }
 
   it("make only a serializable read back off after repeated UNAVAILABLE", () => {
-    const after = (refusals: number, mayBeStale: boolean): string =>
-      afterRefusal(reply("UNAVAILABLE"), { ...READ, refusals, mayBeStale }).kind;
-    expect([after(7, true), after(8, true), after(100, false)]).to.deep.equal([
-      "reroute",
-      "later",
-      "reroute",
-    ]);
+    const serializable = { ...READ, mayBeStale: true };
+    const linearizable = { ...READ, mayBeStale: false };
+    expect(verdictOn("UNAVAILABLE", { ...serializable, refusals: 7 })).to.equal("reroute");
+    expect(verdictOn("UNAVAILABLE", { ...serializable, refusals: 8 })).to.equal("later");
+    expect(verdictOn("UNAVAILABLE", { ...linearizable, refusals: 100 })).to.equal("reroute");
   });
 
   it("retry a write after OUTCOME_UNKNOWN only in a session (F3)", () => {
-    const verdict = (state: RetryState): string => afterRefusal(reply("OUTCOME_UNKNOWN"), state).kind;
-    expect([verdict(WRITE), verdict(IN_SESSION), verdict(BATCH)]).to.deep.equal([
-      "give up",
-      "later",
-      "later",
-    ]);
+    expect(verdictOn("OUTCOME_UNKNOWN", WRITE)).to.equal("give up");
+    expect(verdictOn("OUTCOME_UNKNOWN", IN_SESSION)).to.equal("later");
+    expect(verdictOn("OUTCOME_UNKNOWN", BATCH)).to.equal("later");
     // A revision in the refusal means that the write was applied, but that the session has not kept its result.
     const notKept = { ...reply("OUTCOME_UNKNOWN"), revision: 7 };
     expect(afterRefusal(notKept, IN_SESSION).kind).to.equal("give up");
   });
 
   it("open a new session after SESSION_EXPIRED, except after a lost reply and for an appender (F3)", () => {
-    const verdict = (state: RetryState): string => afterRefusal(reply("SESSION_EXPIRED"), state).kind;
-    expect(verdict(IN_SESSION)).to.equal("new session");
-    expect(verdict({ ...IN_SESSION, hasLostReply: true })).to.equal("unknown");
-    expect(verdict(BATCH)).to.equal("give up");
-    expect(verdict({ ...BATCH, hasLostReply: true })).to.equal("unknown");
+    expect(verdictOn("SESSION_EXPIRED", IN_SESSION)).to.equal("new session");
+    expect(verdictOn("SESSION_EXPIRED", { ...IN_SESSION, hasLostReply: true })).to.equal("unknown");
+    expect(verdictOn("SESSION_EXPIRED", BATCH)).to.equal("give up");
+    expect(verdictOn("SESSION_EXPIRED", { ...BATCH, hasLostReply: true })).to.equal("unknown");
   });
 
   it("keep the outcome unknown after a lost reply if a refusal speaks only for the refusing node", () => {
-    for (const code of [
-      "INVALID_ARGUMENT",
-      "TOO_LARGE",
-      "NOT_UPGRADED",
-      "PEERS_NOT_SECURED",
-      "UNKNOWN_GROUP",
-    ] as const) {
-      expect(afterRefusal(reply(code), { ...IN_SESSION, hasLostReply: true }).kind).to.equal("unknown");
-    }
-    expect(afterRefusal(reply("LEASE_NOT_FOUND"), { ...IN_SESSION, hasLostReply: true }).kind).to.equal(
-      "give up",
-    );
+    const afterLostReply = { ...IN_SESSION, hasLostReply: true };
+    const ofOneNode: ErrorCode[] = ["INVALID_ARGUMENT", "TOO_LARGE", "NOT_UPGRADED", "PEERS_NOT_SECURED", "UNKNOWN_GROUP"];
+    for (const code of ofOneNode) expect(verdictOn(code, afterLostReply), code).to.equal("unknown");
+    expect(verdictOn("LEASE_NOT_FOUND", afterLostReply)).to.equal("give up");
   });
 
   it("wait at least as long as the node asks, and at most twice that", () => {

@@ -7,20 +7,21 @@ import { SendQueue } from "../../dist/requests/send-queue.js";
 // session, by which the cluster detects duplicates. An appender's batches share a `chain`, and each names its
 // predecessor in `after`.
 
+const READ = {};
 const WRITE = { isWrite: true };
 const CHAIN = { failure: null };
 
-// Builds a queue with one fake connection. `sent` has the ids of the sent requests. `events` has the codes of failed
-// requests, and the queue's attempts to "open" a session, to "seek" a node or to "disconnect".
-function newQueue(usesSessions = true) {
-  const sent: number[] = [];
+/** Builds a queue with one fake connection and one fake session. */
+function newQueue({ usesSessions = true } = {}) {
+  const sentIds: number[] = [];
+  // The codes of failed requests, and the queue's attempts to "open" a session, to "seek" a node or to "disconnect".
   const events: string[] = [];
   const connection = {
     isWritable: true,
     congested: false,
     welcome: { version: 6 },
     inFlight: { values: () => [] },
-    send: ({ id }: PendingRequest) => sent.push(id),
+    send: ({ id }: PendingRequest) => sentIds.push(id),
     flush() {},
     fail: () => events.push("disconnect"),
   };
@@ -35,10 +36,10 @@ function newQueue(usesSessions = true) {
     connectionFor: (route: string) => (route === "write" ? connection : null),
     seek: () => events.push("seek"),
   };
-  const queue = new SendQueue(finder as never, sessions as never, usesSessions, (_, { code }) =>
-    events.push(code),
-  );
-  const send = (call: object, fields = {}) => {
+  const onFailure = (_request: unknown, { code }: { code: string }) => events.push(code);
+  const queue = new SendQueue(finder as never, sessions as never, usesSessions, onFailure);
+  /** Queues a request for `call`, and sends whatever can be sent. `state` overrides the fields of a new request. */
+  const send = (call: object, state = {}) => {
     const request = {
       id: 0,
       session: null,
@@ -47,61 +48,65 @@ function newQueue(usesSessions = true) {
       ended: false,
       isOver: () => false,
       call: { op: Op.put, route: "write", ...call },
-      ...fields,
+      ...state,
     } as unknown as PendingRequest;
     queue.add(request);
     queue.flush();
     return request;
   };
-  return { connection, events, queue, send, sent, session, sessions };
+  return { connection, events, queue, send, sentIds, session, sessions };
 }
 
 describe("SendQueue", () => {
   it("gives writes odd ids and reads even ones, and keeps the id of a resent write (F3)", () => {
-    const { events, send, sent } = newQueue();
-    const requests = [
-      WRITE,
-      {},
-      { ...WRITE, isIdempotent: true },
-      { ...WRITE, isOutsideSessions: true },
-      WRITE,
-    ].map((call) => send(call));
-    // The idempotent write above is numbered like a read. Of the next three, only the resent write goes out: the others
-    // have settled or expired.
+    const { events, send, sentIds, session } = newQueue();
+    expect(send(WRITE)).to.include({ id: 1, session });
+    expect(send(READ)).to.include({ id: 2, session: null });
+    // An idempotent write is numbered like a read.
+    expect(send({ ...WRITE, isIdempotent: true })).to.include({ id: 4, session: null });
+    expect(send({ ...WRITE, isOutsideSessions: true })).to.include({ id: 3, session: null });
+    expect(send(WRITE)).to.include({ id: 5, session });
     send(WRITE, { id: 1 });
+    expect(sentIds).to.deep.equal([1, 2, 4, 3, 5, 1]);
+    expect(events).to.deep.equal([]);
+  });
+
+  it("drops a write that has settled or expired", () => {
+    const { events, send, sentIds } = newQueue();
     send(WRITE, { ended: true });
     send(WRITE, { isOver: () => true });
-    expect([sent, events]).to.deep.equal([[1, 2, 4, 3, 5, 1], []]);
-    expect(requests.map(({ session }) => session !== null)).to.deep.equal([true, false, false, false, true]);
+    expect({ sentIds, events }).to.deep.equal({ sentIds: [], events: [] });
   });
 
   it("gives only an appender's writes a session if sessions are off", () => {
-    const { send, session } = newQueue(false);
-    expect([send(WRITE).session, send(WRITE, { chain: CHAIN }).session]).to.deep.equal([null, session]);
+    const { send, session } = newQueue({ usesSessions: false });
+    expect(send(WRITE).session).to.equal(null);
+    expect(send(WRITE, { chain: CHAIN }).session).to.equal(session);
   });
 
-  it("holds a write until both its connection and its session can take it", () => {
-    for (const [part, obstacle, remedies] of [
-      ["connection", { congested: true }, []],
-      ["connection", { isWritable: false }, ["disconnect"]],
-      ["session", { isFull: true }, []],
-      ["sessions", { currentAt: () => null }, ["open"]],
-    ] as const) {
-      const scene = newQueue();
-      const before = { ...scene[part] };
-      Object.assign(scene[part], obstacle);
-      scene.send(WRITE);
-      expect([scene.sent, scene.events]).to.deep.equal([[], [...remedies, "seek"]]);
-      Object.assign(scene[part], before);
-      scene.queue.flush();
-      expect(scene.sent).to.deep.equal([1]);
-    }
-  });
+  for (const { when, part, obstacle, remedies } of [
+    { when: "the connection is congested", part: "connection", obstacle: { congested: true }, remedies: ["seek"] },
+    { when: "the connection is not writable", part: "connection", obstacle: { isWritable: false }, remedies: ["disconnect", "seek"] },
+    { when: "the session is full", part: "session", obstacle: { isFull: true }, remedies: ["seek"] },
+    { when: "no session is open", part: "sessions", obstacle: { currentAt: () => null }, remedies: ["open", "seek"] },
+  ] as const)
+    it(`holds a write for as long as ${when}`, () => {
+      const { events, queue, send, sentIds, ...fakes } = newQueue();
+      const unobstructed = { ...fakes[part] };
+      Object.assign(fakes[part], obstacle);
+      send(WRITE);
+      expect(sentIds).to.deep.equal([]);
+      expect(events).to.deep.equal(remedies);
+
+      Object.assign(fakes[part], unobstructed);
+      queue.flush();
+      expect(sentIds).to.deep.equal([1]);
+    });
 
   it("knows which waiting requests lack a session", () => {
     const { connection, queue, send } = newQueue();
     connection.congested = true;
-    send({});
+    send(READ);
     send({ ...WRITE, isIdempotent: true });
     send(WRITE, { session: {} });
     const lacking = send(WRITE);
@@ -109,32 +114,40 @@ describe("SendQueue", () => {
   });
 
   it("orders a batch after its predecessor, and waits for one in another session (F3)", () => {
-    const { events, send, sent } = newQueue();
-    const batchAfter = (after: object | null) => send(WRITE, { chain: CHAIN, after });
-    expect(batchAfter(batchAfter(null)).predecessor).to.equal(1);
-    const elsewhere = { id: 9, session: {}, ended: false, waiter: null };
-    expect(batchAfter({ ...elsewhere, ended: true }).predecessor).to.equal(0);
-    expect(batchAfter(elsewhere)).to.equal(elsewhere.waiter);
+    const { events, send, sentIds } = newQueue();
+    const sendBatchAfter = (after: object | null) => send(WRITE, { chain: CHAIN, after });
+    const first = sendBatchAfter(null);
+    expect(sendBatchAfter(first)).to.include({ id: 3, predecessor: 1 });
+
+    const inOtherSession = { id: 9, session: {}, ended: false, waiter: null };
+    expect(sendBatchAfter({ ...inOtherSession, ended: true })).to.include({ id: 5, predecessor: 0 });
+    const waiting = sendBatchAfter(inOtherSession);
+    expect(inOtherSession.waiter).to.equal(waiting);
+    expect({ sentIds, events }).to.deep.equal({ sentIds: [1, 3, 5], events: [] });
+  });
+
+  it("fails a batch with CLOSED, unsent, if an earlier one of its chain has failed (F3)", () => {
+    const { events, send, sentIds } = newQueue();
     send(WRITE, { chain: { failure: new Error("refused") } });
-    expect([sent, events]).to.deep.equal([[1, 3, 5], ["CLOSED"]]);
+    expect({ sentIds, events }).to.deep.equal({ sentIds: [], events: ["CLOSED"] });
   });
 
   it("sends a call only to a node that speaks its version of the protocol", () => {
-    const calls = [
-      [1, {}],
-      [3, { isOfVersion3: true }],
-      [4, { isOfVersion4: true }],
-      [5, { isOfVersion5: true }],
-      [6, { isOfVersion5: true, isOfVersion6: true }],
-    ] as const;
-    for (const [needed, call] of calls)
+    const sent = { sentIds: [2], events: [] };
+    const refused = { sentIds: [], events: ["NOT_UPGRADED"] };
+    for (const { call, needed } of [
+      { call: READ, needed: 1 },
+      { call: { isOfVersion3: true }, needed: 3 },
+      { call: { isOfVersion4: true }, needed: 4 },
+      { call: { isOfVersion5: true }, needed: 5 },
+      { call: { isOfVersion5: true, isOfVersion6: true }, needed: 6 },
+    ])
       for (let version = 2; version <= 6; version += 1) {
-        const { connection, events, send, sent } = newQueue();
+        const { connection, events, send, sentIds } = newQueue();
         connection.welcome.version = version;
         send(call);
-        expect([sent, events], `${needed} at ${version}`).to.deep.equal(
-          version >= needed ? [[2], []] : [[], ["NOT_UPGRADED"]],
-        );
+        const expected = version >= needed ? sent : refused;
+        expect({ sentIds, events }, `${needed} at ${version}`).to.deep.equal(expected);
       }
   });
 });

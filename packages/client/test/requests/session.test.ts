@@ -3,18 +3,38 @@
 import { put } from "@raftkv/client";
 import { byTier, until } from "@raftkv/kit";
 import { Op, encodeMembersNotice } from "@raftkv/protocol";
+import type { ClientRequest } from "@raftkv/protocol";
 import { expect } from "chai";
 import type { PendingRequest } from "../../dist/requests/pending-request.js";
 import { Session } from "../../dist/requests/session.js";
 import { fakeCluster } from "../support/fake-cluster.js";
 import { refusal } from "../support/fake-node.js";
+import type { FakeNode } from "../support/fake-node.js";
 import { cleanUp, failure, standStill } from "../support/help.js";
 import { hidePauses } from "../support/steady-clock.js";
+
+/** The first id that the fake cluster gives out. */
+const SESSION_ID = 101;
 
 /** Returns the operation code of each request. */
 function ops(requests: readonly { readonly op: number }[]): number[] {
   return requests.map(({ op }) => op);
 }
+
+/** Returns a cluster of three with names for its followers. `electSuccessor` leaves the first leader untold. */
+async function threeNodes() {
+  const cluster = await fakeCluster(3);
+  const [, successor, third] = cluster.nodes as [FakeNode, FakeNode, FakeNode];
+  return {
+    ...cluster,
+    successor,
+    electSuccessor: () => cluster.state.lead(successor, third),
+    untilFollowerIsConnected: () => until("a second node is connected", () => successor.connected + third.connected > 0),
+  };
+}
+
+/** Resolves once the client has sent the requests that were made before. */
+const requestsAreSent = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe("sessions (F3)", () => {
   beforeEach(hidePauses);
@@ -28,9 +48,8 @@ describe("sessions (F3)", () => {
     await Promise.all([client.put("a", "1"), client.put("b", "2"), client.delete("c")]);
     await client.put("k", "v");
     expect(ops(leader.requests)).to.deep.equal([Op.get, Op.sessionOpen, Op.put, Op.put, Op.delete, Op.put]);
-    // 101 is the first id that the fake cluster gives out.
     const sessions = leader.frames.map(({ session }) => session?.session ?? null);
-    expect(sessions).to.deep.equal([null, null, 101, 101]);
+    expect(sessions).to.deep.equal([null, null, SESSION_ID, SESSION_ID]);
   });
 
   it("a write keeps its session beside reads in its frame, and after a refusal", async () => {
@@ -38,7 +57,7 @@ describe("sessions (F3)", () => {
     const client = await connect();
     await failure(client.put("k", "v", { lease: 999 }), "LEASE_NOT_FOUND");
     await Promise.all([client.get("k"), client.put("k", "v"), client.get("k")]);
-    expect(leader.frames.map(({ session }) => session?.session ?? null)).to.deep.equal([null, 101, 101]);
+    expect(leader.frames.map(({ session }) => session?.session ?? null)).to.deep.equal([null, SESSION_ID, SESSION_ID]);
   });
 
   it("a write whose answer was lost is sent again, and carried out once", async () => {
@@ -60,15 +79,14 @@ describe("sessions (F3)", () => {
   });
 
   it("a write whose answer was lost is applied once even if it is resent to a new leader", async () => {
-    const { nodes, leader, state, connect } = await fakeCluster(3);
+    const { leader, state, connect, electSuccessor } = await threeNodes();
     const client = await connect();
     await client.put("k", "0");
     const serve = state.script();
     leader.script = (request, node, origin) => {
       const reply = serve(request, node, origin);
       if (request.op !== Op.put) return reply;
-      const [, next, other] = nodes;
-      state.lead(next!, other!);
+      electSuccessor();
       void node.stop();
       return null;
     };
@@ -77,46 +95,43 @@ describe("sessions (F3)", () => {
   });
 
   it("requests leave a frozen leader as soon as another node announces a new one", async () => {
-    const { nodes, leader, state, connect } = await fakeCluster(3);
+    const { leader, connect, electSuccessor, untilFollowerIsConnected } = await threeNodes();
     const client = await connect();
     await client.put("k", "0");
-    const [, next, other] = nodes;
-    await until("a second node is connected", () => next!.connected + other!.connected > 0);
+    await untilFollowerIsConnected();
     leader.freeze();
     const put = client.put("k", "1");
     const get = client.get("k");
-    await new Promise((resolve) => setImmediate(resolve));
-    state.lead(next!, other!);
+    await requestsAreSent();
+    electSuccessor();
     expect(await put).to.deep.equal({ revision: 2 });
     await get;
   });
 
   it("requests leave a frozen leader even if it is the client's only configured endpoint", async () => {
-    const { nodes, leader, state, connect } = await fakeCluster(3);
+    const { leader, successor, connect, electSuccessor } = await threeNodes();
     const client = await connect({ endpoints: [leader.address] });
     await client.put("k", "0");
-    const [, next, other] = nodes;
-    leader.sendToAll(encodeMembersNotice([{ name: next!.name, client: next!.address }]));
-    await until("a second node is connected", () => next!.connected > 0);
+    leader.sendToAll(encodeMembersNotice([{ name: successor.name, client: successor.address }]));
+    await until("a second node is connected", () => successor.connected > 0);
     leader.freeze();
     const [put, get] = [client.put("k", "1"), client.get("k")];
-    await new Promise((resolve) => setImmediate(resolve));
-    state.lead(next!, other!);
+    await requestsAreSent();
+    electSuccessor();
     expect(await put).to.deep.equal({ revision: 2 });
     await get;
     await client.get("k");
   });
 
   it("without sessions the write at the frozen leader is not sent again (C1)", async () => {
-    const { nodes, leader, state, connect } = await fakeCluster(3);
+    const { leader, connect, electSuccessor, untilFollowerIsConnected } = await threeNodes();
     const client = await connect({ silenceTimeoutMs: 400, sessions: false });
     await client.put("k", "0");
-    const [, next, other] = nodes;
-    await until("a second node is connected", () => next!.connected + other!.connected > 0);
+    await untilFollowerIsConnected();
     leader.freeze();
     const put = failure(client.put("k", "1"), "OUTCOME_UNKNOWN");
-    await new Promise((resolve) => setImmediate(resolve));
-    state.lead(next!, other!);
+    await requestsAreSent();
+    electSuccessor();
     await client.put("other", "1");
     await put;
   });
@@ -214,7 +229,8 @@ describe("sessions (F3)", () => {
     expect(puts.map(({ revision }) => revision)).to.deep.equal([2, 3, 4]);
     expect(leader.requests.filter(({ op }) => op === Op.sessionOpen).length).to.equal(2);
     const numbers = leader.requests.filter(({ op }) => op === Op.put).map(({ requestId }) => requestId);
-    expect(new Set(numbers).size, "no number is used in two sessions").to.equal(7);
+    // After the first put, each of the three was sent once in each session.
+    expect(new Set(numbers).size, "no number is used in two sessions").to.equal(1 + 3 * 2);
   });
 
   it("a write whose answer was lost ends with OUTCOME_UNKNOWN if the session has expired", async () => {
@@ -258,15 +274,12 @@ describe("sessions (F3)", () => {
     const client = await connect();
     await client.put("k", "0");
     const serve = state.script();
-    leader.script = (request, node, origin) => {
-      const slow = request.op === Op.put && Buffer.from(request.key).toString() === "slow";
-      return slow ? null : serve(request, node, origin);
-    };
+    const isSlow = (request: ClientRequest): boolean =>
+      request.op === Op.put && Buffer.from(request.key).toString() === "slow";
+    leader.script = (request, node, origin) => (isSlow(request) ? null : serve(request, node, origin));
     const slow = client.put("slow", "1");
     for (let i = 0; i < 5; i += 1) await client.put("k", String(i));
-    const slowRequest = leader.requests.find(
-      ({ op, ...r }) => op === Op.put && "key" in r && r.key.length === 4,
-    );
+    const slowRequest = leader.requests.find(isSlow);
     const claimed = leader.frames.map(({ session }) => session?.answeredBelow ?? 0);
     expect(Math.max(...claimed)).to.equal(slowRequest?.requestId);
     leader.script = serve;
@@ -288,11 +301,13 @@ describe("sessions (F3)", () => {
 
   it("heardAt is the latest start of an answered write (dueAt - timeoutMs), not the time of the answer", () => {
     const session = new Session(1, 60_000, 100);
-    const heardAt = [5_000, 4_000, 6_000].map((dueAt) => {
-      session.heard({ dueAt, timeoutMs: 3_000 } as PendingRequest);
+    function heardAtAfterAnswerTo(startedAt: number): number {
+      session.heard({ dueAt: startedAt + 3_000, timeoutMs: 3_000 } as PendingRequest);
       return session.heardAt;
-    });
-    expect(heardAt).to.deep.equal([2_000, 2_000, 3_000]);
+    }
+    expect(heardAtAfterAnswerTo(2_000)).to.equal(2_000);
+    expect(heardAtAfterAnswerTo(1_000)).to.equal(2_000);
+    expect(heardAtAfterAnswerTo(3_000)).to.equal(3_000);
   });
 
   it("a write fails with the node's error if no session can be opened", async () => {
