@@ -1,11 +1,20 @@
-// The fast path for decoding a range reply's entries. Each entry is a MessagePack array (0x90 | length) of two byte
-// strings (0xc4 and 0xc5 are bin 8 and 16) and four numbers (0xcc to 0xce are uint 8 to 32). An entry is decoded into
-// `COLUMNS` places of `numbers`: the start and end offsets of its key and of its value, and then its four numbers.
+// The fast path for decoding a range reply's entries. Each entry is a MessagePack array of two byte strings and four
+// numbers. An entry is decoded into `COLUMNS` places of `numbers`: the start and end offsets of its key and of its
+// value, and then its four numbers.
 import { ProtocolError } from "../errors.js";
 import { ENTRY_FIELDS } from "../op.js";
 import type { FrameReader } from "../wire/frame-reader.js";
 import { count, describe } from "../wire/values.js";
 import { COLUMNS, FrameKeyValues } from "./key-value-columns.js";
+
+// MessagePack's type bytes. A byte up to FIXINT_MAX is itself the number.
+const FIXINT_MAX = 0x7f;
+const FIXARRAY = 0x90;
+const BIN_8 = 0xc4;
+const BIN_16 = 0xc5;
+const UINT_8 = 0xcc;
+const UINT_16 = 0xcd;
+const UINT_32 = 0xce;
 
 /** The smallest encoded entry: the headers of the entry, key and value, and four one-byte numbers. */
 const ENTRY_BYTES_MIN = 9;
@@ -13,7 +22,7 @@ const ENTRY_BYTES_MIN = 9;
  * The encoded size of four 32-bit numbers. `readUsualEntry` reads them without a bounds check, so it gives up if fewer
  * bytes than this remain in the frame.
  */
-const HEADS_BYTES_MAX = 20;
+const NUMBERS_BYTES_MAX = 20;
 
 /**
  * Reads the entries of a range at nesting level `depth`, without allocating an object or view per entry.
@@ -41,26 +50,30 @@ export function readColumns(reader: FrameReader, depth: number): FrameKeyValues 
  * malformed, has a large value or number, or is near the end of the frame. `readEntry` handles those cases.
  */
 function readUsualEntry(view: DataView, from: number, numbers: Float64Array, column: number): number {
-  const last = view.byteLength - HEADS_BYTES_MAX;
-  if (from > last || view.getUint8(from) !== (0x90 | ENTRY_FIELDS)) return -1;
+  const last = view.byteLength - NUMBERS_BYTES_MAX;
+  if (from > last || view.getUint8(from) !== (FIXARRAY | ENTRY_FIELDS)) return -1;
   let at = from + 1;
+  // The first pass reads the key, and the second the value.
   for (let part = column; part < column + 4; part += 2) {
     const token = view.getUint8(at);
-    if (token !== 0xc4 && token !== 0xc5) return -1;
-    const start = token === 0xc4 ? at + 2 : at + 3;
-    at = start + (token === 0xc4 ? view.getUint8(at + 1) : view.getUint16(at + 1));
+    if (token !== BIN_8 && token !== BIN_16) return -1;
+    const length = token === BIN_8 ? view.getUint8(at + 1) : view.getUint16(at + 1);
+    const start = token === BIN_8 ? at + 2 : at + 3;
+    at = start + length;
     if (at > last) return -1;
     numbers[part] = start;
     numbers[part + 1] = at;
   }
   for (let field = column + 4; field < column + COLUMNS; field += 1) {
     const token = view.getUint8(at);
-    if (token < 0x80) numbers[field] = token;
-    else if (token === 0xce) numbers[field] = view.getUint32(at + 1);
-    else if (token === 0xcd) numbers[field] = view.getUint16(at + 1);
-    else if (token === 0xcc) numbers[field] = view.getUint8(at + 1);
+    if (token <= FIXINT_MAX) numbers[field] = token;
+    else if (token === UINT_32) numbers[field] = view.getUint32(at + 1);
+    else if (token === UINT_16) numbers[field] = view.getUint16(at + 1);
+    else if (token === UINT_8) numbers[field] = view.getUint8(at + 1);
     else return -1;
-    at += token < 0x80 ? 1 : 1 + (1 << (token - 0xcc));
+    // The three `UINT` tokens are consecutive, and are followed by 1, 2 and 4 bytes.
+    const payloadBytes = token <= FIXINT_MAX ? 0 : 1 << (token - UINT_8);
+    at += 1 + payloadBytes;
   }
   return at;
 }

@@ -17,11 +17,14 @@ interface Write {
  * @throws {RequestFault}
  */
 export function refuseDoubleWrites(txn: Txn): void {
+  refuseInBranch(txn.then);
+  refuseInBranch(txn.else);
+}
+
+function refuseInBranch(ops: readonly TxnOp[]): void {
   // A branch with a single operation, which is the usual case, can conflict only inside a nested transaction.
-  if (txn.then.length > 1) checkBranch(txn.then);
-  else for (const op of txn.then) if (op.kind === "txn") refuseDoubleWrites(op);
-  if (txn.else.length > 1) checkBranch(txn.else);
-  else for (const op of txn.else) if (op.kind === "txn") refuseDoubleWrites(op);
+  if (ops.length > 1) checkBranch(ops);
+  else for (const op of ops) if (op.kind === "txn") refuseDoubleWrites(op);
 }
 
 export function writesTwice(txn: Txn): boolean {
@@ -84,23 +87,21 @@ function writesOfOp(op: TxnOp): Write[] {
 function hasConflict(writes: Write[]): boolean {
   writes.sort(inOrder);
   let lastPut: Write | null = null;
-  // `furthest` is the delete seen so far whose range ends highest. A put conflicts if its key is below that end, unless
-  // both belong to the same operation. In that case the put is checked against `runnerUp`, the highest-ending delete of
-  // any other operation.
+  // `furthest` is the delete seen so far whose range ends highest. `runnerUp` is the highest-ending one among the other
+  // operations, which the puts of `furthest`'s own operation are checked against.
   let furthest: Write | null = null;
   let runnerUp: Write | null = null;
   for (const write of writes) {
-    const { isPut, operation, start } = write;
-    if (isPut) {
-      if (lastPut?.start === start && lastPut.operation !== operation) return true;
-      const rivalDelete = furthest?.operation === operation ? runnerUp : furthest;
-      if (rivalDelete !== null && (rivalDelete.end === null || start < rivalDelete.end)) return true;
+    const ownsFurthest: boolean = furthest?.operation === write.operation;
+    if (write.isPut) {
+      const isPutTwice: boolean = lastPut?.start === write.start && lastPut.operation !== write.operation;
+      const rivalDelete = ownsFurthest ? runnerUp : furthest;
+      if (isPutTwice || endsAbove(rivalDelete, write.start)) return true;
       lastPut = write;
-    } else if (furthest === null || reachesFurther(write, furthest)) {
-      if (furthest?.operation !== operation) runnerUp = furthest;
+    } else if (reachesFurther(write, furthest)) {
+      if (!ownsFurthest) runnerUp = furthest;
       furthest = write;
-    } else if (furthest.operation !== operation && (runnerUp === null || reachesFurther(write, runnerUp)))
-      runnerUp = write;
+    } else if (!ownsFurthest && reachesFurther(write, runnerUp)) runnerUp = write;
   }
   return false;
 }
@@ -111,8 +112,12 @@ function inOrder(a: Write, b: Write): number {
   return Number(a.isPut) - Number(b.isPut);
 }
 
-function reachesFurther(a: Write, b: Write): boolean {
-  return b.end !== null && (a.end === null || a.end > b.end);
+function endsAbove(deletion: Write | null, key: string): boolean {
+  return deletion !== null && (deletion.end === null || key < deletion.end);
+}
+
+function reachesFurther(deletion: Write, other: Write | null): boolean {
+  return other === null || (other.end !== null && endsAbove(deletion, other.end));
 }
 
 function toText(bytes: Uint8Array): string {

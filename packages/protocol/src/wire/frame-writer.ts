@@ -18,6 +18,25 @@ const LOOP_BYTES_MAX = 24;
 /** The maximum encoded size of a number, or of any other value's header. */
 const HEAD_OF_VALUE_BYTES = 9;
 
+// MessagePack's type bytes. The two `FIX…` types hold a short length in their low bits.
+const FIXARRAY = 0x90;
+const FIXSTR = 0xa0;
+const NIL = 0xc0;
+const FALSE = 0xc2;
+const TRUE = 0xc3;
+const BIN_8 = 0xc4;
+const BIN_16 = 0xc5;
+const BIN_32 = 0xc6;
+const FLOAT_64 = 0xcb;
+const UINT_8 = 0xcc;
+const UINT_16 = 0xcd;
+const UINT_32 = 0xce;
+const STR_8 = 0xd9;
+const STR_16 = 0xda;
+const STR_32 = 0xdb;
+const ARRAY_16 = 0xdc;
+const ARRAY_32 = 0xdd;
+
 declare const roomInFront: unique symbol;
 
 /** An encoded frame, preceded in its buffer by HEAD_BYTES_MAX reserved bytes. */
@@ -32,35 +51,157 @@ export class Packed {
   }
 }
 
-/** The buffer that holds the current frame. Encoding is synchronous, so there is only one frame at a time. */
+/** The current slab, and its first free offset. */
 let slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
-/** The start of the current frame, and the offset of its next byte. */
+let slabFreeAt = 0;
+/**
+ * The frame being written is `target[start, at)`. `target` is the slab, or a large frame's own buffer. Encoding is
+ * synchronous, so there is only one frame at a time.
+ */
+let target = slab;
 let start = 0;
 let at = 0;
-/** The slab that small frames share, and its first free offset. A large frame uses a buffer of its own instead. */
-let shared = slab;
-let sharedAt = 0;
 
 /**
  * Encodes arrays, numbers, strings, booleans, nulls and bytes. The caller may retain the result.
  * @param expectedBytes a size hint. Without it, a large frame is copied as it grows and uses twice the memory.
  */
 export function pack(value: readonly unknown[], expectedBytes = 0): PackedFrame {
-  slab = shared;
-  at = sharedAt;
+  target = slab;
+  at = slabFreeAt;
   if (expectedBytes > SHARED_BYTES_MAX) {
-    slab = Buffer.allocUnsafeSlow(HEAD_BYTES_MAX + expectedBytes + HEAD_OF_VALUE_BYTES);
+    target = Buffer.allocUnsafeSlow(HEAD_BYTES_MAX + expectedBytes + HEAD_OF_VALUE_BYTES);
     at = 0;
-  } else if (at + HEAD_BYTES_MAX + HEAD_OF_VALUE_BYTES > slab.length) {
-    slab = Buffer.allocUnsafeSlow(SLAB_BYTES);
-    shared = slab;
+  } else if (at + HEAD_BYTES_MAX + HEAD_OF_VALUE_BYTES > target.length) {
+    target = Buffer.allocUnsafeSlow(SLAB_BYTES);
+    slab = target;
     at = 0;
   }
   start = at + HEAD_BYTES_MAX;
   at = start;
   writeArray(value);
-  if (slab === shared) sharedAt = at;
-  return slab.subarray(start, at) as PackedFrame;
+  if (target === slab) slabFreeAt = at;
+  return target.subarray(start, at) as PackedFrame;
+}
+
+function write(value: unknown): void {
+  if (typeof value === "number") writeNumber(value);
+  else if (value instanceof Uint8Array) writeBytes(value);
+  else if (Array.isArray(value)) writeArray(value as readonly unknown[]);
+  else if (value === null) writeByte(NIL);
+  else if (typeof value === "boolean") writeByte(value ? TRUE : FALSE);
+  else if (typeof value === "string") writeText(value);
+  else if (value instanceof Packed) writeRaw(value.bytes);
+  else if (value instanceof WireKeyValues) writeKeyValues(value);
+  else if (isByteArray(value)) writeBytes(value);
+  else throw new TypeError(`a value of type ${typeof value} cannot be encoded`);
+}
+
+function writeKeyValues({ bytesMax, columns }: WireKeyValues): void {
+  writeArrayHead(columns.length);
+  if (at + bytesMax > target.length) grow(bytesMax);
+  at = writeColumns(columns, target, at);
+}
+
+function writeArray(items: readonly unknown[]): void {
+  const { length } = items;
+  writeArrayHead(length);
+  for (let index = 0; index < length; index += 1) write(items[index]);
+}
+
+function writeArrayHead(length: number): void {
+  if (at + HEAD_OF_VALUE_BYTES > target.length) grow(HEAD_OF_VALUE_BYTES);
+  if (length < 16) target[at++] = FIXARRAY | length;
+  else if (length < 0x1_00_00) at = target.writeUInt16BE(length, writeToken(ARRAY_16));
+  else at = target.writeUInt32BE(length, writeToken(ARRAY_32));
+}
+
+function writeNumber(value: number): void {
+  if (at + HEAD_OF_VALUE_BYTES > target.length) grow(HEAD_OF_VALUE_BYTES);
+  const uint32 = value >>> 0;
+  if (uint32 !== value) at = target.writeDoubleBE(value, writeToken(FLOAT_64));
+  else if (uint32 < 0x80) target[at++] = uint32;
+  else if (uint32 < 0x1_00) {
+    target[at++] = UINT_8;
+    target[at++] = uint32;
+  } else if (uint32 < 0x1_00_00) {
+    target[at++] = UINT_16;
+    target[at++] = uint32 >>> 8;
+    target[at++] = uint32;
+  } else {
+    target[at++] = UINT_32;
+    target[at++] = uint32 >>> 24;
+    target[at++] = uint32 >>> 16;
+    target[at++] = uint32 >>> 8;
+    target[at++] = uint32;
+  }
+}
+
+function writeBytes(bytes: Uint8Array): void {
+  const { length } = bytes;
+  makeRoom(length);
+  if (length < 0x1_00) {
+    target[at++] = BIN_8;
+    target[at++] = length;
+  } else if (length < 0x1_00_00) {
+    target[at++] = BIN_16;
+    target[at++] = length >>> 8;
+    target[at++] = length;
+  } else at = target.writeUInt32BE(length, writeToken(BIN_32));
+  if (length > LOOP_BYTES_MAX) target.set(bytes, at);
+  else for (let index = 0; index < length; index += 1) target[at + index] = bytes[index] as number;
+  at += length;
+}
+
+function writeRaw(bytes: Buffer): void {
+  const { length } = bytes;
+  makeRoom(length);
+  target.set(bytes, at);
+  at += length;
+}
+
+function writeText(text: string): void {
+  const length = Buffer.byteLength(text);
+  makeRoom(length);
+  if (length < 32) target[at++] = FIXSTR | length;
+  else if (length < 0x1_00) {
+    target[at++] = STR_8;
+    target[at++] = length;
+  } else if (length < 0x1_00_00) at = target.writeUInt16BE(length, writeToken(STR_16));
+  else at = target.writeUInt32BE(length, writeToken(STR_32));
+  target.write(text, at);
+  at += length;
+}
+
+function writeByte(byte: number): void {
+  makeRoom(0);
+  target[at++] = byte;
+}
+
+/** Writes a type byte and returns the offset of its payload. */
+function writeToken(token: number): number {
+  target[at] = token;
+  return at + 1;
+}
+
+/** Ensures room for a value's header and `bytes` more. */
+function makeRoom(bytes: number): void {
+  if (at + HEAD_OF_VALUE_BYTES + bytes > target.length) grow(HEAD_OF_VALUE_BYTES + bytes);
+}
+
+/** Moves the partial frame to a new buffer with room for `bytes` more. */
+function grow(bytes: number): void {
+  const usedBytes = at - start;
+  const neededBytes = HEAD_BYTES_MAX + usedBytes + bytes;
+  const isLarge = neededBytes > SLAB_BYTES;
+  const newTarget = Buffer.allocUnsafeSlow(
+    isLarge ? Math.max(neededBytes + SLAB_BYTES, usedBytes * 2) : SLAB_BYTES,
+  );
+  target.copy(newTarget, HEAD_BYTES_MAX, start, at);
+  target = newTarget;
+  start = HEAD_BYTES_MAX;
+  at = start + usedBytes;
+  if (!isLarge) slab = newTarget;
 }
 
 /**
@@ -69,7 +210,7 @@ export function pack(value: readonly unknown[], expectedBytes = 0): PackedFrame 
  */
 export function withHead(frame: PackedFrame, masked: boolean): Buffer {
   const { length } = frame;
-  const lengthBytes = length < 126 ? 0 : length < 0x1_00_00 ? 2 : 8;
+  const lengthBytes = extendedLengthBytes(length);
   const headBytes = 2 + lengthBytes + (masked ? 4 : 0);
   const message = Buffer.from(frame.buffer, frame.byteOffset - headBytes, headBytes + length);
   const maskBit = masked ? 0x80 : 0;
@@ -88,122 +229,8 @@ export function withHead(frame: PackedFrame, masked: boolean): Buffer {
   return message;
 }
 
-function write(value: unknown): void {
-  if (typeof value === "number") writeNumber(value);
-  else if (value instanceof Uint8Array) writeBytes(value);
-  else if (Array.isArray(value)) writeArray(value as readonly unknown[]);
-  else if (value === null) writeByte(0xc0);
-  else if (typeof value === "boolean") writeByte(value ? 0xc3 : 0xc2);
-  else if (typeof value === "string") writeText(value);
-  else if (value instanceof Packed) writeRaw(value.bytes);
-  else if (value instanceof WireKeyValues) writeKeyValues(value);
-  else if (isByteArray(value)) writeBytes(value);
-  else throw new TypeError(`a value of type ${typeof value} cannot be encoded`);
-}
-
-function writeKeyValues({ bytesMax, columns }: WireKeyValues): void {
-  writeArrayHead(columns.length);
-  if (at + bytesMax > slab.length) grow(bytesMax);
-  at = writeColumns(columns, slab, at);
-}
-
-function writeArray(items: readonly unknown[]): void {
-  const { length } = items;
-  writeArrayHead(length);
-  for (let index = 0; index < length; index += 1) write(items[index]);
-}
-
-function writeArrayHead(length: number): void {
-  if (at + HEAD_OF_VALUE_BYTES > slab.length) grow(HEAD_OF_VALUE_BYTES);
-  if (length < 16) slab[at++] = 0x90 | length;
-  else if (length < 0x1_00_00) at = slab.writeUInt16BE(length, writeToken(0xdc));
-  else at = slab.writeUInt32BE(length, writeToken(0xdd));
-}
-
-function writeNumber(value: number): void {
-  if (at + HEAD_OF_VALUE_BYTES > slab.length) grow(HEAD_OF_VALUE_BYTES);
-  const uint32 = value >>> 0;
-  if (uint32 !== value) at = slab.writeDoubleBE(value, writeToken(0xcb));
-  else if (uint32 < 0x80) slab[at++] = uint32;
-  else if (uint32 < 0x1_00) {
-    slab[at++] = 0xcc;
-    slab[at++] = uint32;
-  } else if (uint32 < 0x1_00_00) {
-    slab[at++] = 0xcd;
-    slab[at++] = uint32 >>> 8;
-    slab[at++] = uint32;
-  } else {
-    slab[at++] = 0xce;
-    slab[at++] = uint32 >>> 24;
-    slab[at++] = uint32 >>> 16;
-    slab[at++] = uint32 >>> 8;
-    slab[at++] = uint32;
-  }
-}
-
-function writeBytes(bytes: Uint8Array): void {
-  const { length } = bytes;
-  makeRoom(length);
-  if (length < 0x1_00) {
-    slab[at++] = 0xc4;
-    slab[at++] = length;
-  } else if (length < 0x1_00_00) {
-    slab[at++] = 0xc5;
-    slab[at++] = length >>> 8;
-    slab[at++] = length;
-  } else at = slab.writeUInt32BE(length, writeToken(0xc6));
-  if (length > LOOP_BYTES_MAX) slab.set(bytes, at);
-  else for (let index = 0; index < length; index += 1) slab[at + index] = bytes[index] as number;
-  at += length;
-}
-
-function writeRaw(bytes: Buffer): void {
-  const { length } = bytes;
-  makeRoom(length);
-  slab.set(bytes, at);
-  at += length;
-}
-
-function writeText(text: string): void {
-  const length = Buffer.byteLength(text);
-  makeRoom(length);
-  if (length < 32) slab[at++] = 0xa0 | length;
-  else if (length < 0x1_00) {
-    slab[at++] = 0xd9;
-    slab[at++] = length;
-  } else if (length < 0x1_00_00) at = slab.writeUInt16BE(length, writeToken(0xda));
-  else at = slab.writeUInt32BE(length, writeToken(0xdb));
-  slab.write(text, at);
-  at += length;
-}
-
-function writeByte(byte: number): void {
-  makeRoom(0);
-  slab[at++] = byte;
-}
-
-/** Writes a type byte and returns the offset of its payload. */
-function writeToken(token: number): number {
-  slab[at] = token;
-  return at + 1;
-}
-
-/** Ensures room for a value's header and `bytes` more. */
-function makeRoom(bytes: number): void {
-  if (at + HEAD_OF_VALUE_BYTES + bytes > slab.length) grow(HEAD_OF_VALUE_BYTES + bytes);
-}
-
-/** Moves the partial frame to a slab with room for `bytes` more. */
-function grow(bytes: number): void {
-  const usedBytes = at - start;
-  const neededBytes = HEAD_BYTES_MAX + usedBytes + bytes;
-  const isLarge = neededBytes > SLAB_BYTES;
-  const newSlab = Buffer.allocUnsafeSlow(
-    isLarge ? Math.max(neededBytes + SLAB_BYTES, usedBytes * 2) : SLAB_BYTES,
-  );
-  slab.copy(newSlab, HEAD_BYTES_MAX, start, at);
-  slab = newSlab;
-  start = HEAD_BYTES_MAX;
-  at = start + usedBytes;
-  if (!isLarge) shared = newSlab;
+/** A length below 126 fits in the header's second byte. */
+function extendedLengthBytes(length: number): 0 | 2 | 8 {
+  if (length < 126) return 0;
+  return length < 0x1_00_00 ? 2 : 8;
 }
