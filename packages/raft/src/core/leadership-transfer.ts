@@ -1,5 +1,6 @@
 import { startElection } from "./election.js";
 import type { TimeoutNow } from "./messages.js";
+import type { Progress } from "./progress.js";
 import { isVoter } from "./quorum.js";
 import type { TransferRefusal } from "./ready.js";
 import { isWitness } from "./state.js";
@@ -91,28 +92,29 @@ export function handleTimeoutNow(state: RaftState, message: TimeoutNow): void {
 export function bestTarget(state: RaftState): ServerId | null {
   const { options, progress, ticks } = state;
   let best: ServerId | null = null;
-  let bestMatch = -1;
-  let bestDeclinedTick = Infinity;
+  let bestProgress: Progress | null = null;
   for (const [id, member] of progress) {
     if (!mayLead(state, id) || ticks - member.heardTick >= options.electionTimeoutTicks) continue;
-    // `declinedTick` is the time of the member's last failure to take over, or 0. The lowest one wins, and `matchIndex`
-    // decides only among equals.
-    if (member.declinedTick > bestDeclinedTick) continue;
-    if (member.declinedTick < bestDeclinedTick) bestMatch = -1;
-    bestDeclinedTick = member.declinedTick;
-    const winsTie = best === null || precedesInRing(options.id, id, best);
-    if (member.matchIndex > bestMatch || (member.matchIndex === bestMatch && winsTie)) {
+    const order: number = bestProgress === null ? -1 : byFitness(member, bestProgress);
+    const winsTie: boolean = order === 0 && best !== null && precedesInRing(options.id, id, best);
+    if (order < 0 || winsTie) {
       best = id;
-      bestMatch = member.matchIndex;
+      bestProgress = member;
     }
   }
   return best;
 }
 
+/** Puts first the member whose last failure to take over is oldest (0 if none), and then the one with more log. */
+function byFitness(a: Progress, b: Progress): number {
+  return a.declinedTick - b.declinedTick || b.matchIndex - a.matchIndex;
+}
+
 /** Whether `a` precedes `b` in the ring of ids that starts after `ownId`. */
 function precedesInRing(ownId: ServerId, a: ServerId, b: ServerId): boolean {
-  // The ids above `ownId` come first. Two ids on the same side of it are in ascending order.
-  return a > ownId === b > ownId ? a < b : a > ownId;
+  const isAAbove = a > ownId;
+  const isBAbove = b > ownId;
+  return isAAbove === isBAbove ? a < b : isAAbove;
 }
 
 /** A voter that is leaving a joint configuration may still lead. It may be the only server with all data (R24). */

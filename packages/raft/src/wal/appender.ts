@@ -1,5 +1,4 @@
-import type { GroupId, LogIndex } from "../core/types.js";
-import type { HardState, LogBase } from "../core/types.js";
+import type { GroupId, HardState, LogBase, LogIndex } from "../core/types.js";
 import { BatchEncoder, batchBytes, recordBytes } from "./batch-encoder.js";
 import type { BatchPart } from "./batch-encoder.js";
 import type { LogClock } from "./clock.js";
@@ -205,22 +204,28 @@ export class WalAppender {
       segment.file.datasync((syncError) => {
         if (syncError === null) {
           onSynced(clock.now() - startMs);
-          this.#updateGroups(appends, segment.number, offset, parts.length - appends.length);
-          this.#nextBatch += 1;
-          this.#lastSeq = lastSeq;
-          this.#batches += 1;
-          this.#syncs += 1;
-          use.bytes = end;
-          // Mark the previous batch's segment. That is the current segment, unless this batch started a new one.
-          const previousUse = this.segments.at(offset > SEGMENT_HEADER_BYTES ? -1 : -2);
-          if (previousUse !== undefined) previousUse.isFollowed = true;
-          // The next segment is prepared once this one is half full. It is then ready in time, and a small log never
-          // needs a second file.
-          if (use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
+          const controlParts = parts.length - appends.length;
+          this.#updateGroups(appends, segment.number, offset, controlParts);
+          this.#advanceTail(segment, use, end, lastSeq);
         }
         this.#finish(syncError);
       });
     });
+  }
+
+  /** Moves the tail of the log past a synced batch that ends at the offset `end`. */
+  #advanceTail(segment: OpenSegment, use: SegmentUse, end: number, lastSeq: number): void {
+    const wasFirstInSegment = use.bytes === SEGMENT_HEADER_BYTES;
+    this.#nextBatch += 1;
+    this.#lastSeq = lastSeq;
+    this.#batches += 1;
+    this.#syncs += 1;
+    use.bytes = end;
+    const segmentOfPreviousBatch = this.segments.at(wasFirstInSegment ? -2 : -1);
+    if (segmentOfPreviousBatch !== undefined) segmentOfPreviousBatch.isFollowed = true;
+    // The next segment is prepared once this one is half full. It is then ready in time, and a small log never needs a
+    // second file.
+    if (use.bytes * 2 > segment.bytes) void this.#preparer.prepare();
   }
 
   /**

@@ -16,6 +16,13 @@ interface Run {
   end: number;
 }
 
+/** Whole frames in the bytes [start, end) of `source`. */
+interface Piece {
+  readonly source: Buffer;
+  readonly start: number;
+  readonly end: number;
+}
+
 /**
  * Caches one group's recent entries for replication and apply. The size is bounded. The oldest entries are evicted
  * first, but never before they can be read from disk.
@@ -62,22 +69,7 @@ export class GroupMemtable {
     if (first === undefined) return;
     if (first.index < this.#firstIndex) this.restart(first.index);
     else this.truncate(first.index);
-    // Frames that are adjacent in memory are copied together. The run being collected starts with `runFirst`, and ends
-    // at the offset `end` of its buffer.
-    let runFirst = first;
-    let { end } = first;
-    let room = this.#blocks.roomFor(first.size);
-    for (const frame of frames) {
-      const isAdjacent = frame.source === runFirst.source && frame.start === end;
-      const isRunFull = frame.end - runFirst.start > room || frame.index - runFirst.index === RUN_ENTRIES_MAX;
-      if (frame !== first && (!isAdjacent || isRunFull)) {
-        this.#copyIn(runFirst, frame.index, end);
-        runFirst = frame;
-        room = this.#blocks.roomFor(frame.size);
-      }
-      ({ end } = frame);
-    }
-    this.#copyIn(runFirst, first.index + frames.length, end);
+    this.#copyAllIn(frames, first);
     this.#nextIndex = first.index + frames.length;
     this.#lastAdded = frames;
     this.#lastAddedFrom = first.index;
@@ -87,13 +79,8 @@ export class GroupMemtable {
     if (from >= this.#nextIndex) return;
     this.#lastAdded = [];
     for (let last = this.#lastRun(); last !== undefined && last.to > from; last = this.#lastRun()) {
-      const end = last.from >= from ? last.start : offsetIn(last, from);
-      this.#bytes -= last.end - end;
-      last.end = end;
-      last.to = Math.max(last.from, from);
-      if (last.from < from) continue;
-      this.#runs.pop();
-      this.#blocks.release(last.block);
+      if (last.from >= from) this.#dropLastRun(last);
+      else this.#shortenRun(last, from);
     }
     this.#nextIndex = Math.max(from, this.#firstIndex);
   }
@@ -137,12 +124,12 @@ export class GroupMemtable {
   /** Returns the entries [from, to) that fit in `bytesMax` (at least one), or null if the range is not all cached. */
   get(from: LogIndex, to: LogIndex, bytesMax: number): Frame[] | null {
     if (from < this.#firstIndex || to > this.#nextIndex || from >= to) return null;
-    // The entries below `copiedTo` are copied out of the blocks. The rest come from `#lastAdded`, unless `bytesMax` is
-    // reached before.
+    // The entries below `copiedTo` are copied out of the blocks, and the rest come from `#lastAdded`.
     const lastAddedFrom = this.#lastAdded.length === 0 ? Infinity : this.#lastAddedFrom;
     const copiedTo = Math.min(to, lastAddedFrom);
     const frames = from < copiedTo ? this.#copyOut(from, copiedTo, bytesMax) : [];
-    if (from + frames.length < copiedTo) return frames;
+    const hasReachedBytesMax = from + frames.length < copiedTo;
+    if (hasReachedBytesMax) return frames;
     let bytes = 0;
     for (const { size } of frames) bytes += size;
     for (let index = from + frames.length; index < to; index += 1) {
@@ -152,6 +139,26 @@ export class GroupMemtable {
       frames.push(frame);
     }
     return frames;
+  }
+
+  /** Copies the frames, which begin with `first`, into blocks. Frames that are adjacent in memory take one copy. */
+  #copyAllIn(frames: readonly Frame[], first: Frame): void {
+    // The run being collected starts with `runFirst`, and ends at the offset `runEnd` of that frame's buffer.
+    let runFirst = first;
+    let runEnd = first.end;
+    let room = this.#blocks.roomFor(first.size);
+    for (let at = 1; at < frames.length; at += 1) {
+      const frame = frames[at] as Frame;
+      const isAdjacent = frame.source === runFirst.source && frame.start === runEnd;
+      const isRunFull = frame.end - runFirst.start > room || frame.index - runFirst.index === RUN_ENTRIES_MAX;
+      if (!isAdjacent || isRunFull) {
+        this.#copyIn(runFirst, frame.index, runEnd);
+        runFirst = frame;
+        room = this.#blocks.roomFor(frame.size);
+      }
+      runEnd = frame.end;
+    }
+    this.#copyIn(runFirst, first.index + frames.length, runEnd);
   }
 
   /**
@@ -175,32 +182,26 @@ export class GroupMemtable {
 
   /** Copies the entries [from, to) into a new buffer, limited as in `get`. */
   #copyOut(from: number, to: number, bytesMax: number): Frame[] {
-    const pieces: { readonly source: Buffer; readonly start: number; readonly end: number }[] = [];
+    const pieces: Piece[] = [];
     let bytes = 0;
-    for (let at = this.#runWith(from), index = from; index < to; at += 1) {
+    let index = from;
+    for (let at = this.#runWith(from); index < to; at += 1) {
       const run = this.#runs[at] as Run;
       const source = run.block.bytes;
+      const pieceTo = Math.min(to, run.to);
       const start = offsetIn(run, index);
       let end = start;
-      for (const until = Math.min(to, run.to); index < until; index += 1) {
+      for (; index < pieceTo; index += 1) {
         const size = frameSizeAt(source, end);
         if (bytes + size > bytesMax && bytes > 0) break;
         bytes += size;
         end += size;
       }
       pieces.push({ source, start, end });
-      if (index < Math.min(to, run.to)) break;
+      const hasReachedBytesMax = index < pieceTo;
+      if (hasReachedBytesMax) break;
     }
-    const copy = Buffer.allocUnsafe(bytes);
-    let filled = 0;
-    for (const { source, start, end } of pieces) filled += source.copy(copy, filled, start, end);
-    const frames: Frame[] = [];
-    for (let offset = 0; offset < bytes;) {
-      const frame = checkedFrame(copy, offset);
-      frames.push(frame);
-      offset = frame.end;
-    }
-    return frames;
+    return copiedFrames(pieces, bytes);
   }
 
   #runWith(index: number): number {
@@ -216,6 +217,19 @@ export class GroupMemtable {
 
   #lastRun(): Run | undefined {
     return this.#runs.length > this.#head ? this.#runs.at(-1) : undefined;
+  }
+
+  #shortenRun(run: Run, to: number): void {
+    const end = offsetIn(run, to);
+    this.#bytes -= run.end - end;
+    run.end = end;
+    run.to = to;
+  }
+
+  #dropLastRun(last: Run): void {
+    this.#bytes -= last.end - last.start;
+    this.#runs.pop();
+    this.#blocks.release(last.block);
   }
 
   #dropFirstRun(): void {
@@ -241,4 +255,18 @@ function offsetIn(run: Run, index: number): number {
   let offset = run.start;
   for (let at = run.from; at < index; at += 1) offset += frameSizeAt(run.block.bytes, offset);
   return offset;
+}
+
+/** Joins the pieces, which have `bytes` in all, in a new buffer, and returns the frames in that buffer. */
+function copiedFrames(pieces: readonly Piece[], bytes: number): Frame[] {
+  const copy = Buffer.allocUnsafe(bytes);
+  let filled = 0;
+  for (const { source, start, end } of pieces) filled += source.copy(copy, filled, start, end);
+  const frames: Frame[] = [];
+  for (let offset = 0; offset < bytes;) {
+    const frame = checkedFrame(copy, offset);
+    frames.push(frame);
+    offset = frame.end;
+  }
+  return frames;
 }
